@@ -117,8 +117,8 @@ class Inspector {
   /** The current column began with a LATEST_TIMESTAMP cell. */
   #isAfterLatest = false;
   #cellCount = 0;
-  #ownTimestamps = 0;
-  #reachesToZero = false;
+  #explicitTimestampCount = 0;
+  #hasRangeMarker = false;
   #hasLatest = false;
   #minHigh = 0xffffffff;
   #minLow = 0xffffffff;
@@ -134,24 +134,25 @@ class Inspector {
   /** Checks and counts the cell. Returns why it is invalid, or null. */
   add(cell: CellView): string | null {
     const { block, timestampAt } = cell;
-    if (!this.#isOfFamily(cell)) return this.#fault(cell, `is of family ${familyText(cell)}`);
+    if (!this.#isOfFamily(cell))
+      return this.#describeError(cell, `is of family ${familyText(cell)}`);
     const type = block[timestampAt + TIMESTAMP_SIZE]!;
-    if (!isStoredType(type)) return this.#fault(cell, `has type ${type}`);
-    const ofTags = ownTagsFault(block, cell.tagsAt, cell.tagsLength);
-    if (ofTags !== null) return this.#fault(cell, `is malformed: ${ofTags}`);
+    if (!isStoredType(type)) return this.#describeError(cell, `has type ${type}`);
+    const tagsError = ownTagsFault(block, cell.tagsAt, cell.tagsLength);
+    if (tagsError !== null) return this.#describeError(cell, `is malformed: ${tagsError}`);
     this.#refuseUnsupported(cell, type);
     const high = u32(block, timestampAt);
     const low = u32(block, timestampAt + 4);
-    if (high > LATEST_HIGH) return this.#fault(cell, 'has a negative timestamp');
+    if (high > LATEST_HIGH) return this.#describeError(cell, 'has a negative timestamp');
     const isLatest = high === LATEST_HIGH && low === LATEST_LOW;
-    const fault = this.#place(cell, isLatest, high, low);
-    if (fault !== null) return this.#fault(cell, fault);
+    const fault = this.#checkOrder(cell, isLatest, high, low);
+    if (fault !== null) return this.#describeError(cell, fault);
     this.#cellCount++;
     this.#part!.cellCount++;
-    if (type === TYPE_DELETE_COLUMN || type === TYPE_DELETE_FAMILY) this.#reachesToZero = true;
+    if (type === TYPE_DELETE_COLUMN || type === TYPE_DELETE_FAMILY) this.#hasRangeMarker = true;
     if (isLatest) this.#hasLatest = true;
-    else this.#note(high, low);
-    this.#keep(cell);
+    else this.#trackTimestamp(high, low);
+    this.#saveKey(cell);
     return null;
   }
 
@@ -167,7 +168,7 @@ class Inspector {
     }
   }
 
-  #fault(cell: CellView, what: string): string {
+  #describeError(cell: CellView, what: string): string {
     const { block, rowAt, rowLength, qualifierAt, qualifierLength } = cell;
     const row = toStringBinary(block.subarray(rowAt, rowAt + rowLength));
     const qualifier = toStringBinary(block.subarray(qualifierAt, qualifierAt + qualifierLength));
@@ -182,7 +183,7 @@ class Inspector {
   }
 
   /** Returns why the cell is out of order, or null. Starts a part at each region's first cell. */
-  #place(cell: CellView, isLatest: boolean, high: number, low: number): string | null {
+  #checkOrder(cell: CellView, isLatest: boolean, high: number, low: number): string | null {
     const { block, rowAt, rowLength, qualifierAt, qualifierLength, timestampAt } = cell;
     const last = this.#last;
     const lastRow = this.#lastRowLength;
@@ -204,8 +205,8 @@ class Inspector {
     order = compareRanges(block, timestampAt, 9, last, lastRow + lastQualifier, 9);
     if (order > 0) return 'is before the one before it';
     const { nowHigh, nowLow } = this.#input;
-    const isOfPast = high < nowHigh || (high === nowHigh && low < nowLow);
-    if (this.#isAfterLatest && !isLatest && !isOfPast) {
+    const isBeforeNow = high < nowHigh || (high === nowHigh && low < nowLow);
+    if (this.#isAfterLatest && !isLatest && !isBeforeNow) {
       return 'has a future timestamp after a LATEST_TIMESTAMP cell of the same column';
     }
     return null;
@@ -232,8 +233,8 @@ class Inspector {
     this.#part = null;
   }
 
-  #note(high: number, low: number): void {
-    this.#ownTimestamps++;
+  #trackTimestamp(high: number, low: number): void {
+    this.#explicitTimestampCount++;
     if (high < this.#minHigh || (high === this.#minHigh && low < this.#minLow)) {
       this.#minHigh = high;
       this.#minLow = low;
@@ -244,7 +245,7 @@ class Inspector {
     }
   }
 
-  #keep(cell: CellView): void {
+  #saveKey(cell: CellView): void {
     const { block, rowAt, rowLength, qualifierAt, qualifierLength, timestampAt } = cell;
     const length = rowLength + qualifierLength + 9;
     if (length > this.#last.length) this.#last = Buffer.alloc(2 * length);
@@ -257,11 +258,11 @@ class Inspector {
 
   findings(): Omit<Inspection, 'fault' | 'sizeBytes' | 'hasTags'> {
     this.#closePart();
-    const has = this.#ownTimestamps > 0;
-    const min = this.#reachesToZero ? 0n : joinHalves(this.#minHigh, this.#minLow);
+    const has = this.#explicitTimestampCount > 0;
+    const min = this.#hasRangeMarker ? 0n : joinHalves(this.#minHigh, this.#minLow);
     return {
       cellCount: this.#cellCount,
-      minTimestamp: has || this.#reachesToZero ? min : null,
+      minTimestamp: has || this.#hasRangeMarker ? min : null,
       maxTimestamp: has ? joinHalves(this.#maxHigh, this.#maxLow) : null,
       hasLatest: this.#hasLatest,
       parts: this.#parts,

@@ -64,7 +64,7 @@ export interface LoadOptions {
 }
 
 /** A source file that has been imported into the data folder. */
-interface Brought extends ForeignFile {
+interface ImportedFile extends ForeignFile {
   readonly target: string;
   readonly inspection: Inspection;
 }
@@ -82,7 +82,7 @@ export class BulkLoad {
     const options = { move, from: machineOf(env).fs, within: null };
     const hbase = await readHBaseTable(options.from, dir);
     if (hbase === null)
-      return this.loadFiles(tableName, await this.#sources(options.from, table, dir), options);
+      return this.loadFiles(tableName, await this.#listSources(options.from, table, dir), options);
     if (move) {
       throw new IllegalArgumentException(
         `${dir} is a folder of HBase, whose files others may share: they can be copied, not moved`,
@@ -109,7 +109,7 @@ export class BulkLoad {
     sources: readonly ForeignFile[],
     options: LoadOptions,
   ): Promise<BulkLoadResult> {
-    if (options.move && options.from === this.#deps.env.fs) await this.#refuseOwn(sources);
+    if (options.move && options.from === this.#deps.env.fs) await this.#refuseStoreFiles(sources);
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.#attempt(tableName, sources, options);
@@ -123,7 +123,7 @@ export class BulkLoad {
    * Refuses to move the store's own files, which it still needs. Files in `tmp` are allowed,
    * because clients stage their loads there.
    */
-  async #refuseOwn(sources: readonly ForeignFile[]): Promise<void> {
+  async #refuseStoreFiles(sources: readonly ForeignFile[]): Promise<void> {
     const { env, layout } = this.#deps;
     if ((await env.fs.stat(layout.dir)) === null) return;
     const real = async (path: string): Promise<string> =>
@@ -147,29 +147,29 @@ export class BulkLoad {
     const table = catalog.writable(tableName);
     const seen = table.current;
     const targets: string[] = [];
-    const brought: Brought[] = [];
+    const imported: ImportedFile[] = [];
     // Releasing the hold deletes the imported files, unless the commit has recorded them.
     let release = async (): Promise<void> => undefined;
     try {
       for (const source of sources) {
-        const target = await this.#bring(table, source, options, targets);
+        const target = await this.#importFile(table, source, options, targets);
         if (target === null) continue;
         const inspection = await this.#inspect(table, source, target);
         const first = inspection.parts[0];
         const last = inspection.parts.at(-1);
         if (first !== undefined && last !== undefined) within?.(first.firstRow, last.lastRow);
-        brought.push({ ...source, target, inspection });
+        imported.push({ ...source, target, inspection });
       }
-      if (brought.length === 0) return resultOf(null, brought);
+      if (imported.length === 0) return resultOf(null, imported);
       const { layout } = this.#deps;
       for (const folder of new Set(targets.map(folderOf)))
         await this.#deps.env.fs.syncFolder(folder);
       release = files.hold(targets.map((path) => layout.relative(path)));
       targets.length = 0;
-      const tso = await this.#commit(tableName, table, seen, brought);
+      const tso = await this.#commit(tableName, table, seen, imported);
       await readPoint.whenAllApplied();
-      if (move) await this.#removeSources(from, brought);
-      return resultOf(tso, brought);
+      if (move) await this.#removeSources(from, imported);
+      return resultOf(tso, imported);
     } finally {
       await release();
       for (const target of targets) await this.#deps.env.fs.remove(target);
@@ -177,7 +177,7 @@ export class BulkLoad {
   }
 
   /** The files below `dir`, by family and name. Throws NoSuchColumnFamilyException and IllegalArgumentException. */
-  async #sources(fs: FileSystem, table: TableState, dir: string): Promise<ForeignFile[]> {
+  async #listSources(fs: FileSystem, table: TableState, dir: string): Promise<ForeignFile[]> {
     const stat = await fs.stat(dir);
     if (stat?.isDirectory !== true) {
       throw new FileNotFoundException(`Bulk load dir ${dir} is not a folder`, dir);
@@ -205,7 +205,7 @@ export class BulkLoad {
   }
 
   /** Imports the file into the data folder and syncs it. Returns its path, or null if empty. */
-  async #bring(
+  async #importFile(
     table: TableState,
     source: ForeignFile,
     { move, from }: LoadOptions,
@@ -301,12 +301,12 @@ export class BulkLoad {
     tableName: string,
     table: TableState,
     seen: TableVersion,
-    brought: readonly Brought[],
+    imported: readonly ImportedFile[],
   ): Promise<bigint> {
     const { schema, catalog, installer, archive } = this.#deps;
     let tso = 0n;
     const plan: Install['plan'] = (takeTso) => {
-      if (intendedRows(table, brought).length > 0) return STALE;
+      if (rowsWithIntents(table, imported).length > 0) return STALE;
       // Other loads do not matter: the files were inspected for these families and regions.
       const { families, regions } = table;
       const hasSameRegions =
@@ -318,19 +318,19 @@ export class BulkLoad {
         );
       }
       tso = takeTso();
-      const records = brought.flatMap((file) => this.#recordsOf(table, file, tso));
+      const records = imported.flatMap((file) => this.#buildRecords(table, file, tso));
       return { edits: [...records, ...archive.copiesOf(records)].map((one) => put('file', one)) };
     };
-    const control = { kind: 'bulkLoad', table: table.name, count: `${brought.length}` } as const;
+    const control = { kind: 'bulkLoad', table: table.name, count: `${imported.length}` } as const;
     const install: Install = { tables: [table], changes: 'table', control, plan };
     for (;;) {
-      for (const row of intendedRows(table, brought)) await table.intents!.free(row);
+      for (const row of rowsWithIntents(table, imported)) await table.intents!.free(row);
       if (await schema.inOrder(() => installer.install(install))) return tso;
     }
   }
 
   /** One record for each region that has rows of the file. */
-  #recordsOf(table: TableState, file: Brought, tso: bigint): FileRecord[] {
+  #buildRecords(table: TableState, file: ImportedFile, tso: bigint): FileRecord[] {
     const { manifest, layout } = this.#deps;
     const { inspection } = file;
     const { parts, sizeBytes, cellCount } = inspection;
@@ -368,11 +368,11 @@ export class BulkLoad {
   }
 
   /** The load is durable by now, so a failure to remove a source is only logged. */
-  async #removeSources(from: FileSystem, brought: readonly Brought[]): Promise<void> {
+  async #removeSources(from: FileSystem, imported: readonly ImportedFile[]): Promise<void> {
     const { logger } = this.#deps;
     try {
-      for (const { path } of brought) await from.remove(path);
-      for (const folder of new Set(brought.map(({ path }) => folderOf(path)))) {
+      for (const { path } of imported) await from.remove(path);
+      for (const folder of new Set(imported.map(({ path }) => folderOf(path)))) {
         await from.syncFolder(folder);
       }
     } catch (error) {
@@ -393,13 +393,13 @@ async function copyAll(input: FileHandle, output: FileHandle): Promise<void> {
   }
 }
 
-function resultOf(tso: bigint | null, brought: readonly Brought[]): BulkLoadResult {
+function resultOf(tso: bigint | null, imported: readonly ImportedFile[]): BulkLoadResult {
   return {
     tso,
-    files: brought.length,
-    cells: brought.reduce((sum, { inspection }) => sum + inspection.cellCount, 0),
-    sizeBytes: brought.reduce((sum, { inspection }) => sum + inspection.sizeBytes, 0),
-    filesAcrossRegions: brought.filter(({ inspection }) => inspection.parts.length > 1).length,
+    files: imported.length,
+    cells: imported.reduce((sum, { inspection }) => sum + inspection.cellCount, 0),
+    sizeBytes: imported.reduce((sum, { inspection }) => sum + inspection.sizeBytes, 0),
+    filesAcrossRegions: imported.filter(({ inspection }) => inspection.parts.length > 1).length,
   };
 }
 
@@ -412,8 +412,8 @@ const visible = (names: readonly string[]): string[] =>
 const folderOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 
 /** Rows with intents within the key ranges of the files. */
-function intendedRows({ intents }: TableState, brought: readonly Brought[]): Uint8Array[] {
-  return brought
+function rowsWithIntents({ intents }: TableState, imported: readonly ImportedFile[]): Uint8Array[] {
+  return imported
     .flatMap(({ inspection }) => inspection.parts)
     .flatMap(({ firstRow, lastRow }) => intents?.within(firstRow, lastRow) ?? []);
 }

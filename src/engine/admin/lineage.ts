@@ -12,29 +12,29 @@ import { backupDetail } from '../install/log_archive.ts';
 const PREFIX = 'table.source/';
 
 /** A lineage edge: `copy` was made from `source`. */
-export type Descent = readonly [copy: string, source: string];
+export type LineageEdge = readonly [copy: string, source: string];
 
-const settingOf = (descent: Descent): string => PREFIX + descent.join('/');
+const settingOf = (edge: LineageEdge): string => PREFIX + edge.join('/');
 
-function readDescents(manifest: ManifestReader): Descent[] {
+function readLineage(manifest: ManifestReader): LineageEdge[] {
   return [...settingsUnder(manifest, PREFIX).keys()].map(
     (key) => key.split('/') as [string, string],
   );
 }
 
 /** Returns the edits that record the edges that the manifest lacks. */
-export function recordDescents(manifest: ManifestReader, descents: readonly Descent[]): Edit[] {
-  const names = descents.filter(([copy, source]) => copy !== source).map(settingOf);
+export function recordLineage(manifest: ManifestReader, edges: readonly LineageEdge[]): Edit[] {
+  const names = edges.filter(([copy, source]) => copy !== source).map(settingOf);
   return [...new Set(names)]
     .filter((name) => manifest.get('setting', name) === undefined)
     .map((name) => put('setting', { name, value: '' }));
 }
 
-/** As `recordDescents`, for new tables. It also forgets the copies of which nothing is left. */
-export function recordCopies(manifest: ManifestReader, descents: readonly Descent[]): Edit[] {
-  const known = readDescents(manifest);
+/** As `recordLineage`, for new tables. It also forgets the copies of which nothing is left. */
+export function recordCopies(manifest: ManifestReader, edges: readonly LineageEdge[]): Edit[] {
+  const known = readLineage(manifest);
   const inUse = new Set([
-    ...descents.flat(),
+    ...edges.flat(),
     ...known.map(([, source]) => source),
     ...[...manifest.all('table')].map(({ name }) => name),
     ...[...manifest.all('snapshot')].flatMap(({ schemas }) => schemas.map(({ name }) => name)),
@@ -42,8 +42,8 @@ export function recordCopies(manifest: ManifestReader, descents: readonly Descen
   ]);
   const gone = known.filter(([copy]) => !inUse.has(copy));
   return [
-    ...gone.map((descent) => remove('setting', settingOf(descent))),
-    ...recordDescents(manifest, descents),
+    ...gone.map((edge) => remove('setting', settingOf(edge))),
+    ...recordLineage(manifest, edges),
   ];
 }
 
@@ -51,12 +51,12 @@ export function recordCopies(manifest: ManifestReader, descents: readonly Descen
  * Infers lineage from paths, because earlier releases recorded none: a clone's files stay in its
  * source's folder until they are compacted.
  */
-export function descentsOfFiles(manifest: ManifestReader): Descent[] {
+export function inferLineage(manifest: ManifestReader): LineageEdge[] {
   const owners = new Map([...manifest.all('table')].map(({ id, name }) => [id, name]));
   for (const { tables, schemas } of manifest.all('snapshot')) {
     tables.forEach(({ id }, i) => owners.set(id, schemas[i]!.name));
   }
-  return [...manifest.all('file')].flatMap(({ path, tableId }): Descent[] => {
+  return [...manifest.all('file')].flatMap(({ path, tableId }): LineageEdge[] => {
     const owner = owners.get(tableId);
     const [, namespace, table] = /^data\/([^/]+)\/([^/]+)\//.exec(path) ?? [];
     if (owner === undefined || table === undefined) return [];
@@ -70,10 +70,10 @@ export function descentsOfFiles(manifest: ManifestReader): Descent[] {
 
 /** Returns the table's name and the names of its sources, its copies and theirs. */
 export function relativesOf(manifest: ManifestReader, name: string): Set<string> {
-  const descents = [...readDescents(manifest), ...descentsOfFiles(manifest)];
+  const edges = [...readLineage(manifest), ...inferLineage(manifest)];
   const relatives = new Set([name]);
   for (const relative of relatives) {
-    for (const [copy, source] of descents) {
+    for (const [copy, source] of edges) {
       if (copy === relative || source === relative) relatives.add(copy).add(source);
     }
   }

@@ -1,6 +1,6 @@
 /** Plans the normalizer's splits and merges (HBase: SimpleRegionNormalizer). */
 
-export interface NormalizerWishes {
+export interface NormalizerOptions {
   readonly canSplit: boolean;
   readonly canMerge: boolean;
   /** 0 means unset. `targetSizeBytes` takes precedence. */
@@ -24,14 +24,14 @@ const MERGE_REGIONS_MIN = 3;
  */
 export function normalizationOf(
   sizes: readonly number[],
-  wishes: NormalizerWishes,
+  options: NormalizerOptions,
 ): NormalizerPlan {
   const total = sizes.reduce((sum, size) => sum + size, 0);
-  const byCount = wishes.targetCount > 0 ? total / wishes.targetCount : total / sizes.length;
-  const target = wishes.targetSizeBytes > 0 ? wishes.targetSizeBytes : byCount;
+  const byCount = options.targetCount > 0 ? total / options.targetCount : total / sizes.length;
+  const target = options.targetSizeBytes > 0 ? options.targetSizeBytes : byCount;
   if (target <= 0) return { merges: [], splits: [] };
-  const splits = wishes.canSplit ? sizes.flatMap((size, i) => (size > 2 * target ? [i] : [])) : [];
-  if (!wishes.canMerge || sizes.length < MERGE_REGIONS_MIN) return { merges: [], splits };
+  const splits = options.canSplit ? sizes.flatMap((size, i) => (size > 2 * target ? [i] : [])) : [];
+  if (!options.canMerge || sizes.length < MERGE_REGIONS_MIN) return { merges: [], splits };
   const merges: [number, number][] = [];
   for (let first = 0; first < sizes.length;) {
     let last = first;

@@ -28,7 +28,7 @@ import { rowsOf } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 
 /** An install redistributes this much memstore data in milliseconds. More is flushed first. */
-const REST_BYTES_MAX: number = 2 * 1024 * 1024;
+const REDISTRIBUTED_BYTES_MAX: number = 2 * 1024 * 1024;
 const FLUSHES_MAX = 5;
 
 export interface RegionChangeDependencies {
@@ -41,7 +41,7 @@ export interface RegionChangeDependencies {
   readonly installer: Installer;
 }
 
-interface Borders {
+interface KeyRange {
   readonly startKey: Uint8Array;
   readonly endKey: Uint8Array;
 }
@@ -71,7 +71,7 @@ export class RegionChanges {
         { startKey: row, endKey },
       ],
     );
-    if (daughters === null) throw changedMeanwhile(table, region);
+    if (daughters === null) throw staleRegionError(table, region);
     this.splits++;
     for (const daughter of daughters) this.#deps.background.consider(table, daughter);
     return daughters;
@@ -103,9 +103,9 @@ export class RegionChanges {
     const { background } = this.#deps;
     const places = [left, right].map((region) => ({ table, region }));
     for (let attempt = 1; attempt <= FLUSHES_MAX; attempt++) {
-      if (!table.holdsRegion(left)) throw changedMeanwhile(table, left);
-      if (!table.holdsRegion(right)) throw changedMeanwhile(table, right);
-      const borders = [{ startKey: left.startKey, endKey: right.endKey }];
+      if (!table.holdsRegion(left)) throw staleRegionError(table, left);
+      if (!table.holdsRegion(right)) throw staleRegionError(table, right);
+      const ranges = [{ startKey: left.startKey, endKey: right.endKey }];
       const flush = async (): Promise<void> => {
         if (areEvenlyFlushed(left, right)) return;
         const regions = { left: left.encodedName, right: right.encodedName };
@@ -117,7 +117,7 @@ export class RegionChanges {
       const merged = await this.#replace(
         table,
         [left, right],
-        borders,
+        ranges,
         isLast ? { prepare: flush } : {},
       );
       if (merged !== null) return merged[0]!;
@@ -143,7 +143,7 @@ export class RegionChanges {
       await installer.commitControl({ kind: 'truncateRegion', table: table.name }, () => []);
     };
     const made = await this.#replace(table, [region], [region], { prepare, isEmptied: true });
-    if (made === null) throw changedMeanwhile(table, region);
+    if (made === null) throw staleRegionError(table, region);
   }
 
   async #flushAhead(table: TableState, region: Region): Promise<void> {
@@ -151,7 +151,7 @@ export class RegionChanges {
     for (let i = 0; i < FLUSHES_MAX; i++) {
       let bytes = 0;
       for (const store of region.stores) bytes += store.memstoreCellBytes;
-      const isSmall = bytes <= REST_BYTES_MAX && (i > 0 || bytes === 0);
+      const isSmall = bytes <= REDISTRIBUTED_BYTES_MAX && (i > 0 || bytes === 0);
       if (isSmall && !flusher.isFlushing(region)) return;
       await flusher.flush(table, region);
     }
@@ -161,30 +161,32 @@ export class RegionChanges {
   #replace(
     table: TableState,
     old: readonly Region[],
-    borders: readonly Borders[],
+    ranges: readonly KeyRange[],
     { isEmptied = false, ...steps }: Pick<Install, 'prepare'> & { isEmptied?: boolean } = {},
   ): Promise<readonly Region[] | null> {
     const { schema, installer } = this.#deps;
     const plan: Install['plan'] = () => {
       if (!isServed(table, old)) return STALE;
       if (old.length > 1 && !areEvenlyFlushed(old[0]!, old[1]!)) return STALE;
-      const made = borders.map((border) => this.#recordOf(table, old, border));
+      const made = ranges.map((range) => this.#buildRecord(table, old, range));
       return {
-        edits: isEmptied ? this.#emptyingEdits(table, old, made) : this.#editsOf(table, old, made),
+        edits: isEmptied
+          ? this.#buildTruncateEdits(table, old, made)
+          : this.#buildEdits(table, old, made),
         installed: () => void (table.regionTruncations += Number(isEmptied)),
       };
     };
     return schema.inOrder(async () => {
       if (!(await installer.install({ tables: [table], changes: 'table', ...steps, plan })))
         return null;
-      return borders.map(({ startKey }) => table.regionOf(startKey));
+      return ranges.map(({ startKey }) => table.regionOf(startKey));
     });
   }
 
-  #recordOf(
+  #buildRecord(
     table: TableState,
     old: readonly Region[],
-    { startKey, endKey }: Borders,
+    { startKey, endKey }: KeyRange,
   ): RegionRecord {
     const { manifest, env, readPoint } = this.#deps;
     const newest = Math.max(...old.map(({ id }) => manifest.get('region', id)?.regionIdMs ?? 0));
@@ -204,7 +206,7 @@ export class RegionChanges {
     };
   }
 
-  #editsOf(table: TableState, old: readonly Region[], made: readonly RegionRecord[]): Edit[] {
+  #buildEdits(table: TableState, old: readonly Region[], made: readonly RegionRecord[]): Edit[] {
     const { manifest } = this.#deps;
     const edits: Edit[] = [];
     for (const region of old) {
@@ -237,12 +239,16 @@ export class RegionChanges {
     return edits;
   }
 
-  /** As `#editsOf`, but nothing of the files is kept. */
-  #emptyingEdits(table: TableState, old: readonly Region[], made: readonly RegionRecord[]): Edit[] {
+  /** As `#buildEdits`, but nothing of the files is kept. */
+  #buildTruncateEdits(
+    table: TableState,
+    old: readonly Region[],
+    made: readonly RegionRecord[],
+  ): Edit[] {
     const { past, readPoint } = this.#deps;
     past.floors.checkNotPinned(table);
     const nowTso = joinHalves(readPoint.appliedHigh, readPoint.appliedLow);
-    const edits = this.#editsOf(table, old, made).filter(
+    const edits = this.#buildEdits(table, old, made).filter(
       (edit) => !(edit.collection === 'file' && 'record' in edit),
     );
     return [...edits, past.floors.raise(table.id, nowTso)];
@@ -269,7 +275,7 @@ export function checkSplitRow(region: Region, row: Uint8Array): void {
 }
 
 /** Returns the error for a change whose region was replaced while it waited. */
-export function changedMeanwhile(table: TableState, region: Region): DoNotRetryIOException {
+export function staleRegionError(table: TableState, region: Region): DoNotRetryIOException {
   return new DoNotRetryIOException(
     `Region ${region.encodedName} of table ${table.name} was modified concurrently, or the table was disabled`,
   );

@@ -47,7 +47,11 @@ async function scanForMiddle(cursor: CellSource, half: number): Promise<Uint8Arr
   let seen = 0;
   let first: Uint8Array | null = null;
   let last: Uint8Array | null = null;
-  for (let state = await moved(cursor, true); state === READY; state = await moved(cursor, false)) {
+  for (
+    let state = await advance(cursor, true);
+    state === READY;
+    state = await advance(cursor, false)
+  ) {
     const { block, rowAt, rowLength } = cursor.cell;
     seen++;
     if (last !== null && compareRanges(block, rowAt, rowLength, last, 0, last.length) === 0) {
@@ -60,7 +64,7 @@ async function scanForMiddle(cursor: CellSource, half: number): Promise<Uint8Arr
   return last === first ? null : last;
 }
 
-async function moved(cursor: CellSource, first: boolean): Promise<typeof READY | typeof END> {
+async function advance(cursor: CellSource, first: boolean): Promise<typeof READY | typeof END> {
   for (;;) {
     const state = first ? cursor.seekToFirst() : cursor.next();
     if (state === WAIT) await cursor.load();

@@ -6,7 +6,7 @@ import { DoNotRetryIOException } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 
 /** Above this region count, IncreasingToUpperBoundRegionSplitPolicy uses the maximum file size. */
-const REGIONS_OF_CUBE_MAX = 100;
+const INCREASING_REGIONS_MAX = 100;
 const PREFIX_LENGTH_NAMES: readonly string[] = [
   'KeyPrefixRegionSplitPolicy.prefix_length',
   'prefix_split_key_policy.prefix_length',
@@ -53,7 +53,7 @@ export function splitPolicyOf(schema: TableSchema, sizes: SplitSizes): SplitPoli
   const { maxFileSizeBytes } = sizes;
   const initial = 2 * sizes.memstoreFlushSizeBytes;
   const increasing = (count: number): number =>
-    count === 0 || count > REGIONS_OF_CUBE_MAX
+    count === 0 || count > INCREASING_REGIONS_MAX
       ? maxFileSizeBytes
       : Math.min(maxFileSizeBytes, initial * count ** 3);
   const constant = (): number => maxFileSizeBytes;

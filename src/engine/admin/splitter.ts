@@ -12,7 +12,7 @@ import type { Background } from '../background/scheduler.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { Logger } from '../logger.ts';
 import { normalizationOf } from './normalizer.ts';
-import { changedMeanwhile, checkSplitRow } from './region_changes.ts';
+import { checkSplitRow, staleRegionError } from './region_changes.ts';
 import type { RegionChanges } from './region_changes.ts';
 import { middleRow } from './split_point.ts';
 import { splitPolicyOf } from './split_policy.ts';
@@ -74,7 +74,7 @@ export class Splitter {
     }
     await this.#rewriteReferences(table, region);
     if (row === null) await this.#deps.background.flusher.flush(table, region);
-    if (!table.holdsRegion(region)) throw changedMeanwhile(table, region);
+    if (!table.holdsRegion(region)) throw staleRegionError(table, region);
     const middle = row ?? (await middleRow(region));
     if (middle === null) throw noSplitPoint(region);
     const at = policy.splitRow(middle);

@@ -10,7 +10,7 @@ import type {
 } from '../../manifest/index.ts';
 import { TableNotFoundException } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
-import { recordsOfTable } from '../state/past_tables.ts';
+import { buildTableRemovals } from '../state/past_tables.ts';
 import type { PastTables } from '../state/past_tables.ts';
 import { takeTableIds } from '../state/table_ids.ts';
 import type { TableIds } from '../state/table_ids.ts';
@@ -119,7 +119,7 @@ export function buildDropEdits(
   const droppedId = put('droppedId', { kind: 'table', id: table.id, tso });
   return keepsHistory
     ? [put('table', { ...tableRecordOf(manifest, table), droppedTso: tso }), droppedId]
-    : [droppedId, past.floors.raise(null, tso), ...recordsOfTable(manifest, table.id)];
+    : [droppedId, past.floors.raise(null, tso), ...buildTableRemovals(manifest, table.id)];
 }
 
 /** Returns the table's manifest record. Throws TableNotFoundException. */

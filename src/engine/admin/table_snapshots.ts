@@ -179,10 +179,10 @@ export class TableSnapshots {
       const record = this.#get(name);
       const names = cloneNames(record, target);
       const places = record.schemas.map((described, i) =>
-        this.#place(record, i, { ...described, name: names[i]! }, null, true),
+        this.#planTable(record, i, { ...described, name: names[i]! }, null, true),
       );
-      const descents = record.schemas.map((source, i) => [names[i]!, source.name] as const);
-      const lineage = recordCopies(this.#deps.manifest, descents);
+      const edges = record.schemas.map((source, i) => [names[i]!, source.name] as const);
+      const lineage = recordCopies(this.#deps.manifest, edges);
       await schema.placeTables({ kind: 'cloneSnapshot', snapshot: name }, places, lineage);
       await this.#markClones();
     });
@@ -199,7 +199,7 @@ export class TableSnapshots {
             `Table ${current.name} should be disabled before restore`,
           );
         }
-        return this.#place(record, i, described, current, current === null);
+        return this.#planTable(record, i, described, current, current === null);
       });
       await schema.placeTables({ kind: 'restoreSnapshot', snapshot: name }, places);
       await this.#markClones();
@@ -211,7 +211,7 @@ export class TableSnapshots {
     return markClones(env.fs, layout, manifest);
   }
 
-  #place(
+  #planTable(
     record: SnapshotRecord,
     index: number,
     schema: TableSchema,
@@ -279,9 +279,9 @@ function cloneNames(
     if (!isHiddenTable(canonical)) return canonical;
     throw new IllegalArgumentException(`the name ${canonical} is the store's own`);
   });
-  const [stranger] = [...named.keys()].filter((name) => !sources.includes(name));
-  if (stranger !== undefined) {
-    throw new IllegalArgumentException(`snapshot ${record.name} has no table ${stranger}`);
+  const [unknownName] = [...named.keys()].filter((name) => !sources.includes(name));
+  if (unknownName !== undefined) {
+    throw new IllegalArgumentException(`snapshot ${record.name} has no table ${unknownName}`);
   }
   if (new Set(names).size < names.length) {
     throw new IllegalArgumentException(`two clones of snapshot ${record.name} have one name`);

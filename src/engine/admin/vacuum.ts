@@ -19,7 +19,7 @@ import type { Catalog } from '../state/catalog.ts';
 import type { PastTables } from '../state/past_tables.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { TableState } from '../state/table_state.ts';
-import { descentsOfFiles, recordDescents } from './lineage.ts';
+import { inferLineage, recordLineage } from './lineage.ts';
 import { findCopies, findHolders } from './vacuum_holders.ts';
 import type { HolderDependencies } from './vacuum_holders.ts';
 import { planVacuum, sumBytes } from './vacuum_plan.ts';
@@ -102,9 +102,9 @@ export class Vacuum {
     const { isShortOfSpace } = await this.#plan(tables);
     const transactions = await this.eraseTransactions();
     // Lineage is inferred from shared files, so record it before the compaction rewrites them.
-    const descents = recordDescents(manifest, descentsOfFiles(manifest));
+    const edges = recordLineage(manifest, inferLineage(manifest));
     if (isShortOfSpace) await this.#saveSpace(tables);
-    if (descents.length > 0) await this.#withSpace(tables, () => manifest.commit(descents));
+    if (edges.length > 0) await this.#withSpace(tables, () => manifest.commit(edges));
     const firstSegment = await this.#withSpace(tables, () => this.#renewLog(table));
     const before = this.#filesOf(tables);
     const ledger = catalog.find(hiddenName(LEDGER_TABLE));
@@ -168,7 +168,7 @@ export class Vacuum {
     const hasSkipped = (await this.#firstSkippedOfChains()) !== null;
     const chainsNeedFiles = (): boolean =>
       archive.chainsNeedAbove() !== null && (hasSkipped || log?.skippedCount !== skippedCount);
-    const hasOnlyReaders = (): boolean => pins.oldest() !== null && pins.promisedFrom(0n) === null;
+    const hasOnlyReaders = (): boolean => pins.oldest() !== null && pins.findPinFrom(0n) === null;
     for (const table of tables) {
       background.compactor.waivers.set(table, {
         holds: () =>
@@ -225,7 +225,7 @@ export class Vacuum {
   async #giveUpHistory(tables: readonly TableState[]): Promise<bigint> {
     const { background, pins } = this.#deps;
     const tso = await this.#mark(tables[0]!);
-    await this.#waitForReaders(() => pins.olderThan(tso).some(({ isPromised }) => !isPromised));
+    await this.#waitForReaders(() => pins.olderThan(tso).some(({ isPin }) => !isPin));
     const skipped = await this.#firstSkippedOfChains();
     await background.history.giveUp(tables, skipped !== null && skipped < tso ? skipped : tso);
     return tso;

@@ -59,10 +59,10 @@ export async function findHolders(
 }
 
 function findReaders({ pins }: HolderDependencies, facts: VacuumFacts): VacuumHolder[] {
-  return pins.olderThan(facts.horizon).map(({ tso, owner, name, isPromised }) => {
-    const remedy = isPromised ? 'release it' : 'let it end';
+  return pins.olderThan(facts.horizon).map(({ tso, owner, name, isPin }) => {
+    const remedy = isPin ? 'release it' : 'let it end';
     const detail = `keeps the history since TSO ${tso}: ${remedy}, then vacuum again`;
-    return holder(isPromised ? 'pin' : 'reader', name ?? owner, detail);
+    return holder(isPin ? 'pin' : 'reader', name ?? owner, detail);
   });
 }
 

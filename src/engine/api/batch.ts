@@ -15,7 +15,7 @@ import type { Timing } from '../commit/row_times.ts';
 import type { WriteDependencies } from '../write/dependencies.ts';
 
 /** The result of an operation that ran alone. `processed` counts only for a checkAndMutate. */
-export interface OperationAnswer {
+export interface OperationResult {
   readonly tso: bigint | null;
   readonly result: Result | null;
   readonly processed?: boolean;
@@ -32,7 +32,7 @@ export interface BatchTarget {
   /** The timing of the table's writes. A batch sets `batchMs`, its shared timestamp. */
   readonly timing: Timing;
   /** Runs a write alone. May throw. */
-  readonly write: (request: WriteRequest) => Promise<OperationAnswer>;
+  readonly write: (request: WriteRequest) => Promise<OperationResult>;
   /** Runs a get, which with `followsWrite` sees the earlier writes of its row. May throw. */
   readonly get: (request: GetRequest, followsWrite: boolean) => Promise<Result | null>;
 }
@@ -56,7 +56,7 @@ class Batch {
   /** Indexes of the operations that were committed at once. */
   #committed: number[] | null = null;
   #lastTso = 0n;
-  #weakest: number = FSYNC_WAL;
+  #weakestDurability: number = FSYNC_WAL;
 
   constructor(
     operations: readonly Operation[],
@@ -82,7 +82,7 @@ class Batch {
       timing.batchMs = 0;
     }
     this.#awaitCommitted();
-    this.#waited();
+    this.#finishWait();
   }
 
   #beginOne(operation: Operation, index: number): void {
@@ -91,7 +91,7 @@ class Batch {
       if (options === null) return this.#run(toRequest(operation), index);
       this.#written?.add(mapKeyOf(toRow(rowOf(operation as Mutation))));
       this.#lastTso = this.#target.engine.readPoint.appliedTso;
-      this.#weakest = Math.min(this.#weakest, options.durability);
+      this.#weakestDurability = Math.min(this.#weakestDurability, options.durability);
       (this.#committed ??= []).push(index);
       this.#outcomes[index] = { ok: true, tso: this.#lastTso, result: null };
     } catch (error) {
@@ -102,19 +102,19 @@ class Batch {
   #run(request: GetRequest | WriteRequest, index: number): void {
     if (request.kind === 'get') {
       const result = this.#target.get(request, this.#written!.has(mapKeyOf(request.row)));
-      return this.#await(result.then(toAnswer), index, false);
+      return this.#await(result.then(toOperationResult), index, false);
     }
     this.#await(this.#target.write(request), index, request.condition !== null);
     this.#written?.add(mapKeyOf(request.row));
   }
 
-  #await(answer: Promise<OperationAnswer>, index: number, isConditional: boolean): void {
+  #await(answer: Promise<OperationResult>, index: number, isConditional: boolean): void {
     this.#pending++;
     answer.then(
       (own) => {
         const { tso, result } = own;
         this.#outcomes[index] = isConditional ? { ok: true, ...own } : { ok: true, tso, result };
-        this.#waited();
+        this.#finishWait();
       },
       (error: unknown) => this.#fail([index], error),
     );
@@ -126,25 +126,25 @@ class Batch {
     if (indexes === null) return;
     const { queue, rows } = this.#target.engine;
     const slowed = queue.pacer.repay();
-    const acknowledged = rows.acknowledged(this.#lastTso, this.#weakest);
+    const acknowledged = rows.acknowledged(this.#lastTso, this.#weakestDurability);
     this.#pending++;
     (slowed === null ? acknowledged : Promise.all([acknowledged, slowed])).then(
-      () => this.#waited(),
+      () => this.#finishWait(),
       (error: unknown) => this.#fail(indexes, error),
     );
   }
 
   #fail(indexes: readonly number[], error: unknown): void {
     for (const index of indexes) this.#outcomes[index] = failed(error);
-    this.#waited();
+    this.#finishWait();
   }
 
-  #waited(): void {
+  #finishWait(): void {
     if (--this.#pending === 0) this.#resolve(this.#outcomes);
   }
 }
 
-const toAnswer = (result: Result | null): OperationAnswer => ({ tso: null, result });
+const toOperationResult = (result: Result | null): OperationResult => ({ tso: null, result });
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 const isGet = (operation: unknown): boolean => isObject(operation) && 'get' in operation;
 const isPutOrDelete = (operation: unknown): boolean =>

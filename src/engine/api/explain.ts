@@ -32,7 +32,7 @@ import { openPointReader, pointStoreOf } from '../read/point_readers.ts';
 import { RegionWalk } from '../read/region_walk.ts';
 
 /** The counters of one region's read. */
-class RegionTally implements ScanTally {
+class RegionCounters implements ScanTally {
   readonly region: ReadableRegion;
   readonly #stores: Map<string, StoreTally> = new Map();
   readonly #returned: Map<string, number> = new Map();
@@ -77,7 +77,7 @@ class RegionTally implements ScanTally {
       });
     }
     const { rowsLookedAt, rowsDropped } = this;
-    return { ...bordersOf(this.region), ruledOut: null, rowsLookedAt, rowsDropped, families };
+    return { ...boundsOf(this.region), ruledOut: null, rowsLookedAt, rowsDropped, families };
   }
 }
 
@@ -96,7 +96,7 @@ class Explainer {
   readonly #engine: RegionServer;
   readonly #startMs: number;
   #waitedMs = 0;
-  readonly #read: RegionTally[] = [];
+  readonly #read: RegionCounters[] = [];
 
   constructor(engine: RegionServer) {
     this.#engine = engine;
@@ -116,9 +116,9 @@ class Explainer {
     const hold = reads.hold(moment);
     try {
       const region = table.regionOf(row);
-      const tally = new RegionTally(region);
+      const tally = new RegionCounters(region);
       this.#read.push(tally);
-      await this.#readPoint(table, tally, row, spec, moment);
+      await this.#readRow(table, tally, row, spec, moment);
     } finally {
       hold.release();
     }
@@ -142,7 +142,7 @@ class Explainer {
         if (step === null) break;
         reads.goOn(table, hold);
         const { region, from, to } = step;
-        const tally = new RegionTally(region);
+        const tally = new RegionCounters(region);
         const part = { ...spec, from, to, limit: rowsLeft };
         if (await this.#readRegion(table, region, part, moment, tally)) this.#read.push(tally);
         rowsLeft -= tally.rowsReturned;
@@ -155,9 +155,9 @@ class Explainer {
     );
   }
 
-  async #readPoint(
+  async #readRow(
     table: ReadableTable,
-    tally: RegionTally,
+    tally: RegionCounters,
     row: Uint8Array,
     spec: ReadSpec,
     moment: ReadMoment,
@@ -169,8 +169,8 @@ class Explainer {
       .filter(({ settings }) => names === null || names.includes(settings.name))
       .map((store) => {
         const { cacheBlocks } = spec;
-        const told = tally.store(store.settings.name);
-        return pointStoreOf(store, { high, low, points: true, cacheBlocks, tally: told });
+        const counters = tally.store(store.settings.name);
+        return pointStoreOf(store, { high, low, points: true, cacheBlocks, tally: counters });
       });
     const reader = openPointReader(stores, table.settings.maxRowSizeBytes);
     region.readRequests++;
@@ -194,7 +194,7 @@ class Explainer {
     region: ReadableRegion,
     spec: ScanSpec,
     moment: ReadMoment,
-    tally: RegionTally,
+    tally: RegionCounters,
   ): Promise<boolean> {
     const { reads, env } = this.#engine;
     const scanner = reads.openRegion(table, region, spec, moment, tally);
@@ -238,7 +238,7 @@ class Explainer {
       read.delete(region.encodedName);
       if (tally !== undefined) return tally.explanation(relative);
       const nothing = { rowsLookedAt: 0, rowsDropped: 0, families: [] };
-      return { ...bordersOf(region), ruledOut: ruledOut(region), ...nothing };
+      return { ...boundsOf(region), ruledOut: ruledOut(region), ...nothing };
     });
     // Regions that were split or merged meanwhile.
     for (const tally of read.values()) regions.push(tally.explanation(relative));
@@ -257,7 +257,7 @@ class Explainer {
   }
 }
 
-function bordersOf({
+function boundsOf({
   encodedName,
   startKey,
   endKey,

@@ -34,7 +34,7 @@ const OPTION_NAMES: ReadonlySet<string> = new Set(['name', 'owner', 'leaseMs']);
  * Returns a fresh TSO or, if a wrong clock or a full disk prevents one, the oracle's cursor. Later
  * commits of this process are above either. Exports depend on this.
  */
-async function takeMoment(engine: RegionServer): Promise<bigint> {
+async function takeSnapshotTso(engine: RegionServer): Promise<bigint> {
   try {
     return await engine.tso();
   } catch (error) {
@@ -64,7 +64,7 @@ export async function pinSnapshot(
     engine.pins.checkFree(name);
   }
   const holder = owner === '' ? 'a snapshot' : owner;
-  const tso = name === undefined ? await takeMoment(engine) : await engine.tso();
+  const tso = name === undefined ? await takeSnapshotTso(engine) : await engine.tso();
   const hold = engine.pins.holdSnapshot(tso, holder, leaseMs ?? LEASE_MS);
   try {
     // Wait until every commit with a smaller TSO is visible or has failed.

@@ -101,7 +101,7 @@ export class EmbeddedTable implements Table {
       this.#engine.checkOpen();
       const commit = isPlainPut(options) ? this.#writeNow(true, row, values, options, false) : null;
       return commit
-        ? this.#answered(commit)
+        ? this.#acknowledge(commit)
         : this.#write(toWrite({ put: row, values, options })).then(tsoOf);
     } catch (error) {
       return rejected(error);
@@ -113,7 +113,7 @@ export class EmbeddedTable implements Table {
       this.#engine.checkOpen();
       const commit = isPlainDelete(spec) ? this.#writeNow(false, row, null, spec, false) : null;
       return commit
-        ? this.#answered(commit)
+        ? this.#acknowledge(commit)
         : this.#write(toWrite({ delete: row, spec })).then(tsoOf);
     } catch (error) {
       return rejected(error);
@@ -167,7 +167,7 @@ export class EmbeddedTable implements Table {
     }
   }
 
-  #answered(commit: CommitOptions): Promise<bigint> {
+  #acknowledge(commit: CommitOptions): Promise<bigint> {
     const { rows, readPoint, log } = this.#engine;
     const answer = rows.answered(commit, readPoint.appliedTso);
     // The WAL lets the event loop run between its syncs.

@@ -12,7 +12,7 @@ export function compactionRulesOf(
 ): CompactionRules {
   const family = table.families.find(({ name }) => name === familyName);
   const number = (name: string, otherwise: number, least: number): number => {
-    const text = wordOf(family, PREFIX + name) ?? wordOf(table, PREFIX + name);
+    const text = settingOf(family, PREFIX + name) ?? settingOf(table, PREFIX + name);
     const value = text === undefined ? Number.NaN : Number(text);
     return Number.isFinite(value) && value >= least ? value : otherwise;
   };
@@ -36,13 +36,13 @@ export function configuredNumber(
   setting: string,
 ): number | null {
   const family = table.families.find(({ name }) => name === familyName);
-  const value = Number(wordOf(family, setting) ?? wordOf(table, setting));
+  const value = Number(settingOf(family, setting) ?? settingOf(table, setting));
   return Number.isFinite(value) ? Math.max(0, value) : null;
 }
 
 type Described = Pick<TableSchema | FamilySchema, 'attributes' | 'configuration'>;
 
-function wordOf(described: Described | undefined, name: string): string | undefined {
+function settingOf(described: Described | undefined, name: string): string | undefined {
   return described?.configuration[name] ?? described?.attributes[name];
 }
 
@@ -50,7 +50,7 @@ function isConfigured({ attributes, configuration }: Described): boolean {
   return hasRule(attributes) || hasRule(configuration);
 }
 
-function hasRule(words: Readonly<Record<string, string>>): boolean {
-  for (const name in words) if (name.startsWith(PREFIX)) return true;
+function hasRule(settings: Readonly<Record<string, string>>): boolean {
+  for (const name in settings) if (name.startsWith(PREFIX)) return true;
   return false;
 }

@@ -98,7 +98,7 @@ export class Compactor {
   /** Runs out LOAD_MS after memory was last full. */
   #loadTimer: Timer | null = null;
   /** Regions to check again under the normal rules when the write load ends. */
-  readonly #putOff = new Map<Region, TableState>();
+  readonly #deferred = new Map<Region, TableState>();
   /** Files that a compaction could not read. Minor compactions go around them. */
   readonly #damaged = new WeakSet<StoreFile>();
   /** The tables that a vacuum is working on while the disk is short of space. */
@@ -127,23 +127,23 @@ export class Compactor {
     this.#loadTimer?.cancel();
     this.#loadTimer = this.#deps.env.timers.after(LOAD_MS, () => {
       this.#loadTimer = null;
-      for (const [region, table] of this.#putOff) this.consider(table, region);
-      this.#putOff.clear();
+      for (const [region, table] of this.#deferred) this.consider(table, region);
+      this.#deferred.clear();
     });
   }
 
   /** Queues the region's stores that need a compaction. */
   consider(table: TableState, region: Region): void {
     for (const place of placesOf(table, region)) {
-      if (this.#chooseUnasked(place) !== null) this.#waiting.set(keyOf(place), place);
+      if (this.#chooseAutomatic(place) !== null) this.#waiting.set(keyOf(place), place);
     }
     this.#startWaiting();
   }
 
-  #chooseUnasked(place: FilePlace): readonly StoreFile[] | null {
+  #chooseAutomatic(place: FilePlace): readonly StoreFile[] | null {
     if (!place.table.settings.compactionEnabled) return null;
     const isLoading = this.#loadTimer !== null;
-    if (isLoading) this.#putOff.set(place.region, place.table);
+    if (isLoading) this.#deferred.set(place.region, place.table);
     const store = storeAt(place);
     return store === null
       ? null
@@ -222,7 +222,7 @@ export class Compactor {
       const place = this.#next();
       if (place === null) return;
       this.#waiting.delete(keyOf(place));
-      const files = this.#chooseUnasked(place);
+      const files = this.#chooseAutomatic(place);
       if (files === null) continue;
       void this.#start(place, files, false).catch((error: unknown) => {
         this.failures++;

@@ -82,7 +82,7 @@ export class Flusher {
   readonly #deps: FlusherDependencies;
   readonly #running = new Map<Region, Promise<void>>();
   /** Regions that wait to retry a failed flush, so that not every write retries a full disk. */
-  readonly #resting = new Set<Region>();
+  readonly #awaitingRetry = new Set<Region>();
   #isStopped = false;
   #lastFailure: Error | null = null;
   flushes = 0;
@@ -103,7 +103,7 @@ export class Flusher {
 
   /** Returns whether a flush is running or waiting to retry, so that `request` would do nothing. */
   isFlushing(region: Region): boolean {
-    return this.#running.has(region) || this.#resting.has(region);
+    return this.#running.has(region) || this.#awaitingRetry.has(region);
   }
 
   /** Waits for the region's running flush, then flushes the remaining cells. Throws on failure. */
@@ -142,9 +142,9 @@ export class Flusher {
     if (this.#isStopped) return;
     const level = error instanceof DiskFullException ? 'warn' : 'error';
     logger[level]({ err: error, table: table.name, region: region.encodedName }, 'a flush failed');
-    this.#resting.add(region);
+    this.#awaitingRetry.add(region);
     env.timers.after(RETRY_MS, () => {
-      this.#resting.delete(region);
+      this.#awaitingRetry.delete(region);
       if (table.holdsRegion(region)) this.request(table, region);
     });
   }
@@ -190,7 +190,7 @@ export class Flusher {
   ): Promise<void> {
     const { syncLog } = this.#deps;
     const { stores, flushedTso } =
-      checkpoint === null ? this.#freeze(places) : await this.#freezeInTurn(places, checkpoint);
+      checkpoint === null ? this.#freeze(places) : await this.#freezeInInstall(places, checkpoint);
     await syncLog();
     const switches = await this.#writeAll(stores.filter(({ memstores }) => memstores.length > 0));
     const further = checkpoint?.plan.bind(null, flushedTso) ?? null;
@@ -202,7 +202,7 @@ export class Flusher {
   }
 
   /** Freezes as the plan of an install, so that no commit up to the TSO still awaits its swap. */
-  async #freezeInTurn(
+  async #freezeInInstall(
     places: readonly RegionPlace[],
     checkpoint: CheckpointSteps,
   ): Promise<FrozenRegions> {

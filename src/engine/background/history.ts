@@ -24,7 +24,7 @@ import type { Installer } from '../install/installer.ts';
 import type { Reads } from '../read/reads.ts';
 import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import type { Logger } from '../logger.ts';
-import { recordsOfTable } from '../state/past_tables.ts';
+import { buildTableRemovals } from '../state/past_tables.ts';
 import type { DroppedTable } from '../state/past_tables.ts';
 import { greater, highOf, joinHalves, lowOf } from '../../cell/index.ts';
 import { MERGED_FLAG, PLANNED_FLAG } from '../state/store_files.ts';
@@ -100,7 +100,7 @@ export class History {
     nowMs: number = this.#deps.reads.clock.followedMs(),
     mergedBytesMax: number = Infinity,
   ): Promise<void> {
-    return this.#inTurn(() => this.#run(nowMs, { bytes: mergedBytesMax }));
+    return this.#runExclusive(() => this.#run(nowMs, { bytes: mergedBytesMax }));
   }
 
   /**
@@ -108,12 +108,12 @@ export class History {
    * them. Stops at the oldest pin or running scan. Throws as `Installer#install` does.
    */
   giveUp(tables: readonly TableState[], tso: bigint): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#runExclusive(async () => {
       for (const table of tables) await this.#giveUp(table, tso);
     });
   }
 
-  async #inTurn(work: () => Promise<void>): Promise<void> {
+  async #runExclusive(work: () => Promise<void>): Promise<void> {
     while (this.#pass !== null) await this.#pass.catch(() => undefined); // Its caller gets it.
     const pass = work().finally(() => (this.#pass = null));
     this.#pass = pass;
@@ -127,15 +127,15 @@ export class History {
     if (expired.length > 0) await manifest.commit(expired);
     // One horizon serves the whole pass, because each step relies on the deletions before it.
     const disposable = past.floors.disposable(nowMs);
-    const forgotten = retention.spareLog(disposable);
+    const schemaHorizon = retention.capForLog(disposable);
     for (const dropped of past.dropped) {
-      if (dropped.droppedTso <= forgotten) await this.#dropTable(dropped);
+      if (dropped.droppedTso <= schemaHorizon) await this.#dropTable(dropped);
     }
     const tables = [...catalog.tables(), ...past.dropped.map(({ table }) => table)];
     for (const table of tables) {
       await this.#deleteOld(table, retention);
-      await this.#dropFamilies(table, retention.spare(table, disposable));
-      await this.#dropDescriptors(table, retention.spare(table, forgotten));
+      await this.#dropFamilies(table, retention.capForTable(table, disposable));
+      await this.#dropDescriptors(table, retention.capForTable(table, schemaHorizon));
       await this.#mergeTable(table, retention, budget);
     }
     await this.#forgetDroppedIds();
@@ -173,7 +173,7 @@ export class History {
       table,
       () => (this.#isGone(table) ? [] : [table]),
       () => {
-        const unpinned = retention.spareFeed(table, floors.disposableForSpace());
+        const unpinned = retention.capForFeed(table, floors.disposableForSpace());
         horizon = unpinned < tso ? unpinned : tso;
         const old = historyOf(table).filter((entry) => dropOf(entry) <= horizon);
         const removals = old.map(({ file }) => remove('file', file.info.id));
@@ -181,10 +181,10 @@ export class History {
       },
     );
     await this.#dropFamilies(table, horizon);
-    const forgotten = retention.spareLog(horizon);
-    await this.#dropDescriptors(table, forgotten);
+    const schemaHorizon = retention.capForLog(horizon);
+    await this.#dropDescriptors(table, schemaHorizon);
     const { droppedTso } = table.current;
-    if (droppedTso !== null && droppedTso <= forgotten)
+    if (droppedTso !== null && droppedTso <= schemaHorizon)
       await this.#dropTable({ table, droppedTso });
   }
 
@@ -217,7 +217,7 @@ export class History {
       changes: 'table',
       freesSpace: true,
       plan: () => ({
-        edits: [past.floors.raise(null, droppedTso), ...recordsOfTable(manifest, table.id)],
+        edits: [past.floors.raise(null, droppedTso), ...buildTableRemovals(manifest, table.id)],
       }),
     });
     await this.#deps.files.removeFolders(table);
@@ -396,14 +396,14 @@ export class History {
     let bytes = 0;
     let files = 0;
     for (const table of catalog.tables()) {
-      const placed = historyOf(table);
-      const size = sizeOf(placed);
+      const historyFiles = historyOf(table);
+      const size = sizeOf(historyFiles);
       bytes += size;
-      files += placed.length;
+      files += historyFiles.length;
       tables.push({
         table: table.name,
         bytes: size,
-        files: placed.length,
+        files: historyFiles.length,
         oldestReadableTso: past.floors.earliest(table.id),
       });
     }

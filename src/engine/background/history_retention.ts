@@ -44,21 +44,21 @@ export class HistoryRetention {
 
   /** Returns the TSO up to which the table's history has expired, and nobody needs it. */
   disposable(table: TableState): bigint {
-    return this.spare(table, this.#deps.past.floors.disposable(this.#nowMs));
+    return this.capForTable(table, this.#deps.past.floors.disposable(this.#nowMs));
   }
 
   /** Lowers `tso` to what the feed, and backups of SKIP_WAL commits, need of the table. */
-  spare(table: TableState, tso: bigint): bigint {
+  capForTable(table: TableState, tso: bigint): bigint {
     return lowest(this.#tableNeeds(table), tso);
   }
 
-  /** As `spare`, for the feed alone, which the size limit does not override. */
-  spareFeed(table: TableState, tso: bigint): bigint {
+  /** As `capForTable`, for the feed alone, which the size limit does not override. */
+  capForFeed(table: TableState, tso: bigint): bigint {
     return lowest(this.#feedNeeds(table), tso);
   }
 
   /** Lowers `tso` for the readers of the WAL, which need dropped tables and old descriptors. */
-  spareLog(tso: bigint): bigint {
+  capForLog(tso: bigint): bigint {
     return lowest(this.#deps.archive.needs(this.#nowMs), tso);
   }
 
@@ -74,20 +74,20 @@ export class HistoryRetention {
   /** Returns the history files that have expired, and the oldest beyond the size limit. */
   chooseOld(table: TableState): HistoryFile[] {
     const { past, manifest } = this.#deps;
-    const placed = historyOf(table).sort((a, b) => compare(dropOf(a), dropOf(b)));
-    if (placed.length === 0) return [];
+    const historyFiles = historyOf(table).sort((a, b) => compare(dropOf(a), dropOf(b)));
+    if (historyFiles.length === 0) return [];
     const expired = past.floors.disposable(this.#nowMs);
-    const disposable = this.spare(table, expired);
-    const disposableForSpace = this.spareFeed(table, past.floors.disposableForSpace(this.#nowMs));
+    const disposable = this.capForTable(table, expired);
+    const disposableForSpace = this.capForFeed(table, past.floors.disposableForSpace(this.#nowMs));
     // Exempt the history of maintenance, or one of its compactions would evict all earlier history.
     const counts = (entry: HistoryFile): boolean =>
       dropOf(entry) <= expired || !isPlanned(manifest, entry);
-    let excess = sizeOf(placed.filter(counts)) - this.#bytesMaxOf(table);
-    return placed.filter((entry) => {
+    let excess = sizeOf(historyFiles.filter(counts)) - this.#bytesMaxOf(table);
+    return historyFiles.filter((entry) => {
       const drop = dropOf(entry);
-      const goes = drop <= disposable || (excess > 0 && drop <= disposableForSpace);
-      if (goes && counts(entry)) excess -= entry.file.info.sizeBytes;
-      return goes;
+      const isEvicted = drop <= disposable || (excess > 0 && drop <= disposableForSpace);
+      if (isEvicted && counts(entry)) excess -= entry.file.info.sizeBytes;
+      return isEvicted;
     });
   }
 

@@ -41,14 +41,14 @@ const SHARE_MIN = 1 / 16;
  * A second concurrent flush needs a region of this share, because the first may free enough. Once
  * all memstores together exceed URGENT_SHARE, SHARE_MIN suffices.
  */
-const BESIDE_SHARE_MIN = 1 / 4;
+const CONCURRENT_SHARE_MIN = 1 / 4;
 const URGENT_SHARE = 0.65;
 /**
- * Regions below SHARE_MIN are flushed in a batch, which takes up to TOGETHER_MAX regions and is
- * complete once it frees TOGETHER_SHARE of the budget.
+ * Regions below SHARE_MIN are flushed in a batch, which takes up to BATCH_REGIONS_MAX regions and
+ * is complete once it frees BATCH_SHARE of the budget.
  */
-const TOGETHER_MAX = 128;
-const TOGETHER_SHARE = 1 / 3;
+const BATCH_REGIONS_MAX = 128;
+const BATCH_SHARE = 1 / 3;
 /** Regions that one drop may flush out of the disk reserve, which later drops need too. */
 const RESERVE_FLUSHES_MAX = 16;
 
@@ -82,7 +82,7 @@ export class Background {
   #isClosing = false;
   #isStopped = false;
   /** Regions whose compaction check is delayed after their flush. See `flushTableOnly`. */
-  readonly #restsAfterFlush = new Set<Region>();
+  readonly #compactionDelayed = new Set<Region>();
   /** Regions that maintenance is flushing. It plans their compactions itself. */
   readonly #maintained = new Set<Region>();
   /** A flush or compaction has given a region files: it may be large enough for a split. */
@@ -148,7 +148,7 @@ export class Background {
     const share = activeHeapBytes(largest.region) / settings.memstoreBytes;
     if (this.flusher.runningCount > 0) {
       const isUrgent = queue.memory.heapBytes > URGENT_SHARE * settings.memstoreBytes;
-      if (share < (isUrgent ? SHARE_MIN : BESIDE_SHARE_MIN)) return;
+      if (share < (isUrgent ? SHARE_MIN : CONCURRENT_SHARE_MIN)) return;
     }
     this.compactor.memoryFilled();
     if (share >= SHARE_MIN) this.flusher.request(largest.table, largest.region);
@@ -160,8 +160,8 @@ export class Background {
     const fullest = [...this.#unflushed()]
       .map((place) => ({ place, bytes: activeHeapBytes(place.region) }))
       .sort((a, b) => b.bytes - a.bytes)
-      .slice(0, TOGETHER_MAX);
-    const wanted = TOGETHER_SHARE * this.#deps.settings.memstoreBytes;
+      .slice(0, BATCH_REGIONS_MAX);
+    const wanted = BATCH_SHARE * this.#deps.settings.memstoreBytes;
     const places: RegionPlace[] = [];
     let sum = 0;
     for (const { place, bytes } of fullest) {
@@ -208,7 +208,7 @@ export class Background {
   }
 
   #flushed(table: TableState, region: Region): void {
-    if (this.#restsAfterFlush.has(region)) this.#considerLater(table, region);
+    if (this.#compactionDelayed.has(region)) this.#considerLater(table, region);
     else if (!this.#isClosing && !this.#maintained.has(region)) this.consider(table, region);
     this.history.consider(region);
     this.onNewFiles?.(table, region);
@@ -330,12 +330,12 @@ export class Background {
    * CompactionChecker, so that the client still finds the flushed files.
    */
   async flushTableOnly(table: TableState): Promise<void> {
-    const own = table.regions.filter((region) => !this.#restsAfterFlush.has(region));
-    for (const region of own) this.#restsAfterFlush.add(region);
+    const own = table.regions.filter((region) => !this.#compactionDelayed.has(region));
+    for (const region of own) this.#compactionDelayed.add(region);
     try {
       await this.flushTable(table);
     } finally {
-      for (const region of own) this.#restsAfterFlush.delete(region);
+      for (const region of own) this.#compactionDelayed.delete(region);
     }
   }
 

@@ -59,7 +59,7 @@ export interface Install {
 }
 
 /** An install in the queue. */
-interface Turn {
+interface QueuedInstall {
   readonly install: Install;
   readonly done: Promise<void>;
 }
@@ -85,7 +85,7 @@ export class Installer {
   onLoaded: (table: TableState, region: Region) => void = () => undefined;
   readonly #deps: InstallerDependencies;
   readonly #swap: VersionSwap;
-  readonly #queue = new Set<Turn>();
+  readonly #queue = new Set<QueuedInstall>();
   readonly #unrecorded = new Set<Unrecorded>();
 
   constructor(deps: InstallerDependencies) {
@@ -108,7 +108,7 @@ export class Installer {
         closeGates();
         await install.prepare();
       }
-      const isInstalled = await this.#inTurn(install, async () => {
+      const isInstalled = await this.#enqueue(install, async () => {
         await this.#awaitLateSyncs(install);
         closeGates();
         if (install.freesSpace !== true) return this.#commit(install);
@@ -177,16 +177,16 @@ export class Installer {
     await Promise.allSettled([...this.#unrecorded].flatMap(({ attempt }) => attempt ?? []));
   }
 
-  async #inTurn<T>(install: Install, work: () => Promise<T>): Promise<T> {
+  async #enqueue<T>(install: Install, work: () => Promise<T>): Promise<T> {
     const earlier = [...this.#queue].filter((other) => overlap(other.install, install));
     let leave = (): void => undefined;
-    const turn = { install, done: new Promise<void>((resolve) => (leave = resolve)) };
-    this.#queue.add(turn);
+    const queued = { install, done: new Promise<void>((resolve) => (leave = resolve)) };
+    this.#queue.add(queued);
     try {
       for (const { done } of earlier) await done;
       return await work();
     } finally {
-      this.#queue.delete(turn);
+      this.#queue.delete(queued);
       leave();
     }
   }

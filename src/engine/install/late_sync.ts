@@ -121,7 +121,7 @@ export class LateSyncs {
     if (this.#failure !== null) return;
     try {
       for (const { path } of pending.files) await this.#sync(this.#layout.resolve(path));
-      await this.#manifest.commit(this.#editsOf(pending));
+      await this.#manifest.commit(this.#buildEdits(pending));
       this.#pending.delete(pending);
     } catch (error) {
       const cause = isError(error) ? error.message : String(error);
@@ -144,7 +144,7 @@ export class LateSyncs {
     await fs.syncFolder(path.slice(0, path.lastIndexOf('/')));
   }
 
-  #editsOf({ place, files, flushedTso }: Pending): Edit[] {
+  #buildEdits({ place, files, flushedTso }: Pending): Edit[] {
     const { table, region, family } = place;
     const edits: Edit[] = files.map(({ id }) => remove('setting', settingOf(id)));
     if (table.liveStore(region, family.id) !== null) {

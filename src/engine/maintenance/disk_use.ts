@@ -20,7 +20,7 @@ const CHORES: ReadonlyMap<Share, readonly Chore['kind'][]> = new Map([
 /** Returns all five shares, without any I/O. */
 export function describeDisk(
   sources: SurveySources,
-  { stores, memories }: Survey,
+  { stores, memstores }: Survey,
   { ready, waiting, later }: MaintenancePlan,
 ): DiskUse[] {
   const { manifest, archive, log } = sources;
@@ -32,7 +32,7 @@ export function describeDisk(
       ({ disabledBy, periodMs }) => disabledBy ?? (periodMs === 0 ? MAJOR_PERIOD : []),
     ),
     history: later.some(({ kind }) => kind === 'history') ? ['history_retention_ms'] : [],
-    WAL: memories.length > 0 ? ['unflushed cells'] : [],
+    WAL: memstores.length > 0 ? ['unflushed cells'] : [],
     archive: archive.needs().map(({ owner }) => owner),
     snapshots: [...manifest.all('snapshot')].flatMap(({ kind, name }) =>
       kind === 'pin' ? [] : `snapshot ${name}`,

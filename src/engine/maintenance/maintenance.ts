@@ -17,7 +17,7 @@ import { ChoreLog } from './chore_log.ts';
 import { describeDisk } from './disk_use.ts';
 import { DAY_MS, FOR_LONG_RUN, OVERDUE_MS, WEEK_MS } from './plan.ts';
 import { findObstacle, isCompaction, keyOf, planMaintenance, spaceFor } from './plan.ts';
-import type { MaintenancePlan, Occasion } from './plan.ts';
+import type { MaintenancePlan, PassContext } from './plan.ts';
 import { surveyStore } from './survey.ts';
 import type { Survey, SurveySources } from './survey.ts';
 
@@ -35,10 +35,10 @@ export interface MaintenanceDependencies extends SurveySources {
   mayWrite(): boolean;
 }
 
-type Trigger = Occasion['trigger'];
+type Trigger = PassContext['trigger'];
 
 interface Planned extends MaintenancePlan {
-  readonly now: Occasion;
+  readonly now: PassContext;
   readonly survey: Survey;
 }
 
@@ -81,7 +81,7 @@ export class Maintenance {
   #schedule(): void {
     this.#timer = this.#deps.env.timers.after(PASS_EVERY_MS, () => {
       this.#schedule();
-      void this.#runUnasked('timer');
+      void this.#runAutomatic('timer');
     });
   }
 
@@ -136,7 +136,7 @@ export class Maintenance {
   /** Runs the timer's pass now, after the passes under way. Failures are logged, not thrown. */
   async runDue(): Promise<void> {
     await this.#compactions.settled();
-    await this.#runUnasked('timer');
+    await this.#runAutomatic('timer');
   }
 
   /**
@@ -186,10 +186,10 @@ export class Maintenance {
     await this.#cleanups.settled();
     await this.#compactions.settled();
     // A store in memory ends here.
-    if (!this.#deps.isInMemory) await this.#runUnasked('close');
+    if (!this.#deps.isInMemory) await this.#runAutomatic('close');
   }
 
-  async #runUnasked(trigger: Trigger): Promise<void> {
+  async #runAutomatic(trigger: Trigger): Promise<void> {
     if (this.#isDisabled || (trigger === 'close' && !this.#isActive())) return;
     const planned = this.#plan(trigger);
     if (!this.#hasWork(planned)) return;
@@ -228,16 +228,16 @@ export class Maintenance {
     return (this.#isClosing && isUnbounded) || !this.#deps.mayWrite() || isStopped?.() === true;
   }
 
-  #describeOccasion(trigger: Trigger): Occasion {
+  #buildContext(trigger: Trigger): PassContext {
     const { oracle, confirmedClock, settings, readPoint } = this.#deps;
     const { offPeakHours: hours, compactionBytesPerSecond: rate } = settings;
     const wallMs = oracle.nowMs();
     const doubt = confirmedClock.doubt();
     // A manual request trusts the clock, as a manual prune does, unless it was seen to jump.
-    const isVouched = trigger === 'request' && doubt !== 'jump';
-    const confirmedMs = isVouched ? wallMs : Math.min(wallMs, confirmedClock.confirmedMs());
+    const trustsClock = trigger === 'request' && doubt !== 'jump';
+    const confirmedMs = trustsClock ? wallMs : Math.min(wallMs, confirmedClock.confirmedMs());
     const isHarmless = this.#hasCommitted() || (doubt === 'start' && trigger !== 'timer');
-    const isSafe = doubt === null || isVouched || (doubt !== 'jump' && isHarmless);
+    const isSafe = doubt === null || trustsClock || (doubt !== 'jump' && isHarmless);
     const hasHours = hours !== null && hours.start !== hours.end;
     const isUnbounded = trigger === 'request' || (trigger === 'timer' && this.#isLongRun());
     const shortBytes = Math.min(SHORT_BYTES_MAX, rate * SHORT_SECONDS_MAX || Infinity);
@@ -254,7 +254,7 @@ export class Maintenance {
   }
 
   #plan(trigger: Trigger): Planned {
-    const now = this.#describeOccasion(trigger);
+    const now = this.#buildContext(trigger);
     const survey = surveyStore(this.#deps, now);
     const ledger = this.#deps.catalog.find(hiddenName(LEDGER_TABLE));
     if (ledger !== undefined && this.sweepLabels !== null) {
@@ -321,9 +321,9 @@ export class Maintenance {
       if (now.trigger !== 'timer') await this.#log.saveLabels(now.confirmedMs);
     } else {
       const targets = new Set(chores.map(({ target }) => target));
-      const memories = survey.memories.filter(({ target }) => targets.has(target));
+      const memstores = survey.memstores.filter(({ target }) => targets.has(target));
       await this.#markLog();
-      await background.flushOnly(memories.map(({ place }) => place));
+      await background.flushOnly(memstores.map(({ place }) => place));
     }
   }
 
@@ -361,7 +361,7 @@ export class Maintenance {
     const { background, confirmedClock } = this.#deps;
     // The compactions before this one may have taken hours, and have used space.
     await this.#measureSpace();
-    const now = this.#describeOccasion(pass.trigger);
+    const now = this.#buildContext(pass.trigger);
     const state = { failures: this.#log.failures, freeBytes: this.#freeBytes };
     if (findObstacle(chore, state, now, now.bytesMax) !== null) return false;
     const isMajor = chore.kind === 'compact';

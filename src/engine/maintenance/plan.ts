@@ -20,7 +20,7 @@ const FOR_CLOCK = 'the clock to be confirmed';
 export const FOR_LONG_RUN = 'ten minutes of uptime, or cellar maintain';
 
 /** The memstores of a region that holds cells. */
-export interface MemoryState {
+export interface MemstoreState {
   readonly target: string;
   readonly bytes: number;
   readonly oldestMs: number;
@@ -39,7 +39,7 @@ export interface StoreState {
   /** From when the files may hold dead cells; Infinity if they never will. */
   readonly deadFromMs: number;
   /** Its region's memstores, if the family has cells in them. */
-  readonly memory: MemoryState | null;
+  readonly memory: MemstoreState | null;
   /** HBase: hbase.hregion.majorcompaction, with the region's jitter. 0: never. */
   readonly periodMs: number;
   /** The files that the ratio rules would merge. */
@@ -59,7 +59,7 @@ export interface RetainedState {
 }
 
 export interface MaintenanceState {
-  readonly memories: readonly MemoryState[];
+  readonly memstores: readonly MemstoreState[];
   readonly stores: readonly StoreState[];
   readonly retained: readonly RetainedState[];
   /** The chores whose last run failed, by `keyOf`. */
@@ -69,7 +69,7 @@ export interface MaintenanceState {
 }
 
 /** The time and the limits of one pass. */
-export interface Occasion {
+export interface PassContext {
   readonly trigger: 'open' | 'timer' | 'close' | 'request';
   readonly wallMs: number;
   readonly confirmedMs: number;
@@ -102,7 +102,7 @@ export const spaceFor = (chore: Chore): number =>
   isCompaction(chore) || chore.kind === 'flush' ? 2 * chore.bytes : 0;
 
 /** Returns all chores that the state calls for, now or later. */
-export function planMaintenance(state: MaintenanceState, now: Occasion): MaintenancePlan {
+export function planMaintenance(state: MaintenanceState, now: PassContext): MaintenancePlan {
   // A chore that keeps failing must not use up the budget of every short program.
   const failedMs = (chore: Chore): number => state.failures.get(keyOf(chore))?.atMs ?? 0;
   const chores: Chore[] = [
@@ -113,7 +113,7 @@ export function planMaintenance(state: MaintenanceState, now: Occasion): Mainten
       dueMs: untilMs,
       waitsFor: heldBy,
     })),
-    ...state.memories.map((memory) => planFlush(memory, now)),
+    ...state.memstores.map((memory) => planFlush(memory, now)),
     ...state.stores
       .flatMap((store) => planCompactions(store, now))
       .sort((a, b) => failedMs(a) - failedMs(b) || a.dueMs - b.dueMs),
@@ -135,7 +135,7 @@ export function planMaintenance(state: MaintenanceState, now: Occasion): Mainten
  * Logged cells wait a week, where HBase waits an hour. Hourly files would soon be compacted all
  * together, which purges delete markers that late puts still need.
  */
-function planFlush(memory: MemoryState, { trigger }: Occasion): Chore {
+function planFlush(memory: MemstoreState, { trigger }: PassContext): Chore {
   const { target, bytes, oldestMs, hasUnlogged } = memory;
   const isUrgent = hasUnlogged || (trigger === 'open' && bytes > REPLAYED_BYTES_MAX);
   const intervalMs = memory.intervalMs ?? (isUrgent ? HOUR_MS : WEEK_MS);
@@ -143,7 +143,7 @@ function planFlush(memory: MemoryState, { trigger }: Occasion): Chore {
   return { kind: 'flush', target, bytes, dueMs, waitsFor: null };
 }
 
-function planCompactions(store: StoreState, now: Occasion): Chore[] {
+function planCompactions(store: StoreState, now: PassContext): Chore[] {
   const { target, bytes, memory, merge, periodMs } = store;
   if (store.disabledBy !== null) return [];
   const changedMs = memory === null ? Infinity : memory.oldestMs + periodMs;
@@ -167,7 +167,7 @@ function planCompactions(store: StoreState, now: Occasion): Chore[] {
 export function findObstacle(
   chore: Chore,
   { failures, freeBytes }: Pick<MaintenanceState, 'failures' | 'freeBytes'>,
-  now: Occasion,
+  now: PassContext,
   bytesLeft: number,
 ): string | null {
   const { kind, dueMs } = chore;

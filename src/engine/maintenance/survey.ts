@@ -12,7 +12,7 @@ import { DUE_FLAG, PART_FLAG } from '../state/store_files.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 import { HOUR_MS, WEEK_MS } from './plan.ts';
-import type { MemoryState, Occasion, RetainedState, StoreState } from './plan.ts';
+import type { MemstoreState, PassContext, RetainedState, StoreState } from './plan.ts';
 
 const FLUSH_INTERVAL = 'hbase.regionserver.optionalcacheflushinterval';
 /** Half of HBase's, so that a flush and a compaction after it fit into three weeks. */
@@ -24,24 +24,24 @@ export interface SurveySources extends BackgroundDependencies {
 }
 
 export interface Survey {
-  readonly memories: (MemoryState & { readonly place: RegionPlace })[];
+  readonly memstores: (MemstoreState & { readonly place: RegionPlace })[];
   readonly stores: (StoreState & { readonly place: FilePlace })[];
   readonly retained: RetainedState[];
 }
 
 /** Returns the state of the memstores, the store files, the history and the WAL. */
-export function surveyStore(sources: SurveySources, now: Occasion): Survey {
+export function surveyStore(sources: SurveySources, now: PassContext): Survey {
   const history = sources.background.history.survey(now.confirmedMs);
   const retained: RetainedState[] = [
     ...history.map((kept) => ({ kind: 'history' as const, ...kept })),
     ...surveyLog(sources),
     ...surveyArchive(sources, now),
   ];
-  const survey: Survey = { memories: [], stores: [], retained };
+  const survey: Survey = { memstores: [], stores: [], retained };
   for (const table of sources.catalog.tables()) {
     for (const region of table.regions) {
       const memory = surveyMemory(sources, table, region);
-      if (memory !== null) survey.memories.push({ ...memory, place: { table, region } });
+      if (memory !== null) survey.memstores.push({ ...memory, place: { table, region } });
       for (const family of table.families) {
         const place = { table, region, family };
         const store = surveyFiles(sources, place, memory, now);
@@ -56,7 +56,7 @@ function surveyMemory(
   { log }: SurveySources,
   table: TableState,
   region: Region,
-): MemoryState | null {
+): MemstoreState | null {
   if (region.memstoreCells === 0) return null;
   const oldest = region.stores
     .flatMap(({ memstores }) => memstores)
@@ -74,8 +74,8 @@ function surveyMemory(
 function surveyFiles(
   sources: SurveySources,
   place: FilePlace,
-  memory: MemoryState | null,
-  now: Occasion,
+  memory: MemstoreState | null,
+  now: PassContext,
 ): StoreState | null {
   const { manifest, background, settings } = sources;
   const { table, region, family } = place;
@@ -163,7 +163,7 @@ function surveyLog({ log, background, readPoint }: SurveySources): RetainedState
   return [{ kind: 'wal', target: '', bytes, untilMs, heldBy: null }];
 }
 
-function surveyArchive({ archive, oracle }: SurveySources, now: Occasion): RetainedState[] {
+function surveyArchive({ archive, oracle }: SurveySources, now: PassContext): RetainedState[] {
   const { enable_feature_binlog: hasBinlog, binlog_ttl_seconds: ttlSeconds } = oracle.knobs;
   const tso = archive.nextPrunedTso();
   if (tso === null) return [];

@@ -7,7 +7,7 @@ import { lastRowMs } from '../commit/row_times.ts';
 import type { Catalog } from '../state/catalog.ts';
 
 /** The greatest TSO in log and manifest. */
-export function lastStamp(manifest: Manifest, logged: bigint): bigint {
+export function findLastTso(manifest: Manifest, logged: bigint): bigint {
   let last = logged;
   const raise = (tso: bigint | null): void => {
     if (tso !== null && tso > last) last = tso;

@@ -56,7 +56,7 @@ import { recordedNames, sweepStoreFiles, sweepTmp } from './sweep.ts';
 import { fillReserve, probePath } from '../state/reserve.ts';
 import { SILENT } from '../logger.ts';
 import type { Logger } from '../logger.ts';
-import { lastStamp, passRecoveredRows } from './last_stamp.ts';
+import { findLastTso, passRecoveredRows } from './last_stamp.ts';
 import { forgetUnsynced } from '../install/late_sync.ts';
 import { Nonces } from '../commit/nonces.ts';
 import { settingsOf } from '../options.ts';
@@ -246,7 +246,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
   };
   const recovered = await replayLog(opened, logOptions, replay);
   const readPoint = new ReadPoint();
-  const lastTso = lastStamp(manifest, joinHalves(recovered.lastHigh, recovered.lastLow));
+  const lastTso = findLastTso(manifest, joinHalves(recovered.lastHigh, recovered.lastLow));
   readPoint.start(highOf(lastTso), lowOf(lastTso));
   // Data without an oracle state means that the state was lost, so save it before the first commit.
   if (manifest.oracle === null && lastTso === 0n) await inManifest(manifest).save(FRESH_ORACLE);

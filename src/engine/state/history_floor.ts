@@ -49,23 +49,23 @@ export class HistoryFloor {
   /**
    * Returns the oldest TSO in the retention, capped at the read point, which is always readable.
    */
-  #promised(nowMs: number = this.#nowMs()): bigint {
+  #retentionStart(nowMs: number = this.#nowMs()): bigint {
     const oldestMs = Math.max(0, nowMs - this.#retentionMs);
-    const promised = tsoFrom(oldestMs);
+    const retentionStart = tsoFrom(oldestMs);
     const { high, low } = this.#readPoint;
     const readPoint = joinHalves(high, low);
-    return promised < readPoint ? promised : readPoint;
+    return retentionStart < readPoint ? retentionStart : readPoint;
   }
 
   /** Returns the TSO up to which history may be deleted, because no reader may ask for it. */
   disposable(confirmedMs?: number): bigint {
     // The store's time is never before its last commit, even if the clock was wrong then.
     const committedMs = physicalMsOf(this.#readPoint.appliedTso);
-    const promised = this.#promised(
+    const retentionStart = this.#retentionStart(
       confirmedMs === undefined ? undefined : Math.max(confirmedMs, committedMs),
     );
     const need = this.#pins.oldest(confirmedMs);
-    return need !== null && need.tso < promised ? need.tso : promised;
+    return need !== null && need.tso < retentionStart ? need.tso : retentionStart;
   }
 
   /** As `disposable` when space is short: only pins and holds count, not the retention. */
@@ -91,7 +91,7 @@ export class HistoryFloor {
   /** Throws SnapshotTooOld if a read as of `tso` would miss something. */
   check(tableId: number | null, tso: bigint, tableName: string): void {
     // The store's floor covers only tables whose records are gone. Other tables have their own.
-    if (tso >= this.#promised() && tso >= this.of(tableId)) return;
+    if (tso >= this.#retentionStart() && tso >= this.of(tableId)) return;
     const earliest = this.earliest(tableId);
     if (tso >= earliest) return;
     // A table that existed at a pinned TSO is never forgotten (`checkNotPinned`). If the store's
@@ -107,7 +107,7 @@ export class HistoryFloor {
    * to delete. Call it synchronously with `raise`. `cause` is why the history cannot be kept.
    */
   checkNotPinned(table: { name: string; createdTso: bigint }, cause?: unknown): void {
-    const pin = this.#pins.promisedFrom(table.createdTso);
+    const pin = this.#pins.findPinFrom(table.createdTso);
     if (pin === null) return;
     throw new DoNotRetryIOException(
       `Table ${table.name} stays as it is: its history would be lost, and ${pin.owner} pins it at TSO ${tsoText(pin.tso)}`,
@@ -117,7 +117,7 @@ export class HistoryFloor {
 
   /** Returns whether a snapshot pins a TSO at which the table existed. */
   isPinned(table: { createdTso: bigint }): boolean {
-    return this.#pins.promisedFrom(table.createdTso) !== null;
+    return this.#pins.findPinFrom(table.createdTso) !== null;
   }
 
   /** Returns the highest floor. All history at or above it is intact. */

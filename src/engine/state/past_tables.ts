@@ -263,7 +263,7 @@ function pastFamily(region: Region, { id, settings }: FamilyState): ReadableFami
 }
 
 /** Returns the edits that remove every record of a table. */
-export function recordsOfTable(manifest: Manifest, tableId: number): Edit[] {
+export function buildTableRemovals(manifest: Manifest, tableId: number): Edit[] {
   const edits: Edit[] = [remove('table', tableId), remove('setting', floorSetting(tableId))];
   const schemas = manifest.get('table', tableId)?.schemas ?? [];
   const familyIds = new Set(schemas.flatMap((version) => Object.values(version.familyIds)));

@@ -72,7 +72,7 @@ export interface OldestNeed {
 /** A pin, hold, scan or transaction. */
 export interface HistoryNeed extends OldestNeed {
   /** False for a scan or a transaction, which ends by itself. */
-  readonly isPromised: boolean;
+  readonly isPin: boolean;
   /** Set only for a named pin. */
   readonly name?: string;
 }
@@ -123,8 +123,8 @@ export class Pins {
    * Returns a snapshot or manifest hold at or after `tso`, or null. Scans and transactions do not
    * count.
    */
-  promisedFrom(tso: bigint): OldestNeed | null {
-    for (const need of this.#needs()) if (need.isPromised && need.tso >= tso) return need;
+  findPinFrom(tso: bigint): OldestNeed | null {
+    for (const need of this.#needs()) if (need.isPin && need.tso >= tso) return need;
     return null;
   }
 
@@ -145,16 +145,16 @@ export class Pins {
   *#needs(nowMs: number = this.#nowMs()): Generator<HistoryNeed> {
     for (const hold of this.#holds) {
       const { tso, owner, isSnapshot } = hold;
-      if (hold.isLive(nowMs)) yield { tso, owner, isPromised: isSnapshot };
+      if (hold.isLive(nowMs)) yield { tso, owner, isPin: isSnapshot };
       else hold.release();
     }
     for (const record of this.#manifest.all('snapshot')) {
       if (!isLivePin(record, nowMs)) continue;
       const { tso, name } = record;
-      yield { tso, owner: `snapshot ${name}`, isPromised: true, name };
+      yield { tso, owner: `snapshot ${name}`, isPin: true, name };
     }
     for (const { tso, owner, expiresMs } of this.#manifest.all('hold')) {
-      if (expiresMs === null || nowMs <= expiresMs) yield { tso, owner, isPromised: true };
+      if (expiresMs === null || nowMs <= expiresMs) yield { tso, owner, isPin: true };
     }
   }
 

@@ -82,20 +82,20 @@ export class RowIntents {
 
   /** Waits, `txn_intent_wait_ms` at most, until the row has no intent. Throws RowLockedByTransaction. */
   async free(row: Uint8Array): Promise<void> {
-    let isLate = false;
-    let late: () => void = () => undefined;
-    const timeout = new Promise<void>((resolve) => (late = resolve));
+    let hasTimedOut = false;
+    let onTimeout: () => void = () => undefined;
+    const timeout = new Promise<void>((resolve) => (onTimeout = resolve));
     const timer = this.#timers.after(
       this.#waitMs(),
       () => {
-        isLate = true;
-        late();
+        hasTimedOut = true;
+        onTimeout();
       },
       true,
     );
     try {
       for (let held = this.#find(row); held !== undefined; held = this.#find(row)) {
-        if (isLate) {
+        if (hasTimedOut) {
           throw new RowLockedByTransaction(
             `row '${toStringBinary(row)}' is locked by the prepared transaction ${held.intent.label}`,
           );

@@ -44,7 +44,7 @@ export interface FilePlace {
   readonly family: FamilyState;
 }
 
-type Borders = Pick<Region, 'startKey' | 'endKey'>;
+type KeyRange = Pick<Region, 'startKey' | 'endKey'>;
 
 /** The fields of a file's record that do not follow from its content. */
 type Placement = 'id' | 'tableId' | 'regionId' | 'familyId' | 'path' | 'addedTso';
@@ -84,7 +84,7 @@ export class StoreFiles {
   readonly #removals = new Set<Promise<void>>();
   readonly #open = new Set<StoreFile>();
   /** The reference count of each physical file, by path. Store files and holds count. */
-  readonly #users = new Map<string, number>();
+  readonly #refCounts = new Map<string, number>();
   #loadingChecksums: Promise<void> | null = null;
 
   private constructor(deps: {
@@ -155,7 +155,7 @@ export class StoreFiles {
   make(
     records: readonly FileRecord[],
     settings: FamilySettings,
-    region: Borders,
+    region: KeyRange,
   ): Pick<Store, 'files' | 'history'> {
     const files: StoreFile[] = [];
     const history: HistoryFile[] = [];
@@ -181,7 +181,7 @@ export class StoreFiles {
     });
   }
 
-  #makeFile(record: FileRecord, settings: FamilySettings, region: Borders): StoreFile {
+  #makeFile(record: FileRecord, settings: FamilySettings, region: KeyRange): StoreFile {
     void this.#loadChecksums();
     const { stamp } = record;
     const { fromRow, toRow } = rowsOf(record, region);
@@ -213,21 +213,21 @@ export class StoreFiles {
       this.#context,
     );
     this.#open.add(file);
-    this.#use(file.info.path);
+    this.#ref(file.info.path);
     return file;
   }
 
-  #use(path: string): void {
-    this.#users.set(path, (this.#users.get(path) ?? 0) + 1);
+  #ref(path: string): void {
+    this.#refCounts.set(path, (this.#refCounts.get(path) ?? 0) + 1);
   }
 
   /** Drops a reference. Returns true if it was the last and no manifest record names the file. */
-  #unuse(path: string): boolean {
-    const users = (this.#users.get(path) ?? 0) - 1;
-    invariant(users >= 0, 'a file is given up as often as it is used', users);
-    if (users > 0) this.#users.set(path, users);
-    else this.#users.delete(path);
-    return users === 0 && !this.#isNamed(this.#layout.relative(path));
+  #unref(path: string): boolean {
+    const refCount = (this.#refCounts.get(path) ?? 0) - 1;
+    invariant(refCount >= 0, 'a file is given up as often as it is used', refCount);
+    if (refCount > 0) this.#refCounts.set(path, refCount);
+    else this.#refCounts.delete(path);
+    return refCount === 0 && !this.#isNamed(this.#layout.relative(path));
   }
 
   /** Whether a table, history, clone or snapshot names the file, or may name it at the next open. */
@@ -245,7 +245,7 @@ export class StoreFiles {
 
   /** Returns whether a version, a reader or a hold keeps the file at this absolute path. */
   isInUse(path: string): boolean {
-    return this.#users.has(path);
+    return this.#refCounts.has(path);
   }
 
   /** Waits for the removals of retired files that are under way. */
@@ -259,9 +259,9 @@ export class StoreFiles {
    */
   hold(paths: readonly string[]): () => Promise<void> {
     const held = paths.map((path) => this.#layout.resolve(path));
-    for (const path of held) this.#use(path);
+    for (const path of held) this.#ref(path);
     return async () => {
-      for (const path of held) if (this.#unuse(path)) await this.#env.fs.remove(path);
+      for (const path of held) if (this.#unref(path)) await this.#env.fs.remove(path);
     };
   }
 
@@ -368,7 +368,7 @@ export class StoreFiles {
     try {
       this.#open.delete(file);
       await file.close();
-      if (!this.#unuse(file.info.path)) return;
+      if (!this.#unref(file.info.path)) return;
       await this.#env.fs.remove(file.info.path);
       // A file that came back after a power cut would stay in lost+found for good.
       await this.syncFolderOf(file.info.path);
@@ -399,7 +399,7 @@ export function liveRecords(manifest: Manifest, regionId: number): FileRecord[] 
 /** The rows of its physical file that a record stands for; empty bounds are open. */
 export function rowsOf(
   record: FileRecord,
-  region: Borders,
+  region: KeyRange,
 ): { readonly fromRow: Uint8Array; readonly toRow: Uint8Array } {
   if (record.reference !== null) return record.reference;
   if (!record.flags.includes(PART_FLAG)) return { fromRow: NO_KEY, toRow: NO_KEY };

@@ -196,8 +196,8 @@ export const MUTANTS = [
   {
     name: 'a pin holds nothing',
     file: 'src/engine/state/history_floor.ts',
-    from: 'return need !== null && need.tso < promised ? need.tso : promised;',
-    to: 'return promised;',
+    from: 'return need !== null && need.tso < retentionStart ? need.tso : retentionStart;',
+    to: 'return retentionStart;',
   },
   {
     name: 'merged history forgets when its cells were dropped',
