@@ -58,7 +58,7 @@ export interface TransactionHost extends Host {
 
 /** The engine as backups, restores and forks see it. */
 export interface BackupHost extends Host {
-  /** Null for a store in memory. */
+  /** Null for a store in memory that has no change feed. */
   readonly log: Readonly<Pick<LogWriter, 'endPlace' | 'syncedPlace'>> | null;
   readonly past: { readonly floors: Pick<HistoryFloor, 'of'> };
   readonly files: Pick<StoreFiles, 'hold' | 'nativeChecksums'>;
@@ -83,7 +83,7 @@ export interface BackupHost extends Host {
 
 /** The engine as the change feed and its remote readers see it. */
 export interface FeedHost extends Host {
-  /** Null for a store in memory. */
+  /** Null for a store in memory that has no change feed. */
   readonly log: Readonly<Pick<LogWriter, 'syncedPlace' | 'skippedCount'>> | null;
   readonly pins: Pick<Pins, 'hold' | 'list' | 'checkFree' | 'plan' | 'release'>;
   readonly past: Readonly<Pick<PastTables, 'dropped' | 'asOf'>> & {

@@ -81,7 +81,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly manifest: Manifest;
   readonly readPoint: ReadPoint;
   readonly oracle: Oracle;
-  /** Null for a store in memory. */
+  /** Null for a store in memory that has no change feed. */
   readonly log: LogWriter | null;
   readonly catalog: Catalog;
   readonly nonces: Nonces;
