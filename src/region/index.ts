@@ -6,7 +6,7 @@ export { MutationBuffer, POOLED_SIZE_MAX, hashBytes } from './mutation_buffer.ts
 export type { OldCells } from './mutation_buffer.ts';
 export { RowLocks } from './row_locks.ts';
 export { Store } from './store.ts';
-export type { HistoryFile, SourceWishes } from './store.ts';
+export type { HistoryFile, SourceOptions } from './store.ts';
 export { cutDeadRanges } from './dead/cut.ts';
 export type { Skippable } from './dead/skipper.ts';
 export { OwnFamily, overlay } from './own/own_family.ts';

@@ -58,7 +58,7 @@ export class Region {
   /**
    * Raises the newest TSO for cells that arrived in files. The memstores may have later commits.
    */
-  loadedAt(high: number, low: number): void {
+  raiseNewestTso(high: number, low: number): void {
     if (high < this.newestHigh || (high === this.newestHigh && low < this.newestLow)) return;
     this.newestHigh = high;
     this.newestLow = low;

@@ -24,7 +24,7 @@ export interface HistoryFile {
   readonly dropsByCell: boolean;
 }
 
-export interface SourceWishes {
+export interface SourceOptions {
   /** The read point, in halves. */
   readonly high: number;
   readonly low: number;
@@ -120,7 +120,7 @@ export class Store {
   }
 
   /** Fresh cursors, the newest first. The caller closes them. */
-  sources(options: SourceWishes): CellSource[] {
+  sources(options: SourceOptions): CellSource[] {
     const { points, cacheBlocks, window, hash = null, tally = null } = options;
     const sources: CellSource[] = [this.memstore.cursor()];
     for (const memstore of this.frozen) sources.push(memstore.cursor());

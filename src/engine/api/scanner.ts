@@ -72,7 +72,7 @@ export class EmbeddedScanner implements PageSource {
     this.#engine.checkOpen();
     this.#moment ??= await this.#begin();
     this.#engine.pins.renew(this.#hold!);
-    batch.takeRoomOf(this.#engine.reads.spareRoom);
+    batch.takeFreeSpaceOf(this.#engine.reads.spareRoom);
     while (!this.#isClosed) {
       this.#check();
       const scanner = this.#current ?? this.#nextRegion(this.#moment);
@@ -83,7 +83,7 @@ export class EmbeddedScanner implements PageSource {
       if (state === WAIT) await scanner.load();
       else if (state === END) this.#endRegion(scanner);
       if (batch.size >= count || batch.bytes >= bytesMax || this.#isClosed) break;
-      if (state !== WAIT && (batch.size === 0 || batch.isTired))
+      if (state !== WAIT && (batch.size === 0 || batch.isAtExaminedLimit))
         await this.#engine.env.timers.sleep(0);
     }
     return paced(this.#engine.env.timers, this.#take());
@@ -139,7 +139,7 @@ export class EmbeddedScanner implements PageSource {
       if (!result.partial) this.#rowsLeft--;
     }
     batch.clear();
-    this.#engine.reads.spareRoom.takeRoomOf(batch);
+    this.#engine.reads.spareRoom.takeFreeSpaceOf(batch);
     if (this.#rowsLeft <= 0) this.close();
     return results;
   }

@@ -104,7 +104,7 @@ export class VersionSwap {
       swapped.regions.push(region);
       const stamps = (edits.added.get(region.id) ?? []).flatMap(({ stamp }) => stamp ?? []);
       for (const { writeNumber } of stamps)
-        region.loadedAt(highOf(writeNumber), lowOf(writeNumber));
+        region.raiseNewestTso(highOf(writeNumber), lowOf(writeNumber));
       if (stamps.length > 0) swapped.loaded.push({ table, region });
     }
   }
@@ -126,7 +126,7 @@ export class VersionSwap {
       }
       const region = loadRegion(this.#deps, regionRecord, described.families, record.schemas);
       // Transactions that began earlier must check the cells that it takes over.
-      region.loadedAt(readPoint.appliedHigh, readPoint.appliedLow);
+      region.raiseNewestTso(readPoint.appliedHigh, readPoint.appliedLow);
       created.push(region);
       return region;
     });

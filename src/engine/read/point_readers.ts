@@ -1,11 +1,11 @@
 /** The one factory of point readers, so that every read of a single row has the row size limit. */
 import { NEWEST } from '../../cell/index.ts';
 import { FileWindow, PointReader } from '../../region/index.ts';
-import type { PointStoreDependencies, SourceWishes } from '../../region/index.ts';
+import type { PointStoreDependencies, SourceOptions } from '../../region/index.ts';
 import type { ReadableFamily } from '../state/past_tables.ts';
 
 /** Sources for seeks to single rows of the newest state. */
-export const POINTS_NOW: SourceWishes = {
+export const POINTS_NOW: SourceOptions = {
   high: NEWEST,
   low: NEWEST,
   points: true,
@@ -26,7 +26,7 @@ export function openPointReader(
 }
 
 /** Opens the sources of one family for a point reader, which sets their window before each seek. */
-export function pointStoreOf(store: ReadableFamily, wishes: SourceWishes): PointStoreDependencies {
+export function pointStoreOf(store: ReadableFamily, wishes: SourceOptions): PointStoreDependencies {
   const window = new FileWindow();
   const { high, low, points, cacheBlocks, hash = null, tally = null } = wishes;
   return {

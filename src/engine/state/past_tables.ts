@@ -15,7 +15,7 @@ import {
 } from '../../model/index.ts';
 import type { FamilySettings, TableDescription, TableSettings } from '../../model/index.ts';
 import { Region, Store } from '../../region/index.ts';
-import type { RegionVersion, Skippable, SourceWishes } from '../../region/index.ts';
+import type { RegionVersion, Skippable, SourceOptions } from '../../region/index.ts';
 import { familiesOf, loadTable } from './load_versions.ts';
 import type { Catalog } from './catalog.ts';
 import type { HistoryFloor } from './history_floor.ts';
@@ -27,7 +27,7 @@ import { tsoText } from './tso_text.ts';
 /** A family of a region as a reader sees it. */
 export interface ReadableFamily extends Skippable {
   readonly settings: FamilySettings;
-  sources(wishes: SourceWishes): CellSource[];
+  sources(wishes: SourceOptions): CellSource[];
 }
 
 /** A region as a reader sees it: a `Region` or a `PastRegion`. */
@@ -257,7 +257,7 @@ class PastRegion implements ReadableRegion {
 
 function pastFamily(region: Region, { id, settings }: FamilyState): ReadableFamily {
   // A dropped family without files has left no store.
-  const sources = (wishes: SourceWishes): CellSource[] =>
+  const sources = (wishes: SourceOptions): CellSource[] =>
     (region.current.storeOf(id) ?? Store.empty(id, settings)).sources(wishes);
   return { settings, sources };
 }

@@ -20,7 +20,7 @@ import { DEAD_STREAK_MIN } from '../dead/skipper.ts';
 import type { Skippable } from '../dead/skipper.ts';
 import type { Region } from '../region.ts';
 import type { ReadMoment } from '../scan/selection.ts';
-import type { SourceWishes, Store } from '../store.ts';
+import type { SourceOptions, Store } from '../store.ts';
 import { SortedCells } from './sorted_cells.ts';
 import type { OwnCell, SortedCellsCursor } from './sorted_cells.ts';
 
@@ -30,7 +30,7 @@ export type OverlaidStore = Skippable & Pick<Store, 'settings' | 'sources'>;
 /** Returns the store under these cells, with its own dead ranges. */
 export function overlay(store: Store, ownWrites: Skippable['ownWrites']): OverlaidStore {
   if (!ownWrites) return store;
-  const sources = (options: SourceWishes): CellSource[] => [
+  const sources = (options: SourceOptions): CellSource[] => [
     ownWrites.cursor(),
     ...store.sources(options),
   ];

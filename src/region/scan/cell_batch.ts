@@ -144,8 +144,7 @@ export class CellBatch {
     );
   }
 
-  /** Whether the step has looked at as many cells as it may. */
-  get isTired(): boolean {
+  get isAtExaminedLimit(): boolean {
     return this.examined >= this.#examinedMax;
   }
 
@@ -412,7 +411,7 @@ export class CellBatch {
    * Takes over the unused end of the other batch's chunk, if that has more room than its own. Does
    * nothing while either batch holds cells.
    */
-  takeRoomOf(other: CellBatch): void {
+  takeFreeSpaceOf(other: CellBatch): void {
     if (this.size + this.openCells + other.size + other.openCells > 0) return;
     // An oversized chunk must be freed together with the row that it was allocated for.
     if (other.#chunkSize > this.#chunkSizeMax) return;

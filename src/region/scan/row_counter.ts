@@ -66,7 +66,7 @@ export class RowCounter {
   next(): SourceState {
     this.#work.begin(STEP, Infinity);
     while (this.rows < this.#spec.limit) {
-      if (this.#work.isTired) return READY;
+      if (this.#work.isAtExaminedLimit) return READY;
       const state = this.#familyAt < 0 ? this.#toNextRow() : this.#judgeRow();
       if (state !== READY) return state;
     }

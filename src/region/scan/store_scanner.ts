@@ -391,7 +391,7 @@ export class StoreScanner {
         if (state === END || !this.#isInRow(this.source.cell)) return this.#rowDone(state);
         this.#move = STAY;
       }
-      if (batch.isTired) return ROW_PAUSE;
+      if (batch.isAtExaminedLimit) return ROW_PAUSE;
       batch.examined++;
       const cell = this.#inRuns ? this.runs.cell : this.source.cell;
       if (!this.#isVisible(cell)) {

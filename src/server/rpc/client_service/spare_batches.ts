@@ -17,7 +17,7 @@ export class SpareBatches {
   take(layout: CellLayout): CellBatch {
     const batch = new CellBatch(CHUNK_BYTES_MAX, layout);
     const spare = this.#spares.pop();
-    if (spare !== undefined) batch.takeRoomOf(spare);
+    if (spare !== undefined) batch.takeFreeSpaceOf(spare);
     return batch;
   }
 
@@ -27,7 +27,7 @@ export class SpareBatches {
     batch.reset();
     batch.rewind();
     const spare = new CellBatch(CHUNK_BYTES_MAX);
-    spare.takeRoomOf(batch);
+    spare.takeFreeSpaceOf(batch);
     this.#spares.push(spare);
   }
 }
