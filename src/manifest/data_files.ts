@@ -1,10 +1,10 @@
-/** What `data/` shows without the manifest: store files, and which tables were cloned. */
+/** Finds store files and cloned tables by listing `data/`, without the manifest. */
 import { type FileSystem, IoException, listIfPermitted, parentOf } from '../io/index.ts';
 import { nameOnDisk } from './disk_names.ts';
 import { type DataLayout, DEFAULT_NAMESPACE, tablePath } from './layout.ts';
 import type { ManifestReader } from './state.ts';
 
-/** On disk: an empty folder in the folder of a table that has files of another table. */
+/** On disk: the name of an empty subfolder that marks a table as using another table's files. */
 const CLONE_MARK = 'cloned';
 const ANY = /^/;
 /** data/<namespace>/<table>/<region>/<family>/<file> */

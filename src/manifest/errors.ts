@@ -1,6 +1,8 @@
 import { StoreException } from '../io/index.ts';
 
-/** A sync or a switch of the manifest failed: it takes no more edits until the next open; `cause` is what failed. */
+/**
+ * A write or sync of the manifest failed (see `cause`). It accepts no edits until the next open.
+ */
 export class ManifestFailedException extends StoreException {
   readonly code: string = 'ManifestFailedException';
   readonly retryable: boolean = false;

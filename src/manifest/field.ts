@@ -1,8 +1,8 @@
 /**
- * Fields of manifest records: how a value of one type becomes a MessagePack value and comes back. MessagePack as
- * msgpack-lite writes it loses -0, undefined, functions, lone surrogates and integers above 2^53 without a word, so every
- * value is checked on both sides of the disk: `pack` asserts (our own code made the value), `unpack` throws
- * `FieldMismatch` (the bytes came from outside).
+ * Codecs between the fields of manifest records and MessagePack values. msgpack-lite silently loses
+ * -0, undefined, functions, lone surrogates and integers above 2^53, so every value is checked both
+ * on write and on read. `pack` asserts, because our own code made the value. `unpack` throws
+ * `FieldMismatch`, because the bytes came from disk.
  */
 import { invariant, isBytes } from '../io/index.ts';
 
@@ -16,7 +16,7 @@ export class UnknownFields extends Error {
   override readonly name = 'UnknownFields';
 }
 
-/** One field. `missing` stands for a field that older records do not have. */
+/** The codec of one field. `missing` is the default for older records that lack the field. */
 export interface Field<T> {
   pack(value: T): unknown;
   unpack(raw: unknown): T;
@@ -84,12 +84,12 @@ export const text: Field<string> = {
   },
 };
 
-/** Bytes. The decoded ones belong to the record; a packed value is copied when it is encoded. */
+/** Bytes. `pack` does not copy them; the encoder does. Decoded bytes are owned by the record. */
 export const bytes: Field<Uint8Array> = {
   pack(value) {
     invariant(isBytes(value), 'bytes are a Uint8Array');
     if (Buffer.isBuffer(value)) return value;
-    // A plain Uint8Array would be written as something else (msgpack-lite).
+    // msgpack-lite writes only a Buffer as `bin`, not a plain Uint8Array.
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   },
   unpack(raw) {
@@ -98,7 +98,7 @@ export const bytes: Field<Uint8Array> = {
   },
 };
 
-/** One of a few words. The words are on disk. */
+/** Returns the codec of a string enum. The strings themselves are stored on disk. */
 export function oneOf<T extends string>(...words: readonly T[]): Field<T> {
   const known = (value: unknown): value is T => words.some((word) => word === value);
   return {
@@ -152,8 +152,8 @@ export function added<T>(field: Field<T>, value: T): Field<T> {
 }
 
 /**
- * An object as a list of its fields' values, in the order in which they are written here: that order is on disk. New
- * fields go to the end, `added`; fields are never removed.
+ * Returns a codec that stores an object as the list of its values, in the order of `fields`. That
+ * order is part of the format: append new fields with `added`, and never remove one.
  */
 export function struct<T extends object>(fields: {
   readonly [K in keyof T]-?: Field<T[K]>;

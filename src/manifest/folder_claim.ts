@@ -1,6 +1,6 @@
 /**
- * Lets only one data folder write to a folder that several reach through symbolic links, as the
- * copies of `cp -a` do. The store's id cannot tell them apart, because it is copied too.
+ * Copies of a data folder (`cp -a`) may share a subfolder through a symbolic link. A claim lets
+ * only one of them write to it. The store's id cannot tell them apart, because it is copied too.
  *
  *     place                            content
  *     setting folder.claim             JSON `{path, count}`: the data folder at its last open
@@ -75,7 +75,7 @@ export class FolderClaim {
     layout: DataLayout,
     readState: () => Promise<ManifestReader | null>,
   ): Promise<FolderClaim> {
-    // Judged before the locks too, so that a refused copy creates nothing.
+    // Verify before locking too, so that a refused copy creates no lock files.
     const claim = await FolderClaim.verify(fs, layout, readState);
     try {
       for (const shared of claim.#shared) await claim.#lock(shared);
@@ -87,7 +87,10 @@ export class FolderClaim {
     return claim;
   }
 
-  /** Returns the edits that spare a new store without links the commit of `renew`. */
+  /**
+   * Returns the claim as an initial edit of a new store, which saves `renew` a commit. Returns no
+   * edit if the store has linked folders.
+   */
   firstEdits(): Edit[] {
     if (this.#path === null || this.#shared.length > 0) return [];
     return [put('setting', { name: SETTING, value: this.#nextClaim(undefined) })];

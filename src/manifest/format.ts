@@ -14,13 +14,14 @@
  *     offset  size  field of a record, which starts at a multiple of 8
  *          0     4  magic        "MREC"
  *          4     4  length       bytes of payload, 1 … RECORD_LENGTH_MAX
- *          8     4  crc          CRC-32C of the place, then of bytes 0 … 7, then of 12 … end of padding
+ *          8     4  crc          CRC-32C of the position, then of bytes 0 … 7, then of 12 … end of padding
  *         12     1  kind         1 checkpoint, 2 edits
  *         13     3  0
  *         16     8  syncedTo     bytes of this file known to be on the disk when the record was written
  *         24     n  payload      MessagePack: a list of edits (state.ts)
  *                   zeros to the next multiple of 8
- *   The place that the crc covers is {generation, 4 bytes; offset in the file, 8 bytes}: old bytes never pass for new.
+ *   The position is {generation, 4 bytes; offset in the file, 8 bytes}, so a stale record from
+ *   another file or offset fails its checksum.
  *   Let S be the greatest syncedTo of CURRENT and of all whole records. Damage or an end below S: CorruptionException.
  *   Damage at or beyond S is a torn tail: the file ends there. One record is applied whole or not at all.
  *
@@ -73,13 +74,13 @@ const RECORD_SYNCED_TO_AT = 16;
 const PLACE_SIZE = 12;
 const TWO_32 = 0x1_0000_0000;
 
-/** Who a manifest file belongs to. `storeId` is 32 hex digits. */
+/** The generation and store of a manifest file. `storeId` is 32 hex digits. */
 export interface FileIdentity {
   readonly generation: number;
   readonly storeId: string;
 }
 
-/** What CURRENT says. */
+/** The content of CURRENT. */
 export interface CurrentPointer extends FileIdentity {
   readonly syncedTo: number;
 }
@@ -121,7 +122,7 @@ function putIdentity(buf: Buffer, magic: string, identity: FileIdentity): void {
   buf.write(identity.storeId, STORE_ID_AT, 'hex');
 }
 
-/** Checks magic, checksum and version, in this order, and gives who the file belongs to. */
+/** Checks magic, checksum and version, in this order, and returns the file's identity. */
 function readIdentity(
   buf: Uint8Array,
   path: string,
@@ -249,7 +250,6 @@ export function wholeRecords(
   return records;
 }
 
-/** What a scan of a manifest file found. */
 export interface RecordScan {
   readonly records: readonly RecordSpan[];
   /** End of the last whole record in sequence. */
@@ -259,8 +259,8 @@ export interface RecordScan {
 }
 
 /**
- * Finds the records of a file by the rule above. `syncedTo` is what CURRENT knows. Throws CorruptionException, naming the
- * first damaged offset, if that lies below S.
+ * Returns the records up to the first damage or the end. `known.syncedTo` comes from CURRENT.
+ * Throws CorruptionException, with the offset, if they end below the greatest `syncedTo`.
  */
 export function scanRecords(
   buf: Uint8Array,
@@ -277,7 +277,7 @@ export function scanRecords(
     syncedTo = Math.max(syncedTo, record.syncedTo);
     at = record.nextAt;
   }
-  // Whole records behind the damage tell how far the file was synced.
+  // Intact records after the damage show how far the file was synced.
   for (const record of wholeRecords(buf, known.generation, at)) {
     syncedTo = Math.max(syncedTo, record.syncedTo);
   }

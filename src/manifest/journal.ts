@@ -1,6 +1,6 @@
 /**
- * Carries batches of edits to the disk, and replaces a record file that has outgrown the state by a new one that starts with
- * a checkpoint. Knows nothing of when a batch is applied: that is the manifest's.
+ * Appends batches of edits to the manifest's record file, and replaces an oversized file with a new
+ * one that starts with a checkpoint. `Manifest` decides when a batch is applied in memory.
  */
 import {
   CorruptionException,
@@ -23,10 +23,13 @@ import {
 } from './record_file.ts';
 import { type AnyEdit, packEdit, unpackEdit } from './state.ts';
 
-/** Edits in one checkpoint record: about 2 ms of encoding, after which others get their turn. */
+/** Edits per checkpoint record: about 2 ms of encoding before the event loop runs again. */
 const CHECKPOINT_CHUNK = 100;
 
-/** Commits, and the edits of a checkpoint, share a record up to so many bytes: what fits one alone never fails for its neighbours. */
+/**
+ * The size up to which commits, or the edits of a checkpoint, are combined into one record. A
+ * larger one gets its own record, so combining never exceeds the record size limit.
+ */
 export const SHARED_BYTES_MAX: number = 1 << 22;
 
 /** The edits of a record. Throws CorruptionException naming its place, or NewerVersionException. */
@@ -48,7 +51,7 @@ export function decodeEdits(
   }
 }
 
-/** All edits of a found file, in order. */
+/** Yields all edits of a record file, in order. */
 export function* editsOf(packer: Packer, found: FoundFile): Generator<AnyEdit> {
   for (const { at, payloadAt, payloadLength } of found.records) {
     const payload = found.buf.subarray(payloadAt, payloadAt + payloadLength);
@@ -57,8 +60,8 @@ export function* editsOf(packer: Packer, found: FoundFile): Generator<AnyEdit> {
 }
 
 /**
- * The manifest's place on the disk. `append`, `switchTo` and `startOver` are one at a time; `writeCheckpoint` may run beside
- * `append`.
+ * The manifest's files on disk. Calls of `append`, `switchTo` and `startOver` must not overlap.
+ * `writeCheckpoint` may run concurrently with `append`.
  */
 export class Journal {
   readonly #env: Env;
@@ -69,7 +72,7 @@ export class Journal {
   #checkpointEndAt: number;
   #torn = false;
   #uncertain = false;
-  /** Edits were appended that CURRENT does not vouch for. */
+  /** Edits were appended beyond the `syncedTo` recorded in CURRENT. */
   #isAhead = false;
   #isParentSynced = true;
 
@@ -94,7 +97,7 @@ export class Journal {
     return this.#checkpointEndAt;
   }
 
-  /** Bytes of edits behind it. */
+  /** Bytes of the edits after the checkpoint. */
   get editBytes(): number {
     return this.#file.endAt - this.#checkpointEndAt;
   }
@@ -116,7 +119,10 @@ export class Journal {
     return this.#isAhead;
   }
 
-  /** A sync or a switch failed: what the next open will find is unknown, so nothing more may be written. */
+  /**
+   * True after a sync or the replacement of CURRENT failed. The state on disk is then unknown, so
+   * nothing more may be written.
+   */
   get uncertain(): boolean {
     return this.#uncertain;
   }
@@ -130,8 +136,9 @@ export class Journal {
   }
 
   /**
-   * Writes one record of edits and syncs it. DiskFullException: nothing was kept, and a later append may succeed,
-   * unless `uncertain`. Any other error: unknown what was kept.
+   * Writes one record of edits and syncs it. After DiskFullException, unless `uncertain` is set,
+   * the record was not stored and a retry may succeed. After any other error the outcome is
+   * unknown.
    */
   async append(edits: readonly unknown[], copying: { readonly mustSync: boolean }): Promise<void> {
     const payload = this.#packer.encode(edits);
@@ -174,8 +181,9 @@ export class Journal {
   }
 
   /**
-   * Goes on in `file`, after adding the batches that were appended since its checkpoint was captured. DiskFullException:
-   * the old file stays in use and the new one is gone, unless `uncertain`. Any other error: unknown which is current.
+   * Appends the batches committed since the checkpoint was captured to `file`, and makes it
+   * current. After DiskFullException, unless `uncertain` is set, the old file stays current and the
+   * new one is removed. After any other error either file may be current.
    */
   async switchTo(file: RecordFile, batches: readonly (readonly unknown[])[]): Promise<void> {
     const { fs } = this.#env;
@@ -218,7 +226,9 @@ export class Journal {
     return discard(this.#env, this.#folder, file);
   }
 
-  /** Says in CURRENT how far the file goes, so that an end cut off later is missed, and gives the file back. */
+  /**
+   * Records the file's length in CURRENT, so that a later truncation is detected, and closes it.
+   */
   async close(): Promise<void> {
     try {
       if (this.#isAhead && !this.#torn && !this.#uncertain) await this.#vouch();
@@ -233,7 +243,7 @@ export class Journal {
       await writePointer(fs, this.#folder, this.#file);
       await performSwitch(fs, this.#folder);
     } catch (error) {
-      // The old pointer names the same file and only vouches for less of it.
+      // The old CURRENT is still valid: it names the same file, with a smaller `syncedTo`.
       if (!(error instanceof StoreException)) throw error;
     }
   }

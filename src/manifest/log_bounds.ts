@@ -1,5 +1,5 @@
 /**
- * The settings with which the manifest vouches for the log.
+ * The manifest settings that record the WAL's extent, so that recovery detects lost records.
  *
  *     setting       value
  *     log.start     number of the oldest segment that recovery needs
@@ -51,7 +51,10 @@ export function acceptLogLoss(manifest: ManifestReader): Edit[] {
 /** On disk: the start of the settings that say how far a pull has copied a table. */
 export const PULL_POSITION_PREFIX = 'pull.position.';
 
-/** On disk: the tables that a repair has changed, as in its control record, until the WAL has that. */
+/**
+ * On disk: the tables that a repair has changed, in the format of its control record. The setting
+ * is kept until that record is in the WAL.
+ */
 export const REPAIRED_TABLES = 'log.repaired';
 
 /**

@@ -17,7 +17,7 @@ const PREFIX = 'lost.file/';
 export interface LostFile {
   readonly path: string;
   readonly records: readonly FileRecord[];
-  /** The file that got its whole blocks; null if there were none. */
+  /** The file into which its intact blocks were salvaged; null if there were none. */
   readonly remainder: string | null;
 }
 

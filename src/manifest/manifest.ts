@@ -38,7 +38,8 @@ import { type AnyEdit, type Edit, ManifestState, packEdit, put, remove } from '.
 
 export interface ManifestOptions {
   /**
-   * Edits beyond this and beyond the size of the last checkpoint make a new one. Default 64 KiB.
+   * A checkpoint starts when the appended edits exceed both this size and that of the last
+   * checkpoint. Default 64 KiB.
    */
   readonly checkpointAfterBytes?: number;
   /** Edits that a new store starts with. They share the sync of its first record. Default: none. */
@@ -50,13 +51,13 @@ export interface CommitOptions {
   readonly applied?: () => void;
 }
 
-/** What `takeId` counts. */
+/** The id sequences of `takeId`. */
 export type IdKind = 'table' | 'family' | 'region' | 'file';
 
 interface Waiting {
   readonly edits: readonly AnyEdit[];
   readonly packed: readonly unknown[];
-  /** Of `packed`, encoded, at most. */
+  /** An upper bound of the encoded size of `packed`. */
   readonly sizeBytes: number;
   readonly applied: (() => void) | undefined;
   /** Its batch goes into a new record file. */
@@ -73,18 +74,21 @@ interface Checkpoint {
 
 /** Some 800 renewals of the oracle's window: reading them costs an open about 10 ms. */
 const CHECKPOINT_AFTER_BYTES: number = 1 << 16;
-/** A close makes the checkpoint at this share of the limit: a store of short runs is opened often. */
+/**
+ * `close` writes a checkpoint at this share of the limit already, because short-lived programs
+ * reopen the store often.
+ */
 const CLOSE_SHARE: number = 1 / 4;
-/** At so many times the limit an open makes the checkpoint before it goes on. */
+/** Above this multiple of the limit, `open` writes a checkpoint before it returns. */
 const OVERDUE_FACTOR = 2;
-/** Commits that wait are gathered up to this many edits a record. */
+/** Pending commits are batched up to this many edits per record. */
 const BATCH_EDITS_MAX = 10_000;
-/** A commit is one record, which may have to take the store's own edit, too. */
+/** A commit must fit one record, with space left for an edit of the store record. */
 const COMMIT_BYTES_MAX: number = RECORD_LENGTH_MAX - 1024;
 
 /**
- * Reads may happen at any time and show whole commits only. `commit` may be called concurrently: commits are applied in the
- * order of the calls. One manifest a folder, guarded by the folder's lock.
+ * Reads may happen at any time and see only complete commits. Concurrent commits are applied in
+ * call order. The folder's lock ensures that only one instance is open per folder.
  */
 export class Manifest {
   readonly #journal: Journal | null;
@@ -99,8 +103,9 @@ export class Manifest {
   #checkpointFloorBytes = 0;
   #failure: ManifestFailedException | null = null;
   /**
-   * Told once, before the commit that met it is rejected, that a write or sync has failed for good. What the next open
-   * will find is then unknown, e.g. whether a family is dropped: nothing may be acknowledged that depends on it.
+   * Called once when a write or sync has failed permanently, before the affected commit is
+   * rejected. The state on disk is then unknown, such as whether a family was dropped, so no write
+   * that depends on it may be acknowledged.
    */
   onFailed: ((failure: ManifestFailedException) => void) | null = null;
   #closed = false;
@@ -130,7 +135,7 @@ export class Manifest {
     // A killed process may not have synced the rename that made the file current. A file is copied
     // only after that sync.
     if (!isCopied) for (const folder of [dir, layout.manifest]) await env.fs.syncFolder(folder);
-    // A repair cannot sync its last step, which moves its report there.
+    // A repair ends by moving its report to `lost+found`, and cannot sync that move itself.
     else if ((await env.fs.stat(lostAndFound(layout))) !== null) await env.fs.syncFolder(dir);
     const file = await openFound(env, layout.manifest, found);
     const copy = new ManifestCopy(env.fs, dir, isCopied ? found : null);
@@ -173,7 +178,7 @@ export class Manifest {
     return this.#store;
   }
 
-  /** Nothing can be written any more, and what the disk holds of the last commits is not known. */
+  /** True if the manifest accepts no more edits, and the outcome of the last commits is unknown. */
   get hasFailed(): boolean {
     return this.#failure !== null;
   }
@@ -218,7 +223,10 @@ export class Manifest {
     return this.#state.get('flushed', flushedKey(regionId, familyId))?.tso ?? null;
   }
 
-  /** A number never given before in this store, durable with the next commit: record it in an edit before it is used on disk. */
+  /**
+   * Allocates an id that is unique in this store. The allocation is durable only with the next
+   * commit, so commit an edit with the id before using it on disk.
+   */
   takeId(kind: IdKind): number {
     return this.#nextIds[kind]++;
   }
@@ -258,7 +266,8 @@ export class Manifest {
     const journal = this.#journal;
     if (journal === null) return;
     this.#refuseIfStopped();
-    // Read in the writer's turn: later, a switch that is not durable yet may have raised it.
+    // Capture the generation when the commit is applied. Later, a checkpoint that is not yet
+    // durable may have raised it.
     let generation = 0;
     await this.#enqueue([], { applied: () => void (generation = journal.generation) }, true);
     await journal.eraseBelow(generation);
@@ -284,7 +293,7 @@ export class Manifest {
     this.#refuseIfStopped();
   }
 
-  /** Waits for commits under way and gives the files back. Idempotent. */
+  /** Waits for pending commits and closes the files. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed) return;
     const journal = this.#journal;
@@ -321,7 +330,7 @@ export class Manifest {
     for (;;) {
       if (this.#checkpoint?.file != null) await this.#useCheckpoint(this.#checkpoint);
       if (this.#waiting.length === 0) {
-        this.#writer = null; // In the same step as the check: a commit that comes now starts the next writer.
+        this.#writer = null; // Atomic with the check, so the next commit starts a new writer.
         return;
       }
       const batch = this.#takeBatch();
@@ -429,7 +438,10 @@ export class Manifest {
     this.#checkpointWriter = this.#writeCheckpoint(journal, checkpoint, this.#state.capture());
   }
 
-  /** Never rejects: a failure is kept, or, when space is short, tried again once the file has doubled. */
+  /**
+   * Never rejects. On a full disk, the checkpoint is retried once the edits have doubled in size.
+   * Any other error fails the manifest.
+   */
   async #writeCheckpoint(
     journal: Journal,
     checkpoint: Checkpoint,
@@ -437,7 +449,7 @@ export class Manifest {
   ): Promise<void> {
     try {
       checkpoint.file = await journal.writeCheckpoint(edits);
-      // Also during a close, or each short run would write this checkpoint again and discard it.
+      // Install it even during `close`, or each short run would write a checkpoint and discard it.
       this.#wake();
     } catch (error) {
       this.#giveUpCheckpoint(journal, error);
@@ -506,7 +518,7 @@ export function stateOfNewStore(env: Env): ManifestState {
  */
 export async function readManifest(env: Env, dir: string): Promise<ManifestState | null> {
   const layout = new DataLayout(dir);
-  // The copy first: beside a running store it is then never newer than the manifest.
+  // Read the copy first, so that a running store cannot make it look newer than the manifest.
   const image = await readImage(env.fs, manifestCopyPath(dir));
   const found = await findCurrent(env.fs, layout.manifest);
   if (found === null) {

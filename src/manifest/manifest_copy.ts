@@ -124,13 +124,18 @@ export class ManifestCopy {
     }
   }
 
-  /** Is atomic: a prefix of the new copy would lack records that the old one had synced. */
+  /**
+   * Replaces the copy atomically, because a partial one would lack records that were synced before.
+   */
   async #rewrite(source: string, endAt: number): Promise<void> {
     const bytes = await this.#fs.readFile(source);
     await replaceFile(this.#fs, this.#path, bytes.subarray(0, endAt));
   }
 
-  /** A repair would trust a copy with an outdated catalog. Without a copy, it reports the loss. */
+  /**
+   * Cleans up after a failed update. A copy that missed a catalog change is deleted: a repair would
+   * trust it, whereas without a copy it reports the loss.
+   */
   async #discard(isOutdated: boolean): Promise<void> {
     await this.#fs.remove(`${this.#path}.new`);
     if (!isOutdated) return;

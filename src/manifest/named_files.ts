@@ -1,17 +1,19 @@
-/** The physical files that the manifest vouches for, and whether they are on the disk. */
+/** Lists the store files that the manifest references, and checks that they exist. */
 import { CorruptionException, type FileSystem } from '../io/index.ts';
 import { isHiddenTable } from '../model/index.ts';
 import type { DataLayout } from './layout.ts';
 import type { FileRecord } from './records.ts';
 import type { ManifestReader } from './state.ts';
 
-/** Files whose size is asked for at once. */
+/** The number of concurrent `stat` calls. */
 const STAT_BATCH = 64;
 
 /** On disk: the setting that marks a store file as written but not yet synced. */
 export const UNSYNCED_PREFIX = 'unsynced.';
 
-/** On disk: the setting with the oldest readable TSO of a table, or with null of the store. */
+/**
+ * On disk: the name of the setting with a table's GC horizon, or the store's if `tableId` is null.
+ */
 export const floorSetting = (tableId: number | null): string =>
   tableId === null ? 'history.floor' : `history.floor/${tableId}`;
 
@@ -47,7 +49,7 @@ export function isTransactionFile(manifest: ManifestReader, record: FileRecord):
 export const LEDGER_TABLE = 'hbase:cellar_txn';
 export const LEDGER_FAMILIES: readonly string[] = ['p', 'r'];
 
-/** What to do about a damaged file of the ledger, which no repair touches. */
+/** The advice for a damaged file of the transaction status table, which repair does not handle. */
 export const LEDGER_REMEDY =
   'restore the file from a copy and reopen the store, or export the tables and import them into a new store';
 

@@ -1,16 +1,17 @@
 /**
- * MessagePack as the manifest uses it: one value a payload, nothing behind it, no maps, floats only for integers above 2^32,
- * no extension types. msgpack-lite writes it. Reading is done here: an open reads a thousand file records of 22 fields, and
- * msgpack-lite takes most of 0.1 ms for one; and nesting is bounded here.
+ * The manifest's subset of MessagePack: exactly one value per payload, no maps, no extension types,
+ * and floats only for integers above 2^32. msgpack-lite encodes it. The decoder is our own, to
+ * bound nesting and for speed: an open may read a thousand file records of 22 fields, and
+ * msgpack-lite takes almost 0.1 ms for each.
  */
 import msgpack from 'msgpack-lite';
 import { isBytes } from '../io/index.ts';
 import { u16, u32 } from '../cell/index.ts';
 
-/** Lists in lists beyond this are not ours. */
+/** Deeper nesting is treated as corruption. */
 const DEPTH_MAX = 16;
 
-/** Encodes and decodes payloads. One a manifest: the codec object is mutable inside. */
+/** Encodes and decodes payloads. Use one per manifest, because the codec has mutable state. */
 export class Packer {
   readonly #codec: msgpack.Codec = msgpack.createCodec({ usemap: true });
 
@@ -19,7 +20,9 @@ export class Packer {
     return msgpack.encode(value, { codec: this.#codec });
   }
 
-  /** Throws an Error for what is not exactly one value of the kinds above; bytes in the result are copies. */
+  /**
+   * Decodes a payload, copying its byte strings. Throws unless it is exactly one supported value.
+   */
   decode(payload: Uint8Array): unknown {
     const reader = new Reader(payload);
     const value = reader.read(0);
@@ -28,11 +31,11 @@ export class Packer {
   }
 }
 
-/** The longest head of a value: a type and a double, or a type and a length. */
+/** The largest encoded sizes of a number and of a length prefix, each with its type byte. */
 const NUMBER_SIZE = 9;
 const LENGTH_SIZE = 5;
 
-/** Bytes that `Packer#encode` makes of the value at most, found without making them. */
+/** Returns an upper bound of the value's encoded size, without encoding it. */
 export function encodedSizeMax(value: unknown): number {
   if (typeof value === 'string') return LENGTH_SIZE + Buffer.byteLength(value);
   if (isBytes(value)) return LENGTH_SIZE + value.length;
@@ -90,7 +93,7 @@ class Reader {
     }
   }
 
-  /** Moves on by `length` bytes and gives where they start. */
+  /** Consumes `length` bytes and returns their offset. */
   #take(length: number): number {
     const at = this.at;
     if (at + length > this.#buf.length) throw new Error('the value is cut short');
@@ -122,7 +125,7 @@ class Reader {
 
   #list(length: number, depth: number): unknown[] {
     if (depth === DEPTH_MAX) throw new Error('lists are nested too deep');
-    // Each element takes a byte at least: no memory is taken for a length that cannot be.
+    // Each element takes at least one byte, so reject an impossible length before allocating.
     if (length > this.#buf.length - this.at) throw new Error('the value is cut short');
     const values: unknown[] = [];
     for (let i = 0; i < length; i++) values.push(this.read(depth + 1));

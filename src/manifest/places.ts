@@ -86,7 +86,7 @@ export async function refuseStoreInBucket(fs: FileSystem, dir: string): Promise<
 export const BACKUP_ID: RegExp = /^\d{8}T\d{9}Z-/;
 /** The file that describes a backup, in its folder. */
 export const BACKUP_MANIFEST = 'backup.json';
-/** A file with 16 hex digits by which stores know a folder of backups wherever it is mounted. */
+/** A file with 16 hex digits that identify a backup folder, wherever it is mounted. */
 export const BACKUPS_KEY_FILE = '.cellar-id';
 
 /** Throws IllegalArgumentException if `dir` is a folder of backups, or lies within a backup. */
@@ -110,7 +110,7 @@ export async function refuseBackupPlace(fs: FileSystem, dir: string): Promise<vo
 /** Returns the first entry of another program in a folder that a new store in `dir` would manage. */
 export async function findCollision(fs: FileSystem, dir: string): Promise<string | null> {
   const present = new Set((await listIfFolder(fs, dir)).map((name) => name.toLowerCase()));
-  // What an interrupted creation, or a store that lost its manifest, has there.
+  // Entries that an interrupted creation, or a store that lost its manifest, may have left.
   const own: Readonly<Record<string, RegExp>> = {
     manifest: /^(?:CURRENT|MANIFEST-\d+)(?:\.new)?$/,
     wal: /^\d{10}\.(?:wal|new|free)$/,
@@ -123,7 +123,7 @@ export async function findCollision(fs: FileSystem, dir: string): Promise<string
     const stat = present.has(name) ? await fs.stat(folder) : null;
     if (stat === null) continue;
     if (!stat.isDirectory) return folder;
-    // Content in data/ may be that of a lost manifest, which is reported as damage.
+    // data/ is not checked: it may be from a store that lost its manifest, which open reports.
     const foreign = (await fs.list(folder)).find(
       (entry) => entry !== OWNER_FOLDER && own[name]?.test(entry) === false,
     );
@@ -132,7 +132,7 @@ export async function findCollision(fs: FileSystem, dir: string): Promise<string
   return null;
 }
 
-/** Removes the spill files of the transaction `id`, or with null of all, and no other file. */
+/** Removes only the spill files of transaction `id`, or of all transactions if `id` is null. */
 export async function removeSpills(
   fs: FileSystem,
   layout: DataLayout,

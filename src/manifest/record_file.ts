@@ -101,15 +101,16 @@ export class RecordFile {
     this.#syncedTo = endAt;
   }
 
-  /** Cuts what a failed append left behind the end. */
+  /** Truncates the partial record that a failed append left. */
   async cutTail(): Promise<void> {
     await this.#handle.truncate(this.#endAt);
     await this.#handle.sync();
   }
 
   /**
-   * After a crash: what lies beyond `syncedTo` may be in the page cache only, even after a failed sync, so it is written
-   * again; what lies behind the end is cut. `tail` holds the bytes from `syncedTo` to the end.
+   * Recovers the tail after a crash. `tail` holds the bytes from `syncedTo` to `endAt`. They may
+   * exist only in the page cache, for example after a failed sync, so they are rewritten and
+   * synced. Bytes after `endAt` are truncated.
    */
   async settleTail(tail: Uint8Array, sizeBytes: number): Promise<void> {
     if (tail.length > 0) await this.#handle.write(tail, this.#syncedTo);
@@ -122,14 +123,14 @@ export class RecordFile {
   }
 }
 
-/** Writes the pointer to `file`, whose bytes are synced, beside CURRENT. Nothing has changed for a reader if this throws. */
+/** Writes CURRENT.new, pointing to `file`, which must be synced. CURRENT itself is unchanged. */
 export async function prepareSwitch(
   fs: FileSystem,
   folder: string,
   file: RecordFile,
 ): Promise<void> {
   await writePointer(fs, folder, file);
-  await fs.syncFolder(folder); // The new record file's entry, before anything names it.
+  await fs.syncFolder(folder); // The file's entry must be durable before CURRENT names it.
 }
 
 /** As `prepareSwitch`, for a file whose folder entry is durable already. */
@@ -154,7 +155,7 @@ export async function performSwitch(fs: FileSystem, folder: string): Promise<voi
   await fs.syncFolder(folder);
 }
 
-/** A record file as it was found. */
+/** A record file as read from disk, with its intact records. */
 export interface FoundFile {
   readonly path: string;
   readonly identity: FileIdentity;
@@ -214,7 +215,10 @@ export async function listOrEmpty(fs: FileSystem, folder: string): Promise<strin
   }
 }
 
-/** Without CURRENT only a creation that was interrupted before its first edit is no loss. */
+/**
+ * Throws CorruptionException for a missing CURRENT, unless the files show that the store's creation
+ * was interrupted before its first edit.
+ */
 async function refuseLostPointer(
   fs: FileSystem,
   folder: string,

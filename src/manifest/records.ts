@@ -34,7 +34,7 @@ export interface StoreRecord {
   /** Names this server to its clients: a transaction is pinned to it. */
   readonly serverId: string;
   readonly createdMs: number;
-  /** Numbers below these were given (`Manifest#takeId`). */
+  /** The next ids that `Manifest#takeId` allocates. */
   readonly nextTableId: number;
   readonly nextFamilyId: number;
   readonly nextRegionId: number;
@@ -61,7 +61,7 @@ export interface TableRecord {
   readonly name: string;
   readonly enabled: boolean;
   readonly createdTso: bigint;
-  /** Reads as of before still find the table. Null while it lives. */
+  /** Null unless the table was dropped. Reads as of an earlier TSO still find it. */
   readonly droppedTso: bigint | null;
   /** In order of their TSO; the last one holds now. */
   readonly schemas: readonly SchemaVersion[];
@@ -90,7 +90,7 @@ export interface RegionRecord {
 
 export type FileKind = 'store' | 'history' | 'staged' | 'reference';
 
-/** Stands for the stamps of all cells of a file (bulk load, staged transactions). */
+/** Overrides the write number and timestamp of a file's cells (bulk load, staged transactions). */
 export interface FileStamp {
   readonly writeNumber: bigint;
   /** For cells that asked for LATEST; null when all have explicit timestamps. */
@@ -98,8 +98,9 @@ export interface FileStamp {
 }
 
 /**
- * The rows of a physical file that a record stands for: after a split each daughter has a half of the parent's files
- * (HBase: Reference), after a merge of regions with such halves a range in the middle.
+ * The row range of a physical file that a record covers. After a split, each daughter references
+ * half of each parent file (HBase: Reference). After a merge of such regions, the range may lie in
+ * the middle of the file.
  */
 export interface FileReference {
   /** The file record that this one came from; it may be gone. */
@@ -115,7 +116,9 @@ export interface FileRecord {
   /** Null for a staged file, which belongs to its table. */
   readonly regionId: number | null;
   readonly familyId: number;
-  /** Relative to the data folder. Several records may name one physical file: it goes with the last of them. */
+  /**
+   * Relative to the data folder. Records may share a file, which is deleted with the last of them.
+   */
   readonly path: string;
   readonly kind: FileKind;
   readonly sizeBytes: number;
@@ -127,22 +130,25 @@ export interface FileRecord {
   readonly maxTimestamp: bigint;
   readonly minWriteNumber: bigint;
   readonly maxWriteNumber: bigint;
-  /** Every commit of the store up to here that was flushed lies in this file or in older ones; null for loaded files. */
+  /**
+   * All of the store's flushed commits up to this TSO are in this file or older ones. Null for
+   * loaded files.
+   */
   readonly maxFlushedTso: bigint | null;
-  /** The switch that took a history file's cells out of the live files. */
+  /** For a history file, the TSO of the version edit that dropped its cells from the live files. */
   readonly dropTso: bigint | null;
   readonly stamp: FileStamp | null;
   /** Null: the whole file, or, with flag `part`, its rows within the region's borders. */
   readonly reference: FileReference | null;
   readonly level: number;
   /**
-   * Words: `major`, `bulk`, `tags`, `unsynced`; `part`: only the rows within the borders of its region count, others of
-   * the same physical file belong to other regions.
+   * Any of `major`, `bulk`, `tags`, `unsynced` and `part`. With `part`, the record covers only the
+   * rows within its region's key range; the file's other rows belong to other regions.
    */
   readonly flags: readonly string[];
-  /** Readers at or above see the file … */
+  /** Reads at or above this TSO, and below `removedTso`, see the file. */
   readonly addedTso: bigint;
-  /** … and below this. Null while it is live. */
+  /** Null while the file is live. */
   readonly removedTso: bigint | null;
 }
 
@@ -157,20 +163,20 @@ export interface FlushedRecord {
 export interface OracleRecord {
   /** Version of the record: 1. */
   readonly v: number;
-  /** Stamps for outside use have physical parts below this; 0 when none was ever reserved. */
+  /** TSOs for external use have physical times below this; 0 if no window was ever reserved. */
   readonly windowEndMs: number;
   readonly committedTso: bigint;
-  /** Stamps may have left the process since the last calibration. */
+  /** TSOs may have left the process since the last calibration. */
   readonly external: boolean;
   /** The exact cursor of a clean close; null while open and after a crash. */
   readonly cleanCursor: bigint | null;
-  /** A repair set the cursor: stamps given outside before may be above stamps given since. */
+  /** A repair reset the cursor, so external TSOs issued before it may exceed those issued since. */
   readonly stampsMayBeLost: boolean;
 }
 
 /** A region of a table as a snapshot keeps it. Its files are the file records with its id. */
 export interface SnapshotRegion {
-  /** Of the snapshot alone: there is no region record of this id. */
+  /** Private to the snapshot: no region record has this id. */
   readonly id: number;
   readonly startKey: Uint8Array;
   readonly endKey: Uint8Array;
@@ -178,7 +184,7 @@ export interface SnapshotRegion {
 
 /** What a snapshot keeps of one table beside its descriptor. */
 export interface SnapshotTable {
-  /** The table id of its file records, of the snapshot alone. */
+  /** The table id in its file records, which is private to the snapshot. */
   readonly id: number;
   /** The ids of its families in its file records. */
   readonly familyIds: Readonly<Record<string, number>>;
@@ -196,9 +202,9 @@ export interface SnapshotRecord {
   /** End of its lease; null for none. */
   readonly expiresMs: number | null;
   readonly tableIds: readonly number[];
-  /** Exactly the files that a table snapshot names: records of its own, of files that tables may name, too. */
+  /** The ids of a table snapshot's own file records. Tables may share the physical files. */
   readonly fileIds: readonly number[];
-  /** The descriptors of that moment, in the order of `tableIds`. */
+  /** The table descriptors at `tso`, in the order of `tableIds`. */
   readonly schemas: readonly TableSchema[];
   /** In the order of `tableIds`; empty for a pin. */
   readonly tables: readonly SnapshotTable[];
@@ -206,7 +212,7 @@ export interface SnapshotRecord {
 
 export type TransactionState = 'OPEN' | 'PREPARED' | 'COMMITTED' | 'ABORTED';
 
-/** The state of a transaction at a checkpoint; the log's decision record is the truth behind it. */
+/** The state of a transaction at a checkpoint. The decision record in the WAL is authoritative. */
 export interface TransactionRecord {
   readonly id: bigint;
   readonly namespace: string;
@@ -219,7 +225,7 @@ export interface TransactionRecord {
   readonly createdMs: number;
   readonly deadlineMs: number | null;
   readonly fileIds: readonly number[];
-  /** What only the transaction part reads. */
+  /** Opaque to the manifest. */
   readonly detail: Uint8Array;
 }
 
@@ -253,7 +259,10 @@ export interface DroppedIdRecord {
   readonly tso: bigint;
 }
 
-/** Nonces of the last 30 minutes that log segments may no longer hold: those behind the record before, up to `asOfTso`. */
+/**
+ * The nonces of the commits after the previous record, up to `asOfTso`. They are needed for 30
+ * minutes, which may outlast their WAL segments.
+ */
 export interface NoncesRecord {
   readonly asOfTso: bigint;
   readonly body: Uint8Array;
@@ -291,14 +300,14 @@ export type CollectionName = keyof Collections;
 export type KeyOf<C extends CollectionName> = Collections[C]['key'];
 export type RecordOf<C extends CollectionName> = Collections[C]['record'];
 
-/** How a collection is kept. */
+/** The encoding and the keys of a collection. */
 export interface CollectionType<K extends Key, R> {
-  /** On disk: never changes, never used again. */
+  /** On disk: a code is never changed or reused. */
   readonly code: number;
   readonly field: Field<R>;
   readonly keyField: Field<K>;
   keyOf(record: R): K;
-  /** Records are also found by this number (`Manifest#group`). */
+  /** Returns the record's secondary index key (`ManifestState#group`), or null for none. */
   groupOf?(record: R): number | null;
 }
 

@@ -23,7 +23,7 @@ import { type ManifestState, put, remove } from './state.ts';
 
 export interface SalvagedManifest {
   readonly state: ManifestState;
-  /** The records follow each other without a gap, as far as anything says that they should. */
+  /** The records have no gap, and reach the generation and offset that CURRENT states, if any. */
   readonly isUnbroken: boolean;
   /** Two sources agree on where the records end. */
   readonly isConfirmed: boolean;

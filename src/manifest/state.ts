@@ -16,7 +16,7 @@ export interface PutEdit<C extends CollectionName> {
   readonly record: RecordOf<C>;
 }
 
-/** Removes the record with this key; none there is no error. */
+/** Removes the record with this key, if there is one. */
 export interface RemoveEdit<C extends CollectionName> {
   readonly collection: C;
   readonly key: KeyOf<C>;
@@ -27,15 +27,13 @@ export type Edit<C extends CollectionName = CollectionName> = {
   readonly [P in C]: PutEdit<P> | RemoveEdit<P>;
 }[C];
 
-/** An edit of which only the names are known to fit. */
+/** A loosely typed edit: its record or key is not tied to its collection. */
 export type AnyEdit = PutEdit<CollectionName> | RemoveEdit<CollectionName>;
 
-/** The edit that puts `record`. */
 export function put<C extends CollectionName>(collection: C, record: RecordOf<C>): PutEdit<C> {
   return { collection, record };
 }
 
-/** The edit that removes the record with this key. */
 export function remove<C extends CollectionName>(collection: C, key: KeyOf<C>): RemoveEdit<C> {
   return { collection, key };
 }
@@ -45,7 +43,6 @@ const NAME_OF_CODE: ReadonlyMap<number, CollectionName> = new Map(
   NAMES.map((name) => [COLLECTIONS[name].code, name]),
 );
 
-/** The names of all collections. */
 export const COLLECTION_NAMES: readonly CollectionName[] = NAMES;
 
 /** One collection: records by key, and in groups where its type has them. Iteration is in order of insertion. */
@@ -151,7 +148,10 @@ export class ManifestState implements ManifestReader {
     else collection.remove(edit.key);
   }
 
-  /** Edits that make this state out of an empty one. Takes references only: quick, and later edits do not show. */
+  /**
+   * Returns the edits that rebuild this state from an empty one. Records are immutable, so this
+   * shallow copy is a consistent snapshot.
+   */
   capture(): PutEdit<CollectionName>[] {
     const edits: PutEdit<CollectionName>[] = [];
     for (const collection of NAMES) {

@@ -1,4 +1,4 @@
-/** Where the oracle starts: the pure part of opening it. */
+/** Pure functions that compute the oracle's starting point at open. */
 import type { OracleRecord } from '../manifest/index.ts';
 import { TsoNotCalibrated, TsoStateLost } from '../model/index.ts';
 import { PHYSICAL_LIMIT_MS, physicalMsOf } from './layout.ts';
@@ -13,7 +13,10 @@ export const FRESH_ORACLE: OracleRecord = {
   stampsMayBeLost: false,
 };
 
-/** Throws TsoStateLost for a record that this program cannot have written, and for none while data exists. */
+/**
+ * Returns the saved state, or a fresh one for an empty store. Throws TsoStateLost if the record is
+ * invalid, or missing although data exists.
+ */
 export function checkRecord(record: OracleRecord | null, dataExists: boolean): OracleRecord {
   if (record === null) {
     if (dataExists) throw stateLost('there is data, but no saved state');
@@ -36,15 +39,16 @@ export function stateLost(why: string, cause?: unknown): TsoStateLost {
   );
 }
 
-/** In place of a lost state: above every TSO found and the operator's floor. */
+/** Returns a replacement for a lost state, which resumes above `largestTso` and `floor`. */
 export function repairedRecord(largestTso: bigint, floor: bigint): OracleRecord {
   const committedTso = largestTso > floor ? largestTso : floor;
   return { ...FRESH_ORACLE, committedTso, stampsMayBeLost: true };
 }
 
 /**
- * The greatest millisecond that may have been used. `largestTso` is the largest in log, manifest and store files. When
- * stamps left the process and it did not close cleanly, any below the window may have been given.
+ * Returns the greatest millisecond that may have been used. `largestTso` is the largest in the WAL,
+ * the manifest and the store files. After a crash with external TSOs in use, the whole reserved
+ * window counts as used.
  */
 export function lastUsedMs(record: OracleRecord, largestTso: bigint): number {
   const clean = record.cleanCursor === null ? 0 : physicalMsOf(record.cleanCursor);
@@ -58,8 +62,8 @@ export function startMs(lastMs: number, nowMs: number): number {
 }
 
 /**
- * The end of a window for stamps from `nextMs` on. While the oracle is ahead of the clock it reserves only what it needs, so
- * that kills do not add up.
+ * Returns the end of the window to reserve for TSOs from `nextMs` on. The window is shortened by
+ * the oracle's lead over the clock, so that repeated crashes do not accumulate a lead.
  */
 export function windowEnd(
   oldMs: number,

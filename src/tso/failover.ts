@@ -32,7 +32,7 @@ export interface FailoverOptions {
   readonly knobs?: Partial<TsoKnobs>;
   /** As master, this process gives only TSOs above this one. */
   readonly floor?: bigint;
-  /** Is told of changes of role and of failures. */
+  /** Logs role changes and failures. */
   readonly warn?: (text: string) => void;
 }
 
@@ -57,7 +57,7 @@ const STEPS_PER_LEASE = 4;
 const ABSTAIN_LEASES = 2;
 
 export class FailoverOracle {
-  /** Of all terms of this process. */
+  /** Accumulated over all terms of this process. */
   readonly metrics: TsoMetrics = new TsoMetrics();
   readonly #options: FailoverOptions;
   readonly #row: LeaseRow;
@@ -236,7 +236,7 @@ export class FailoverOracle {
     const nowMs = env.clock.monotonicMs();
     const lease = await this.#row.read();
     const { holder } = lease;
-    // It is our own after a takeover whose outcome was unknown.
+    // This process may be the holder already, after a takeover whose outcome was unknown.
     const isFree =
       holder === null || holder.id === self.id || nowMs - this.#seenAtMs >= holder.leaseMs;
     if (!isFree || nowMs < this.#abstainUntilMs || this.#isClosed) return;
@@ -272,7 +272,7 @@ export class FailoverOracle {
   }
 }
 
-/** Every request that is being forwarded listens to it. */
+/** Returns a controller without a listener limit, because every forwarded request listens to it. */
 function sharedController(): AbortController {
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);

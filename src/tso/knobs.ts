@@ -13,12 +13,12 @@ export interface TsoKnobs {
   readonly binlog_max_bytes: number;
   /** Not changeable while open. */
   readonly tso_service_update_interval_ms: number;
-  /** Tries of one save; below 1 acts as 1. */
+  /** Attempts to save the oracle's state; a value below 1 acts as 1. */
   readonly tso_max_update_retry_count: number;
-  /** Tries of one allocation that finds no room; below 1 acts as 1. */
+  /** Attempts of an allocation when the logical counter is exhausted; a value below 1 acts as 1. */
   readonly tso_max_get_retry_count: number;
   readonly tso_service_window_duration_ms: number;
-  /** A clock further behind the last stamp than this stops writing. */
+  /** Writes are refused if the clock is further behind the last TSO than this at startup. */
   readonly tso_clock_backward_startup_threshold_ms: number;
   /** A clock that leaps further ahead than this is not followed at once; 0: always followed. */
   readonly tso_clock_forward_threshold_second: number;
@@ -78,7 +78,7 @@ export function checkKnobs(given: Partial<TsoKnobs>): TsoKnobs {
   return { ...TSO_KNOB_DEFAULTS, ...given };
 }
 
-/** The knobs with one changed while the store is open. */
+/** Returns the settings with one changed at run time. Throws IllegalArgumentException. */
 export function changeKnob(knobs: TsoKnobs, name: string, value: unknown): TsoKnobs {
   if (FIXED.has(name)) {
     throw new IllegalArgumentException(`${name} cannot be changed while the store is open`);

@@ -1,7 +1,7 @@
 /**
- * The 64 bits of a TSO: physical milliseconds (46 bits, kept below 2^45) « 18 | logical counter (18 bits). Logical 0 is
- * never given: it is the bound of its millisecond. A TSO is a `bigint`, or two unsigned 32-bit halves on hot paths; never a
- * `number`.
+ * A TSO has 64 bits: 46 of physical milliseconds (kept below 2^45), then 18 of a logical counter.
+ * Logical 0 is never issued: it serves as the lower bound of its millisecond. A TSO is a `bigint`,
+ * or two unsigned 32-bit halves on hot paths, but never a `number`.
  */
 
 export const LOGICAL_BITS = 18;

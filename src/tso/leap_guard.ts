@@ -1,9 +1,9 @@
 /**
- * Shields the store from a wall clock that leaps far ahead while it is open. Neither a TSO nor an
- * expiry can be taken back.
+ * Shields an open store from a wall clock that jumps far ahead, because neither a TSO nor an expiry
+ * can be undone.
  *
- * A leap is told from passing time by the monotonic clock. It may be true (a machine that has just
- * learnt the date), so it is followed once it has lasted for `PROBATION_MS`.
+ * A jump is detected by comparison with the monotonic clock. The new time may be correct, as on a
+ * machine that has just synchronized its clock, so it is accepted after `PROBATION_MS`.
  */
 import type { Clock } from '../io/index.ts';
 
@@ -27,7 +27,10 @@ export class LeapGuard {
     this.#monotonicMs = clock.monotonicMs();
   }
 
-  /** Returns the wall clock or, during a leap above `limitMs` (0: none), the time without it. */
+  /**
+   * Returns the wall clock, minus any jump above `limitMs` that is still on probation. A limit of 0
+   * disables the guard.
+   */
   nowMs(limitMs: number): number {
     const wallMs = this.#clock.nowMs();
     const isNear = wallMs - this.#wallMs < SAMPLE_EVERY_MS;

@@ -40,7 +40,7 @@ export interface StoredLease extends Lease {
   readonly text: string | null;
 }
 
-/** What an empty table stands for. */
+/** The state before the lease cell is first written. */
 export const NO_LEASE: StoredLease = {
   term: 0,
   holder: null,

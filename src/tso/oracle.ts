@@ -1,11 +1,11 @@
 /**
- * The timestamp oracle, one for the whole store. Commits take their stamps synchronously; stamps
- * for use outside wait until a window above them is on the disk.
+ * The store's timestamp oracle. Commits take their TSOs synchronously. TSOs for external use wait
+ * until an upper bound on them, the end of the window, is on disk.
  *
- * Invariants: stamps and window only grow; no (physical, logical) is given twice, even after a
- * crash; logical 0 is never given; a stamp from `allocate`, or one that passed `publish`, is below
- * a synced window. Reads move the cursor along with the clock, but that is never saved, and it is
- * undone if the clock turns out to have been far ahead.
+ * Invariants: TSOs and the window only grow. No TSO is issued twice, even after a crash. Logical 0
+ * is never issued. A TSO from `allocate`, or one that passed `publish`, is below the end of a
+ * synced window. Reads advance the cursor with the clock, but that causes no save, and it is undone
+ * if the clock turns out to have been far ahead.
  */
 import {
   DiskFullException,
@@ -67,14 +67,17 @@ export interface OracleSnapshot {
   readonly serverId: string;
 }
 
-/** Beyond this counter a tick moves to the next millisecond although the clock does not. */
+/** Above this logical counter, a tick advances to the next millisecond ahead of the clock. */
 const LOGICAL_HALF: number = LOGICAL_MAX >> 1;
 const DRIFT_INTERVALS = 3;
-/** A cursor that only reads have carried this far beyond the last stamp is not believed. */
+/**
+ * If reads alone advanced the cursor this far past the last TSO, the clock may have been wrong.
+ * Such a cursor is not saved, and may be set back.
+ */
 const FAR_MS = 1_800_000;
 
 export class Oracle {
-  /** The stamp that `next` gave last, as two unsigned 32-bit halves. */
+  /** The last TSO that `next` issued, as two unsigned 32-bit halves. */
   high = 0;
   low = 0;
   readonly metrics: TsoMetrics;
@@ -84,18 +87,21 @@ export class Oracle {
   #knobs: TsoKnobs;
   #record: OracleRecord;
   #lastMs: number;
-  /** The latest millisecond in which a stamp was given, or that a read has closed. */
+  /** The latest millisecond in which a TSO was issued, or that a read has closed. */
   #promisedMs: number;
   readonly #leapGuard: LeapGuard;
   #physicalMs: number;
   #logical: number;
-  /** Why no stamp is given; null when calibrated, open and well. */
+  /** The error that a request for a TSO gets; null while the oracle is serving. */
   #refusal: StoreException | null;
   #reason: NotCalibratedReason | null = null;
   #initialized = false;
   #stopped = false;
   #external = false;
-  /** Something was promised since the open, so the close saves the cursor. */
+  /**
+   * The cursor must be saved at close: since the open, a TSO was issued, a millisecond closed, or
+   * the cursor raised.
+   */
   #touched = false;
   #allocated = false;
   #idle = false;
@@ -104,7 +110,9 @@ export class Oracle {
   #tickedAtMs = 0;
   #clockMaxMs = 0;
   #clockIsBehind = false;
-  /** The clock less the monotonic one, when they were last compared; null: never. */
+  /**
+   * Wall clock minus monotonic clock: the baseline for drift warnings. Null before the first tick.
+   */
   #clockOffsetMs: number | null = null;
   #savedAtMs = 0;
   #saving: Promise<void> | null = null;
@@ -128,8 +136,8 @@ export class Oracle {
   }
 
   /**
-   * Loads the state and calibrates. A clock too far back is no error here: the oracle opens, refuses stamps with
-   * TsoNotCalibrated and tries again at each tick. Throws TsoStateLost.
+   * Loads the state and calibrates. A clock too far back is no error here: the oracle opens,
+   * refuses TSOs with TsoNotCalibrated and tries again at each tick. Throws TsoStateLost.
    */
   static async open(options: OracleOptions): Promise<Oracle> {
     const knobs = checkKnobs(options.knobs ?? {});
@@ -153,21 +161,22 @@ export class Oracle {
     return this.#physicalMs;
   }
 
-  /** The greatest stamp given, or the bound of a millisecond in which none was given yet. */
+  /** Returns the last TSO issued in the current millisecond, or its logical 0 if there is none. */
   cursor(): bigint {
     return composeTso(this.#physicalMs, this.#logical);
   }
 
-  /** Null when `next` will give a stamp; otherwise why not. */
+  /** Returns the error that `next` throws while the oracle is not serving, otherwise null. */
   refusal(): StoreException | null {
     return this.#refusal;
   }
 
-  // ---- Stamps for commits -------------------------------------------------------------------------------------------
+  // ---- TSOs for commits -------------------------------------------------------------------------
 
   /**
-   * Gives the next stamp in `high` and `low`. Throws TsoNotCalibrated, StoreClosedException, what `stop` was given, or
-   * TsoExhausted (only with `enable_tso_forward_when_counter_full` off: `hasRoom` tells before).
+   * Issues the next TSO into `high` and `low`. Throws TsoNotCalibrated, StoreClosedException or the
+   * error passed to `stop`. With `enable_tso_forward_when_counter_full` off it may throw
+   * TsoExhausted; check `hasRoom` first.
    */
   next(): void {
     if (this.#refusal !== null) throw this.#refusal;
@@ -176,14 +185,14 @@ export class Oracle {
     this.#give();
   }
 
-  /** Whether stamps are refused only because the clock is far behind the last one. */
+  /** Whether TSOs are refused only because the clock is far behind the last one. */
   get isClockBehind(): boolean {
     return this.#reason === 'CLOCK_BACKWARD' && !this.#stopped;
   }
 
   /**
    * As `next`, for the checkpoint of a backup or fork, which must work while `isClockBehind`. If
-   * only the saved state is ahead, the stamp follows the clock, so that a repair can still reset it.
+   * only the saved state is ahead, the TSO follows the clock, so that a repair can still reset it.
    */
   nextForCheckpoint(): void {
     if (!this.isClockBehind) return this.next();
@@ -193,12 +202,12 @@ export class Oracle {
     this.#give();
   }
 
-  /** The first millisecond in which no stamp was given yet. */
+  /** The first millisecond in which no TSO was issued yet. */
   get freshMs(): number {
     return this.#physicalMs + (this.#logical === 0 ? 0 : 1);
   }
 
-  /** Whether `next` finds room now, as far as the counter goes. */
+  /** Returns whether `next` can issue a TSO without exhausting the logical counter. */
   hasRoom(): boolean {
     return (
       this.#logical < LOGICAL_MAX ||
@@ -226,16 +235,16 @@ export class Oracle {
     this.metrics.tso_clock_get_success++;
   }
 
-  // ---- The cursor and the clock -------------------------------------------------------------------------------------
+  // ---- The cursor and the clock -----------------------------------------------------------------
 
-  /** Moves the cursor to the clock's millisecond if that is larger: at each read. */
+  /** Advances the cursor to the clock's millisecond, if that is later. Called at each read. */
   follow(): void {
     if (this.#initialized && !this.#stopped) this.#followClock();
   }
 
   /**
-   * For a read as of the time `ms`, which is not after the clock: nothing can be committed at or below the TSO that this
-   * gives, from now on.
+   * Returns the last TSO of millisecond `ms`, and moves the cursor past it so that no later commit
+   * falls at or below that TSO. A read as of `ms` is then repeatable.
    */
   closeMillisecond(ms: number): bigint {
     invariant(ms + 1 < PHYSICAL_LIMIT_MS, 'a time in range', ms);
@@ -253,7 +262,7 @@ export class Oracle {
 
   /**
    * Returns null once the cursor has reached `ms`, else what to wait for before calling again. See
-   * `Pace#admitMove`. An oracle that gives no stamps stays where it is, and returns null.
+   * `Pace#admitMove`. An oracle that is not serving stays where it is, and returns null.
    */
   tryReach(ms: number, mayLead: boolean): Promise<void> | null {
     if (ms <= this.#physicalMs || this.#refusal !== null) return null;
@@ -269,7 +278,7 @@ export class Oracle {
     this.closeMillisecond(ms - 1);
   }
 
-  /** Makes sure that the next stamp is above `tso` (a restored backup, replayed log). */
+  /** Makes sure that the next TSO is above `tso` (a restored backup, replayed log). */
   raiseAbove(tso: bigint): void {
     this.#lastMs = Math.max(this.#lastMs, physicalMsOf(tso));
     this.#promisedMs = Math.max(this.#promisedMs, this.#lastMs);
@@ -293,8 +302,9 @@ export class Oracle {
   }
 
   /**
-   * Runs `work` with the cursor set back to `ms`, or as near to it as the stamps already given
-   * allow. No read may run meanwhile, because it would see expired cells. Throws what `work` throws.
+   * Runs `work` with the cursor set back to `ms`, or as near to it as the TSOs already issued
+   * allow. No read may run meanwhile, because it would see expired cells. Throws what `work`
+   * throws.
    */
   async runAt(ms: number, work: () => Promise<void>): Promise<void> {
     this.#setBack(ms);
@@ -327,7 +337,7 @@ export class Oracle {
     else if (this.#physicalMs - now > FAR_MS) this.#takeBack(now);
   }
 
-  /** The clock has been corrected: forgets the time that only reads have seen. */
+  /** After a clock correction, rewinds a cursor that reads alone had advanced. */
   #takeBack(now: number): void {
     if (this.#physicalMs - this.#promisedMs > FAR_MS) this.#setBack(now);
   }
@@ -346,7 +356,9 @@ export class Oracle {
     this.#logical = 0;
   }
 
-  /** The counter is full: goes on in the next millisecond, if that is allowed. */
+  /**
+   * Advances to the next millisecond when the counter is full. Returns false if that is disabled.
+   */
   #forward(): boolean {
     if (!this.#knobs.enable_tso_forward_when_counter_full) return false;
     this.#moveTo(this.#physicalMs + 1);
@@ -361,11 +373,12 @@ export class Oracle {
     );
   }
 
-  // ---- Stamps for use outside ----------------------------------------------------------------------------------------
+  // ---- TSOs for external use --------------------------------------------------------------------
 
   /**
-   * A run of `count` stamps (1 … 262143) for use outside the store, below a synced window. Throws as `next`, or what saving
-   * the window threw, or TsoExhausted after `tso_max_get_retry_count` tries.
+   * Returns `count` consecutive TSOs (1 … 262143) for external use, within a synced window. Throws
+   * as `next` does, the error of saving the window, or TsoExhausted after `tso_max_get_retry_count`
+   * attempts.
    */
   allocate(count: number): Promise<{ first: bigint; last: bigint }> {
     // In the common case there is nothing to wait for: one promise instead of three.
@@ -406,8 +419,8 @@ export class Oracle {
   }
 
   /**
-   * Waits until `tso`, which was given, is below a synced window: before it leaves the process without lying in a synced
-   * log record.
+   * Waits until a synced window covers `tso`, which was already issued. Call it before a TSO that
+   * is in no synced WAL record leaves the process.
    */
   async publish(tso: bigint): Promise<void> {
     const ms = physicalMsOf(tso);
@@ -450,9 +463,12 @@ export class Oracle {
     return this.#env.timers.sleep(this.#knobs.tso_service_update_interval_ms);
   }
 
-  // ---- The durable state ---------------------------------------------------------------------------------------------
+  // ---- The durable state ------------------------------------------------------------------------
 
-  /** Saves a window for stamps from `nextMs` on. One at a time; who comes second checks again. */
+  /**
+   * Saves a window for TSOs from `nextMs` on. If a save is already running, it only waits for that
+   * one, so the caller must check the window again.
+   */
   async #reserve(nextMs: number): Promise<void> {
     if (this.#saving !== null) return this.#saving;
     const duration = this.#knobs.tso_service_window_duration_ms;
@@ -486,7 +502,7 @@ export class Oracle {
       const startedMs = this.#env.clock.monotonicMs();
       try {
         await to.save(record);
-        this.#record = record; // Only now: memory never knows more than the disk.
+        this.#record = record; // Update memory only after the save is durable.
         this.#external = record.external;
         this.#savedAtMs = this.nowMs();
         this.metrics.tso_state_persisted++;
@@ -499,7 +515,7 @@ export class Oracle {
     }
   }
 
-  // ---- Calibration and ticks -----------------------------------------------------------------------------------------
+  // ---- Calibration and ticks --------------------------------------------------------------------
 
   async #calibrate(): Promise<void> {
     const now = this.nowMs();
@@ -516,7 +532,7 @@ export class Oracle {
     }
     if (this.#record.external) {
       try {
-        // The cursor stands for the window from here on: what was given outside lies below it.
+        // The saved cursor replaces the window as the upper bound of all external TSOs.
         await this.#save({ external: false, cleanCursor: composeTso(this.#lastMs + 1, 0) });
       } catch (error) {
         const text = 'the state of the timestamp oracle cannot be saved';
@@ -565,12 +581,12 @@ export class Oracle {
       });
       return;
     }
-    // An idle store does not write each second: whoever comes next runs the tick.
+    // Skip the tick while idle, to avoid a save every second. The next caller runs it.
     this.#idle = !this.#allocated;
     if (!this.#idle) this.#tick(this.nowMs());
   }
 
-  /** A busy event loop must not stop the clock: whoever finds the tick overdue runs it. */
+  /** Runs an overdue tick inline, because a busy event loop may delay the timer. */
   #tickIfOverdue(now: number): void {
     const since = now - this.#tickedAtMs;
     if (since >= this.#knobs.tso_service_update_interval_ms || since < 0) this.#tick(now);
@@ -587,7 +603,7 @@ export class Oracle {
     else if (this.#knobs.enable_tso_forward_when_counter_full && this.#logical > LOGICAL_HALF)
       next++;
     if (this.#windowIsDue(next, now)) {
-      // Failures are counted; whoever needs the window gets the error of its own try.
+      // Only count a failure. A caller that needs the window retries and gets its own error.
       this.#reserve(next).then(
         () => this.#advance(next),
         () => this.metrics.tso_clock_update_failed++,
@@ -628,7 +644,10 @@ export class Oracle {
     this.#warnOfDrift(now);
   }
 
-  /** A late tick alone is a busy thread; only against the monotonic clock is it seen that the clock itself ran ahead. */
+  /**
+   * Warns if the wall clock has gained on the monotonic clock. A late tick alone could just mean a
+   * busy thread.
+   */
   #warnOfDrift(now: number): void {
     const offsetMs = now - this.#env.clock.monotonicMs();
     const aheadMs = this.#clockOffsetMs === null ? 0 : offsetMs - this.#clockOffsetMs;
@@ -641,7 +660,7 @@ export class Oracle {
     if (isAhead || aheadMs < 0 || this.#clockOffsetMs === null) this.#clockOffsetMs = offsetMs;
   }
 
-  // ---- Knobs, snapshot, end ------------------------------------------------------------------------------------------
+  // ---- Settings, status and shutdown ------------------------------------------------------------
 
   /** Changes a knob that may change while open. Throws IllegalArgumentException naming it. */
   setKnob(name: string, value: unknown): void {
@@ -654,7 +673,7 @@ export class Oracle {
     this.#options.warn?.(`tso_time_offset_debug_mode = ${offset} ms is for tests only`);
   }
 
-  /** The oracle at one moment. Gives no stamp. */
+  /** Returns the oracle's current state, without issuing a TSO. */
   snapshot(): OracleSnapshot {
     if (this.#initialized && !this.#stopped) this.#tickIfOverdue(this.nowMs());
     return {
@@ -669,7 +688,7 @@ export class Oracle {
     };
   }
 
-  /** Gives no stamp from now on: the log failed, or the lock is lost. `refusal` is what callers get. */
+  /** Stops issuing TSOs, as when the WAL has failed or the lock is lost. Callers get `refusal`. */
   stop(refusal: StoreException): void {
     this.#stopped = true;
     this.#refusal = refusal;
@@ -685,7 +704,7 @@ export class Oracle {
     if (this.#stopped) return;
     this.stop(new StoreClosedException('the store is closed'));
     await this.#calibrating;
-    await this.#saving?.catch(() => undefined); // Its caller has the error; the save below tells anew.
+    await this.#saving?.catch(() => undefined); // Its own caller handles the error.
     const isWorthSaving = this.#touched || this.#external;
     if (!this.#initialized || !isWorthSaving) return;
     const isFar = this.#physicalMs - this.#promisedMs > FAR_MS;
@@ -698,7 +717,7 @@ export class Oracle {
   }
 }
 
-/** Returns the latest millisecond that the last stamp may have for the store to take writes. */
+/** Returns the latest millisecond that the last TSO may have for the store to take writes. */
 function horizonMs({ persistence }: OracleOptions, knobs: TsoKnobs, nowMs: number): number {
   const acceptedMs = persistence.lead?.load() ?? 0;
   return Math.max(nowMs, acceptedMs) + knobs.tso_clock_backward_startup_threshold_ms;

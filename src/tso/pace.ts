@@ -14,17 +14,22 @@ interface PacedOracle {
 const FREE_LEAD_MS = 10;
 /** No workload takes the oracle further ahead of a running clock. */
 const LEAD_MS_MAX = 100;
-/** A crash leaves a lead of about a second, which is waited out. A clock that was set back is not. */
+/**
+ * The largest lead over the clock that callers wait out. A crash leaves about a second; a clock
+ * that was set back may leave far more.
+ */
 export const AWAITED_LEAD_MS_MAX = 1500;
-/** A lead that is not waited out shrinks, because the oracle then moves at most half as fast as time. */
+/** With a larger lead, the oracle advances at most at half speed, so that the clock catches up. */
 const SLOWDOWN = 2;
-/** Two timers of a millisecond, because the first may fire before the clock has moved. */
+/**
+ * The number of 1 ms sleeps before the clock counts as stalled. The first may end before it ticks.
+ */
 const PROBES = 2;
 
 export class Pace {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #oracle: PacedOracle;
-  /** The clock did not leave this millisecond during a wait. */
+  /** The millisecond at which the clock was last seen stalled; -1 if never. */
   #stalledMs = -1;
   /** The monotonic time at which an oracle that is far ahead may move again. */
   #nextMoveAtMs = 0;
@@ -64,8 +69,8 @@ export class Pace {
   }
 
   /**
-   * Resolves when the caller may move the oracle to `ms`, for a move that is not repeated. It waits
-   * only for as long as keeps the lead from growing, so a close just after a crash does not stall.
+   * Resolves when the caller may make a one-off move of the oracle to `ms`. It waits only long
+   * enough to keep the lead from growing, so a close just after a crash does not stall.
    */
   async beforeMove(ms: number): Promise<void> {
     const { physicalMs } = this.#oracle;

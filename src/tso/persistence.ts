@@ -9,12 +9,12 @@ export const LEAD_SETTING = 'oracle.acceptedMs';
 export interface OraclePersistence {
   load(): OracleRecord | null;
   save(record: OracleRecord): Promise<void>;
-  /** Absent: a lead over the clock cannot be accepted. */
+  /** Stores the lead over the clock that a repair has accepted. If absent, none can be accepted. */
   readonly lead?: {
     /** Returns 0 if no lead was accepted. */
     load(): number;
     save(ms: number): Promise<void>;
-    /** Returns whether living ahead of the clock would expire the cells of some family early. */
+    /** Returns whether running ahead of the clock would expire the cells of some family early. */
     expiresCells(): boolean;
   };
 }

@@ -12,14 +12,14 @@ export interface SavedStateOptions {
   readonly largestTso: bigint;
   /** Whether the store holds anything: then a missing state is an error. */
   readonly dataExists: boolean;
-  /** Repairs a state that is lost or far ahead of the clock. Stamps start above this one. */
+  /** If set, a state that is lost or far ahead of the clock is repaired to start above this TSO. */
   readonly repairFloor?: bigint;
   readonly warn?: (text: string) => void;
 }
 
 /**
- * Returns the state to start from. `horizonMs` is the latest millisecond that the clock allows a
- * stamp to have had. Throws TsoStateLost, and what saving a repair throws.
+ * Returns the state to start from. A last TSO after `horizonMs` counts as too far ahead of the
+ * clock. Throws TsoStateLost, or the error of saving a repair.
  */
 export async function loadState(
   options: SavedStateOptions,
@@ -55,7 +55,9 @@ async function reset(
   return record;
 }
 
-/** Commits are stamped in the future and cannot be restamped, so the store goes on from there. */
+/**
+ * Lets the store continue ahead of the clock, because the TSOs of its commits cannot be changed.
+ */
 async function acceptLead(
   { persistence: { lead }, warn }: SavedStateOptions,
   lastMs: number,

@@ -1,6 +1,6 @@
 /**
- * One master's time in office: its writes to the lease cell, which are the oracle's persistence and
- * the proof that it is still master.
+ * One master's term. Its writes to the lease cell persist the oracle's state and prove that it is
+ * still the master.
  */
 import { Mutex } from '../io/index.ts';
 import type { OracleRecord } from '../manifest/index.ts';
@@ -8,7 +8,10 @@ import { TsoNotCalibrated } from '../model/index.ts';
 import type { LeaseHolder, LeaseRow, StoredLease } from './lease_row.ts';
 import type { OraclePersistence } from './persistence.ts';
 
-/** A second try follows an own write of unknown outcome, and a third one that landed late. */
+/**
+ * This master's own earlier writes can fail the `checkAndMutate` twice: one whose outcome was
+ * unknown, and one that was applied late.
+ */
 const TRIES = 3;
 
 export class Term implements OraclePersistence {

@@ -42,7 +42,7 @@ export async function listSegments(env: Env, dir: string): Promise<ArchivedSegme
   return segments;
 }
 
-/** Null for a segment that has left the folder since it was seen. */
+/** Reads the segment's first TSO. Returns null if the file was removed after it was listed. */
 async function describe(env: Env, segment: SurveyedSegment): Promise<ArchivedSegment | null> {
   const { number, path, sizeBytes, header } = segment;
   const record = new LogRecord();
@@ -101,7 +101,10 @@ export interface ArchiveOutline {
   readonly oldest: readonly ArchivedSegment[];
 }
 
-/** Returns the archive's outline. It reads only what `known` lacks. Throws IoException. */
+/**
+ * Returns the archive's segment sizes and oldest segments, reading only those not cached in
+ * `known`. Throws IoException.
+ */
 export async function outlineArchive(
   env: Env,
   dir: string,
@@ -122,7 +125,7 @@ export async function outlineArchive(
   return { sizes, oldest };
 }
 
-/** Null for a segment that is not there any more. */
+/** Describes the segment with this number. Returns null if it no longer exists. */
 async function seen(env: Env, dir: string, number: number): Promise<ArchivedSegment | null> {
   const segment = await surveySegment(env.fs, dir, number, null);
   return segment === null ? null : describe(env, segment);

@@ -1,6 +1,6 @@
 /**
- * The records of one write, and the TSOs up to which readers may go until it is done. Two batches
- * alternate: one gathers while the other is written.
+ * The records of one WAL write, and the TSOs that bound the read point until it completes. Two
+ * batches alternate: one is filled while the other is written.
  */
 import { wordsOf } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
@@ -51,7 +51,7 @@ export class Batch {
     this.lastLow = this.loggedLow = this.waitingLow = this.fsyncLow = lastLow;
   }
 
-  /** Makes room for `size` more bytes. May throw what allocation throws; then nothing has changed. */
+  /** Ensures capacity for `size` more bytes. If the allocation throws, the batch is unchanged. */
   ensure(size: number): void {
     const need = this.length + size;
     if (need <= this.buf.length) return;

@@ -31,7 +31,7 @@ const TEXTS = {
   /** The checkpoint of a full backup or a fork. */
   checkpoint: 'capture',
   push: 'push',
-  /** Only gives a reader a position that is a record: a leased pin, or an idle feed. */
+  /** A no-op record, which gives a leased pin or an idle feed a position in the log. */
   mark: 'mark',
   flushAtClose: 'flush at close',
   flushRegions: 'flush {count} regions',

@@ -88,7 +88,7 @@ export const DURABILITY_SHIFT = 4;
 /** Kinds of record. On disk. */
 export const KIND_COMMIT = 1;
 export const KIND_CONTROL = 2;
-/** From here on kinds are the log's own; recovery ignores their bodies. */
+/** Kinds from this value on are internal to the WAL. Recovery ignores their bodies. */
 export const KIND_OWN_MIN = 240;
 /** The segment ends here, another follows. */
 export const KIND_SEGMENT_END = 250;
@@ -244,7 +244,8 @@ export function claimedRecordSize(buf: Uint8Array, at: number, end: number): num
 const MAGIC_BYTES: Uint8Array = Uint8Array.of(0xce, 0x77, 0xa1, 0x06);
 
 /**
- * The offset of the first whole record at or after `at` (a multiple of 8 in the file; `buf` starts at one), -1 if none.
+ * Returns the offset of the first intact record at or after `at`, or -1. Records are 8-byte
+ * aligned, so `buf` must start at an aligned file offset.
  */
 export function findRecord(buf: Uint8Array, at: number, end: number, seed: number): number {
   const bytes = Buffer.from(buf.buffer, buf.byteOffset, end);

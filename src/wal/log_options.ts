@@ -4,7 +4,7 @@ export interface LogOptions {
   readonly segmentBytes?: number;
   /** Longest time a written record stays unsynced. Default 200 ms. */
   readonly asyncSyncMs?: number;
-  /** Bytes that may gather during a write; beyond them `roomFor` is false. Default 8 MiB. */
+  /** Bytes that may be buffered during a write; beyond them `roomFor` is false. Default 8 MiB. */
   readonly batchBytesMax?: number;
   /**
    * Whether a single writer may be served by blocking calls while the disk is quick. Default true.

@@ -23,7 +23,7 @@ export interface LogListener {
 }
 
 export class Progress {
-  /** The batch that gathers, the batch that a turn is writing, and whether that write is done. */
+  /** The batch being filled, the batch being written, and whether that write has completed. */
   gathering: Batch;
   flight: Batch | null = null;
   isFlightWritten = false;

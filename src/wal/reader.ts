@@ -45,8 +45,8 @@ export interface ReadLogOptions {
    */
   readonly startAt?: LogPlace;
   /**
-   * A position that the log is known to have reached on the disk. Without it or `writer`, damage
-   * that no whole record follows passes for a torn tail. Default: none.
+   * A position up to which the log is known to be synced. Without it or `writer`, corruption with
+   * no intact record after it is mistaken for a torn tail. Default: none.
    */
   readonly reached?: LogPlace | null;
   /** The writer of the log, if it is open in this process. It replaces `reached`. Default: none. */
@@ -82,7 +82,7 @@ export class LogReader {
   readonly #isSyncedOnly: boolean;
   readonly #batchBytes: number;
   readonly #crc32c: Crc32c | undefined;
-  /** The last survey. The folders are surveyed again if it lacks the next segment. */
+  /** The cached segment listing. It is refreshed when it lacks the next segment. */
   #seen: readonly SurveyedSegment[] | null = null;
   #headerBytes: Uint8Array = new Uint8Array(0);
   #handle: FileHandle | null = null;
@@ -140,7 +140,8 @@ export class LogReader {
     if (this.#last !== null) [this.#buf, this.#last] = [this.#last, this.#buf];
     if (await this.#read()) return true;
     if (!(await this.#continuesBeyond())) return false;
-    // A writer may have appended since the first read. Only a read after the proof shows damage.
+    // The log is now known to continue, but the writer may have appended since the first read. So
+    // read again before reporting corruption.
     if (await this.#read()) return true;
     if (!this.#isBetweenSegments) {
       throw new CorruptionException('damaged log record', this.#path, this.#at);
@@ -335,7 +336,10 @@ export class LogReader {
     return false;
   }
 
-  /** Returns whether the segment has a record. One that has moved does: only finished ones move. */
+  /**
+   * Returns whether the segment has a record. True if the file was moved, because only finished
+   * segments are.
+   */
   async #holdsRecords(segment: SurveyedSegment): Promise<boolean> {
     try {
       return (await this.#firstRecord(segment)).size > 0;

@@ -85,7 +85,7 @@ export class LogRecord {
   cellBuf: Uint8Array = NO_BYTES;
   cellAt = 0;
   cellLength = 0;
-  /** The next later cell of the current edit; `#nextAt` if none is left. */
+  /** The offset of the current edit's next cell; equals `#nextAt` if none is left. */
   #laterAt = 0;
   #words: DataView | null = null;
   #expanded: Uint8Array = NO_BYTES;
@@ -133,7 +133,7 @@ export class LogRecord {
     this.#groupEnd = this.bodyAt;
   }
 
-  /** The words of `buf`. */
+  /** A cached DataView of `buf`. */
   get words(): DataView {
     return (this.#words ??= wordsOf(this.buf));
   }

@@ -133,7 +133,9 @@ export class RecordWriter {
     this.#at = at + GROUP_HEADER_SIZE;
   }
 
-  /** Copies the row edit at `at` of `source`, whose words are `words`, into the current group. */
+  /**
+   * Copies the row edit at `at` of `source` into the current group. `words` is a view of `source`.
+   */
   edit(source: Uint8Array, at: number, length: number, words?: DataView, cells: number = 1): void {
     invariant(this.#groupAt >= 0, 'an edit outside a group');
     this.#words.setInt32(this.#at, cells > 1 ? length | HAS_LATER_CELLS : length);
@@ -150,7 +152,9 @@ export class RecordWriter {
     this.#at = to + length;
   }
 
-  /** Makes the ids of the skipped commits' tables the body, unless they exceed `sizeMax` bytes. */
+  /**
+   * Writes the table ids of the skipped commits as the body, unless they exceed `sizeMax` bytes.
+   */
   putSkippedTables(sizeMax: number): void {
     if (this.skippedTables.size * TABLE_ID_SIZE > sizeMax) return;
     for (const id of this.skippedTables) {

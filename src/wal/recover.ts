@@ -32,8 +32,8 @@ export interface RecoverOptions {
   /** Refuses segments of another store. 16 bytes; default: not checked. */
   readonly storeId?: Uint8Array;
   /**
-   * Continues after damage. Lost ranges are reported, and covered so that the next open succeeds.
-   * Default false.
+   * Continues after damage. Lost ranges are reported, and overwritten with filler records so that
+   * the next open succeeds. Default false.
    */
   readonly salvage?: boolean;
   /**
@@ -55,7 +55,6 @@ export interface RecoverOptions {
   readonly without?: ReadonlySet<string>;
 }
 
-/** A place in the log. */
 export interface LogPlace {
   readonly segment: number;
   /** Bytes from the start of that segment. */
@@ -195,10 +194,10 @@ class Recovery {
   }
 
   /**
-   * Returns whether the log is one file that ends with a close record, and is known to be synced up
-   * to there. Nothing is then left to cut or to sync. What a killed process may have left unsynced
-   * is harmless: the writer syncs the file when it grows it for its first record, and the folder
-   * when it creates the next segment, before which it can release none.
+   * Returns whether the log is a single segment that ends with a close record and is known to be
+   * synced up to there. It then needs no truncation or sync. Changes that a killed process left
+   * unsynced are harmless. The writer syncs the file when it extends it for its first record. It
+   * syncs the folder when it creates the next segment, and can release no segment before that.
    */
   #isAsClosed(): boolean {
     const { chain, unlinked, transient } = this.#survey;
@@ -219,7 +218,7 @@ class Recovery {
     this.#lost.push({ path, from, to, afterTso: last === 0n ? null : last, beforeTso: null });
   }
 
-  /** The log begins no later than its recorded start. */
+  /** Checks that the log begins no later than its recorded start. */
   #checkStart(): void {
     const first = this.#survey.chain[0];
     if (this.#start === null || (first !== undefined && first.number <= this.#start)) return;
@@ -227,8 +226,8 @@ class Recovery {
   }
 
   /**
-   * The log reaches every position known to be synced, and does not stop at an end record: that is
-   * written only once the next segment is on the disk.
+   * Checks for missing segments at the end. The log must reach every position known to be synced.
+   * It must not stop at an end record, which is written only once the next segment is on disk.
    */
   #checkReached(): void {
     const number = this.#segments.at(-1)?.number ?? 0;
@@ -265,7 +264,7 @@ class Recovery {
     const seed = segmentSeed(segment.number);
     let at = flushed?.offset ?? SEGMENT_HEADER_SIZE;
     if (segment.header === null) {
-      // Headers are on the disk before a file has a segment's name: no crash damages one.
+      // A header is synced before its file is renamed to `.wal`, so a crash cannot explain this.
       if (!this.#salvage) throw segment.fault!;
       if (!(await this.#isDamage(segment, 0, length, seed))) {
         this.#notes.push(`${segment.path}: ${segment.fault?.message ?? 'no header'}: cut`);
@@ -289,7 +288,7 @@ class Recovery {
         return false;
       }
       const next = await this.#coverLost(segment, at, length, seed);
-      // A cover record at the end of a truncated file makes the file longer.
+      // A filler record at the end of a truncated file makes the file longer.
       if (next < 0) info.sizeBytes = Math.max(info.sizeBytes, at + RECORD_HEADER_SIZE);
       if (next < 0) return true;
       at = next;
@@ -311,7 +310,7 @@ class Recovery {
     info.lastLow = this.#lastLow = lowOf(lastTso);
   }
 
-  /** Replays whole records from `at` on; gives where they stop. */
+  /** Replays consecutive intact records from offset `from`, and returns the offset after them. */
   #replayRecords(info: SegmentInfo, from: number, length: number, seed: number): number {
     const record = this.#record;
     record.path = info.path;
@@ -397,7 +396,9 @@ class Recovery {
     throw new CorruptionException('damaged log record', segment.path, at);
   }
 
-  /** Raises S by the whole records from `from` on. */
+  /**
+   * Raises the synced position to the greatest `synced to` of the intact records from `from` on.
+   */
   #scanSynced(from: number, length: number, seed: number): void {
     const record = new LogRecord();
     let at = findRecord(this.#buf, from, length, seed);
@@ -409,8 +410,8 @@ class Recovery {
   }
 
   /**
-   * Writes a record over a damaged range. Returns the offset of the next whole record, or -1 if
-   * this segment has none.
+   * Writes a filler record over a damaged range. Returns the offset of the next whole record, or -1
+   * if this segment has none.
    */
   async #coverLost(
     segment: SurveyedSegment,
@@ -452,7 +453,7 @@ class Recovery {
     return batch.buf.subarray(0, length);
   }
 
-  /** Salvage: gives a segment a whole header again that names the segment before it. */
+  /** For salvage: rewrites a segment's header, linking it to the previous surviving segment. */
   async #repairHeader(segment: SurveyedSegment): Promise<void> {
     const { chain } = this.#survey;
     const header = encodeSegmentHeader({

@@ -80,8 +80,9 @@ export async function openSegment(fs: FileSystem, info: SegmentInfo): Promise<Op
 }
 
 /**
- * Raises the version of a segment that an earlier release began, so that it refuses the records to
- * come and does not take them for damage. One byte changes, so a crash leaves either version.
+ * Upgrades the format version of a segment that an earlier release created. That release then
+ * rejects the segment as too new, rather than treating new records as corruption. Only one byte
+ * changes, so the update is atomic.
  */
 export async function raiseVersion({ handle }: OpenSegment): Promise<void> {
   const version = new Uint8Array(1);
@@ -165,7 +166,7 @@ export async function createSegment(
   return openSegment(fs, newSegmentInfo(path, header, sizeBytes));
 }
 
-/** Writes zeros from `from` up to `to`, in steps that leave the disk free in between. */
+/** Writes zeros to [from, to), in chunks so that other I/O can run in between. */
 export async function writeZeros(handle: FileHandle, from: number, to: number): Promise<void> {
   for (let at = from; at < to; at += ZEROS.length) {
     await handle.write(to - at < ZEROS.length ? ZEROS.subarray(0, to - at) : ZEROS, at);

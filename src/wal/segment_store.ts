@@ -100,8 +100,8 @@ export class SegmentStore {
   }
 
   /**
-   * Ends the recycling of all segments made so far, and returns the number of the next one. No
-   * segment from that number on has their bytes. Not to be called while `create` runs.
+   * Excludes all existing segments from recycling, and returns the next segment number. Segments
+   * from that number on contain none of their bytes. Must not be called while `create` runs.
    */
   endRecycling(): number {
     return (this.#recycledFrom = this.#nextNumber);

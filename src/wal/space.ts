@@ -65,7 +65,7 @@ export class LogSpace {
     return this.#allocating !== null;
   }
 
-  /** Bytes that the current segment still takes. */
+  /** Free bytes in the current segment, excluding the reserve. */
   get left(): number {
     return this.current === null ? 0 : this.current.sizeBytes - RESERVE - this.position;
   }
@@ -85,7 +85,7 @@ export class LogSpace {
     return next !== null && SEGMENT_HEADER_SIZE + need <= next.sizeBytes - RESERVE;
   }
 
-  /** Goes on in the next segment. */
+  /** Switches to the preallocated segment. */
   enterNext(): void {
     const next = this.#next;
     invariant(next !== null, 'no segment to go on in');
@@ -103,7 +103,7 @@ export class LogSpace {
     this.#options.entered(segment, position);
   }
 
-  /** Starts to make room before it is needed. */
+  /** Starts preallocation in the background once half of the allocated space is used. */
   allocateAhead(): void {
     if (this.#next !== null || this.#allocating !== null || this.#isAheadFailed) return;
     if (this.position < (this.#inheritedBytes + this.current!.sizeBytes) / 2) return;
@@ -162,7 +162,7 @@ export class LogSpace {
       this.#isAheadFailed = true;
       const { current, position } = this;
       if (current === null) return this.#openFirst(need, 0);
-      // A commit that joined this allocation ahead will ask again with its own size.
+      // This was a preallocation. A commit that waited for it retries with its own size.
       if (need === 0) return;
       const least = align8(position + need + RESERVE);
       if (least > current.sizeBytes) await this.#grow(current, least);

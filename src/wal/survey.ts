@@ -25,7 +25,7 @@ export interface SurveyedSegment {
 export interface Survey {
   /** In the order of the log. Headers of the last ones may be damaged. */
   readonly chain: readonly SurveyedSegment[];
-  /** Segments that no header names as its predecessor. They may hold no records. */
+  /** Segments outside the chain of `previous` links. A record in one of them is corruption. */
   readonly unlinked: readonly SurveyedSegment[];
   /** Segments that a header names as its predecessor and that are not there. */
   readonly missing: readonly { readonly path: string; readonly follower: SurveyedSegment }[];

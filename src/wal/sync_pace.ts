@@ -23,13 +23,16 @@ const BACK_TO_BACK_MIN = 8;
 const MICROTASK_TURNS_MAX = 4;
 /** The same limit for turns without a sync, while they have had only one commit each. */
 const LONE_COPIES_MAX = 32;
-/** So many commits in one go may be one writer's, such as a delete and a put in `Promise.all`. */
+/**
+ * Up to this many simultaneous commits may come from one writer, as a delete and a put in
+ * `Promise.all` do.
+ */
 const BURST_MAX = 4;
 /** The least thread time assumed for a commit with its acknowledgement. */
 const COMMIT_MS_MIN = 0.008;
-/** The cost of a second write and sync. Slower commits must outweigh it to start a turn early. */
+/** The cost of a second write and sync. An early start deducts it from the measured commit time. */
 const EXTRA_TURN_MS = 0.5;
-/** Fewer writers than this share one sync, and fewer commits never start a turn early. */
+/** A turn starts early only with at least this many writers, and `EARLY_COMMITS_MIN` commits. */
 const SHARED_WRITERS_MAX = 16;
 const EARLY_COMMITS_MIN = 8;
 /** The weight of the newest sample in the moving averages. */
@@ -82,7 +85,9 @@ export class SyncPace {
     this.#syncMs += (elapsedMs - this.#syncMs) * SMOOTHING;
   }
 
-  /** A turn ended with a sync for `flown` commits, while `gathered` arrived. */
+  /**
+   * Records the end of a synced turn: the commits that it synced, and those that arrived meanwhile.
+   */
   noteTurn(flown: number, gathered: number): void {
     this.#writers = flown + gathered;
     this.#smallTurns = this.#writers <= BURST_MAX ? this.#smallTurns + 1 : 0;
@@ -104,7 +109,10 @@ export class SyncPace {
     return commits * 2 >= writers && this.#syncMs < workMs;
   }
 
-  /** Returns whether commits that came in one go count as one writer's: no crowd was seen lately. */
+  /**
+   * Returns whether a few simultaneous commits count as a single writer's, which they do if recent
+   * turns all had few writers.
+   */
   isBurst(commits: number): boolean {
     return commits > 1 && commits <= BURST_MAX && this.#smallTurns >= QUICK_SYNCS_MIN;
   }
@@ -116,7 +124,7 @@ export class SyncPace {
     );
   }
 
-  /** Whether the writers wait for little but the log, so that a copy in this thread speeds them up. */
+  /** Whether the log is the writers' bottleneck, so that writing on this thread speeds them up. */
   get isBusy(): boolean {
     return this.#backToBack >= BACK_TO_BACK_MIN || this.#writers > BURST_MAX;
   }
@@ -126,7 +134,10 @@ export class SyncPace {
     if (elapsedMs > SLOW_COPY_MS) this.#slowCopies = COPIES_AFTER_SLOW;
   }
 
-  /** Returns whether the thread may do a copy. After a slow copy, each call counts down. */
+  /**
+   * Returns whether this thread may write to the page cache. After a slow write, the next
+   * `COPIES_AFTER_SLOW` calls return false.
+   */
   takeCopy(): boolean {
     if (!this.#mayBlock) return false;
     if (this.#slowCopies === 0) return true;

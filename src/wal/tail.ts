@@ -26,7 +26,7 @@ export class LogTail {
   #keptBytes = 0;
   #reading: Promise<void> | null = null;
 
-  /** Takes over a reader, before whose position no TSO is above `afterTso`. */
+  /** Takes ownership of `reader`. All records before its position have TSOs up to `afterTso`. */
   constructor(reader: LogReader, afterTso: bigint) {
     this.#reader = reader;
     this.afterTso = afterTso;

@@ -1,4 +1,6 @@
-/** The callers that wait for a turn of the writer itself: `sync`, and commits without room. */
+/**
+ * Callers that wait for the writer to finish a batch: `sync`, and commits that lack buffer space.
+ */
 import type { StoreException } from '../io/index.ts';
 
 interface Waiter {

@@ -92,7 +92,7 @@ export class LogWriter {
   #openDurability = 0;
   /** A scheduled turn has not taken the gathering batch yet; a running one has. */
   #state: 'idle' | 'scheduled' | 'running' = 'idle';
-  /** The commits that came with the first of the scheduled turn, before any microtask. */
+  /** The number of waiting commits that the scheduled turn treats as a single writer's. */
   #burst = 1;
   #isSyncWanted = false;
   #turn = 0;
@@ -166,16 +166,19 @@ export class LogWriter {
     return true;
   }
 
-  /** A commit's body cannot name the tables of skipped commits, so a record before it does. */
+  /**
+   * Returns the space needed for `bytes` of records. After commits that skipped the log, that
+   * includes a record to list their tables, which a commit record cannot do.
+   */
   #needFor(bytes: number): number {
     const tables = this.#encoder.skippedTables.size;
     return align8(bytes) + (tables === 0 ? 0 : controlSizeMax(tables * TABLE_ID_SIZE));
   }
 
   /**
-   * Waits for what `roomFor(bytes)` lacks: a turn, or segment space. Call `roomFor` again
-   * afterwards, because another commit may have taken the room. Rejects as `roomFor` throws, or
-   * with DiskFullException or IoException, after which the log stays usable.
+   * Waits until the batch and the segment have space for `bytes`. Call `roomFor` again afterwards,
+   * because another commit may have taken the room. Rejects as `roomFor` throws, or with
+   * DiskFullException or IoException, after which the log stays usable.
    */
   async makeRoom(bytes: number): Promise<void> {
     while (!this.roomFor(bytes)) {
@@ -251,7 +254,7 @@ export class LogWriter {
     this.end();
   }
 
-  /** Takes note of a table that the next commit given to `skipped` writes. */
+  /** Records a table written by the commit that is passed to `skipped` next. */
   skippedTable(tableId: number): void {
     const { skippedTables } = this.#encoder;
     if (skippedTables.has(tableId)) return;
@@ -548,12 +551,12 @@ export class LogWriter {
       }
       this.#endTurn(needsSync);
     } catch (error) {
-      if (mode === 'overlapped') await Promise.resolve(); // Leaves the append first.
+      if (mode === 'overlapped') await Promise.resolve(); // Unwind out of the append first.
       this.#fail(error);
     }
   }
 
-  /** The gathering batch becomes the one in flight. */
+  /** Swaps the two batches, and returns the filled one, which is now in flight. */
   #takeOff(): Batch {
     const batch = this.#gathering;
     const { length, splitAt } = batch;
@@ -611,7 +614,7 @@ export class LogWriter {
     this.#writtenAt += to - from;
   }
 
-  /** `startMs` is from when `SyncPace` times the sync. */
+  /** Syncs the segment being written. `SyncPace` measures the duration from `startMs`. */
   async #syncWritten(startMs: number = this.#env.clock.monotonicMs()): Promise<void> {
     const segment = this.#written!;
     const to = this.#writtenAt;
@@ -636,7 +639,10 @@ export class LogWriter {
     this.onSynced?.();
   }
 
-  /** Switches to the next segment, whose header was synced at its creation. This one is synced. */
+  /**
+   * Switches to the next segment, whose header was synced at its creation. The caller has synced
+   * the current one.
+   */
   async #writeToNext(): Promise<void> {
     const full = this.#written!;
     const next = this.#rolledTo.shift();

@@ -40,17 +40,20 @@ export interface AdmissionDependencies {
 }
 
 export interface AdmitOptions {
-  /** That of its `CommitOptions`; by default the native one. */
+  /** The timing in the commit's `CommitOptions`. Default `NATIVE_TIMING`. */
   readonly timing?: Timing;
   /** The caller is throttled after its commit instead of before: it awaits `WritePacer#repay`. */
   readonly isThrottledAfter?: boolean;
   /** When the write began to wait; see `MemoryWaits#until`. */
   readonly sinceMs?: number | undefined;
-  /** Set for a control record, which has no parts. A checkpoint passes a clock that is behind. */
+  /**
+   * Set for a control record, which has no parts. A checkpoint is admitted even while the clock is
+   * behind.
+   */
   readonly control?: { readonly bodyLength: number; readonly isCheckpoint: boolean };
 }
 
-/** Upper bounds of the WAL's bytes beside the cells. A record has a header, a nonce and a label. */
+/** Upper bounds of the WAL's framing, in bytes. A record has a header, a nonce and a label. */
 const RECORD_OVERHEAD = 512;
 const CELL_OVERHEAD = 4;
 const GROUP_OVERHEAD = 12;

@@ -59,7 +59,7 @@ export interface CommitOptions {
   readonly stamped?: (high: number, low: number) => void;
 }
 
-/** The TSO of a control commit, in halves, and the release of the read point. */
+/** The TSO of a control commit, in halves. `done` lets the read point advance past it. */
 export interface ControlStamp {
   readonly high: number;
   readonly low: number;
@@ -274,7 +274,7 @@ export class CommitQueue {
     if (last < 0) this.#log.group(tableId, families[0]!.id + BEFORE_GROUP);
   }
 
-  /** The time by which TTLs are judged. */
+  /** The current time for TTL expiry. */
   get nowMs(): number {
     return this.#clock.physicalMs;
   }

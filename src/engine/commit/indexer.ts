@@ -6,7 +6,7 @@
 import type { Timers } from '../../io/index.ts';
 import type { Memstore } from '../../region/index.ts';
 
-/** Fewer rows are not worth a turn. */
+/** A smaller backlog is not worth scheduling a callback. */
 const TURN_ROWS_MIN = 32;
 /** Rows indexed at once: about a quarter of a millisecond, by which a response may be delayed. */
 const SLICE_ROWS = 256;
@@ -32,7 +32,7 @@ export class Indexer {
     if (++this.#owed > BACKLOG_ROWS_MAX) this.#slice();
   }
 
-  /** Called after each commit, when the WAL has scheduled its turn. */
+  /** Called after each commit, once the WAL has scheduled its write. */
   committed(): void {
     if (this.#owed >= TURN_ROWS_MIN) this.#schedule();
   }
@@ -63,7 +63,7 @@ export class Indexer {
       if (memstore.backlogRows === 0) this.#head++;
     }
     this.#owed = this.#head === behind.length ? 0 : this.#owed - SLICE_ROWS;
-    // The array is cut only when half of it is spent, so that a slice costs what it indexes.
+    // Trim the array only when half of it is consumed, to amortize the cost of the copy.
     if (this.#head * 2 < behind.length) return;
     this.#behind = behind.slice(this.#head);
     this.#head = 0;

@@ -24,23 +24,28 @@ export interface RegionCells {
 export interface Flushes {
   /** Starts flushes of the fullest regions, unless enough are running. */
   relieve(): void;
-  /** No flush starts any more. */
+  /** True if no further flush will start. */
   readonly isStopped: boolean;
   /** `lastFailure` is null unless the last flush failed. */
   readonly flusher: { readonly runningCount: number; readonly lastFailure: Error | null };
 }
 
-/** Flushes begin at this share of a limit. The rest takes the writes that come while they run. */
+/** Flushes begin at this share of a limit. The rest is headroom for writes during the flush. */
 const PRESSURE_SHARE = 0.4;
-/** Under pressure, `relieve` runs every so many checks, or when use changes by limit / this. */
+/**
+ * Under pressure, `relieve` runs once per this many checks, or when memory use has changed by
+ * `serverBytes / RELIEVE_STEPS`.
+ */
 const RELIEVE_STEPS = 256;
 /** A commit counts as at most this share of a limit: even empty memstores take some memory. */
 const COMMIT_SHARE_MAX = 7 / 8;
-/** Memory is held back for a waiting commit of this share of the limit, or small ones starve it. */
+/**
+ * A waiting commit above this share of the limit reserves memory, or small ones would starve it.
+ */
 const LARGE_SHARE = 1 / 16;
 /** With its framing, such a commit still fits into one WAL record. */
 const OVERSIZED_BYTES_MAX = 768 * 1024 * 1024;
-/** Longer than an idle worker lives, and than V8 remembers its rate of allocation. */
+/** Exceeds the lifetime of an idle worker and the window of V8's allocation rate estimate. */
 const IDLE_MS = 20_000;
 
 /** Returns the bytes of memory at which one region is flushed: HBase's flush size. */
@@ -108,7 +113,10 @@ export class MemstoreBudget {
     this.#collectWhenIdle();
   }
 
-  /** Only in a collection does V8 shrink a heap that writes have grown, and an idle process has none. */
+  /**
+   * Requests a garbage collection once writes have stopped. V8 shrinks its heap only during a
+   * collection, and an idle process triggers none.
+   */
   #collectWhenIdle(): void {
     const bytesBefore = this.#heapBytes;
     this.#idleTimer?.cancel();
@@ -187,8 +195,9 @@ export class MemstoreBudget {
   }
 
   /**
-   * Waits for what `hasRoom` lacked; ask it again afterwards. Rejects with RegionTooBusyException,
-   * or with DoNotRetryIOException if a part can never fit. `sinceMs`: see `MemoryWaits#until`.
+   * Waits for memory after `hasRoom` returned false. The caller must then check it again. Rejects
+   * with RegionTooBusyException, or with DoNotRetryIOException if a part can never fit. `sinceMs`:
+   * see `MemoryWaits#until`.
    */
   async waitForRoom(parts: readonly RegionCells[], sinceMs?: number): Promise<void> {
     const { serverBytes, regionBytes } = this.#limits;
@@ -216,7 +225,7 @@ export class MemstoreBudget {
       }
     }
     if (this.#isStopped || this.#fits(region, bytes)) return;
-    // Otherwise another writer was quicker, and the caller asks again.
+    // If neither holds, another writer took the freed memory first, and the caller retries.
     if (isLate || flushes.isStopped) throw this.#tooBusy(region, bytes);
   }
 

@@ -18,11 +18,11 @@ export const NONCE_RECORD_SIZE: number = NONCE_SIZE + 8;
 const BUCKETS_MIN = 64;
 
 export interface NonceLimits {
-  /** Records of a chunk. */
+  /** Records per chunk. */
   readonly chunkCount: number;
   /** This many records are always kept; older ones may be dropped before they expire. */
   readonly keptCount: number;
-  /** Records are numbered anew before this is reached. */
+  /** Records are renumbered before their numbers exceed this. */
   readonly numberMax: number;
 }
 
@@ -76,7 +76,7 @@ export class NonceTable {
     return null;
   }
 
-  /** Adds a record, whose TSO is not below any here. */
+  /** Adds a record. TSOs must be added in non-decreasing order. */
   add(nonce: Uint8Array, tso: bigint): void {
     if (this.isAtChunkEnd) this.#addChunk();
     const { records, words } = this.#chunkOf(this.count);
@@ -86,7 +86,9 @@ export class NonceTable {
     this.#link(this.count++);
   }
 
-  /** The records with TSOs from `from` to `to`, both inclusive, in order: views whose bytes never change, none empty. */
+  /**
+   * Returns the records with TSOs in [from, to], in order, as non-empty views of immutable bytes.
+   */
   between(from: bigint, to: bigint): Uint8Array[] {
     const { chunkCount } = this.#limits;
     const end = this.#countBelow(to + 1n);
@@ -127,7 +129,7 @@ export class NonceTable {
   }
 
   /**
-   * Rebuilds the buckets. That costs a cache miss a record, usually when their count has doubled.
+   * Rebuilds the buckets, usually because their count has doubled. Costs a cache miss per record.
    */
   #linkAnew(room: number): void {
     let buckets = BUCKETS_MIN;

@@ -74,7 +74,7 @@ export class Nonces {
     for (const { body } of kept) {
       for (let at = 0; at + NONCE_RECORD_SIZE <= body.length; at += NONCE_RECORD_SIZE) {
         const tso = u64(body, at + NONCE_SIZE);
-        // Records of earlier versions each began with the oldest nonce.
+        // Skip duplicates too: earlier versions wrote every nonce into each record.
         if (tso < oldest || tso <= this.#newestTso) continue;
         this.committed(body.subarray(at, at + NONCE_SIZE), tso);
       }

@@ -23,7 +23,10 @@ interface Tso {
   readonly low: number;
 }
 
-/** By a column's hash, the `distanceOf` its first put; null if a marker covers the column or family. */
+/**
+ * Maps a column's hash to the TSO of its first put (see `distanceOf`). The hash of a column or
+ * family that a delete marker covers maps to null.
+ */
 type Puts = Map<number, number | null>;
 
 export class RecentPuts {
@@ -122,6 +125,9 @@ export class RecentPuts {
   }
 }
 
-/** Returns a TSO less the first of millisecond `ms`. Both terms in the brackets are exact doubles. */
+/**
+ * Returns the offset of a TSO from the first TSO of millisecond `ms`. Both products are exact as
+ * doubles.
+ */
 const distanceOf = ({ high, low }: Tso, ms: number): number =>
   low + (high * 2 ** 32 - ms * (LOGICAL_MAX + 1));

@@ -20,10 +20,16 @@ import type { Oracle } from '../../tso/index.ts';
 
 /** Stored data depends on this bound: it may grow in a later release, but must not shrink. */
 export const ROW_LEAD_MS_MAX = 50;
-/** A commit advances a row past a marker, past the old cell of an increment, and past its own marker. */
+/**
+ * The most milliseconds by which one commit advances a row: past an earlier marker, past the old
+ * cell of an increment, and past its own marker.
+ */
 const STEPS_MAX = 3;
 const SWEEP_ENTRIES_MIN = 4096;
-/** With more entries than this, the oracle stands still, and is moved to bound the memory. */
+/**
+ * More live entries than this mean that the clock has stalled. `sweep` then advances the oracle to
+ * bound the memory.
+ */
 const ENTRIES_MAX = 131_072;
 /** Keeps hashes small integers, which a map holds without allocating. */
 const HASH_MASK = 0x3fffffff;
@@ -106,7 +112,10 @@ export class RowTimes {
     return this.#oracle.reach(Math.ceil(this.#lastTick / 2));
   }
 
-  /** Returns null if the commit stays within its rows' lead, else what to wait for before asking again. */
+  /**
+   * Returns null if the commit keeps its rows within `ROW_LEAD_MS_MAX` of the oracle. Otherwise
+   * returns a promise to await before retrying.
+   */
   admit(parts: readonly TimedCells[], timing: Timing): Promise<void> | null {
     const limitMs = this.#oracle.physicalMs + ROW_LEAD_MS_MAX;
     if (this.latestMs + STEPS_MAX <= limitMs && !parts.some(hasLeastTime)) return null;
@@ -176,7 +185,8 @@ export class RowTimes {
     for (let i = 0; i < mutation.count; i++) {
       const row = rowHash(mutation, i, region.tableId);
       const type = mutation.typeOf(i);
-      // The delete of the newest version names no timestamp, but has that of the version by now.
+      // A delete of the newest version names no timestamp, but LATEST has already been replaced
+      // with that version's, so `isLatest` misses it.
       const isMarker =
         mutation.latestMarker &&
         type !== TYPE_PUT &&
@@ -188,7 +198,10 @@ export class RowTimes {
     }
   }
 
-  /** A wide row that serves as a set or a queue would be slow if these markers held up all its puts. */
+  /**
+   * Tracks column markers per column. If they advanced the whole row, they would slow down every
+   * put to a wide row that serves as a set or a queue.
+   */
   #noteColumn(mutation: MutationBuffer, index: number, row: number, tick: number): void {
     this.#lastColumnTick = Math.max(this.#lastColumnTick, tick);
     mutation.someQualifier(index, (at, length) => {
@@ -237,6 +250,9 @@ const takesTime = (mutation: MutationBuffer): boolean =>
 const hasLeastTime = ({ mutation }: TimedCells): boolean => mutation.leastMs > 0;
 const hasLateEdits = ({ mutation }: TimedCells): boolean => mutation.late !== null;
 
-/** In a family of several versions, an increment of a cell at `ms` takes its row to the next one. */
+/**
+ * Returns whether an increment or append must advance its row to `ms + 1`, as when its old cell is
+ * at `ms` in a family of several versions.
+ */
 const stepsOn = (mutation: MutationBuffer, ms: number, { isHBase }: Timing): boolean =>
   !isHBase && mutation.hasFloor(ms + 1);

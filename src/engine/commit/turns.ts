@@ -121,8 +121,8 @@ export class Turns {
         const running = this.#runningAt(key);
         return running === null || !contender.scope.includes(running.contender.id);
       });
-      // Work that outlasts every lease would hold the others up in vain. A first attempt proves
-      // nothing, because it may have shared the thread with very many others.
+      // Work that outlasts the longest lease would block the others for nothing. The duration of a
+      // first attempt does not count, because it may have shared the thread with many others.
       const isTooSlow = contender.hasLostAgain && contender.workMs > TURN_LEASE_MS_MAX;
       if (keys.length === 0 || isTooSlow) begin();
       else this.#join({ contender, keys, begin, lease: null });
@@ -135,7 +135,10 @@ export class Turns {
     this.#advance(this.#remove(contender));
   }
 
-  /** Returns the queues whose running turns cover any of these rows, but for those of the scope. */
+  /**
+   * Returns the keys of the queues whose running turns cover any written row. Ignores the turns of
+   * `own` and of the transactions in `scope`.
+   */
   findBlocking(written: TableRows, own: Contender | null, scope: WorkScope): string[] {
     const keys: string[] = [];
     if (this.#turns.size === 0) return keys;
@@ -165,7 +168,7 @@ export class Turns {
     return currentScope().some((id) => this.#turns.has(id) && this.retrying.has(id));
   }
 
-  /** Lets the plain writes go on that wait for the turns of clients. */
+  /** Releases the plain writes that are blocked by the turns of remote clients. */
   stopHoldingForClients(): void {
     const { size } = this.#holding;
     for (const turn of this.#holding)
@@ -259,7 +262,10 @@ export class Turns {
     turn.begin();
   }
 
-  /** A stalled client also loses its waiting turns, each of which would cost the others a lease. */
+  /**
+   * Ends a turn whose lease has expired. The same client's waiting turns end too, because each
+   * would block the other transactions for another lease.
+   */
   #expire(stalled: Contender): void {
     const { session } = stalled;
     const ended = [...this.#turns.values()].filter(

@@ -16,9 +16,11 @@ export class WritePacer {
   readonly #onSlow: () => void;
   #tick: Promise<void> | null = null;
   #waiting = 0;
-  /** Commits that the last tick has released and that have not gone yet. */
+  /** The number of commits that the last tick released and that have not run yet. */
   #grants = 0;
-  /** The share of memory used at the last `lend` that owes a wait; 0 if none does. */
+  /**
+   * The share of memory used at the last commit whose throttling was deferred; 0 if none is due.
+   */
   #owedShare = 0;
   #slowed = 0;
   #isReported = false;
@@ -44,14 +46,14 @@ export class WritePacer {
   }
 
   /**
-   * Lets a commit pass now; `repay` throttles its writer afterwards. A batch so waits only once:
-   * thousands of single waits would cost three times their work.
+   * Lets a commit pass now; `repay` throttles its writer afterwards. This way a batch waits only
+   * once. Thousands of separate waits would cost three times as much as the writes.
    */
   lend(share: number): void {
     if (!this.mayGo(share)) this.#owedShare = share;
   }
 
-  /** Returns one wait for all commits since the last call that owe one, or null if none does. */
+  /** Returns one wait for all throttling deferred since the last call, or null if there is none. */
   repay(): Promise<void> | null {
     const share = this.#owedShare;
     this.#owedShare = 0;

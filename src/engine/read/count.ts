@@ -7,7 +7,7 @@ import type { BatchLimits, RegionScanner } from '../../region/index.ts';
 import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import { RegionWalk } from './region_walk.ts';
 
-/** What one step of a read that hands out nothing may take. */
+/** The limits of one step of an internal scan, such as a count. */
 export const COUNT_STEP: BatchLimits = {
   resultsMax: 1000,
   bytesMax: 1024 * 1024,
@@ -27,7 +27,7 @@ interface Dependencies {
   /** Returns null if the region holds none of the rows. */
   readonly open: (region: ReadableRegion, spec: ScanSpec) => RegionCount | null;
   readonly sleep: (ms: number) => Promise<void>;
-  /** Called before each step. What it throws ends the count. */
+  /** Called before each step. Throws to abort the count. */
   readonly check: () => void;
 }
 
@@ -54,7 +54,7 @@ export async function countRows(
         const state = count.next();
         if (state === END) break;
         if (state === WAIT) await count.load();
-        // A long count lets others have their turn.
+        // Yield to the event loop during a long count.
         else if (++pauses % 4 === 0) await sleep(0);
       }
       rows += count.rows;

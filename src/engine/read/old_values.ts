@@ -1,4 +1,6 @@
-/** Reads what is visible of rows before a commit, for tables with CHANGE_BEFORE. The caller holds the rows' locks. */
+/**
+ * Reads the before-images of rows, for tables with CHANGE_BEFORE. The caller holds the row locks.
+ */
 import {
   NEWEST,
   TYPE_DELETE,
@@ -19,7 +21,10 @@ import type { TableState } from '../state/table_state.ts';
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** The newest visible cell of every column of these rows of a region, as applied now, and those that `mutation` may uncover. */
+/**
+ * Returns the newest visible cell of every column of the rows, in the latest applied state, and the
+ * older versions that the version deletes in `mutation` may uncover.
+ */
 export async function readOld(
   readers: RowReaders,
   table: TableState,
@@ -32,9 +37,9 @@ export async function readOld(
   const moment = { high: NEWEST, low: NEWEST, nowMs };
   const found: { readonly family: number; readonly cell: Uint8Array }[] = [];
   for (const row of rows) {
-    // Its files may be gone; the commit starts over anyway.
+    // A replaced region's files may be gone, and the commit retries anyway.
     if (!table.holdsRegion(region)) break;
-    // As they are in this step: one may be dropped while the row is read.
+    // Capture the names now: a family may be dropped while the row is read.
     const families = region.stores.map(({ settings }) => settings.name);
     // Not the table's limit: a row that is too large to get must still be deletable.
     const pooled = readers.of(region, spec, moment, Infinity);

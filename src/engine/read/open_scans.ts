@@ -16,9 +16,9 @@ export interface ReleasableScan {
 
 /** The share of `memstoreBytes` above which scanners are suspended. */
 const SUSPEND_SHARE = 1 / 4;
-/** Scanners that keep their cursors. */
+/** The oldest scanner is suspended when this many hold cursors. */
 export const SCANS_ACTIVE_MAX = 512;
-/** Scanners that keep their cursors because they stopped inside a row. */
+/** The oldest scanner is reset, if it stopped inside a row, when this many hold cursors. */
 export const SCANS_IN_ROW_MAX = 10_000;
 
 export class OpenScans {

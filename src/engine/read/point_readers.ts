@@ -4,7 +4,7 @@ import { FileWindow, PointReader } from '../../region/index.ts';
 import type { PointStoreDependencies, SourceOptions } from '../../region/index.ts';
 import type { ReadableFamily } from '../state/past_tables.ts';
 
-/** Sources for seeks to single rows of the newest state. */
+/** Source options for point lookups in the newest state. */
 export const POINTS_NOW: SourceOptions = {
   high: NEWEST,
   low: NEWEST,

@@ -1,4 +1,4 @@
-/** How filters come into reads, made once for each region; and a row read as a scan, as raw reads are. */
+/** Creates the filters of reads, one per region, and reads a single row through a scanner. */
 import { END, WAIT } from '../../cell/index.ts';
 import { filterMaker, makeFilter } from '../../filter/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
@@ -7,7 +7,7 @@ import type { ReadSpec, Result, ScanSpec } from '../../model/index.ts';
 import { CellBatch, checkBatch } from '../../region/index.ts';
 import type { RegionScanner } from '../../region/index.ts';
 
-/** A get's one result, whole; a search that finds nothing gives way to others in between. */
+/** Limits for one complete row. `examinedMax` makes a long search yield to the event loop. */
 const ONE_ROW = { resultsMax: 1, bytesMax: Infinity, examinedMax: 20_000 };
 
 /** The spec with its filter parsed and checked. Throws IllegalArgumentException. */
@@ -15,7 +15,10 @@ export function prepareFilter<T extends ReadSpec>(spec: T): T {
   return spec.filter === null ? spec : { ...spec, filter: filterMaker(spec.filter) };
 }
 
-/** `prepareFilter` for a scan: throws IncompatibleFilterException at once, also where there is nothing to read. */
+/**
+ * As `prepareFilter`, for a scan. Throws IncompatibleFilterException up front, even if the scan has
+ * no rows.
+ */
 export function prepareScan(spec: ScanSpec): ScanSpec {
   const prepared = prepareFilter(spec);
   const isOurs = typeof spec.filter !== 'function' && spec.batch !== STORE_LIMIT_NONE;
@@ -33,7 +36,7 @@ export function newFilter(
   return makeFilter(spec.filter, { reversed: spec.reversed ?? false, random });
 }
 
-/** A get as a scan. */
+/** Returns the scan that is equivalent to a get of `row`. */
 export function oneRowOf(spec: ReadSpec, row: Uint8Array): ScanSpec {
   const to = new Uint8Array(row.length + 1);
   to.set(row);

@@ -7,18 +7,21 @@ export interface KeptReader<Reader> {
   readonly reader: Reader;
   /** In the middle of a read. Set by its user, if other reads may come before `done`. */
   isBusy: boolean;
-  /** False: it serves one read only, or has been replaced. */
+  /** False if the reader is single-use or was evicted from its pool. `done` then closes it. */
   isKept: boolean;
 }
 
 type Pool<Reader> = KeptReader<Reader>[];
 
-/** Beyond the first of each key, of all keys together: each has a cursor for every file. */
+/**
+ * The limit on spare readers (all but the first of each key) across all pools. Each reader holds a
+ * cursor for every file.
+ */
 const SPARES_MAX = 64;
 
 export class KeptReaders<Key extends object, Reader extends { close(): void }> {
   readonly #pools = new WeakMap<Key, Pool<Reader>>();
-  /** The pool of each spare one, the oldest first. */
+  /** The pool of each spare reader, oldest first. */
   readonly #spares: Pool<Reader>[] = [];
   readonly #make: (key: Key) => Reader;
 
@@ -57,7 +60,7 @@ export class KeptReaders<Key extends object, Reader extends { close(): void }> {
   }
 }
 
-/** Closed now, or by whoever is in the middle of a read with it. */
+/** Closes an idle reader now. A busy one is closed by `done`. */
 function letGo(known: KeptReader<{ close(): void }>): void {
   known.isKept = false;
   if (!known.isBusy) known.reader.close();

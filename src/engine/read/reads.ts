@@ -48,7 +48,7 @@ import { drive } from './steps.ts';
 import type { Steps } from './steps.ts';
 import type { ResolvedColumn } from '../state/table_state.ts';
 
-/** The time that judges TTL: the oracle's milliseconds, after it has followed the clock. */
+/** The clock for TTL expiry: the oracle's physical time, first advanced to the wall clock. */
 export class ReadClock {
   readonly #oracle: Oracle;
 
@@ -62,7 +62,7 @@ export class ReadClock {
   }
 }
 
-/** What an explained scan is told to: a tally for each family it reads. */
+/** Collects the counters of an explained scan, per family. */
 export interface ScanTally {
   store(family: string): StoreTally;
 }
@@ -86,7 +86,7 @@ export class Reads {
   readonly #random: (below: number) => number;
   readonly #mayBlock: () => boolean;
   readonly readers: RowReaders = new RowReaders();
-  /** One reader a store serves read-modify-write. */
+  /** The pooled readers of read-modify-write, per store. */
   readonly #newestReaders = new KeptReaders<Store, NewestReader>(
     (store) => new NewestReader(this.readers.wholeStoreOf(store)),
   );
@@ -100,7 +100,7 @@ export class Reads {
     readonly rowTimes: RowTimes;
     readonly visibleTimeoutMs: () => number;
     readonly timers: Timers;
-    /** Chance for filters: a number in [0, below). */
+    /** Returns a random number in [0, below), for filters. */
     readonly random: (below: number) => number;
     readonly memstoreBytes: number;
     /** Returns whether `getSync` reads the disk. */
@@ -162,8 +162,9 @@ export class Reads {
   }
 
   /**
-   * As `get`, in a region that the caller has found, by a spec whose `asOf` has been reached: at once if the row is in
-   * memory. A caller that passes `moment` holds its history. Throws NoSuchColumnFamilyException.
+   * As `get`, once the caller has located the region and waited for `spec.asOf`. Returns
+   * synchronously if the row is in memory. A caller that passes `moment` must pin its history.
+   * Throws NoSuchColumnFamilyException.
    */
   getIn(
     table: ReadableTable,
@@ -186,7 +187,10 @@ export class Reads {
     return drive(this.#readRest(cached, moment, state));
   }
 
-  /** Reads as far as that needs no wait. If `isUnfinished`: `#readRest`, or `abandon` and `done`. */
+  /**
+   * Reads until done or until it would have to wait. If the state `isUnfinished`, the caller must
+   * either run `#readRest` or call `abandon` and `done`.
+   */
   #readFirst(
     cached: RowReader,
     row: Uint8Array,
@@ -253,12 +257,14 @@ export class Reads {
     }
   }
 
-  /** The last `newestNow` gave a cell, and no delete marker stands at or above its timestamp. */
+  /**
+   * True if the last `newestNow` returned a cell with no delete marker at or above its timestamp.
+   */
   isNewestUnmarked = false;
 
   /**
-   * As `newestCell`, from memory alone and in this turn: a view valid until the next read, null if there is no such cell,
-   * WAIT if it is not in memory or its reader is busy.
+   * The synchronous form of `newestCell`. Returns a view that is valid until the next read, null if
+   * there is no such cell, or WAIT if a block has to be loaded.
    */
   newestNow(
     region: Region,
@@ -297,19 +303,25 @@ export class Reads {
     return cached.reader.takeResult();
   }
 
-  /** What a read sees: the read point now, everything applied, or a moment asked for. Waits until that is visible. */
+  /**
+   * Returns the snapshot of a read: `spec.asOf` once it is visible, everything applied for
+   * `readUncommitted`, or else the current read point.
+   */
   async moment(spec: ReadSpec, asOf: AsOf | undefined): Promise<ReadMoment> {
     if (spec.asOf !== null) await this.#reach(spec.asOf, asOf);
     return this.#momentReached(spec);
   }
 
-  /** Waits until every commit at or below this TSO, which was given before, may be seen. */
+  /**
+   * Waits until every commit at or below this TSO is visible. The TSO must already be allocated.
+   */
   reached(tso: bigint): Promise<void> {
     return this.#reach(tso, undefined);
   }
 
   async #reach(tso: bigint, asOf: AsOf | undefined): Promise<void> {
-    // A loop of reads as of the store's own time must not move that time away from the clock.
+    // Wait for the wall clock. Otherwise each read as of the store's current time would close a
+    // millisecond, and a loop of them would push the oracle ahead of the clock.
     if (isDate(asOf) && this.#checkPastMs(asOf.getTime()) > this.#oracle.nowMs()) {
       await this.#oracle.reach(asOf.getTime() + 1);
     }
@@ -327,7 +339,7 @@ export class Reads {
     );
   }
 
-  /** The moment of a read that cannot wait. Throws SnapshotInFuture and SnapshotNotVisible. */
+  /** As `moment`, for a read that cannot wait. Throws SnapshotInFuture and SnapshotNotVisible. */
   #momentSync(spec: ReadSpec, asOf: AsOf | undefined): ReadMoment {
     if (spec.asOf !== null && !this.#isReached(spec.asOf, asOf) && !spec.readUncommitted) {
       throw new SnapshotNotVisible(`commits at or below ${spec.asOf} are not yet visible`);
@@ -335,7 +347,7 @@ export class Reads {
     return this.#momentReached(spec);
   }
 
-  /** The moment of a read whose `asOf`, if any, has been reached: everything at or below it may be seen. */
+  /** Returns the snapshot of a read whose `asOf`, if any, is already visible. */
   #momentReached(spec: ReadSpec): ReadMoment {
     if (spec.asOf !== null) {
       const { asOf } = spec;
@@ -372,7 +384,10 @@ export class Reads {
     }
   }
 
-  /** The rows of a scan that a region holds; null if none. A table that was altered is read with the descriptor it had. */
+  /**
+   * Opens a scanner for the region's part of a scan, or returns null if their ranges do not
+   * overlap. A table that was altered since `moment` is read with its earlier descriptor.
+   */
   openRegion(
     table: ReadableTable,
     region: ReadableRegion,
@@ -426,23 +441,31 @@ export class Reads {
     return new ResumableScan(this.scans, opener, region, rows);
   }
 
-  /** The table now, or as it was. Throws as `Catalog#enabled` and `PastTables#at` do. */
+  /**
+   * Returns the table as of `spec.asOf`, or the current one. Throws as `Catalog#enabled` and
+   * `PastTables#at` do.
+   */
   table(name: string, spec: ReadSpec): ReadableTable {
     return spec.asOf === null ? this.#catalog.enabled(name) : this.#past.at(name, spec.asOf);
   }
 
-  /** Keeps what a scan at this moment sees while it goes from region to region. The caller releases it. */
+  /** Pins the history of a scan's snapshot across regions. The caller releases the pin. */
   hold(moment: ReadMoment): PastHold {
     return this.#pins.hold(joinHalves(moment.high, moment.low), 'a scan');
   }
 
-  /** The scan goes on. Throws SnapshotTooOld if it has rested for so long that it may miss something. */
+  /**
+   * Renews a scan's pin. Throws SnapshotTooOld if the pin has expired and the GC horizon has passed
+   * it.
+   */
   goOn(table: ReadableTable, hold: PastHold): void {
     if (this.#pins.isLive(hold)) this.#pins.renew(hold);
     else this.#past.floors.check(table.id, hold.tso, table.name);
   }
 
-  /** `check` is asked step by step; what it throws ends the count. */
+  /**
+   * Counts the rows of a scan. `check` is called before each step, and throws to abort the count.
+   */
   async count(
     tableName: string,
     { spec: given, asOf }: ScanRequest,
@@ -514,9 +537,9 @@ function checkFamilies(table: ReadableTable, spec: ReadSpec): void {
   for (const { family } of spec.families) table.familyIndex(family);
 }
 
-/** The old value that a read-modify-write goes by. */
+/** The existing cell that a read-modify-write builds on. */
 export interface NewestCell {
-  /** A copy, the receiver's. */
+  /** A copy, which the caller owns. */
   readonly value: Uint8Array;
   readonly tsHigh: number;
   readonly tsLow: number;

@@ -1,13 +1,13 @@
 /**
- * Goes over the regions of a table from key to key, in either direction. What comes next is looked up when it is needed:
- * regions that were split or merged meanwhile make a reader neither miss rows nor see them twice.
+ * Iterates over the regions of a key range, in either direction. Each region is looked up by key
+ * when it is needed, so a concurrent split or merge neither skips nor repeats rows.
  */
 import { compareBytes, lesserEnd } from '../../cell/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
 import { regionIndexOf } from '../../region/index.ts';
 import type { ReadableRegion } from '../state/past_tables.ts';
 
-/** The next region and the rows that are to be read of it, or of what lies around it: not yet cut to its borders. */
+/** The next region and the remaining key range, which is not yet clipped to the region. */
 export interface WalkStep<R = ReadableRegion> {
   readonly region: R;
   readonly from: Uint8Array;
@@ -19,7 +19,10 @@ export class RegionWalk<R extends ReadableRegion = ReadableRegion> {
   readonly #reversed: boolean;
   readonly #from: Uint8Array;
   readonly #to: Uint8Array;
-  /** Rows up to here are done; for a reversed walk from here on (empty: none). */
+  /**
+   * The boundary of the rows visited: those below it or, if reversed, those from it on. Empty means
+   * that none were visited.
+   */
   #at: Uint8Array;
   #isDone = false;
 
@@ -77,7 +80,7 @@ export function cutToRegion(
 /** A quick test for keys that are mostly the same object. Equal keys may give false. */
 const isSameKey = (a: Uint8Array, b: Uint8Array): boolean => a === b || a.length + b.length === 0;
 
-/** Whether what ends at `end` leaves nothing below `to`; empty is the end of all. */
+/** Returns whether `end >= to`, where an empty key is the end of the table. */
 function reaches(end: Uint8Array, to: Uint8Array): boolean {
   return end.length === 0 || (to.length > 0 && compareBytes(end, to) >= 0);
 }

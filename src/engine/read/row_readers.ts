@@ -34,13 +34,15 @@ export class RowReaders {
     }));
     return openPointReader(stores, Infinity);
   });
-  /** The last TSO that each version was read at. Gets of the past mostly come in series with one. */
+  /**
+   * The last TSO that each version was read at. Consecutive time-travel gets mostly share a TSO.
+   */
   readonly #past = new WeakMap<RegionVersion, PastVersion>();
   readonly #lookups: RowLookup[] = [];
 
   /**
-   * The region's reader, or one for this read alone: for a table that has another descriptor now,
-   * and for reads that shall leave the cache alone. Behind each read: `done`.
+   * Returns a pooled reader of the region. The reader is single-use if the read bypasses the block
+   * cache or the stores are not the current ones, as after an alter. Call `done` after each read.
    */
   of(
     region: ReadableRegion,
@@ -73,7 +75,6 @@ export class RowReaders {
     return past;
   }
 
-  /** See KeptReaders. */
   done(used: RowReader): void {
     this.#kept.done(used);
   }
@@ -85,7 +86,9 @@ export class RowReaders {
     if (past !== undefined) this.#kept.forget(past);
   }
 
-  /** Opens a family for read-modify-write. It has no window, because that must meet every marker. */
+  /**
+   * Opens a family for read-modify-write, without a file window: it must see every delete marker.
+   */
   wholeStoreOf(store: Store): PointStoreDependencies {
     const hash = new KeyHash();
     const sources = store.sources({ ...POINTS_NOW, hash });

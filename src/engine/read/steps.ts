@@ -1,14 +1,15 @@
 /**
- * Operations in steps: generators that run synchronously as far as they can and yield what they have to wait for, so that
- * what never waits costs no promise.
+ * Operations as generators, which run synchronously and yield a promise only when they have to
+ * wait. An operation that never waits allocates no promise.
  */
 
 /** Yields whenever it must wait, e.g. for a block. */
 export type Steps<T> = Generator<Promise<void>, T, void>;
 
 /**
- * Runs the steps to their end. What a wait fails with is thrown where the operation waits, so that it gives back what it
- * holds. `wait`: what the operation, begun before, waits for.
+ * Runs the generator to its end. If a yielded promise rejects, the error is thrown into the
+ * generator, so that it releases its resources. For a generator that has already started, `wait` is
+ * the promise that it last yielded.
  */
 export async function drive<T>(steps: Steps<T>, wait: Promise<void> | null = null): Promise<T> {
   let step: IteratorResult<Promise<void>, T> = wait === null

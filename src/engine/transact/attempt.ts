@@ -108,7 +108,10 @@ export class Attempt {
     return this.#tables.at(-1)!;
   }
 
-  /** Ends an attempt whose work has failed. The error stands only if the reads behind it do. */
+  /**
+   * Validates the reads of an attempt whose work threw. After a conflict the error may stem from
+   * stale data, so the attempt counts as lost.
+   */
   async checkReads(): Promise<CommitOutcome> {
     const test = this.#conflictTest(this.#read);
     while (this.#isCurrent()) {
@@ -160,7 +163,7 @@ export class Attempt {
 
   #plan(test: ConflictTest, mayCommit: () => boolean): WritePlan<CommitOutcome | null> {
     return {
-      // Also those that were only read: a bulk load has its TSO before the regions have its files.
+      // Include tables that were only read: a bulk load takes its TSO before it installs its files.
       tables: this.#views.map(({ table }) => seeTable(table)),
       rows: [...this.written].flatMap(([table, { rows }]) =>
         Array.from(rows.values(), (row) => ({ table, region: table.regionOf(row), row })),

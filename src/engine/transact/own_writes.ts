@@ -86,7 +86,10 @@ export class OwnWrites {
   /** The first `#grouped` writes, by row. */
   #byRow: Map<string, Write[]> | null = null;
   #grouped = 0;
-  /** The rows that were deleted, replaced or read ahead of their time. */
+  /**
+   * The write order of each row that was deleted or replaced, or in which a cell was read whose
+   * timestamp is ahead of the row's time.
+   */
   #orders: Map<string, RowOrder<Write>> | null = null;
   #leastMs = 0;
   /** No row of the snapshot has a later time. */
@@ -94,7 +97,10 @@ export class OwnWrites {
   /** The rows' times at their first use, because a provisional timestamp must not change. */
   #rowMs: Map<string, number> | null = null;
 
-  /** `loaded` has the cells of a transaction that only reads here, by index of the family. */
+  /**
+   * `loaded` has the cells of a two-phase transaction, by family index. It uses this class only for
+   * reads.
+   */
   constructor(snapshot: Snapshot, table: TableState, loaded: (Memstore | null)[] | null) {
     this.#snapshot = snapshot;
     this.#table = table;
@@ -112,8 +118,8 @@ export class OwnWrites {
   }
 
   /**
-   * Returns the region's stores under the own writes, or null if a read needs none of those. `key`
-   * is the `mapKeyOf` of the only row that is read, or null for a scan.
+   * Returns the region's stores overlaid with the transaction's writes, or null if the read needs
+   * no overlay. `key` is the `mapKeyOf` of the only row that is read, or null for a scan.
    */
   over(region: Region, key: string | null): OverlaidStore[] | null {
     const loaded = this.#loaded;
@@ -172,7 +178,7 @@ export class OwnWrites {
     this.#add(this.#newWrite(mutation, null), bytes);
   }
 
-  /** Takes back the earlier writes in the scope of a replace, and adds its delete and its put. */
+  /** Discards the earlier writes in the scope of a replace, and adds its delete and its put. */
   addReplacement(replacement: Replacement, { deletion, leastTs }: ReplacePlan): void {
     const { row, scope } = replacement;
     const key = mapKeyOf(row);
@@ -240,7 +246,7 @@ export class OwnWrites {
     return strongest;
   }
 
-  /** Adds the cells of a write, the same each time. */
+  /** Adds the cells of a write to the buffer. Repeated calls produce the same cells. */
   #encode(buffer: MutationBuffer, { mutation, oldCells, isLate, floors }: Write): void {
     const table = this.#table;
     const first = buffer.count;
@@ -287,7 +293,7 @@ export class OwnWrites {
     if (write.indexed !== null) (this.#outdated ??= new Set()).add(write);
   }
 
-  /** Makes the cells of a write readable, in place of those that it had. */
+  /** Indexes the cells of a write for reads, replacing any that were indexed for it before. */
   #index(write: Write): void {
     for (const cell of write.indexed ?? []) cell.family.remove(cell);
     const provisionalMs = this.#provisionalMsOf(write.mutation.row);
@@ -328,7 +334,8 @@ export class OwnWrites {
 
   #oldCellOf(cell: Cell, column: ResolvedColumn): OldCell {
     const old = new OldCell().setValue(cell.value, ttlOfTags(cell.tags, 0, cell.tags.length));
-    // Both take the commit's time, and the later write replaces the earlier.
+    // No minimum timestamp is needed: the old and the new cell both take the commit's time, and the
+    // later write wins.
     if (this.#isProvisional(cell)) return old;
     const { rowTimes } = this.#snapshot.engine.queue;
     const { row, ts } = cell;

@@ -1,9 +1,11 @@
 /**
- * The order of a transaction's writes to one row, where the commit's timestamp alone would lose it.
+ * Preserves the order of a transaction's writes to one row, which a single commit timestamp would
+ * lose.
  *
- * Markers take the commit's timestamp. From the first put that one of them would hide, the row's puts
- * are late: they take the next millisecond. A further delete cannot hide those, so it takes them back.
- * A column that was read ahead of the row's time is written at or above that timestamp.
+ * Delete markers take the commit's timestamp. Starting with the first put that a marker would hide,
+ * the row's puts are "late": they take the next millisecond. A further delete cannot hide late
+ * puts, so it removes their cells from the transaction. A column is "ahead" if it was read with a
+ * timestamp later than the row's time. It is then written at or above that timestamp.
  */
 import { LATEST, TYPE_DELETE_COLUMN } from '../../cell/index.ts';
 import {
@@ -27,7 +29,7 @@ export interface OrderedWrite {
 const keyOf = ({ family, qualifier }: CellColumn): string => columnKey(family, qualifier);
 
 export class RowOrder<Write extends OrderedWrite> {
-  /** The row's writes must not be earlier, because of the markers of a replace. */
+  /** The minimum timestamp of the row's writes, which a replace sets to clear delete markers. */
   leastMs = 0;
   /** Deletes that are not in `#deleted` yet. Most rows get no put after them. */
   readonly #deletes: CallerMutation[] = [];
@@ -64,7 +66,7 @@ export class RowOrder<Write extends OrderedWrite> {
     }
   }
 
-  /** Notes a delete, and returns the earlier writes of which it has taken cells back. */
+  /** Records a delete, removes the cells that it covers from late puts, and returns those puts. */
   addDelete(deletion: CallerMutation): Iterable<Write> {
     this.#deletes.push(deletion);
     const late = this.#late;

@@ -95,7 +95,7 @@ class Transaction {
     }
   }
 
-  /** Runs the work again, in a scope by which its own calls are known. */
+  /** Runs the work again, in an async scope that attributes its calls to this transaction. */
   async #retry<T>(attempt: Attempt, work: Work<T>): Promise<WorkOutcome<T>> {
     const { env, turns } = this.#engine;
     const contender = this.#contend();
@@ -114,7 +114,10 @@ class Transaction {
     }
   }
 
-  /** The nonce covers the waits too, so that a client which asks for the outcome waits for it. */
+  /**
+   * Commits at most once per nonce. The nonce counts as running while the commit waits, so a client
+   * that asks for the outcome waits too.
+   */
   #commit(attempt: Attempt): CommitOutcome | Promise<CommitOutcome> {
     const { nonce } = attempt;
     if (nonce === null) return this.#commitInTurn(attempt);

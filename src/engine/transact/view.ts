@@ -35,7 +35,7 @@ export class TransactView implements TransactionBackend {
   readonly #bounds: RegionBounds | null;
   readonly #describedTso: bigint;
   readonly #truncations: number;
-  /** It was opened or read when the table was no longer the one of the snapshot. */
+  /** True if the view was opened or read after DDL had changed the table since the snapshot. */
   #isStale: boolean;
 
   /** `loaded` has the cells of a two-phase transaction, by index of the family. */
@@ -58,14 +58,18 @@ export class TransactView implements TransactionBackend {
     return this.table.name;
   }
 
-  /** Whether the table has changed in no way that the conflict test would miss. */
+  /**
+   * False after a change that the conflict test cannot see: an alter, disable, truncation or drop.
+   */
   get isCurrent(): boolean {
     const { describedTso, enabled, droppedTso } = this.table.current;
     const isWhole = droppedTso === null && this.table.regionTruncations === this.#truncations;
     return isWhole && enabled && describedTso === this.#describedTso;
   }
 
-  /** Whether its reads have shown the snapshot, whatever became of the table afterwards. */
+  /**
+   * Whether all reads so far were consistent with the snapshot, even if the table changed later.
+   */
   get hasReadSnapshot(): boolean {
     const { engine, tso } = this.#snapshot;
     return !this.#isStale && engine.past.floors.of(this.table.id) <= tso;
@@ -80,7 +84,8 @@ export class TransactView implements TransactionBackend {
   }
 
   exists(row: Uint8Array, spec: ReadSpec): boolean | Promise<boolean> {
-    // A later write must win over every cell that made the row exist, so those ahead are all read.
+    // A later write must win over every cell that made the row exist. So read all cells if any may
+    // have a timestamp ahead of the row's time.
     const needed = this.writes.mayHaveCellAhead(row) ? spec : forExistence(spec);
     return andThen(this.get(row, needed), (result) => result !== null);
   }
@@ -143,7 +148,7 @@ export class TransactView implements TransactionBackend {
     return results;
   }
 
-  /** Adds the scanner's results, which count as the transaction's memory, and returns their rows. */
+  /** Appends the scanner's results, charges them to the transaction, and returns the row count. */
   async #collect(scanner: RegionScanner, results: Result[]): Promise<number> {
     const { memory, engine } = this.#snapshot;
     const batch = new CellBatch();
@@ -202,7 +207,10 @@ export class TransactView implements TransactionBackend {
     if (this.#bounds !== null) checkRow(row, this.table, this.#bounds, 'transact');
   }
 
-  /** A change behind the write barrier may have a TSO within the snapshot, and no files in it yet. */
+  /**
+   * Returns a wait for the read point to reach the snapshot, or null if none is needed. A change
+   * that holds the write barrier may have a TSO within the snapshot but no files installed yet.
+   */
   #whenInstalled(): Promise<void> | null {
     if (this.table.gate === null) return null;
     const { readPoint } = this.#snapshot.engine;
@@ -210,7 +218,10 @@ export class TransactView implements TransactionBackend {
     return readPoint.hasPassed(high, low) ? null : readPoint.whenPassed(high, low, undefined);
   }
 
-  /** Returns the region itself, which has pooled readers, unless own writes must lie over it. */
+  /**
+   * Returns the region with the overlaid `stores`, or for null the region itself, which has pooled
+   * readers.
+   */
   #readable(region: Region, stores: readonly OverlaidStore[] | null): ReadableRegion {
     this.#isStale ||= !this.isCurrent;
     if (stores === null) return region;

@@ -39,7 +39,7 @@ export class OldCell {
   floorHigh = 0;
   floorLow = 0;
 
-  /** Takes value and TTL from a cell that stays where it is until `Delta#apply`. */
+  /** Takes value and TTL from a cell, whose bytes must stay valid until `Delta#apply`. */
   setView({ block, valueAt, valueLength, tagsAt, tagsLength }: CellView): this {
     this.block = block;
     this.valueAt = valueAt;
@@ -71,7 +71,8 @@ export class OldCell {
   ): this {
     const { versions } = table.families[column.familyIndex]!.settings;
     const mayShare = versions === 1 && !rowTimes.isAhead(table.id, row, high * TWO_32 + low);
-    // Next would come LATEST and negative timestamps, which the WAL's reader takes for damage.
+    // Do not overflow into LATEST or a negative timestamp, which the WAL reader treats as
+    // corruption.
     const isLast = high === LATEST_HIGH && low >= BEFORE_LOW;
     const floorLow = low + (mayShare || isLast ? 0 : 1);
     this.floorHigh = high + (floorLow > 0xffffffff ? 1 : 0);
@@ -92,7 +93,7 @@ export class Delta {
   #type: number = TYPE_PUT;
   #ttlMs = 0;
 
-  /** Becomes the KeyValue at `at` among the cells of an increment or append. */
+  /** Sets the delta from the KeyValue at `at` among the cells of an increment or append. */
   setKeyValue(mutation: ByteMutation, at: number): this {
     const { cells } = mutation;
     const stampAt = timestampAt(cells, at);
@@ -108,7 +109,7 @@ export class Delta {
     return this;
   }
 
-  /** Becomes an increment without options by a safe integer, encoded into the 8 bytes of `scratch`. */
+  /** Sets the delta to an increment by a safe integer, encoded into the 8 bytes of `scratch`. */
   setAmount(amount: number, scratch: Uint8Array): this {
     putU32(scratch, 0, Math.floor(amount / TWO_32) >>> 0);
     putU32(scratch, 4, amount >>> 0);
@@ -128,7 +129,7 @@ export class Delta {
    *
    * Without an old cell the delta is stored as it is. With one, the new cell is a put at the
    * commit's time or at the old cell's minimum timestamp, whichever is later: the delta's own
-   * timestamp could put it behind the old cell. It keeps the old cell's TTL unless the delta has
+   * timestamp could sort it after the old cell. It keeps the old cell's TTL unless the delta has
    * one. Throws DoNotRetryIOException for a counter that is not 8 bytes or a cell over the limit.
    */
   apply(

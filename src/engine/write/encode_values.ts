@@ -87,8 +87,8 @@ export class CellEncoder implements CellSink {
 const SCRATCH_LENGTH = 64;
 
 /**
- * Turns rows into bytes for operations that are done with them in the same turn: short ASCII text goes into one scratch
- * buffer (about 250 ns less a row than a buffer each).
+ * Encodes row keys for operations that use them only synchronously. Short ASCII keys share one
+ * scratch buffer, which saves about 250 ns per row.
  */
 export class RowScratch {
   readonly #buf: Uint8Array = new Uint8Array(SCRATCH_LENGTH);
@@ -97,7 +97,7 @@ export class RowScratch {
     this.#buf.subarray(0, length),
   );
 
-  /** The row's bytes, checked as `toRow` does: the caller's own, or valid until the next call. */
+  /** Returns the row's bytes, validated as by `toRow`. The next call may overwrite them. */
   of(row: Bytes): Uint8Array {
     if (typeof row !== 'string' || row.length === 0 || row.length > SCRATCH_LENGTH) {
       return toRow(row);

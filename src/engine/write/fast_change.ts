@@ -1,8 +1,8 @@
 /**
  * The fast path of the mutations of one row: puts and deletes, with or without a column condition,
- * increments and appends. It runs from call to commit synchronously, without generators and
- * without copying what it reads. It calls the same rules as read_modify_write.ts, and leaves to
- * that whatever would have to wait and every error that depends on stored data.
+ * increments and appends. It runs from call to commit synchronously, without generators and without
+ * copying what it reads. It shares its rules with the slow path (read_modify_write.ts), and falls
+ * back to that for any wait and any error that depends on stored data.
  */
 import { WAIT, u32 } from '../../cell/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
@@ -16,11 +16,11 @@ import { Delta, OldCell } from './delta.ts';
 import { NO_FLOOR, columnAt, encodeCells, fitsTable, namedColumn } from './encode_cells.ts';
 import type { RowTimes } from '../commit/row_times.ts';
 
-/** Reusable scratch state. The caller calls `holds`, then `encode`, then commits, in one turn. */
+/** Reusable scratch state. The caller calls `holds` and `encode` and commits, all synchronously. */
 export class FastChange {
   readonly #reads: Reads;
   readonly #rowTimes: RowTimes;
-  /** The timestamp that the condition saw: puts do not fall below it. */
+  /** The timestamp of the cell that the condition read, which is the minimum timestamp of puts. */
   readonly #floor = { floorHigh: 0, floorLow: 0 };
   readonly #delta: Delta = new Delta();
   readonly #old: OldCell = new OldCell();
@@ -30,7 +30,7 @@ export class FastChange {
     this.#reads = reads;
   }
 
-  /** Returns whether the condition holds, or null if the general path has to decide. */
+  /** Returns whether the condition holds, or null if the slow path has to decide. */
   holds(table: TableState, region: Region, condition: ByteCondition | null): boolean | null {
     const floor = this.#floor;
     floor.floorHigh = 0;
@@ -51,8 +51,8 @@ export class FastChange {
   }
 
   /**
-   * Adds the mutation's cells and returns whether their keys are distinct. Returns null if the
-   * general path has to run it; the buffer may then hold some of the cells.
+   * Adds the mutation's cells and returns whether their keys are distinct. Returns null if the slow
+   * path has to run it; the buffer may then hold some of the cells.
    */
   encode(
     table: TableState,

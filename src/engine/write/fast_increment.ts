@@ -1,8 +1,8 @@
 /**
  * The fast path of the hot counter: an embedded increment of one column by a number, without
  * options. It runs from call to commit synchronously, skips the conversion to the byte form and
- * does not read again what the same table handle has just written. The rule is `Delta#apply`.
- * Whatever would have to wait, a TTL and a value that is no counter are left to rows.ts.
+ * does not read again what the same table handle has just written. The rule is `Delta#apply`. It
+ * falls back to rows.ts if it would have to wait, or if the old cell has a TTL or is not a counter.
  */
 import { CellFields, WAIT, copyBytes, equalBytes, timestampAt, u32 } from '../../cell/index.ts';
 import { ALL_TIME, TTL_FOREVER } from '../../model/index.ts';
@@ -20,7 +20,7 @@ import type { RowWriter } from './row_writer.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { NATIVE_TIMING } from '../commit/row_times.ts';
 
-/** Small, since a result that is kept keeps its chunk. */
+/** Small, because a result that the caller retains keeps its whole chunk alive. */
 const ANSWERS_CHUNK_SIZE = 8 * 1024;
 const SLOW_PATH = false;
 

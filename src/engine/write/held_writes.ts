@@ -5,7 +5,10 @@ import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 
-/** A server with too many unanswered calls would not read those of the client whose turn it is. */
+/**
+ * Above this many held writes, the turns of remote clients stop blocking writes. A server with too
+ * many pending calls stops reading requests, including those of the client that has the turn.
+ */
 const HELD_FOR_CLIENTS_MAX = 400;
 
 interface HeldWrite {
@@ -67,7 +70,7 @@ export class HeldWrites {
     for (const row of write.rows) rowSetOf(this.#rows, write.table).add(row);
   }
 
-  /** Starts them synchronously, so that no new write overtakes them. */
+  /** Starts the unblocked writes synchronously, so that no new write overtakes them. */
   #resume(): void {
     const writes = this.#writes;
     this.#writes = [];

@@ -66,7 +66,7 @@ function hiddenPuts(cells: readonly Cell[], isOwn: (cell: Cell) => boolean): Hid
   return hidden;
 }
 
-/** The more a marker hides, the higher. */
+/** Marker types, ranked by scope. The widest marker that hides a put is the one reported. */
 const RANKS: Readonly<Record<HiddenPut['marker']['type'], number>> = {
   Delete: 0,
   DeleteFamilyVersion: 1,

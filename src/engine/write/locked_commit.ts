@@ -84,7 +84,7 @@ export async function lockedCommit<T>(
 ): Promise<T> {
   const { queue } = deps;
   const { admission, pacer, recentPuts } = queue;
-  // Puts of a later millisecond are concurrent with this write, so it waits once at most.
+  // Wait for recent puts at most once: those of a later millisecond are concurrent with this write.
   const recentMs = recentPuts.ms;
   for (;;) {
     const plan = makePlan();

@@ -1,7 +1,7 @@
 /**
- * Puts of one request and region that are committed together: what a commit costs beside its cells is paid once for hundreds of
- * rows. No row comes twice in a commit and all puts of it ask for the same durability, so that what is seen afterwards is
- * what a commit for each would have left.
+ * Commits the puts of one request and region together, to spread the fixed cost of a commit over
+ * hundreds of rows. The puts of a commit have distinct rows and the same durability, so the result
+ * is the same as with one commit each.
  */
 import { hashBytes } from '../../region/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
@@ -17,7 +17,7 @@ import type { Timing } from '../commit/row_times.ts';
 const GROUP_BYTES = 64 * 1024;
 const GROUP_CELLS = 512;
 
-/** Everything happens in the turn in which the group was begun. Behind it: `end`. */
+/** A group must be used synchronously, from its creation to the call of `end`. */
 export class PutGroup {
   /** Puts added since the last commit. */
   count = 0;
@@ -27,7 +27,7 @@ export class PutGroup {
   readonly #timing: Timing;
   readonly #optionsOf: (buffer: MutationBuffer, durability: number) => CommitOptions;
   readonly #buffer: MutationBuffer;
-  /** Hashes of the rows; two rows of one hash only cost a commit. */
+  /** Hashes of the rows. A collision only costs an extra commit. */
   readonly #rows: Set<number> = new Set();
   #durability = 0;
   #isDistinct = true;
@@ -47,7 +47,7 @@ export class PutGroup {
     this.#buffer = deps.engine.rows.take();
   }
 
-  /** Whether the put, of a row of the region, can be committed with others at all; if not it goes on its own. */
+  /** Returns whether the put can be grouped. If not, the caller commits it separately. */
   mayTake(mutation: ByteMutation): boolean {
     return (
       mutation.type === MUTATE_PUT &&
@@ -56,11 +56,11 @@ export class PutGroup {
     );
   }
 
-  /** Adds a put that may be taken; false if those that were added have to be committed before. */
+  /** Adds a put that `mayTake` accepted. Returns false if the group must be committed first. */
   add(mutation: ByteMutation): boolean {
     const { row, durability } = mutation;
     const buffer = this.#buffer;
-    // Signed: the set would make an object of each number above 2^31.
+    // Keep the hash signed, because V8 boxes integers from 2^31 on.
     const hash = hashBytes(row, 0, row.length, this.#table.id) | 0;
     if (this.count > 0) {
       const isFull = buffer.size >= GROUP_BYTES || buffer.cellCount >= GROUP_CELLS;
@@ -75,8 +75,9 @@ export class PutGroup {
   }
 
   /**
-   * Commits what was added, with the read point's `applied` as its TSO; false if that would have to wait: then nothing has
-   * happened, and each put goes on its own. The group is empty again. Throws as `Admission#tryAdmit` does.
+   * Commits the puts and empties the group. The TSO is then the read point's `applied`. Returns
+   * false, with nothing written, if the commit would have to wait: the caller then writes each put
+   * separately. Throws as `Admission#tryAdmit` does.
    */
   commit(): boolean {
     const buffer = this.#buffer;

@@ -33,9 +33,12 @@ export interface WriteContext {
   readonly region: Region;
   readonly buffer: MutationBuffer;
   readonly engine: WriteDependencies;
-  /** Of a family that sets none. */
+  /** The durability of families that set none. */
   readonly defaultDurability: number;
-  /** Its conditions, unlike that of a checkAndMutate, leave timestamps alone (HBase: MultiRowMutationEndpoint). */
+  /**
+   * The conditions of a multi-row mutation, unlike that of a checkAndMutate, set no minimum
+   * timestamp (HBase: MultiRowMutationEndpoint).
+   */
   readonly isMultiRow: boolean;
 }
 
@@ -43,7 +46,7 @@ export interface PreparedMutations {
   /** No two cells have the same key. */
   readonly distinct: boolean;
   readonly durability: number;
-  /** The cells to return: those of one mutation in column order, the mutations as given. */
+  /** The cells to return, ordered by mutation and then by column. */
   readonly returned: readonly NewCell[];
 }
 
@@ -66,7 +69,8 @@ export function* prepareMutations(
     if (ts === null) return null;
     if (ts > seenTs && !context.isMultiRow) seenTs = ts;
   }
-  // Only puts are kept from falling behind what a condition saw (HBase: HRegion#checkAndMutateInternal).
+  // The timestamp that a condition read is a minimum for puts only (HBase:
+  // HRegion#checkAndMutateInternal).
   const putFloor = { floorHigh: highOf(seenTs), floorLow: lowOf(seenTs) };
   const returned: NewCell[] = [];
   let distinct = false;

@@ -28,8 +28,8 @@ export function* prepareReplace(
     nowMs: engine.reads.clock.followedMs(),
     keepsOneVersion: (family) => settingsOf(family).versions === 1,
   });
-  // The row's time alone keeps the order. But programs follow a replace with writes at a timestamp
-  // from their own clock, which would lose to cells that are ahead of it.
+  // Write order does not need this wait. But a program may follow a replace with a write that has a
+  // timestamp from its own clock, and that would lose to cells ahead of the clock.
   const { oracle } = engine;
   const leastMs = Number(plan.leastTs);
   if (leastMs > oracle.physicalMs && oracle.pace.isWithClock) yield oracle.pace.sleepUntil(leastMs);

@@ -1,6 +1,6 @@
 /**
- * One atomic write in byte form. A write that waits in line is this object and its bytes, so it
- * holds no closure.
+ * One atomic write in byte form. It holds no closure, so that a queued write takes little memory
+ * beyond its bytes.
  */
 import { equalBytes } from '../../cell/index.ts';
 import type { CheckAndMutateResult, Result } from '../../model/index.ts';

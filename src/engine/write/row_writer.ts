@@ -62,7 +62,7 @@ interface Begun<T> {
   readonly wait: Promise<void>;
 }
 
-/** Null stands in line for a transaction, which then commits by itself. */
+/** A null entry holds a transaction's position in the queue (see `afterWaiting`). */
 type Line = WriteLine<RowOperation<unknown> | null>;
 
 const POOL_MAX = 64;
@@ -77,11 +77,11 @@ export class RowWriter {
   readonly #held: HeldWrites;
   readonly #pool: MutationBuffer[] = [];
   readonly #lines = new WeakMap<TableState, Line>();
-  /** For the commits that ask for nothing special. */
   readonly sharedOptions: SharedOptions = new SharedOptions();
 
   /**
-   * `publish` waits until a stamp may leave the process (Oracle#publish); null where no crash can make the oracle forget.
+   * `publish` waits until a TSO may be returned to a caller (`Oracle#publish`). It is null if no
+   * crash can make the oracle reissue a TSO.
    */
   constructor(deps: {
     readonly env: Env;
@@ -101,7 +101,7 @@ export class RowWriter {
     this.#publish = deps.publish;
   }
 
-  /** An empty buffer; give it back with `release`. */
+  /** Returns an empty buffer from the pool. The caller must `release` it. */
   take(): MutationBuffer {
     return this.#pool.pop() ?? new MutationBuffer();
   }
@@ -113,9 +113,9 @@ export class RowWriter {
     }
   }
 
-  /** The region of a row that may be written at once; null if something has to be waited for or read before. */
+  /** Returns the row's region if the row can be written synchronously, otherwise null. */
   freeRegionOf(table: TableState, row: Uint8Array): Region | null {
-    // What was there before has to be read first.
+    // With CHANGE_BEFORE, the old values have to be read first.
     if (table.gate !== null || table.settings.changeBefore) return null;
     if (this.#lines.get(table)?.isOpen === false || !this.#held.isFree(table, row)) return null;
     const region = table.regionOf(row);
@@ -178,7 +178,10 @@ export class RowWriter {
     return line.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
   }
 
-  /** Resolves when the writes that now stand in the table's line have begun; null if none does. */
+  /**
+   * Resolves when the table's currently queued writes have started. Returns null if there is no
+   * queue.
+   */
   afterWaiting(table: TableState): Promise<void> | null {
     const line = this.#lines.get(table);
     return line === undefined || line.isOpen ? null : line.join(null, 0);
@@ -189,7 +192,7 @@ export class RowWriter {
     for (const table of this.#catalog.tables()) await this.#lines.get(table)?.idle();
   }
 
-  /** Whole milliseconds need no heap number in each waiting write. */
+  /** Rounds down, so that V8 need not box the number in each waiting write. */
   #nowMs(): number {
     return Math.floor(this.#env.clock.monotonicMs());
   }
@@ -255,7 +258,7 @@ export class RowWriter {
     }
   }
 
-  /** An error that depended on data is an answer, too: it waits until what it read is visible to everyone. */
+  /** Rethrows once everything applied is visible, because an error can reveal the data it read. */
   async #failedOnData(error: unknown): Promise<never> {
     await this.#readPoint.whenAllApplied();
     throw error;
@@ -281,7 +284,7 @@ export class RowWriter {
     return readPoint.whenPassed(readPoint.appliedHigh, readPoint.appliedLow, answer);
   }
 
-  /** The answer of the commit just made, once it may be given. */
+  /** Resolves to `answer` once the commit just made may be acknowledged. */
   answered<T>(options: CommitOptions, answer: T): Promise<T> {
     const { appliedHigh, appliedLow } = this.#readPoint;
     if (options.durability === FSYNC_WAL || this.#publish === null) {
@@ -291,8 +294,9 @@ export class RowWriter {
   }
 
   /**
-   * The answer of a commit whose TSO leaves the process without lying in a synced log record: the oracle has to know of
-   * it, or might give it again after a crash. Costs a sync of the manifest a second at most.
+   * Acknowledges a commit whose TSO is in no synced WAL record. The oracle must persist a bound on
+   * that TSO first, or it could reissue it after a crash. Costs at most one manifest sync per
+   * second.
    */
   async #published<T>(answer: T): Promise<T> {
     const { appliedHigh, appliedLow, appliedTso } = this.#readPoint;

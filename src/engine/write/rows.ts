@@ -168,7 +168,7 @@ export class ByteRows {
     return this.#once(request, [], null);
   }
 
-  /** Runs the request, unless its nonce is a repeat: that returns the cells of `repeated`. */
+  /** Runs the request once per nonce. A repeat returns the cells of the columns in `repeated`. */
   #once(
     request: RowRequest,
     repeated: readonly ByteMutation[],
@@ -205,7 +205,8 @@ export class ByteRows {
     const { row } = mutations[0]!;
     const read = (): Promise<Result | null> =>
       readRepeated(tso, (at) => reads.get(tableName, row, toRead({ columns, ...at })));
-    // Increments need room too: a nonce is not bound to the columns that it first came with.
+    // Increments count against the budget too: a repeat may name other columns than the first
+    // request.
     return { ...answer, result: await (room === null ? read() : room.readAgain(read)) };
   }
 }

@@ -79,7 +79,7 @@ export class WriteLine<W> {
     return this.#isStarting || (this.#running < RUNNING_MAX && !this.#hasEntries());
   }
 
-  /** Queues a write. Settles as its start does. */
+  /** Queues a write, and settles with the result of its `start`. */
   join<T>(write: W, sinceMs: number): Promise<T> {
     return this.#waiting.add(write, sinceMs);
   }
@@ -132,7 +132,10 @@ export class WriteLine<W> {
     return this.#waiting.first !== null || this.#resumed.first !== null;
   }
 
-  /** In the next turn, so that the running writes that were woken together go first. */
+  /**
+   * Starts queued writes in the next turn of the event loop, so that running writes that were woken
+   * together go first.
+   */
   #schedule(): void {
     if (this.#running === 0 && !this.#hasEntries()) this.#whenIdle?.();
     if (this.#isScheduled || !this.#hasEntries() || this.#running >= RUNNING_MAX) return;
