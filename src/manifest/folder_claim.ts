@@ -65,7 +65,7 @@ export class FolderClaim {
     await claim.#findShared();
     if (claim.#shared.length === 0) return claim;
     claim.#own = parseClaim((await readState())?.get('setting', SETTING)?.value);
-    for (const shared of claim.#shared) await claim.#judge(shared);
+    for (const shared of claim.#shared) await claim.#checkOwner(shared);
     return claim;
   }
 
@@ -79,7 +79,7 @@ export class FolderClaim {
     const claim = await FolderClaim.verify(fs, layout, readState);
     try {
       for (const shared of claim.#shared) await claim.#lock(shared);
-      for (const shared of claim.#shared) await claim.#judge(shared);
+      for (const shared of claim.#shared) await claim.#checkOwner(shared);
     } catch (error) {
       await claim.release();
       throw error;
@@ -144,7 +144,7 @@ export class FolderClaim {
     return stat?.isDirectory === true ? this.#fs.realPath(path) : null;
   }
 
-  async #judge(shared: Shared): Promise<void> {
+  async #checkOwner(shared: Shared): Promise<void> {
     const own = this.#own;
     const path = claimPath(shared);
     const bytes = (await this.#fs.stat(path)) === null ? [] : await this.#fs.readFile(path);

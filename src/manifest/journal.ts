@@ -60,7 +60,7 @@ export function* editsOf(packer: Packer, found: FoundFile): Generator<AnyEdit> {
 }
 
 /**
- * The manifest's files on disk. Calls of `append`, `switchTo` and `startOver` must not overlap.
+ * The manifest's files on disk. Calls of `append`, `switchTo` and `replaceFile` must not overlap.
  * `writeCheckpoint` may run concurrently with `append`.
  */
 export class Journal {
@@ -73,7 +73,7 @@ export class Journal {
   #torn = false;
   #uncertain = false;
   /** Edits were appended beyond the `syncedTo` recorded in CURRENT. */
-  #isAhead = false;
+  #hasAppended = false;
   #isParentSynced = true;
 
   constructor(
@@ -107,8 +107,8 @@ export class Journal {
   }
 
   /**
-   * False until `startOver` if the file has an older format, or if an append left bytes that could
-   * not be cut.
+   * False until `replaceFile` if the file has an older format, or if an append left bytes that
+   * could not be truncated.
    */
   get isAppendable(): boolean {
     return !this.#torn && this.#file.version === FORMAT_VERSION;
@@ -116,7 +116,7 @@ export class Journal {
 
   /** Whether this process has appended to the record file. */
   get hasAppended(): boolean {
-    return this.#isAhead;
+    return this.#hasAppended;
   }
 
   /**
@@ -151,12 +151,12 @@ export class Journal {
       if (error instanceof DiskFullException) await this.#cutTail();
       throw error;
     }
-    await this.#certainly(this.#file.sync());
-    this.#isAhead = true;
+    await this.#markUncertainOnError(this.#file.sync());
+    this.#hasAppended = true;
     await this.#copy.follow(this.#file, record, copying);
   }
 
-  async #certainly(step: Promise<void>): Promise<void> {
+  async #markUncertainOnError(step: Promise<void>): Promise<void> {
     try {
       await step;
     } catch (error) {
@@ -200,15 +200,15 @@ export class Journal {
     this.#file = file;
     this.#checkpointEndAt = checkpointEndAt;
     this.#torn = false;
-    this.#isAhead = false;
-    await this.#certainly(performSwitch(fs, this.#folder));
+    this.#hasAppended = false;
+    await this.#markUncertainOnError(performSwitch(fs, this.#folder));
     await this.#copy.follow(file, new Uint8Array(0));
     await old.close();
     await removeGeneration(fs, this.#folder, old.identity.generation);
   }
 
   /** Replaces the record file by a new one with these edits. Errors as `switchTo`. */
-  async startOver(edits: readonly AnyEdit[]): Promise<void> {
+  async replaceFile(edits: readonly AnyEdit[]): Promise<void> {
     await this.switchTo(await this.writeCheckpoint(edits), []);
   }
 
@@ -231,13 +231,13 @@ export class Journal {
    */
   async close(): Promise<void> {
     try {
-      if (this.#isAhead && !this.#torn && !this.#uncertain) await this.#vouch();
+      if (this.#hasAppended && !this.#torn && !this.#uncertain) await this.#updateCurrent();
     } finally {
       await this.#file.close();
     }
   }
 
-  async #vouch(): Promise<void> {
+  async #updateCurrent(): Promise<void> {
     const { fs } = this.#env;
     try {
       await writePointer(fs, this.#folder, this.#file);

@@ -54,7 +54,7 @@ export interface CommitOptions {
 /** The id sequences of `takeId`. */
 export type IdKind = 'table' | 'family' | 'region' | 'file';
 
-interface Waiting {
+interface PendingCommit {
   readonly edits: readonly AnyEdit[];
   readonly packed: readonly unknown[];
   /** An upper bound of the encoded size of `packed`. */
@@ -96,7 +96,7 @@ export class Manifest {
   readonly #checkpointAfterBytes: number;
   readonly #nextIds: Record<IdKind, number>;
   #store: StoreRecord;
-  #waiting: Waiting[] = [];
+  #waiting: PendingCommit[] = [];
   #writer: Promise<void> | null = null;
   #checkpoint: Checkpoint | null = null;
   #checkpointWriter: Promise<void> | null = null;
@@ -337,13 +337,13 @@ export class Manifest {
       try {
         await this.#writeBatch(batch);
       } catch (error) {
-        this.#failIfLasting(error);
+        this.#failIfPermanent(error);
         for (const { reject } of batch) reject(this.#failure ?? error);
       }
     }
   }
 
-  #takeBatch(): Waiting[] {
+  #takeBatch(): PendingCommit[] {
     let edits = 0;
     let bytes = 0;
     let commits = 0;
@@ -356,12 +356,12 @@ export class Manifest {
     return this.#waiting.splice(0, commits);
   }
 
-  async #writeBatch(batch: readonly Waiting[]): Promise<void> {
+  async #writeBatch(batch: readonly PendingCommit[]): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     const store = this.#storeIfChanged();
     if (this.#journal !== null) {
-      const startsOver = !this.#journal.isAppendable || batch.some(({ rewrites }) => rewrites);
-      if (startsOver) await this.#startOver(this.#journal);
+      const needsNewFile = !this.#journal.isAppendable || batch.some(({ rewrites }) => rewrites);
+      if (needsNewFile) await this.#replaceFile(this.#journal);
       const packed = batch.flatMap((waiting) => waiting.packed);
       if (store !== null) packed.unshift(packEdit(put('store', store)));
       const mustSync = batch.some(({ edits, rewrites }) => rewrites || edits.some(changesCatalog));
@@ -372,7 +372,7 @@ export class Manifest {
     if (this.#journal !== null) this.#checkpointIfOutgrown(this.#journal);
   }
 
-  #apply(batch: readonly Waiting[], store: StoreRecord | null): void {
+  #apply(batch: readonly PendingCommit[], store: StoreRecord | null): void {
     if (store !== null) {
       this.#store = store;
       this.#state.apply(put('store', store));
@@ -402,7 +402,7 @@ export class Manifest {
     return same ? null : store;
   }
 
-  #failIfLasting(error: unknown): void {
+  #failIfPermanent(error: unknown): void {
     if (this.#failure !== null) return;
     if (error instanceof DiskFullException && this.#journal?.uncertain !== true) return;
     this.#failure = new ManifestFailedException(
@@ -412,14 +412,14 @@ export class Manifest {
     this.onFailed?.(this.#failure);
   }
 
-  async #startOver(journal: Journal): Promise<void> {
+  async #replaceFile(journal: Journal): Promise<void> {
     const abandoned = this.#checkpoint;
     if (abandoned !== null) {
       await this.#checkpointWriter;
       this.#checkpoint = null;
       if (abandoned.file !== null) await journal.discard(abandoned.file);
     }
-    await journal.startOver(this.#state.capture());
+    await journal.replaceFile(this.#state.capture());
   }
 
   #checkpointIfOutgrown(journal: Journal): void {
@@ -459,7 +459,7 @@ export class Manifest {
   #giveUpCheckpoint(journal: Journal, error: unknown): void {
     this.#checkpoint = null;
     this.#checkpointFloorBytes = 2 * journal.editBytes;
-    this.#failIfLasting(error);
+    this.#failIfPermanent(error);
   }
 
   async #useCheckpoint(checkpoint: Checkpoint): Promise<void> {

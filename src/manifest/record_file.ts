@@ -112,7 +112,7 @@ export class RecordFile {
    * exist only in the page cache, for example after a failed sync, so they are rewritten and
    * synced. Bytes after `endAt` are truncated.
    */
-  async settleTail(tail: Uint8Array, sizeBytes: number): Promise<void> {
+  async recoverTail(tail: Uint8Array, sizeBytes: number): Promise<void> {
     if (tail.length > 0) await this.#handle.write(tail, this.#syncedTo);
     if (sizeBytes > this.#endAt) await this.#handle.truncate(this.#endAt);
     if (tail.length > 0 || sizeBytes > this.#endAt) await this.sync();
@@ -245,7 +245,7 @@ export async function openFound(env: Env, folder: string, found: FoundFile): Pro
   const handle = await fs.open(found.path, 'write');
   const file = new RecordFile(handle, found.identity, found);
   try {
-    await file.settleTail(found.buf.subarray(found.syncedTo, found.endAt), found.buf.length);
+    await file.recoverTail(found.buf.subarray(found.syncedTo, found.endAt), found.buf.length);
     await removeOthers(fs, folder, found.identity.generation);
   } catch (error) {
     await file.close();

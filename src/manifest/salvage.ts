@@ -68,15 +68,15 @@ export async function salvageManifest(
   const state = stateOfNewStore(env);
   if (storeId !== null) state.apply(put('store', { ...state.get('store', ONLY)!, storeId }));
   const { endAt, hasGap } = applyRecords(state, sources);
-  const vouched = pointer?.generation === generation ? pointer.syncedTo : 0;
+  const syncedSize = pointer?.generation === generation ? pointer.syncedTo : 0;
   const isOutdated = (pointer?.generation ?? 0) > generation;
   const atEnd = sources.filter(({ records }) => records.at(-1)?.nextAt === endAt);
   const generations = [...names.map(generationOf), copies[0]?.generation, pointer?.generation];
   const own = names.filter((name) => name === CURRENT || generationOf(name) !== null);
   return {
     state,
-    isUnbroken: sources.length > 0 && !hasGap && !isOutdated && endAt >= vouched,
-    isConfirmed: atEnd.length === 2 || vouched === endAt,
+    isUnbroken: sources.length > 0 && !hasGap && !isOutdated && endAt >= syncedSize,
+    isConfirmed: atEnd.length === 2 || syncedSize === endAt,
     endAt,
     paths: [...own.map((name) => `${folder}/${name}`), ...copies.map(({ path }) => path)],
     nextGeneration: 1 + Math.max(0, ...generations.map((found) => found ?? 0)),

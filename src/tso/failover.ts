@@ -62,14 +62,15 @@ export class FailoverOracle {
   readonly #options: FailoverOptions;
   readonly #row: LeaseRow;
   #knobs: TsoKnobs;
-  #office: { readonly term: Term; readonly oracle: Oracle } | null = null;
+  #leadership: { readonly term: Term; readonly oracle: Oracle } | null = null;
   #seen: StoredLease = NO_LEASE;
   /** Monotonic time at which `#seen` was first seen. */
   #seenAtMs = 0;
   #deposed: AbortController = sharedController();
   #abstainUntilMs = -Infinity;
   /** Why the last calibration failed, until another process has taken over. */
-  #unfit: { readonly reason: NotCalibratedReason; readonly message: string } | null = null;
+  #calibrationFailure: { readonly reason: NotCalibratedReason; readonly message: string } | null =
+    null;
   #problem: string | null = null;
   #stepping: Promise<void> = Promise.resolve();
   #timer: Timer | null = null;
@@ -104,12 +105,12 @@ export class FailoverOracle {
   /** Changes a knob of this process. Throws IllegalArgumentException. */
   setKnob(name: string, value: unknown): void {
     this.#knobs = changeKnob(this.#knobs, name, value);
-    this.#office?.oracle.setKnob(name, value);
+    this.#leadership?.oracle.setKnob(name, value);
   }
 
   /** Returns null if this process is the master. Throws TsoNotCalibrated if there is none. */
   remoteMaster(): RemoteMaster | null {
-    if (this.#office !== null) return null;
+    if (this.#leadership !== null) return null;
     const { holder } = this.#seen;
     if (holder === null || holder.id === this.id) throw this.#notMaster();
     return { ...holder, deposed: this.#deposed.signal };
@@ -117,24 +118,24 @@ export class FailoverOracle {
 
   membership(): Membership {
     return {
-      role: this.#office === null ? 'follower' : 'master',
+      role: this.#leadership === null ? 'follower' : 'master',
       term: this.#seen.term,
       masterUrl: this.#seen.holder?.url ?? null,
-      problem: this.#problem ?? this.#unfit?.message ?? null,
+      problem: this.#problem ?? this.#calibrationFailure?.message ?? null,
     };
   }
 
   /** Returns this process's own state, without asking the cluster. A follower has no cursor. */
   localSnapshot(): OracleSnapshot {
     return (
-      this.#office?.oracle.snapshot() ?? {
+      this.#leadership?.oracle.snapshot() ?? {
         windowEndPhysicalTime: this.#seen.oracle.windowEndMs,
         currentTso: 0n,
         currentTsoPhysicalTime: 0,
         currentTsoLogicalCounter: 0,
         committedTso: 0n,
         initialized: false,
-        reason: this.#unfit?.reason ?? 'NOT_MASTER',
+        reason: this.#calibrationFailure?.reason ?? 'NOT_MASTER',
         serverId: this.id,
       }
     );
@@ -163,19 +164,19 @@ export class FailoverOracle {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.#stepping;
-    const office = this.#office;
-    this.#office = null;
+    const leadership = this.#leadership;
+    this.#leadership = null;
     try {
-      await office?.oracle.close();
-      await office?.term.resign();
+      await leadership?.oracle.close();
+      await leadership?.term.resign();
     } catch (error) {
       this.#options.warn?.(`the lease could not be freed: ${toError(error).message}`);
     }
   }
 
   async #asMaster<T>(work: (oracle: Oracle) => Promise<T>): Promise<T> {
-    if (this.#office === null) throw this.#notMaster();
-    const { term, oracle } = this.#office;
+    if (this.#leadership === null) throw this.#notMaster();
+    const { term, oracle } = this.#leadership;
     try {
       const result = await work(oracle);
       await term.confirm();
@@ -205,11 +206,11 @@ export class FailoverOracle {
       this.#deposed.abort();
       this.#deposed = sharedController();
     }
-    if (lease.holder !== null && lease.holder.id !== this.id) this.#unfit = null;
-    if (this.#office === null || lease.holder?.id === this.id) return;
-    const text = `this process is no longer the master of term ${this.#office.term.number}`;
-    this.#office.oracle.stop(new TsoNotCalibrated(text));
-    this.#office = null;
+    if (lease.holder !== null && lease.holder.id !== this.id) this.#calibrationFailure = null;
+    if (this.#leadership === null || lease.holder?.id === this.id) return;
+    const text = `this process is no longer the master of term ${this.#leadership.term.number}`;
+    this.#leadership.oracle.stop(new TsoNotCalibrated(text));
+    this.#leadership = null;
     this.#options.warn?.(text);
   }
 
@@ -230,7 +231,7 @@ export class FailoverOracle {
   }
 
   async #step(): Promise<void> {
-    if (this.#office !== null) return this.#office.term.confirm();
+    if (this.#leadership !== null) return this.#leadership.term.confirm();
     const { env, self } = this.#options;
     // Taken before the read: a pause of this process must not count against the master.
     const nowMs = env.clock.monotonicMs();
@@ -243,10 +244,10 @@ export class FailoverOracle {
     const claim = { term: lease.term + 1, holder: self, oracle: lease.oracle };
     const claimed = await this.#row.replace(lease, claim);
     if (claimed === null) await this.#row.read();
-    else await this.#takeOffice(new Term(this.#row, claimed));
+    else await this.#becomeMaster(new Term(this.#row, claimed));
   }
 
-  async #takeOffice(term: Term): Promise<void> {
+  async #becomeMaster(term: Term): Promise<void> {
     const { env, self, floor = 0n, warn = (): void => undefined } = this.#options;
     const oracle = await Oracle.open({
       env,
@@ -260,13 +261,16 @@ export class FailoverOracle {
     });
     const refusal = oracle.refusal();
     if (refusal === null) {
-      this.#office = { term, oracle };
-      this.#unfit = null;
+      this.#leadership = { term, oracle };
+      this.#calibrationFailure = null;
       warn(`this process is the master of term ${term.number}`);
       return;
     }
     oracle.stop(refusal);
-    this.#unfit = { reason: oracle.snapshot().reason ?? 'NOT_MASTER', message: refusal.message };
+    this.#calibrationFailure = {
+      reason: oracle.snapshot().reason ?? 'NOT_MASTER',
+      message: refusal.message,
+    };
     this.#abstainUntilMs = env.clock.monotonicMs() + ABSTAIN_LEASES * self.leaseMs;
     await term.resign();
   }

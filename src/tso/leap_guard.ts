@@ -34,10 +34,10 @@ export class LeapGuard {
   nowMs(limitMs: number): number {
     const wallMs = this.#clock.nowMs();
     const isNear = wallMs - this.#wallMs < SAMPLE_EVERY_MS;
-    return isNear && this.#leapSinceMs === null ? wallMs : this.#judge(wallMs, limitMs);
+    return isNear && this.#leapSinceMs === null ? wallMs : this.#checkLeap(wallMs, limitMs);
   }
 
-  #judge(wallMs: number, limitMs: number): number {
+  #checkLeap(wallMs: number, limitMs: number): number {
     const monotonicMs = this.#clock.monotonicMs();
     const expectedMs = this.#wallMs + Math.floor(monotonicMs - this.#monotonicMs);
     if (limitMs > 0 && wallMs - expectedMs > limitMs) {

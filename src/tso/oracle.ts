@@ -102,7 +102,7 @@ export class Oracle {
    * The cursor must be saved at close: since the open, a TSO was issued, a millisecond closed, or
    * the cursor raised.
    */
-  #touched = false;
+  #isDirty = false;
   #allocated = false;
   #idle = false;
   /** The cursor does not follow the clock: see `runAt`. */
@@ -182,7 +182,7 @@ export class Oracle {
     if (this.#refusal !== null) throw this.#refusal;
     this.#followClock();
     if (this.#logical === LOGICAL_MAX && !this.#forward()) throw this.#exhausted();
-    this.#give();
+    this.#issue();
   }
 
   /** Whether TSOs are refused only because the clock is far behind the last one. */
@@ -199,7 +199,7 @@ export class Oracle {
     const now = this.nowMs();
     const isDataAhead = this.#physicalMs > horizonMs(this.#options, this.#knobs, now);
     this.#moveTo(Math.max(this.#physicalMs + 1, isDataAhead ? this.#lastMs + 1 : now));
-    this.#give();
+    this.#issue();
   }
 
   /** The first millisecond in which no TSO was issued yet. */
@@ -225,12 +225,12 @@ export class Oracle {
     }
   }
 
-  #give(): void {
+  #issue(): void {
     this.#logical++;
     this.high = highOf(this.#physicalMs);
     this.low = lowOf(this.#physicalMs, this.#logical);
     this.#noteAllocation();
-    this.#touched = true;
+    this.#isDirty = true;
     this.#promisedMs = this.#physicalMs;
     this.metrics.tso_clock_get_success++;
   }
@@ -254,7 +254,7 @@ export class Oracle {
       const leapMs = this.#leapLimitMs();
       if (ms > this.#promisedMs && (leapMs === 0 || ms - this.#promisedMs <= leapMs)) {
         this.#promisedMs = ms;
-        this.#touched = true;
+        this.#isDirty = true;
       }
     }
     return tsoAsOf(ms);
@@ -285,7 +285,7 @@ export class Oracle {
     if (tso <= this.cursor()) return;
     this.#physicalMs = physicalMsOf(tso);
     this.#logical = logicalOf(tso);
-    this.#touched = true;
+    this.#isDirty = true;
   }
 
   #leapLimitMs(): number {
@@ -334,11 +334,11 @@ export class Oracle {
     const now = this.nowMs();
     this.#tickIfOverdue(now);
     if (now > this.#physicalMs) this.#moveTo(now);
-    else if (this.#physicalMs - now > FAR_MS) this.#takeBack(now);
+    else if (this.#physicalMs - now > FAR_MS) this.#undoReadAdvance(now);
   }
 
   /** After a clock correction, rewinds a cursor that reads alone had advanced. */
-  #takeBack(now: number): void {
+  #undoReadAdvance(now: number): void {
     if (this.#physicalMs - this.#promisedMs > FAR_MS) this.#setBack(now);
   }
 
@@ -385,7 +385,7 @@ export class Oracle {
     if (this.#refusal === null && Number.isInteger(count) && count > 0) {
       this.#followClock();
       if (this.#logical + count <= LOGICAL_MAX && this.#isReserved(this.#physicalMs)) {
-        return Promise.resolve(this.#giveRun(count));
+        return Promise.resolve(this.#issueRange(count));
       }
     }
     return this.#allocateWaiting(count);
@@ -411,7 +411,7 @@ export class Oracle {
         }
       }
       if (this.#logical + count <= LOGICAL_MAX && this.#isReserved(this.#physicalMs)) {
-        return this.#giveRun(count);
+        return this.#issueRange(count);
       }
       await this.#sleepInterval();
     }
@@ -430,11 +430,11 @@ export class Oracle {
     }
   }
 
-  #giveRun(count: number): { first: bigint; last: bigint } {
+  #issueRange(count: number): { first: bigint; last: bigint } {
     const first = composeTso(this.#physicalMs, this.#logical + 1);
     this.#logical += count;
     this.#noteAllocation();
-    this.#touched = true;
+    this.#isDirty = true;
     this.#promisedMs = this.#physicalMs;
     this.metrics.tso_clock_get_success++;
     if (this.#refusal !== null) throw this.#refusal;
@@ -542,7 +542,7 @@ export class Oracle {
     }
     if (this.#stopped) return;
     if (next > this.#physicalMs) this.#moveTo(next);
-    this.#touched = false;
+    this.#isDirty = false;
     this.#tickedAtMs = now;
     this.#initialized = true;
     this.#reason = null;
@@ -705,7 +705,7 @@ export class Oracle {
     this.stop(new StoreClosedException('the store is closed'));
     await this.#calibrating;
     await this.#saving?.catch(() => undefined); // Its own caller handles the error.
-    const isWorthSaving = this.#touched || this.#external;
+    const isWorthSaving = this.#isDirty || this.#external;
     if (!this.#initialized || !isWorthSaving) return;
     const isFar = this.#physicalMs - this.#promisedMs > FAR_MS;
     const cleanCursor = isFar ? composeTso(this.#promisedMs + 1, 0) : this.cursor();

@@ -74,9 +74,9 @@ export class Pace {
    */
   async beforeMove(ms: number): Promise<void> {
     const { physicalMs } = this.#oracle;
-    const paidMs = this.#oracle.nowMs() + SLOWDOWN * (ms - physicalMs);
+    const throttledUntilMs = this.#oracle.nowMs() + SLOWDOWN * (ms - physicalMs);
     if (!this.isClockStanding)
-      await this.sleepUntil(Math.min(physicalMs + 1 - FREE_LEAD_MS, paidMs));
+      await this.sleepUntil(Math.min(physicalMs + 1 - FREE_LEAD_MS, throttledUntilMs));
   }
 
   /** Resolves when the clock has reached `ms`, stands still or was set back. */

@@ -86,7 +86,8 @@ export async function pruneArchive(
   let removed = 0;
   for (const [i, number] of numbers.entries()) {
     const following = numbers[i + 1];
-    const next = following === undefined ? firstLive : await seen(env, archiveDir, following);
+    const next =
+      following === undefined ? firstLive : await describeByNumber(env, archiveDir, following);
     if (above !== null && !startsAtOrBelow(next, above.high, above.low)) break;
     await env.fs.remove(segmentPath(archiveDir, number));
     await env.fs.syncFolder(archiveDir);
@@ -119,14 +120,19 @@ export async function outlineArchive(
     sizes.set(number, size ?? 0);
     if (oldest.length === 2) continue;
     const segment =
-      known.oldest.find((one) => one.number === number) ?? (await seen(env, dir, number));
+      known.oldest.find((one) => one.number === number) ??
+      (await describeByNumber(env, dir, number));
     if (segment !== null) oldest.push(segment);
   }
   return { sizes, oldest };
 }
 
 /** Describes the segment with this number. Returns null if it no longer exists. */
-async function seen(env: Env, dir: string, number: number): Promise<ArchivedSegment | null> {
+async function describeByNumber(
+  env: Env,
+  dir: string,
+  number: number,
+): Promise<ArchivedSegment | null> {
   const segment = await surveySegment(env.fs, dir, number, null);
   return segment === null ? null : describe(env, segment);
 }

@@ -83,7 +83,7 @@ export class LogReader {
   readonly #batchBytes: number;
   readonly #crc32c: Crc32c | undefined;
   /** The cached segment listing. It is refreshed when it lacks the next segment. */
-  #seen: readonly SurveyedSegment[] | null = null;
+  #listing: readonly SurveyedSegment[] | null = null;
   #headerBytes: Uint8Array = new Uint8Array(0);
   #handle: FileHandle | null = null;
   #number = 0;
@@ -226,7 +226,7 @@ export class LogReader {
       for (const segment of chain) all.set(segment.number, segment);
     }
     const segments = [...all.values()].sort((a, b) => a.number - b.number);
-    this.#seen = segments;
+    this.#listing = segments;
     return segments;
   }
 
@@ -234,7 +234,7 @@ export class LogReader {
   async #openNext(): Promise<boolean> {
     for (let moves = 0; ; moves++) {
       try {
-        const known = moves === 0 ? this.#seenFollower() : undefined;
+        const known = moves === 0 ? this.#listedSuccessor() : undefined;
         if (known !== undefined) return await this.#open(known);
         return await this.#openSurveyed(await this.#survey());
       } catch (error) {
@@ -245,7 +245,7 @@ export class LogReader {
   }
 
   async #openSurveyed(segments: readonly SurveyedSegment[]): Promise<boolean> {
-    const next = this.#handle === null ? await this.#first(segments) : this.#follower(segments);
+    const next = this.#handle === null ? await this.#first(segments) : this.#successor(segments);
     if (next === undefined) return false;
     if (next.header === null) {
       if (next.sizeBytes === 0) return false;
@@ -255,9 +255,9 @@ export class LogReader {
   }
 
   /** Returns the next segment from the last survey, which saves reading all headers again. */
-  #seenFollower(): SurveyedSegment | undefined {
+  #listedSuccessor(): SurveyedSegment | undefined {
     if (this.#handle === null) return undefined;
-    return this.#seen?.find(({ header }) => header?.previous === this.#number);
+    return this.#listing?.find(({ header }) => header?.previous === this.#number);
   }
 
   async #open(next: SurveyedSegment): Promise<boolean> {
@@ -314,7 +314,7 @@ export class LogReader {
     if (end !== null && this.#isBefore(end.segment, end.offset)) return true;
     // The writer's position is exact, so a follower does not search the files at every read.
     if (this.#writer !== null || this.#isBetweenSegments) return false;
-    const next = this.#follower(await this.#survey());
+    const next = this.#successor(await this.#survey());
     if (next !== undefined && (await this.#holdsRecords(next))) return true;
     return this.#isSyncedByLaterRecord();
   }
@@ -352,7 +352,7 @@ export class LogReader {
   /**
    * Returns the segment whose predecessor is the current one. Throws if a later one shows a gap.
    */
-  #follower(segments: readonly SurveyedSegment[]): SurveyedSegment | undefined {
+  #successor(segments: readonly SurveyedSegment[]): SurveyedSegment | undefined {
     const later = segments.filter(({ number }) => number > this.#number);
     const next = later.find(({ header }) => header?.previous === this.#number);
     const previous = later.find(({ header }) => header !== null)?.header?.previous ?? 0;

@@ -140,7 +140,7 @@ class Recovery {
   #lastKind = 0;
   #lastOffset = 0;
   /** Whether the last record read is in the last segment. */
-  #isLastHere = false;
+  #segmentHasRecord = false;
   #lastHigh = 0;
   #lastLow = 0;
   /** S, the greatest `synced to`. */
@@ -176,9 +176,9 @@ class Recovery {
       if (!(await this.#replaySegment(segment))) break;
     }
     this.#checkReached();
-    if (!this.#isDryRun && !this.#isAsClosed()) {
-      await this.#cut();
-      await this.#writeAgain();
+    if (!this.#isDryRun && !this.#isCleanlyClosed()) {
+      await this.#removeLeftovers();
+      await this.#rewriteTail();
     }
     return {
       segments: this.#segments,
@@ -199,7 +199,7 @@ class Recovery {
    * unsynced are harmless. The writer syncs the file when it extends it for its first record. It
    * syncs the folder when it creates the next segment, and can release no segment before that.
    */
-  #isAsClosed(): boolean {
+  #isCleanlyClosed(): boolean {
     const { chain, unlinked, transient } = this.#survey;
     const [only] = this.#segments;
     if (only === undefined || chain.length + unlinked.length + transient.length > 1) return false;
@@ -210,10 +210,10 @@ class Recovery {
   /** Throws CorruptionException for a missing segment; salvage records the loss instead. */
   #missing(path: string): void {
     if (!this.#salvage) throw new CorruptionException('log segment is missing', path, 0);
-    this.#lose(path, 0, 0);
+    this.#recordLoss(path, 0, 0);
   }
 
-  #lose(path: string, from: number, to: number): void {
+  #recordLoss(path: string, from: number, to: number): void {
     const last = joinHalves(this.#lastHigh, this.#lastLow);
     this.#lost.push({ path, from, to, afterTso: last === 0n ? null : last, beforeTso: null });
   }
@@ -231,7 +231,7 @@ class Recovery {
    */
   #checkReached(): void {
     const number = this.#segments.at(-1)?.number ?? 0;
-    const isEnded = this.#lastKind === KIND_SEGMENT_END && this.#isLastHere;
+    const isEnded = this.#lastKind === KIND_SEGMENT_END && this.#segmentHasRecord;
     // Salvage continues in this segment, in the place of its end record.
     if (isEnded) this.#ends[this.#ends.length - 1] = this.#lastOffset;
     const wanted = Math.max(this.#syncedSegment, this.#start ?? 0, isEnded ? number + 1 : 0);
@@ -268,7 +268,7 @@ class Recovery {
       if (!this.#salvage) throw segment.fault!;
       if (!(await this.#isDamage(segment, 0, length, seed))) {
         this.#notes.push(`${segment.path}: ${segment.fault?.message ?? 'no header'}: cut`);
-        this.#lose(segment.path, 0, length);
+        this.#recordLoss(segment.path, 0, length);
         return false;
       }
       await this.#repairHeader(segment);
@@ -277,17 +277,18 @@ class Recovery {
     const info = newSegmentInfo(segment.path, header, segment.sizeBytes);
     if (flushed !== null) this.#noteFlushed(info, flushed);
     this.#segments.push(info);
-    this.#isLastHere = false;
+    this.#segmentHasRecord = false;
     for (;;) {
       at = this.#replayRecords(info, at, length, seed);
       this.#ends[this.#segments.length - 1] = at;
-      if (this.#lastKind === KIND_SEGMENT_END && this.#isLastHere) return true;
+      if (this.#lastKind === KIND_SEGMENT_END && this.#segmentHasRecord) return true;
       if (!(await this.#isDamage(segment, at, length, seed))) {
         // Whatever destroyed the header may have destroyed every record, too.
-        if (segment.header === null && !this.#isLastHere) this.#lose(segment.path, 0, length);
+        if (segment.header === null && !this.#segmentHasRecord)
+          this.#recordLoss(segment.path, 0, length);
         return false;
       }
-      const next = await this.#coverLost(segment, at, length, seed);
+      const next = await this.#fillLost(segment, at, length, seed);
       // A filler record at the end of a truncated file makes the file longer.
       if (next < 0) info.sizeBytes = Math.max(info.sizeBytes, at + RECORD_HEADER_SIZE);
       if (next < 0) return true;
@@ -321,7 +322,7 @@ class Recovery {
       if (size === 0) return at;
       record.load(this.#buf, at, 0);
       this.#checkRecord(record);
-      this.#isLastHere = true;
+      this.#segmentHasRecord = true;
       if (record.kind < KIND_OWN_MIN) noteTso(info, record);
       if (record.kind < KIND_OWN_MIN || record.hasSkipped) {
         this.#recordCount++;
@@ -413,34 +414,34 @@ class Recovery {
    * Writes a filler record over a damaged range. Returns the offset of the next whole record, or -1
    * if this segment has none.
    */
-  async #coverLost(
+  async #fillLost(
     segment: SurveyedSegment,
     at: number,
     length: number,
     seed: number,
   ): Promise<number> {
     const found = findRecord(this.#buf, at, length, seed);
-    this.#lose(segment.path, at, found < 0 ? Math.max(length, at) : found);
+    this.#recordLoss(segment.path, at, found < 0 ? Math.max(length, at) : found);
     const size = found < 0 ? RECORD_HEADER_SIZE : found - at;
     if (size < RECORD_HEADER_SIZE) {
       this.#notes.push(`${segment.path}: ${size} lost bytes at ${at} cannot be covered`);
       return found;
     }
     const kind = found < 0 ? KIND_SEGMENT_END : KIND_LOST;
-    const cover = this.#coverRecord(kind, size, at, seed, segment.number);
+    const filler = this.#fillerRecord(kind, size, at, seed, segment.number);
     await this.#withFile(segment.path, async (handle) => {
-      await handle.write(cover, at);
+      await handle.write(filler, at);
       await handle.sync();
     });
     if (found >= 0) return found;
     this.#lastKind = KIND_SEGMENT_END;
     this.#lastOffset = at;
-    this.#isLastHere = true;
+    this.#segmentHasRecord = true;
     this.#ends[this.#segments.length - 1] = at + RECORD_HEADER_SIZE;
     return -1;
   }
 
-  #coverRecord(kind: number, size: number, at: number, seed: number, number: number): Uint8Array {
+  #fillerRecord(kind: number, size: number, at: number, seed: number, number: number): Uint8Array {
     const batch = new Batch();
     batch.ensure(size + RECORD_HEADER_SIZE);
     const tso = { tsoHigh: this.#lastHigh, tsoLow: this.#lastLow };
@@ -476,19 +477,20 @@ class Recovery {
   }
 
   /** Removes the files after the end, last first, so that a retry finds the same end. */
-  async #cut(): Promise<void> {
+  async #removeLeftovers(): Promise<void> {
     const { fs } = this.#env;
     const { chain, unlinked, transient } = this.#survey;
-    const behind = chain.slice(this.#segments.length).reverse();
-    const removed = [...transient, ...[...unlinked, ...behind].map((segment) => segment.path)];
+    const afterEnd = chain.slice(this.#segments.length).reverse();
+    const removed = [...transient, ...[...unlinked, ...afterEnd].map((segment) => segment.path)];
     for (const path of removed) await fs.remove(path);
-    for (const { path } of behind) this.#notes.push(`${path} is after the end of the log: removed`);
+    for (const { path } of afterEnd)
+      this.#notes.push(`${path} is after the end of the log: removed`);
     // Sync even if nothing was removed: a killed process may have left an unsynced folder entry.
     if (removed.length > 0 || chain.length > 0) await fs.syncFolder(this.#dir);
   }
 
   /** Truncates the last segment at its end, and rewrites and syncs the bytes from S on. */
-  async #writeAgain(): Promise<void> {
+  async #rewriteTail(): Promise<void> {
     for (const [i, info] of this.#segments.entries()) {
       const end = this.#ends[i]!;
       const isLast = i === this.#segments.length - 1;

@@ -51,7 +51,7 @@ export class LogSpace {
   #inheritedBytes = 0;
   #next: OpenSegment | null = null;
   #allocating: Promise<void> | null = null;
-  #isAheadFailed = false;
+  #hasPreallocationFailed = false;
   /** The error of the last allocation; null if it succeeded. */
   failure: Error | null = null;
 
@@ -105,11 +105,11 @@ export class LogSpace {
 
   /** Starts preallocation in the background once half of the allocated space is used. */
   allocateAhead(): void {
-    if (this.#next !== null || this.#allocating !== null || this.#isAheadFailed) return;
+    if (this.#next !== null || this.#allocating !== null || this.#hasPreallocationFailed) return;
     if (this.position < (this.#inheritedBytes + this.current!.sizeBytes) / 2) return;
     this.allocate(0).catch(() => {
       // Retried only when a commit lacks room. That commit then gets the error from `allocate`.
-      this.#isAheadFailed = true;
+      this.#hasPreallocationFailed = true;
     });
   }
 
@@ -118,7 +118,7 @@ export class LogSpace {
    * that is running. Rejects with DiskFullException or IoException; the log stays usable.
    */
   allocate(need: number): Promise<void> {
-    return this.#exclusively(() => this.#allocateOrLeast(need));
+    return this.#exclusively(() => this.#allocateWithFallback(need));
   }
 
   /** Returns whether the next segment is ready, with this number or a later one. */
@@ -129,7 +129,7 @@ export class LogSpace {
   /** Replaces the next segment by a small new one. Joins and rejects as `allocate` does. */
   renewNext(): Promise<void> {
     return this.#exclusively(async () => {
-      if (this.current === null) return this.#allocateOrLeast(0);
+      if (this.current === null) return this.#allocateWithFallback(0);
       await this.#discardNext();
       const size = Math.min(GROWTH_START, this.#options.segmentBytes);
       this.#next = await this.#store.create(size, this.current.number);
@@ -153,13 +153,13 @@ export class LogSpace {
   }
 
   /** Allocates as usual or, on a full disk, just enough for one record, such as a drop's. */
-  async #allocateOrLeast(need: number): Promise<void> {
+  async #allocateWithFallback(need: number): Promise<void> {
     try {
-      await this.#allocateNow(need);
-      this.#isAheadFailed = false;
+      await this.#allocateUsual(need);
+      this.#hasPreallocationFailed = false;
     } catch (error) {
       if (!(error instanceof DiskFullException)) throw error;
-      this.#isAheadFailed = true;
+      this.#hasPreallocationFailed = true;
       const { current, position } = this;
       if (current === null) return this.#openFirst(need, 0);
       // This was a preallocation. A commit that waited for it retries with its own size.
@@ -169,7 +169,7 @@ export class LogSpace {
     }
   }
 
-  async #allocateNow(need: number): Promise<void> {
+  async #allocateUsual(need: number): Promise<void> {
     const { tail, segmentBytes: usual } = this.#options;
     const { current, position } = this;
     if (current === null)
@@ -177,10 +177,10 @@ export class LogSpace {
     const ownBytes = current.sizeBytes - this.#inheritedBytes;
     const doubled = Math.min(usual, this.#inheritedBytes + Math.max(GROWTH_START, ownBytes * 2));
     const grown = Math.max(doubled, Math.min(usual, align8(position + need + RESERVE)));
-    const isRoomy = position + need + RESERVE <= grown;
+    const fitsGrown = position + need + RESERVE <= grown;
     // While there is a next segment, a roll could close this one in the middle of its growth.
     const mayGrow = grown > current.sizeBytes && this.#next === null;
-    if (mayGrow && isRoomy) return this.#grow(current, grown);
+    if (mayGrow && fitsGrown) return this.#grow(current, grown);
     if (this.#next !== null && !this.fitsNext(need)) await this.#discardNext();
     if (this.#next !== null) return;
     const size = Math.max(usual, SEGMENT_HEADER_SIZE + need + RESERVE);

@@ -88,8 +88,8 @@ export class SyncPace {
   /**
    * Records the end of a synced turn: the commits that it synced, and those that arrived meanwhile.
    */
-  noteTurn(flown: number, gathered: number): void {
-    this.#writers = flown + gathered;
+  noteTurn(synced: number, arrived: number): void {
+    this.#writers = synced + arrived;
     this.#smallTurns = this.#writers <= BURST_MAX ? this.#smallTurns + 1 : 0;
     this.#commitsSinceTurn = 0;
     this.#turnEndMs = this.#clock.monotonicMs();

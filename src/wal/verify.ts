@@ -40,7 +40,9 @@ export async function verifyLog(
   const found = new Map<number, SegmentVerdict>();
   let oldestWritten = Infinity;
   for (const number of [...previousOf.keys()].sort((a, b) => b - a)) {
-    const verdict = await steady(() => verdictOf(env, dirs, number, oldestWritten < Infinity));
+    const verdict = await checkUntilStable(() =>
+      verdictOf(env, dirs, number, oldestWritten < Infinity),
+    );
     if (verdict === null) continue;
     found.set(number, verdict);
     await onRead(verdict.check?.bytes ?? 0);
@@ -79,9 +81,11 @@ export function withKnownEnd(
  * Repeats a check until it passes or finds the same fault twice: a concurrent writer can look like
  * damage, but not twice at one offset.
  */
-async function steady(look: () => Promise<SegmentVerdict | null>): Promise<SegmentVerdict | null> {
+async function checkUntilStable(
+  runCheck: () => Promise<SegmentVerdict | null>,
+): Promise<SegmentVerdict | null> {
   for (let before: string | null = null; ;) {
-    const verdict = await look();
+    const verdict = await runCheck();
     if (verdict === null || verdict.fault === null || verdict.fault === before) return verdict;
     before = verdict.fault;
   }

@@ -72,7 +72,7 @@ export class LogWriter {
   readonly #progress: Progress;
   readonly #encoder: RecordWriter = new RecordWriter();
   #gathering: Batch = new Batch();
-  #resting: Batch = new Batch();
+  #otherBatch: Batch = new Batch();
   #needsClose: boolean;
   #written: OpenSegment | null = null;
   #writtenAt = 0;
@@ -237,7 +237,7 @@ export class LogWriter {
     this.#count(size);
     this.#pace.noteCommit();
     if (durability === ASYNC_WAL) this.#progress.reportSoon();
-    this.#kick();
+    this.#scheduleTurn();
     this.#startEarly();
   }
 
@@ -455,12 +455,12 @@ export class LogWriter {
     if (needsSync) this.#isSyncWanted = true;
     const turn = this.#turn + 1;
     const done = this.#waiters.add(turn, needsSync);
-    this.#kick();
+    this.#scheduleTurn();
     return done;
   }
 
   /** Schedules a turn, unless one is scheduled or running. */
-  #kick(): void {
+  #scheduleTurn(): void {
     if (this.#state !== 'idle' || this.#failure !== null) return;
     this.#state = 'scheduled';
     this.#burst = 1;
@@ -483,16 +483,16 @@ export class LogWriter {
       return false;
     }
     if (this.#space.isAllocating) return false;
-    return (this.#isCopy() && batch.waiterCount <= writersMax) || this.#isLone();
+    return (this.#isQuickWriteOnly() && batch.waiterCount <= writersMax) || this.#maySyncBlocking();
   }
 
   /** Returns whether the turn needs no sync, and copies to the page cache have been quick. */
-  #isCopy(): boolean {
+  #isQuickWriteOnly(): boolean {
     return !this.#gathering.hasFsync && !this.#isSyncWanted && this.#pace.takeCopy();
   }
 
   /** Returns whether a single writer waits for the disk, and recent syncs were quick. */
-  #isLone(): boolean {
+  #maySyncBlocking(): boolean {
     return (
       this.#gathering.waiterCount === this.#burst && this.#pace.mayBlock && !this.#isDiskBusy()
     );
@@ -533,10 +533,10 @@ export class LogWriter {
       invariant(this.#state === 'scheduled' && progress.flight === null, 'one turn runs at a time');
       this.#state = 'running';
       this.#turn++;
-      const batch = this.#gathering.length > 0 ? this.#takeOff() : null;
+      const batch = this.#gathering.length > 0 ? this.#swapBatches() : null;
       let writeStartMs = 0;
       if (batch !== null && mode === 'async') await this.#writeBatch(batch);
-      else if (batch !== null) writeStartMs = this.#writeCopy(batch);
+      else if (batch !== null) writeStartMs = this.#writeBlocking(batch);
       const needsSync = this.#isSyncWanted || batch?.hasFsync === true;
       this.#isSyncWanted = false;
       progress.isFlightWritten = true;
@@ -557,16 +557,16 @@ export class LogWriter {
   }
 
   /** Swaps the two batches, and returns the filled one, which is now in flight. */
-  #takeOff(): Batch {
+  #swapBatches(): Batch {
     const batch = this.#gathering;
     const { length, splitAt } = batch;
     const endAt = splitAt < 0 ? this.#writtenAt + length : SEGMENT_HEADER_SIZE + length - splitAt;
     invariant(endAt === this.#space.position, 'a batch ends where the next record goes', endAt);
     invariant(this.#rolledTo.length === (splitAt < 0 ? 0 : 1), 'a batch crosses one roll at most');
-    const gathering = this.#resting;
+    const gathering = this.#otherBatch;
     gathering.restart(batch.lastHigh, batch.lastLow);
     this.#gathering = gathering;
-    this.#resting = batch;
+    this.#otherBatch = batch;
     this.#progress.gathering = gathering;
     this.#progress.flight = batch;
     this.#progress.isFlightWritten = false;
@@ -575,7 +575,7 @@ export class LogWriter {
   }
 
   /** Writes a whole batch in this thread. Returns when the write began. */
-  #writeCopy(batch: Batch): number {
+  #writeBlocking(batch: Batch): number {
     const { clock } = this.#env;
     invariant(batch.splitAt < 0, 'a batch that is written in one call lies in one segment');
     this.#seal(batch, 0, batch.length);
@@ -591,7 +591,7 @@ export class LogWriter {
     if (batch.splitAt >= 0) {
       await this.#write(batch, 0, batch.splitAt);
       await this.#syncWritten();
-      await this.#writeToNext();
+      await this.#switchSegment();
       from = batch.splitAt;
     }
     if (from < batch.length) await this.#write(batch, from, batch.length);
@@ -643,7 +643,7 @@ export class LogWriter {
    * Switches to the next segment, whose header was synced at its creation. The caller has synced
    * the current one.
    */
-  async #writeToNext(): Promise<void> {
+  async #switchSegment(): Promise<void> {
     const full = this.#written!;
     const next = this.#rolledTo.shift();
     invariant(next !== undefined, 'a batch crosses into no segment');
@@ -674,14 +674,15 @@ export class LogWriter {
     if (this.#waiters.count > 0 && this.#waiters.wake(this.#turn, isSynced)) {
       this.#isSyncWanted = true;
     }
-    if (this.#gathering.length > 0 || this.#isSyncWanted || this.#waiters.count > 0) this.#kick();
+    if (this.#gathering.length > 0 || this.#isSyncWanted || this.#waiters.count > 0)
+      this.#scheduleTurn();
     this.#startEarly();
   }
 
   readonly #syncLate = (): void => {
     this.#syncTimer = null;
     this.#isSyncWanted = true;
-    this.#kick();
+    this.#scheduleTurn();
   };
 
   /** Stops the log for good. Returns the error that every later call gets. */

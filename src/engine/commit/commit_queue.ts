@@ -153,12 +153,12 @@ export class CommitQueue {
       this.#write(table.id, table.families, region, mutation, options.durability !== SKIP_WAL);
       this.#end(high, low, options);
     } catch (error) {
-      this.#broken(error);
+      this.#failStep(error);
     }
   }
 
   /** Stops all writes after a step has thrown: the WAL and the memstores may now differ. */
-  #broken(error: unknown): never {
+  #failStep(error: unknown): never {
     this.#deps.onBroken(
       new StepFailedException('a commit failed in the middle of its step', { cause: error }),
     );
@@ -196,7 +196,7 @@ export class CommitQueue {
       }
       this.#end(high, low, options);
     } catch (error) {
-      this.#broken(error);
+      this.#failStep(error);
     }
   }
 

@@ -16,10 +16,10 @@ export const BACKLOG_ROWS_MAX = 8192;
 export class Indexer {
   readonly #timers: Pick<Timers, 'soon'>;
   /** The memstores with a backlog, oldest first. A reader may have emptied some backlogs since. */
-  #behind: Memstore[] = [];
+  #pending: Memstore[] = [];
   #head = 0;
   /** An upper bound of the rows in all backlogs. */
-  #owed = 0;
+  #pendingRows = 0;
   #isScheduled = false;
 
   constructor(timers: Pick<Timers, 'soon'>) {
@@ -28,18 +28,18 @@ export class Indexer {
 
   /** Called after each `Memstore#append` that added a row to the backlog. */
   appended(memstore: Memstore): void {
-    if (memstore.backlogRows === 1) this.#behind.push(memstore);
-    if (++this.#owed > BACKLOG_ROWS_MAX) this.#slice();
+    if (memstore.backlogRows === 1) this.#pending.push(memstore);
+    if (++this.#pendingRows > BACKLOG_ROWS_MAX) this.#indexSlice();
   }
 
   /** Called after each commit, once the WAL has scheduled its write. */
   committed(): void {
-    if (this.#owed >= TURN_ROWS_MIN) this.#schedule();
+    if (this.#pendingRows >= TURN_ROWS_MIN) this.#schedule();
   }
 
   /** Called when memstores were freed, so that this list soon drops its references to them. */
   released(): void {
-    if (this.#owed > 0) this.#schedule();
+    if (this.#pendingRows > 0) this.#schedule();
   }
 
   #schedule(): void {
@@ -50,22 +50,22 @@ export class Indexer {
 
   readonly #takeTurn = (): void => {
     this.#isScheduled = false;
-    this.#slice();
-    if (this.#owed > 0) this.#schedule();
+    this.#indexSlice();
+    if (this.#pendingRows > 0) this.#schedule();
   };
 
-  #slice(): void {
-    const behind = this.#behind;
+  #indexSlice(): void {
+    const pending = this.#pending;
     let left = SLICE_ROWS;
-    while (left > 0 && this.#head < behind.length) {
-      const memstore = behind[this.#head]!;
+    while (left > 0 && this.#head < pending.length) {
+      const memstore = pending[this.#head]!;
       left -= memstore.indexBacklog(left);
       if (memstore.backlogRows === 0) this.#head++;
     }
-    this.#owed = this.#head === behind.length ? 0 : this.#owed - SLICE_ROWS;
+    this.#pendingRows = this.#head === pending.length ? 0 : this.#pendingRows - SLICE_ROWS;
     // Trim the array only when half of it is consumed, to amortize the cost of the copy.
-    if (this.#head * 2 < behind.length) return;
-    this.#behind = behind.slice(this.#head);
+    if (this.#head * 2 < pending.length) return;
+    this.#pending = pending.slice(this.#head);
     this.#head = 0;
   }
 }

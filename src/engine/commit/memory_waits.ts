@@ -48,7 +48,7 @@ export class MemoryWaits {
     const nowMs = clock.monotonicMs();
     const startMs = Math.min(sinceMs, nowMs);
     this.#stalledMs ??= nowMs;
-    let isLate = false;
+    let hasTimedOut = false;
     let timer: Timer | null = null;
     const arm = (timeouts: number): void => {
       const frees = this.#frees;
@@ -58,7 +58,7 @@ export class MemoryWaits {
         if (frees !== this.#frees) arm(1);
         else if (timeouts < FLUSH_TIMEOUTS && isFlushing()) arm(timeouts + 1);
         else {
-          isLate = true;
+          hasTimedOut = true;
           this.wake();
         }
       };
@@ -67,7 +67,7 @@ export class MemoryWaits {
     };
     try {
       while (!isDone()) {
-        if (isLate) return false;
+        if (hasTimedOut) return false;
         if (timer === null) arm(1);
         await new Promise<void>((resolve) => this.#waiters.push(resolve));
       }

@@ -64,7 +64,7 @@ export class MemstoreBudget {
   readonly #waits: MemoryWaits;
   #heapBytes = 0;
   /** The size of a large commit that waits for memory; 0 if none does. */
-  #heldBackBytes = 0;
+  #reservedBytes = 0;
   /** Bytes of the memstores that were freed since a collection was last asked for. */
   #garbageBytes = 0;
   /** Memory use at the last call of `relieve`, and the checks since. */
@@ -162,7 +162,7 @@ export class MemstoreBudget {
     const isRelaxed =
       heapBytes <= PRESSURE_SHARE * serverBytes &&
       region.memstoreHeapBytes + bytes <= PRESSURE_SHARE * regionBytes;
-    if (isRelaxed && this.#heldBackBytes === 0) {
+    if (isRelaxed && this.#reservedBytes === 0) {
       this.#checksSinceRelief = RELIEVE_STEPS;
       return false;
     }
@@ -180,7 +180,7 @@ export class MemstoreBudget {
   #fits(region: Region | null, bytes: number): boolean {
     const { serverBytes, regionBytes } = this.#limits;
     return (
-      this.#fitsUnder(serverBytes, this.#heapBytes, Math.max(bytes, this.#heldBackBytes)) &&
+      this.#fitsUnder(serverBytes, this.#heapBytes, Math.max(bytes, this.#reservedBytes)) &&
       (region === null || this.#fitsUnder(regionBytes, region.memstoreHeapBytes, bytes))
     );
   }
@@ -213,20 +213,20 @@ export class MemstoreBudget {
       flushes.relieve();
       return this.#isStopped || flushes.isStopped || this.#fits(region, bytes);
     };
-    const holdsBack = this.#heldBackBytes === 0 && bytes > LARGE_SHARE * serverBytes;
-    if (holdsBack) this.#heldBackBytes = bytes;
-    let isLate: boolean;
+    const reserves = this.#reservedBytes === 0 && bytes > LARGE_SHARE * serverBytes;
+    if (reserves) this.#reservedBytes = bytes;
+    let hasTimedOut: boolean;
     try {
-      isLate = !(await this.#waits.until(isOver, sinceMs));
+      hasTimedOut = !(await this.#waits.until(isOver, sinceMs));
     } finally {
-      if (holdsBack) {
-        this.#heldBackBytes = 0;
+      if (reserves) {
+        this.#reservedBytes = 0;
         this.#waits.wake();
       }
     }
     if (this.#isStopped || this.#fits(region, bytes)) return;
     // If neither holds, another writer took the freed memory first, and the caller retries.
-    if (isLate || flushes.isStopped) throw this.#tooBusy(region, bytes);
+    if (hasTimedOut || flushes.isStopped) throw this.#tooBusy(region, bytes);
   }
 
   #tooBusy(region: Region | null, bytes: number): RegionTooBusyException {

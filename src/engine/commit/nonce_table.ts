@@ -123,17 +123,17 @@ export class NonceTable {
     if (this.count >= keptCount + chunkCount) this.#dropChunk();
     const records = new Uint8Array(chunkCount * NONCE_RECORD_SIZE);
     this.#chunks.push({ records, words: wordsOf(records), next: new Int32Array(chunkCount) });
-    const room = this.count + chunkCount;
-    const fits = room <= this.#heads.length && this.#heads.length <= BUCKETS_MIN + 8 * room;
-    if (!fits || this.#first + room > numberMax) this.#linkAnew(room);
+    const capacity = this.count + chunkCount;
+    const fits = capacity <= this.#heads.length && this.#heads.length <= BUCKETS_MIN + 8 * capacity;
+    if (!fits || this.#first + capacity > numberMax) this.#rehash(capacity);
   }
 
   /**
    * Rebuilds the buckets, usually because their count has doubled. Costs a cache miss per record.
    */
-  #linkAnew(room: number): void {
+  #rehash(capacity: number): void {
     let buckets = BUCKETS_MIN;
-    while (buckets < room) buckets *= 2;
+    while (buckets < capacity) buckets *= 2;
     this.#heads = new Int32Array(buckets);
     this.#first = 1;
     for (let index = 0; index < this.count; index++) this.#link(index);
@@ -141,9 +141,9 @@ export class NonceTable {
 
   #link(index: number): void {
     const { records, next } = this.#chunkOf(index);
-    const place = index % this.#limits.chunkCount;
-    const bucket = this.#bucketOf(records, place * NONCE_RECORD_SIZE);
-    next[place] = this.#heads[bucket]!;
+    const slot = index % this.#limits.chunkCount;
+    const bucket = this.#bucketOf(records, slot * NONCE_RECORD_SIZE);
+    next[slot] = this.#heads[bucket]!;
     this.#heads[bucket] = this.#first + index;
   }
 

@@ -108,21 +108,21 @@ export class Nonces {
         return committed === null ? first() : repeat(committed);
       };
       // The earlier request's error goes to its own caller.
-      return this.#lineUp(nonce, before.then(inTurn, inTurn));
+      return this.#trackRunning(nonce, before.then(inTurn, inTurn));
     } catch (error) {
       return Promise.reject(toError(error));
     }
   }
 
   #runFirst<T>(nonce: Uint8Array, first: () => Promise<T>): Promise<T> {
-    const answer = first();
+    const result = first();
     // Most requests have committed by now, so their repeats need not wait.
-    return this.#committed.get(nonce) === null ? this.#lineUp(nonce, answer) : answer;
+    return this.#committed.get(nonce) === null ? this.#trackRunning(nonce, result) : result;
   }
 
-  #lineUp<T>(nonce: Uint8Array, answer: Promise<T>): Promise<T> {
+  #trackRunning<T>(nonce: Uint8Array, result: Promise<T>): Promise<T> {
     const key = mapKeyOf(nonce);
-    const ended: Promise<T> = answer.finally(() => {
+    const ended: Promise<T> = result.finally(() => {
       if (this.#running.get(key) === ended) this.#running.delete(key);
     });
     this.#running.set(key, ended);

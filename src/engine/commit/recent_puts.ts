@@ -98,13 +98,13 @@ export class RecentPuts {
     if (this.#latestMs < (timing.batchMs || oracle.physicalMs)) return null;
     const ms = this.#rowTimes.chooseForPuts(parts, timing);
     const puts = this.#puts.get(ms);
-    if (puts === undefined || !this.#meetsAcknowledged(parts, puts, ms)) return null;
+    if (puts === undefined || !this.#replacesAcknowledged(parts, puts, ms)) return null;
     if (!oracle.pace.isWithClock || (oracle.nowMs() > ms && timing.batchMs === 0)) return null;
     if (this.#waiting?.ms !== ms) this.#waiting = { ms, done: oracle.pace.sleepUntil(ms + 1) };
     return this.#waiting.done;
   }
 
-  #meetsAcknowledged(parts: readonly TimedCells[], puts: Puts, ms: number): boolean {
+  #replacesAcknowledged(parts: readonly TimedCells[], puts: Puts, ms: number): boolean {
     const beforeRun = this.#runFrom === null ? Infinity : distanceOf(this.#runFrom, ms) - 1;
     const acknowledged = Math.min(beforeRun, distanceOf(this.#readPoint, ms));
     for (const { region, mutation } of parts) {
@@ -114,11 +114,11 @@ export class RecentPuts {
         if (!mutation.isLatest(i) || mutation.typeOf(i) !== TYPE_PUT) continue;
         const family = rowHash(mutation, i, store.familyId);
         // A deleted cell has no version to lose, and in HBase's batch the marker must hide the put.
-        const meets = mutation.someQualifier(i, (at, length) => {
+        const replaces = mutation.someQualifier(i, (at, length) => {
           const first = puts.get(columnHash(mutation, at, length, family)) ?? null;
           return first !== null && first <= acknowledged && puts.get(family) !== null;
         });
-        if (meets) return true;
+        if (replaces) return true;
       }
     }
     return false;

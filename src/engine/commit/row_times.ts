@@ -126,7 +126,7 @@ export class RowTimes {
   /** Returns the timestamp that the commit would get now. */
   choose(parts: readonly TimedCells[], timing: Timing): number {
     const ms = this.chooseForPuts(parts, timing);
-    for (const { mutation } of parts) if (stepsOn(mutation, ms, timing)) return ms + 1;
+    for (const { mutation } of parts) if (needsNextMs(mutation, ms, timing)) return ms + 1;
     return ms;
   }
 
@@ -140,13 +140,13 @@ export class RowTimes {
   /** As `choose`, for a commit of one region. */
   chooseOne(region: Region, mutation: MutationBuffer, timing: Timing): number {
     const ms = this.#raise(timing.batchMs || this.#oracle.physicalMs, region, mutation, timing);
-    return stepsOn(mutation, ms, timing) ? ms + 1 : ms;
+    return needsNextMs(mutation, ms, timing) ? ms + 1 : ms;
   }
 
   /** Returns the first millisecond from `fromMs` on at which the cells win over earlier writes. */
   #raise(fromMs: number, region: Region, mutation: MutationBuffer, timing: Timing): number {
     let ms = Math.max(fromMs, mutation.leastMs, timing.sharedMs);
-    if (this.#lastTick <= 2 * ms || !takesTime(mutation)) return ms;
+    if (this.#lastTick <= 2 * ms || !usesCommitTime(mutation)) return ms;
     for (let i = 0; i < mutation.count; i++) {
       const row = rowHash(mutation, i, region.tableId);
       const tick = this.#ticks.get(row) ?? 0;
@@ -172,7 +172,7 @@ export class RowTimes {
     const oracle = this.#oracle;
     const baseMs = timing.batchMs || oracle.physicalMs;
     const isAhead = ms > baseMs || mutation.late !== null;
-    if (mutation.latestMarker || (isAhead && takesTime(mutation))) {
+    if (mutation.latestMarker || (isAhead && usesCommitTime(mutation))) {
       this.#note(region, mutation, ms);
     }
     if (isAhead) {
@@ -244,7 +244,7 @@ export const columnHash = (
   row: number,
 ): number => hashBytes(buf, at, length, row) & HASH_MASK;
 
-const takesTime = (mutation: MutationBuffer): boolean =>
+const usesCommitTime = (mutation: MutationBuffer): boolean =>
   mutation.latestPut || mutation.latestMarker || mutation.leastMs > 0;
 
 const hasLeastTime = ({ mutation }: TimedCells): boolean => mutation.leastMs > 0;
@@ -254,5 +254,5 @@ const hasLateEdits = ({ mutation }: TimedCells): boolean => mutation.late !== nu
  * Returns whether an increment or append must advance its row to `ms + 1`, as when its old cell is
  * at `ms` in a family of several versions.
  */
-const stepsOn = (mutation: MutationBuffer, ms: number, { isHBase }: Timing): boolean =>
+const needsNextMs = (mutation: MutationBuffer, ms: number, { isHBase }: Timing): boolean =>
   !isHBase && mutation.hasFloor(ms + 1);

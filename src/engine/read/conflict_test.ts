@@ -152,9 +152,10 @@ export class ConflictTest {
     const cursor = memstore.cursor();
     for (let state = seekTo(cursor, item), rows = 1; state === READY; rows++) {
       if (isBeyond(cursor.cell, item)) break;
-      if (cursor.rowHasWriteAbove(this.#high, this.#low) && counts(cursor.cell, item)) return true;
-      const asks = rows % ROWS_PER_SKIP === 0;
-      const later = asks ? dead.skipUnwritten(cursor.cell, this.#high, this.#low) : null;
+      if (cursor.rowHasWriteAbove(this.#high, this.#low) && isTestedRow(cursor.cell, item))
+        return true;
+      const triesSkip = rows % ROWS_PER_SKIP === 0;
+      const later = triesSkip ? dead.skipUnwritten(cursor.cell, this.#high, this.#low) : null;
       state = later === null ? cursor.passRow() : cursor.reseek(later);
     }
     return false;
@@ -173,7 +174,7 @@ export class ConflictTest {
     while ((state = seekTo(source, range)) === WAIT) await source.load();
     while (state === READY && !isBeyond(source.cell, range)) {
       const { cell } = source;
-      if (this.#isNewer(cell.writeHigh, cell.writeLow) && counts(cell, range)) return true;
+      if (this.#isNewer(cell.writeHigh, cell.writeLow) && isTestedRow(cell, range)) return true;
       if (++this.#examined % CELLS_PER_TURN === 0) await nextTurn(this.#deps.env.timers);
       while ((state = source.next()) === WAIT) await source.load();
     }
@@ -183,7 +184,7 @@ export class ConflictTest {
 
 const isRow = (item: Item): item is Uint8Array => ArrayBuffer.isView(item);
 
-const counts = ({ block, rowAt, rowLength }: CellView, { only }: TestedRange): boolean =>
+const isTestedRow = ({ block, rowAt, rowLength }: CellView, { only }: TestedRange): boolean =>
   only === undefined || only.has(block.subarray(rowAt, rowAt + rowLength));
 
 const seekTo = (source: CellSource, { from }: RowRange): SourceState =>

@@ -5,7 +5,7 @@ import type { PointStoreDependencies, SourceOptions } from '../../region/index.t
 import type { ReadableFamily } from '../state/past_tables.ts';
 
 /** Source options for point lookups in the newest state. */
-export const POINTS_NOW: SourceOptions = {
+export const NEWEST_POINT_LOOKUP: SourceOptions = {
   high: NEWEST,
   low: NEWEST,
   points: true,
@@ -26,9 +26,12 @@ export function openPointReader(
 }
 
 /** Opens the sources of one family for a point reader, which sets their window before each seek. */
-export function pointStoreOf(store: ReadableFamily, wishes: SourceOptions): PointStoreDependencies {
+export function pointStoreOf(
+  store: ReadableFamily,
+  options: SourceOptions,
+): PointStoreDependencies {
   const window = new FileWindow();
-  const { high, low, points, cacheBlocks, hash = null, tally = null } = wishes;
+  const { high, low, points, cacheBlocks, hash = null, tally = null } = options;
   return {
     settings: store.settings,
     sources: store.sources({ high, low, points, cacheBlocks, window, tally, hash }),

@@ -3,15 +3,15 @@
  * store, so a pooled reader is never stale. While one reader waits for a block, other reads get
  * another, which is pooled too.
  */
-export interface KeptReader<Reader> {
+export interface PooledReader<Reader> {
   readonly reader: Reader;
   /** In the middle of a read. Set by its user, if other reads may come before `done`. */
   isBusy: boolean;
   /** False if the reader is single-use or was evicted from its pool. `done` then closes it. */
-  isKept: boolean;
+  isPooled: boolean;
 }
 
-type Pool<Reader> = KeptReader<Reader>[];
+type Pool<Reader> = PooledReader<Reader>[];
 
 /**
  * The limit on spare readers (all but the first of each key) across all pools. Each reader holds a
@@ -19,7 +19,7 @@ type Pool<Reader> = KeptReader<Reader>[];
  */
 const SPARES_MAX = 64;
 
-export class KeptReaders<Key extends object, Reader extends { close(): void }> {
+export class ReaderPool<Key extends object, Reader extends { close(): void }> {
   readonly #pools = new WeakMap<Key, Pool<Reader>>();
   /** The pool of each spare reader, oldest first. */
   readonly #spares: Pool<Reader>[] = [];
@@ -30,38 +30,38 @@ export class KeptReaders<Key extends object, Reader extends { close(): void }> {
   }
 
   /** Returns an idle reader of the key. Call `done` after each read. */
-  of(key: Key): KeptReader<Reader> {
+  of(key: Key): PooledReader<Reader> {
     let pool = this.#pools.get(key);
     if (pool === undefined) this.#pools.set(key, (pool = []));
     for (let i = 0; i < pool.length; i++) if (!pool[i]!.isBusy) return pool[i]!;
     return this.#add(key, pool);
   }
 
-  #add(key: Key, pool: Pool<Reader>): KeptReader<Reader> {
+  #add(key: Key, pool: Pool<Reader>): PooledReader<Reader> {
     if (pool.length > 0 && this.#spares.push(pool) > SPARES_MAX) {
       const oldest = this.#spares.shift()!.pop();
-      if (oldest !== undefined) letGo(oldest);
+      if (oldest !== undefined) evict(oldest);
     }
-    const made = { reader: this.#make(key), isBusy: false, isKept: true };
+    const made = { reader: this.#make(key), isBusy: false, isPooled: true };
     pool.push(made);
     return made;
   }
 
   /** Makes a reader idle. Closes one that served one read only, or was replaced meanwhile. */
-  done(used: KeptReader<Reader>): void {
+  done(used: PooledReader<Reader>): void {
     used.isBusy = false;
-    if (!used.isKept) used.reader.close();
+    if (!used.isPooled) used.reader.close();
   }
 
   /** Drops the readers of a key that is no longer current, which releases their files. */
   forget(key: Key): void {
-    for (const reader of this.#pools.get(key)?.splice(0) ?? []) letGo(reader);
+    for (const reader of this.#pools.get(key)?.splice(0) ?? []) evict(reader);
     this.#pools.delete(key);
   }
 }
 
 /** Closes an idle reader now. A busy one is closed by `done`. */
-function letGo(known: KeptReader<{ close(): void }>): void {
-  known.isKept = false;
-  if (!known.isBusy) known.reader.close();
+function evict(pooled: PooledReader<{ close(): void }>): void {
+  pooled.isPooled = false;
+  if (!pooled.isBusy) pooled.reader.close();
 }

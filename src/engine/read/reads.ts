@@ -40,7 +40,7 @@ import { countResults, countRows } from './count.ts';
 import type { RegionCount } from './count.ts';
 import { OpenScans } from './open_scans.ts';
 import { ResumableScan } from './resumable_scan.ts';
-import { KeptReaders } from './reader_pool.ts';
+import { ReaderPool } from './reader_pool.ts';
 import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
 import { cutToRegion } from './region_walk.ts';
@@ -87,7 +87,7 @@ export class Reads {
   readonly #mayBlock: () => boolean;
   readonly readers: RowReaders = new RowReaders();
   /** The pooled readers of read-modify-write, per store. */
-  readonly #newestReaders = new KeptReaders<Store, NewestReader>(
+  readonly #newestReaders = new ReaderPool<Store, NewestReader>(
     (store) => new NewestReader(this.readers.wholeStoreOf(store)),
   );
 
@@ -247,7 +247,7 @@ export class Reads {
     try {
       for (;;) {
         const state = reader.read(row, column.qualifier, timeRange, NEWEST, NEWEST, nowMs);
-        if (state !== WAIT) return state === END ? null : keptCell(reader.cell);
+        if (state !== WAIT) return state === END ? null : copyCell(reader.cell);
         cached.isBusy = true;
         yield reader.load();
       }
@@ -258,7 +258,8 @@ export class Reads {
   }
 
   /**
-   * True if the last `newestNow` returned a cell with no delete marker at or above its timestamp.
+   * True if the last `newestCellSync` returned a cell with no delete marker at or above its
+   * timestamp.
    */
   isNewestUnmarked = false;
 
@@ -266,7 +267,7 @@ export class Reads {
    * The synchronous form of `newestCell`. Returns a view that is valid until the next read, null if
    * there is no such cell, or WAIT if a block has to be loaded.
    */
-  newestNow(
+  newestCellSync(
     region: Region,
     row: Uint8Array,
     column: ResolvedColumn,
@@ -519,14 +520,14 @@ function readableStores(
   const { cacheBlocks } = spec;
   return region.stores.map((store) => {
     const { settings, dead, ownWrites } = store;
-    const told = tally?.store(settings.name) ?? null;
+    const counters = tally?.store(settings.name) ?? null;
     return {
       settings,
       dead,
       ownWrites,
-      tally: told?.cells ?? null,
+      tally: counters?.cells ?? null,
       sources: (window) =>
-        store.sources({ high, low, points: false, cacheBlocks, window, tally: told }),
+        store.sources({ high, low, points: false, cacheBlocks, window, tally: counters }),
     };
   });
 }
@@ -547,7 +548,7 @@ export interface NewestCell {
   readonly ttlMs: number;
 }
 
-function keptCell(cell: CellView): NewestCell {
+function copyCell(cell: CellView): NewestCell {
   const { block, valueAt, valueLength, timestampAt } = cell;
   return {
     value: Uint8Array.prototype.slice.call(block, valueAt, valueAt + valueLength),

@@ -10,12 +10,12 @@ import type {
   Store,
   StoreFile,
 } from '../../region/index.ts';
-import { POINTS_NOW, openPointReader, pointStoreOf } from './point_readers.ts';
-import { KeptReaders } from './reader_pool.ts';
-import type { KeptReader } from './reader_pool.ts';
+import { NEWEST_POINT_LOOKUP, openPointReader, pointStoreOf } from './point_readers.ts';
+import { ReaderPool } from './reader_pool.ts';
+import type { PooledReader } from './reader_pool.ts';
 import type { ReadableRegion } from '../state/past_tables.ts';
 
-export type RowReader = KeptReader<PointReader>;
+export type RowReader = PooledReader<PointReader>;
 
 /** A version as reads at one TSO see it, with its history files. */
 interface PastVersion {
@@ -25,11 +25,12 @@ interface PastVersion {
 }
 
 export class RowReaders {
-  readonly #kept = new KeptReaders<RegionVersion | PastVersion, PointReader>((key) => {
-    const { version, high, low } = 'version' in key ? key : { ...POINTS_NOW, version: key };
+  readonly #pool = new ReaderPool<RegionVersion | PastVersion, PointReader>((key) => {
+    const { version, high, low } =
+      'version' in key ? key : { ...NEWEST_POINT_LOOKUP, version: key };
     const hash = new KeyHash();
     const stores = version.stores.map((store) => ({
-      ...pointStoreOf(store, { ...POINTS_NOW, high, low, hash }),
+      ...pointStoreOf(store, { ...NEWEST_POINT_LOOKUP, high, low, hash }),
       pooled: this.#pooledOf(store.filesAt(high, low), hash),
     }));
     return openPointReader(stores, Infinity);
@@ -54,36 +55,36 @@ export class RowReaders {
     const { current } = region;
     if (cacheBlocks && region.stores === current.stores) {
       const key = current.needsHistory(high, low) ? this.#pastOf(current, high, low) : current;
-      const pooled = this.#kept.of(key);
+      const pooled = this.#pool.of(key);
       pooled.reader.limitRows(rowBytesMax);
       return pooled;
     }
-    const wishes = { high, low, points: true, cacheBlocks };
+    const options = { high, low, points: true, cacheBlocks };
     const reader = openPointReader(
-      region.stores.map((store) => pointStoreOf(store, wishes)),
+      region.stores.map((store) => pointStoreOf(store, options)),
       rowBytesMax,
     );
-    return { reader, isBusy: false, isKept: false };
+    return { reader, isBusy: false, isPooled: false };
   }
 
   #pastOf(version: RegionVersion, high: number, low: number): PastVersion {
     const last = this.#past.get(version);
     if (last?.high === high && last.low === low) return last;
-    if (last !== undefined) this.#kept.forget(last);
+    if (last !== undefined) this.#pool.forget(last);
     const past = { version, high, low };
     this.#past.set(version, past);
     return past;
   }
 
   done(used: RowReader): void {
-    this.#kept.done(used);
+    this.#pool.done(used);
   }
 
   /** Drops the pooled readers of a version that is no longer current. */
   forget(old: RegionVersion): void {
-    this.#kept.forget(old);
+    this.#pool.forget(old);
     const past = this.#past.get(old);
-    if (past !== undefined) this.#kept.forget(past);
+    if (past !== undefined) this.#pool.forget(past);
   }
 
   /**
@@ -91,7 +92,7 @@ export class RowReaders {
    */
   wholeStoreOf(store: Store): PointStoreDependencies {
     const hash = new KeyHash();
-    const sources = store.sources({ ...POINTS_NOW, hash });
+    const sources = store.sources({ ...NEWEST_POINT_LOOKUP, hash });
     return { settings: store.settings, sources, pooled: this.#pooledOf(store.files, hash) };
   }
 

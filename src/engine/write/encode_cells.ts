@@ -30,12 +30,12 @@ import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 const EMPTY: Uint8Array = new Uint8Array(0);
 
 /** The minimum timestamp of cells that take the commit's time. */
-export interface StampFloor {
+export interface MinTimestamp {
   readonly floorHigh: number;
   readonly floorLow: number;
 }
 
-export const NO_FLOOR: StampFloor = { floorHigh: 0, floorLow: 0 };
+export const NO_FLOOR: MinTimestamp = { floorHigh: 0, floorLow: 0 };
 
 /** The argument of `MutationBuffer#add`, to be filled again for each cell. */
 export type CellFieldsToAdd = {
@@ -100,7 +100,7 @@ export function encodeCells(
   buffer: MutationBuffer,
   table: TableState,
   mutation: ByteMutation,
-  floor: StampFloor,
+  floor: MinTimestamp,
 ): boolean {
   if (mutation.from === mutation.to && mutation.type === MUTATE_DELETE) {
     encodeRowDelete(buffer, table, mutation, floor);
@@ -115,7 +115,7 @@ export function addCells(
   buffer: MutationBuffer,
   table: TableState,
   mutation: ByteMutation,
-  floor: StampFloor,
+  floor: MinTimestamp,
 ): boolean {
   const { cells, from, to } = mutation;
   let distinct = true;
@@ -140,7 +140,7 @@ export function addCell(
   table: TableState,
   mutation: ByteMutation,
   at: number,
-  { floorHigh, floorLow }: StampFloor,
+  { floorHigh, floorLow }: MinTimestamp,
 ): void {
   const { cells, ttlMs } = mutation;
   const length = u32(cells, at - 4);
@@ -178,7 +178,7 @@ export function encodeRowDelete(
     timestampHigh,
     timestampLow,
   }: Pick<ByteMutation, 'row' | 'timestampHigh' | 'timestampLow'>,
-  { floorHigh, floorLow }: StampFloor,
+  { floorHigh, floorLow }: MinTimestamp,
 ): void {
   for (const [familyIndex, { settings }] of table.families.entries()) {
     buffer.add({

@@ -41,7 +41,7 @@ export class FastChange {
     const familyIndex = table.knownFamilyIndex(comparison.family);
     if (familyIndex < 0) return null;
     const column = namedColumn(table, familyIndex, comparison.qualifier);
-    const cell = this.#reads.newestNow(region, row, column, timeRange);
+    const cell = this.#reads.newestCellSync(region, row, column, timeRange);
     if (cell === WAIT) return null;
     if (cell === null) return comparisonHolds(comparison, null);
     const { block, valueAt, valueLength, timestampAt } = cell;
@@ -77,7 +77,7 @@ export class FastChange {
     const old = this.#old;
     for (let at = from; at < to; at += 4 + u32(cells, at)) {
       const column = columnAt(table, cells, at + 4);
-      const cell = this.#reads.newestNow(region, row, column, mutation.timeRange);
+      const cell = this.#reads.newestCellSync(region, row, column, mutation.timeRange);
       if (cell === WAIT) return null;
       if (cell !== null) {
         const high = u32(cell.block, cell.timestampAt);

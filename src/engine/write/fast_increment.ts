@@ -21,7 +21,7 @@ import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { NATIVE_TIMING } from '../commit/row_times.ts';
 
 /** Small, because a result that the caller retains keeps its whole chunk alive. */
-const ANSWERS_CHUNK_SIZE = 8 * 1024;
+const RESULTS_CHUNK_SIZE = 8 * 1024;
 const SLOW_PATH = false;
 
 /** Serves one table handle. Holds scratch space and the counter that it wrote last. */
@@ -35,7 +35,7 @@ export class IncrementNow {
   readonly #delta: Delta = new Delta();
   readonly #old: OldCell = new OldCell();
   readonly #last: LastCounter = new LastCounter();
-  readonly #answers: CellBatch = new CellBatch(ANSWERS_CHUNK_SIZE);
+  readonly #results: CellBatch = new CellBatch(RESULTS_CHUNK_SIZE);
   readonly #written: CellFields = new CellFields();
 
   constructor(deps: {
@@ -68,12 +68,12 @@ export class IncrementNow {
     const region = this.#rows.freeRegionOf(table, row);
     if (region === null) return null;
     const column = table.column(columnName);
-    const isKnown = this.#last.isStill(table, region, column, row);
-    const old = isKnown
+    const isCached = this.#last.isValidFor(table, region, column, row);
+    const old = isCached
       ? this.#lastCell(table, row, column)
       : this.#read(table, region, row, column);
     if (old === SLOW_PATH) return null;
-    const mayKnow = isKnown || this.#reads.isNewestUnmarked;
+    const mayCache = isCached || this.#reads.isNewestUnmarked;
     const mutation = this.#rows.take();
     try {
       const delta = this.#delta.setAmount(amount, this.#amount);
@@ -81,7 +81,7 @@ export class IncrementNow {
       if (!this.#queue.admission.tryAdmit(region, mutation, NATIVE_TIMING)) return null;
       const options = optionsOf(table, mutation);
       this.#queue.commit(table, region, mutation, options, true);
-      if (mayKnow) this.#last.note(table, region, column, row, sumAt, mutation);
+      if (mayCache) this.#last.note(table, region, column, row, sumAt, mutation);
       const tso = this.#readPoint.appliedTso;
       const result = this.#resultOf(mutation);
       return this.#rows.answered(options, { tso, result });
@@ -98,8 +98,8 @@ export class IncrementNow {
     cell.length = mutation.length[0]!;
     cell.writeHigh = this.#readPoint.appliedHigh;
     cell.writeLow = this.#readPoint.appliedLow;
-    this.#answers.append(cell, mutation.words);
-    return this.#answers.takeRow();
+    this.#results.append(cell, mutation.words);
+    return this.#results.takeRow();
   }
 
   #lastCell(table: TableState, row: Uint8Array, column: ResolvedColumn): OldCell {
@@ -115,7 +115,7 @@ export class IncrementNow {
     row: Uint8Array,
     column: ResolvedColumn,
   ): OldCell | null | typeof SLOW_PATH {
-    const cell = this.#reads.newestNow(region, row, column, ALL_TIME);
+    const cell = this.#reads.newestCellSync(region, row, column, ALL_TIME);
     if (cell === null) return null;
     if (cell === WAIT || cell.valueLength !== COUNTER_SIZE || cell.tagsLength > 0) return SLOW_PATH;
     const high = u32(cell.block, cell.timestampAt);
@@ -144,7 +144,7 @@ class LastCounter {
   #column: ResolvedColumn | null = null;
   #row: Uint8Array = new Uint8Array(0);
 
-  isStill(table: TableState, region: Region, column: ResolvedColumn, row: Uint8Array): boolean {
+  isValidFor(table: TableState, region: Region, column: ResolvedColumn, row: Uint8Array): boolean {
     return (
       this.#region === region &&
       this.#newestLow === region.newestLow &&

@@ -59,7 +59,7 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
     return (this.mutations[0] ?? this.conditions[0]!).row;
   }
 
-  get hidesStamp(): boolean {
+  get omitsTso(): boolean {
     return !this.#context.returnsTso;
   }
 
@@ -90,7 +90,7 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
       queue.commit(table, region, buffer, options, distinct && mutations.length === 1);
       const { appliedHigh: high, appliedLow: low } = readPoint;
       const answer = this.#processed(resultOf(buffer, returned, high, low));
-      return this.hidesStamp ? rows.whenReadsVisible(answer) : rows.answered(options, answer);
+      return this.omitsTso ? rows.whenReadsVisible(answer) : rows.answered(options, answer);
     } finally {
       rows.release(buffer);
     }

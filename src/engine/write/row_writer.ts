@@ -52,11 +52,11 @@ export interface RowOperation<T> {
   runFast(table: TableState, region: Region): Promise<T> | null;
   prepare(table: TableState, region: Region, mutation: MutationBuffer): Steps<Prepared<T>>;
   /** The result does not contain the TSO, so it need not wait until the oracle has made that durable. */
-  readonly hidesStamp: boolean;
+  readonly omitsTso: boolean;
 }
 
 /** An operation whose `prepare` has begun and waits for a block. */
-interface Begun<T> {
+interface PendingPrepare<T> {
   readonly mutation: MutationBuffer;
   readonly steps: Steps<Prepared<T>>;
   readonly wait: Promise<void>;
@@ -140,7 +140,7 @@ export class RowWriter {
     const answer = operation.runFast(table, region);
     if (answer !== null) return answer;
     const mutation = this.take();
-    let begun: Begun<T> | null = null;
+    let begun: PendingPrepare<T> | null = null;
     try {
       const steps = operation.prepare(table, region, mutation);
       const step = steps.next();
@@ -152,7 +152,7 @@ export class RowWriter {
         return this.#finish(table, region, mutation, operation, step.value);
       }
     } catch (error) {
-      return this.#failedOnData(error);
+      return this.#rethrowWhenVisible(error);
     } finally {
       if (begun === null) this.release(mutation);
     }
@@ -213,7 +213,7 @@ export class RowWriter {
   async #locked<T>(
     line: Line,
     operation: RowOperation<T>,
-    begun: Begun<T> | null,
+    begun: PendingPrepare<T> | null,
     sinceMs: number | undefined,
   ): Promise<T> {
     const rows = operation.rows ?? [operation.row];
@@ -251,7 +251,7 @@ export class RowWriter {
     try {
       return (await lockedCommit({ queue: this.#queue, reads: this.#reads }, makePlan)).answer;
     } catch (error) {
-      return this.#failedOnData(error);
+      return this.#rethrowWhenVisible(error);
     } finally {
       leave();
       this.release(mutation);
@@ -259,7 +259,7 @@ export class RowWriter {
   }
 
   /** Rethrows once everything applied is visible, because an error can reveal the data it read. */
-  async #failedOnData(error: unknown): Promise<never> {
+  async #rethrowWhenVisible(error: unknown): Promise<never> {
     await this.#readPoint.whenAllApplied();
     throw error;
   }
@@ -275,7 +275,7 @@ export class RowWriter {
     const options = prepared.options();
     this.#queue.commit(table, region, mutation, options, prepared.distinct);
     const answer = prepared.answer(this.#readPoint.appliedHigh, this.#readPoint.appliedLow);
-    return operation.hidesStamp ? this.whenReadsVisible(answer) : this.answered(options, answer);
+    return operation.omitsTso ? this.whenReadsVisible(answer) : this.answered(options, answer);
   }
 
   /** Resolves to `answer` once everything applied so far, and so everything read, is visible. */

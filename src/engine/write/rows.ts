@@ -112,7 +112,7 @@ export class ByteRows {
       row,
       rows: null,
       timing: NATIVE_TIMING,
-      hidesStamp: true,
+      omitsTso: true,
       runFast: () => null,
       *prepare(table, region) {
         const { maxRowSizeBytes } = table.settings;
@@ -138,15 +138,15 @@ export class ByteRows {
     mutations: readonly ByteMutation[],
     condition: ByteCondition | null,
     timing: Timing = this.#context.timing,
-    room: AnswerRoom | null = null,
+    budget: AnswerRoom | null = null,
   ): Promise<CheckAndMutateResult> {
     this.#engine.checkOpen();
     const conditions = condition === null ? NO_CONDITIONS : [condition];
     const request = new RowRequest(this.#context, tableName, mutations, conditions);
     request.nonce = nonceOf(mutations);
-    request.admit = room !== null && mutations.some(returnsMuch) ? room.admit : null;
+    request.admit = budget !== null && mutations.some(mayReturnLargeResult) ? budget.admit : null;
     request.timing = timing;
-    return this.#once(request, mutations, room);
+    return this.#once(request, mutations, budget);
   }
 
   /**
@@ -172,14 +172,14 @@ export class ByteRows {
   #once(
     request: RowRequest,
     repeated: readonly ByteMutation[],
-    room: AnswerRoom | null,
+    budget: AnswerRoom | null,
   ): Promise<CheckAndMutateResult> {
     const { rows, nonces } = this.#engine;
     if (request.nonce === null) return rows.run(request);
     return nonces.once(
       request.nonce,
       () => rows.run(request),
-      (tso) => this.#repeat(request.tableName, repeated, tso, room),
+      (tso) => this.#repeat(request.tableName, repeated, tso, budget),
     );
   }
 
@@ -188,7 +188,7 @@ export class ByteRows {
     tableName: string,
     mutations: readonly ByteMutation[],
     tso: bigint,
-    room: AnswerRoom | null,
+    budget: AnswerRoom | null,
   ): Promise<CheckAndMutateResult> {
     const { rows, reads, catalog } = this.#engine;
     await rows.acknowledged(tso);
@@ -207,12 +207,12 @@ export class ByteRows {
       readRepeated(tso, (at) => reads.get(tableName, row, toRead({ columns, ...at })));
     // Increments count against the budget too: a repeat may name other columns than the first
     // request.
-    return { ...answer, result: await (room === null ? read() : room.readAgain(read)) };
+    return { ...answer, result: await (budget === null ? read() : budget.readAgain(read)) };
   }
 }
 
 /** Returns whether the result may be far larger than the request. */
-const returnsMuch = ({ type, returnResults }: ByteMutation): boolean =>
+const mayReturnLargeResult = ({ type, returnResults }: ByteMutation): boolean =>
   type === MUTATE_APPEND && returnResults;
 
 function nonceOf(mutations: readonly ByteMutation[]): Uint8Array | null {

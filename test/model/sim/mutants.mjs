@@ -21,8 +21,8 @@ export const MUTANTS = [
   {
     name: 'a segment is not synced before the next takes records',
     file: 'src/wal/writer.ts',
-    from: 'await this.#syncWritten(); await this.#writeToNext();',
-    to: 'await this.#writeToNext();',
+    from: 'await this.#syncWritten(); await this.#switchSegment();',
+    to: 'await this.#switchSegment();',
   },
   {
     name: 'a torn record is believed',
@@ -105,7 +105,7 @@ export const MUTANTS = [
   {
     name: 'the manifest is not synced',
     file: 'src/manifest/journal.ts',
-    from: 'await this.#certainly(this.#file.sync());',
+    from: 'await this.#markUncertainOnError(this.#file.sync());',
     to: '',
   },
   {

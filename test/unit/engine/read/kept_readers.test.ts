@@ -1,7 +1,7 @@
 /** Kept readers: never one that is busy, stale or closed; each closed once; few of them. */
 import { expect, test } from 'vitest';
-import { KeptReaders } from '../../../../src/engine/read/reader_pool.ts';
-import type { KeptReader } from '../../../../src/engine/read/reader_pool.ts';
+import { ReaderPool } from '../../../../src/engine/read/reader_pool.ts';
+import type { PooledReader } from '../../../../src/engine/read/reader_pool.ts';
 import { seeded } from '../../../../src/io/index.ts';
 
 interface Key {
@@ -17,7 +17,7 @@ test('under reads that wait, and layouts that change', () => {
   const random = seeded(1);
   const keys = Array.from({ length: 5 }, () => ({ version: 0 }));
   const open = new Set<Reader>();
-  const kept = new KeptReaders((key: Key) => {
+  const kept = new ReaderPool((key: Key) => {
     const reader: Reader = {
       key,
       version: key.version,
@@ -27,7 +27,7 @@ test('under reads that wait, and layouts that change', () => {
     return reader;
   });
   for (let round = 0; round < 30; round++) {
-    const busy: KeptReader<Reader>[] = [];
+    const busy: PooledReader<Reader>[] = [];
     for (let i = random.int(200); i > 0; i--) {
       const at = random.int(keys.length);
       if (random.int(50) === 0) {
