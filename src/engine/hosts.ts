@@ -48,7 +48,7 @@ export interface TransactionHost extends Host {
   readonly fatal: StoreException | null;
   /** For `lockedCommit`. */
   readonly queue: CommitQueue;
-  readonly reads: Pick<Reads, 'clock' | 'goOn' | 'readers' | 'retirementListeners'>;
+  readonly reads: Pick<Reads, 'clock' | 'renewHold' | 'readers' | 'retirementListeners'>;
   readonly files: Pick<StoreFiles, 'place' | 'syncFolderOf' | 'hold'>;
   readonly installer: Pick<Installer, 'install' | 'installVisible'>;
   readonly archive: Pick<LogArchive, 'copiesOf'>;

@@ -8,7 +8,7 @@ export type { OpenOptions, Settings } from './options.ts';
 export { type Logger, SILENT, warnOwner } from './logger.ts';
 export type { RegionService } from './region_service.ts';
 export { ByteRows } from './write/rows.ts';
-export type { AnswerRoom } from './write/rows.ts';
+export type { ResultBudget } from './write/rows.ts';
 export type { PutGroup } from './write/put_group.ts';
 export { oneRowOf, readOneRow } from './read/read_filter.ts';
 export { leasedPinName } from './state/pins.ts';

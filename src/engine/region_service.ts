@@ -21,7 +21,15 @@ interface DataService {
   >;
   readonly reads: Part<
     'reads',
-    'table' | 'getIn' | 'openRegion' | 'openScan' | 'scans' | 'moment' | 'hold' | 'goOn' | 'clock'
+    | 'table'
+    | 'getIn'
+    | 'openRegion'
+    | 'openScan'
+    | 'scans'
+    | 'moment'
+    | 'hold'
+    | 'renewHold'
+    | 'clock'
   >;
   readonly readPoint: Part<'readPoint', 'high' | 'low' | 'hasPassed'>;
   readonly rowTimes: Pick<RowTimes, 'share'>;

@@ -54,7 +54,7 @@ export async function readSnapshot<T>(
         { status: txn.status() },
       );
     }
-    engine.reads.goOn(table, txn.hold);
+    engine.reads.renewHold(table, txn.hold);
     const own = table.families.map(
       ({ id: familyId }) => loaded.get(keyOf(table.id, familyId)) ?? null,
     );

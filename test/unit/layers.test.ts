@@ -230,7 +230,7 @@ describe('layers', () => {
 
   test('server reaches the engine only through RegionService', () => {
     // Types that the service hands out, pure functions of them, and `openEngine` for the system tables.
-    const allowed = `RegionService TableState PastHold ReadMoment PutGroup AnswerRoom Logger
+    const allowed = `RegionService TableState PastHold ReadMoment PutGroup ResultBudget Logger
       EmbeddedConnection EmbeddedScanner Caller openEngine oneRowOf middleRow splitPolicyOf`.split(
       /\s+/,
     );

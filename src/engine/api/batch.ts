@@ -125,7 +125,7 @@ class Batch {
     const indexes = this.#committed;
     if (indexes === null) return;
     const { queue, rows } = this.#target.engine;
-    const slowed = queue.pacer.repay();
+    const slowed = queue.pacer.takeDeferredWait();
     const acknowledged = rows.acknowledged(this.#lastTso, this.#weakestDurability);
     this.#pending++;
     (slowed === null ? acknowledged : Promise.all([acknowledged, slowed])).then(

@@ -140,7 +140,7 @@ class Explainer {
       while (rowsLeft > 0) {
         const step = walk.next();
         if (step === null) break;
-        reads.goOn(table, hold);
+        reads.renewHold(table, hold);
         const { region, from, to } = step;
         const tally = new RegionCounters(region);
         const part = { ...spec, from, to, limit: rowsLeft };

@@ -108,7 +108,7 @@ export class EmbeddedScanner implements PageSource {
     while (limit > 0) {
       const step = this.#walk!.next();
       if (step === null) break;
-      this.#engine.reads.goOn(table, this.#hold!);
+      this.#engine.reads.renewHold(table, this.#hold!);
       const { region, from, to } = step;
       const whole = this.#spec;
       const isWhole = from === whole.from && to === whole.to && limit === whole.limit;

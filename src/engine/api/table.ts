@@ -68,7 +68,7 @@ import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 import { transact } from '../transact/transact.ts';
 import { CellEncoder, RowScratch } from '../write/encode_values.ts';
-import { IncrementNow } from '../write/fast_increment.ts';
+import { FastIncrement } from '../write/fast_increment.ts';
 import { reportHidden } from '../write/hidden_puts.ts';
 import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
@@ -82,7 +82,7 @@ export class EmbeddedTable implements Table {
   readonly #durability: number;
   readonly #encoder: CellEncoder = new CellEncoder();
   readonly #rows: RowScratch = new RowScratch();
-  readonly #incrementNow: IncrementNow;
+  readonly #fastIncrement: FastIncrement;
   readonly #byteRows: ByteRows;
   readonly #timing: Timing = { ...NATIVE_TIMING };
   #batchTarget: BatchTarget | null = null;
@@ -92,7 +92,7 @@ export class EmbeddedTable implements Table {
     this.#durability = durability;
     this.#engine = engine;
     this.name = name;
-    this.#incrementNow = new IncrementNow(engine);
+    this.#fastIncrement = new FastIncrement(engine);
     this.#byteRows = new ByteRows(engine, { isHBase: false, durability });
   }
 
@@ -169,7 +169,7 @@ export class EmbeddedTable implements Table {
 
   #acknowledge(commit: CommitOptions): Promise<bigint> {
     const { rows, readPoint, log } = this.#engine;
-    const answer = rows.answered(commit, readPoint.appliedTso);
+    const answer = rows.whenCommitted(commit, readPoint.appliedTso);
     // The WAL lets the event loop run between its syncs.
     return log !== null && commit.durability === FSYNC_WAL ? answer : this.#paced(answer);
   }
@@ -218,7 +218,7 @@ export class EmbeddedTable implements Table {
     const amount = names.length === 1 ? amounts[names[0]!] : null;
     if (typeof amount !== 'number' || !Number.isSafeInteger(amount)) return null;
     const bytes = this.#rows.of(row);
-    return this.#incrementNow.run(this.name, bytes, names[0]!, amount, this.#plainOptions);
+    return this.#fastIncrement.run(this.name, bytes, names[0]!, amount, this.#plainOptions);
   }
 
   readonly #plainOptions = (table: TableState, buffer: MutationBuffer): CommitOptions =>

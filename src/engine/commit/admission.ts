@@ -42,7 +42,7 @@ export interface AdmissionDependencies {
 export interface AdmitOptions {
   /** The timing in the commit's `CommitOptions`. Default `NATIVE_TIMING`. */
   readonly timing?: Timing;
-  /** The caller is throttled after its commit instead of before: it awaits `WritePacer#repay`. */
+  /** The caller is throttled after its commit, by awaiting `WritePacer#takeDeferredWait`. */
   readonly isThrottledAfter?: boolean;
   /** When the write began to wait; see `MemoryWaits#until`. */
   readonly sinceMs?: number | undefined;
@@ -126,7 +126,7 @@ export class Admission {
     if (control !== undefined) return null;
     const share = memory.shareUsed(parts);
     if (!isThrottledAfter) return pacer.mayGo(share) ? null : 'pacer';
-    pacer.lend(share);
+    pacer.deferWait(share);
     return null;
   }
 

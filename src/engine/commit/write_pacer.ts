@@ -21,7 +21,7 @@ export class WritePacer {
   /**
    * The share of memory used at the last commit whose throttling was deferred; 0 if none is due.
    */
-  #owedShare = 0;
+  #deferredShare = 0;
   #slowed = 0;
   #isReported = false;
 
@@ -46,17 +46,17 @@ export class WritePacer {
   }
 
   /**
-   * Lets a commit pass now; `repay` throttles its writer afterwards. This way a batch waits only
-   * once. Thousands of separate waits would cost three times as much as the writes.
+   * Lets a commit pass now; `takeDeferredWait` throttles its writer afterwards. This way a batch
+   * waits only once. Thousands of separate waits would cost three times as much as the writes.
    */
-  lend(share: number): void {
-    if (!this.mayGo(share)) this.#owedShare = share;
+  deferWait(share: number): void {
+    if (!this.mayGo(share)) this.#deferredShare = share;
   }
 
   /** Returns one wait for all throttling deferred since the last call, or null if there is none. */
-  repay(): Promise<void> | null {
-    const share = this.#owedShare;
-    this.#owedShare = 0;
+  takeDeferredWait(): Promise<void> | null {
+    const share = this.#deferredShare;
+    this.#deferredShare = 0;
     return share === 0 ? null : this.wait(share).then(() => void this.takeGrant());
   }
 

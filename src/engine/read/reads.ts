@@ -436,7 +436,7 @@ export class Reads {
     const opener = {
       table,
       open: (part: ReadableRegion, rows: ScanSpec) => this.openRegion(table, part, rows, moment),
-      checkReadable: () => this.goOn(table, hold),
+      checkReadable: () => this.renewHold(table, hold),
     };
     const rows = filter === null ? cut : { ...cut, filter: () => filter };
     return new ResumableScan(this.scans, opener, region, rows);
@@ -459,7 +459,7 @@ export class Reads {
    * Renews a scan's pin. Throws SnapshotTooOld if the pin has expired and the GC horizon has passed
    * it.
    */
-  goOn(table: ReadableTable, hold: PastHold): void {
+  renewHold(table: ReadableTable, hold: PastHold): void {
     if (this.#pins.isLive(hold)) this.#pins.renew(hold);
     else this.#past.floors.check(table.id, hold.tso, table.name);
   }
@@ -477,7 +477,7 @@ export class Reads {
     const table = this.table(tableName, spec);
     const hold = this.hold(moment);
     const open = (region: ReadableRegion, rows: ScanSpec): RegionCount | null => {
-      this.goOn(table, hold);
+      this.renewHold(table, hold);
       return this.#openCount(table, region, rows, moment);
     };
     try {

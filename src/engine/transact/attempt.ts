@@ -138,7 +138,7 @@ export class Attempt {
     if (wait === null) {
       if (test.found.size > 0 || !mayCommit()) return lossOf(test);
       if (this.#isFree() && queue.admission.tryAdmitParts(this.#encode(), NATIVE_TIMING, true)) {
-        this.#throttle = queue.pacer.repay();
+        this.#throttle = queue.pacer.takeDeferredWait();
         return this.#apply();
       }
     }

@@ -25,7 +25,7 @@ const RESULTS_CHUNK_SIZE = 8 * 1024;
 const SLOW_PATH = false;
 
 /** Serves one table handle. Holds scratch space and the counter that it wrote last. */
-export class IncrementNow {
+export class FastIncrement {
   readonly #catalog: Catalog;
   readonly #queue: CommitQueue;
   readonly #reads: Reads;
@@ -84,7 +84,7 @@ export class IncrementNow {
       if (mayCache) this.#last.note(table, region, column, row, sumAt, mutation);
       const tso = this.#readPoint.appliedTso;
       const result = this.#resultOf(mutation);
-      return this.#rows.answered(options, { tso, result });
+      return this.#rows.whenCommitted(options, { tso, result });
     } finally {
       this.#rows.release(mutation);
     }

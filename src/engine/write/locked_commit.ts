@@ -111,7 +111,7 @@ export async function lockedCommit<T>(
       }
       if (!isValid(plan, parts)) continue;
       const result = plan.commit(parts);
-      const throttle = plan.isThrottledAfter === true ? pacer.repay() : null;
+      const throttle = plan.isThrottledAfter === true ? pacer.takeDeferredWait() : null;
       return throttle === null ? result : throttle.then(() => result);
     } finally {
       for (const { region, row } of rows) region.locks.release(row);

@@ -90,7 +90,7 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
       queue.commit(table, region, buffer, options, distinct && mutations.length === 1);
       const { appliedHigh: high, appliedLow: low } = readPoint;
       const answer = this.#processed(resultOf(buffer, returned, high, low));
-      return this.omitsTso ? rows.whenReadsVisible(answer) : rows.answered(options, answer);
+      return this.omitsTso ? rows.whenReadsVisible(answer) : rows.whenCommitted(options, answer);
     } finally {
       rows.release(buffer);
     }

@@ -275,7 +275,7 @@ export class RowWriter {
     const options = prepared.options();
     this.#queue.commit(table, region, mutation, options, prepared.distinct);
     const answer = prepared.answer(this.#readPoint.appliedHigh, this.#readPoint.appliedLow);
-    return operation.omitsTso ? this.whenReadsVisible(answer) : this.answered(options, answer);
+    return operation.omitsTso ? this.whenReadsVisible(answer) : this.whenCommitted(options, answer);
   }
 
   /** Resolves to `answer` once everything applied so far, and so everything read, is visible. */
@@ -285,7 +285,7 @@ export class RowWriter {
   }
 
   /** Resolves to `answer` once the commit just made may be acknowledged. */
-  answered<T>(options: CommitOptions, answer: T): Promise<T> {
+  whenCommitted<T>(options: CommitOptions, answer: T): Promise<T> {
     const { appliedHigh, appliedLow } = this.#readPoint;
     if (options.durability === FSYNC_WAL || this.#publish === null) {
       return this.#readPoint.whenPassed(appliedHigh, appliedLow, answer);

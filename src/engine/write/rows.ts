@@ -22,7 +22,7 @@ import { HBASE_TIMING, NATIVE_TIMING } from '../commit/row_times.ts';
 import type { Timing } from '../commit/row_times.ts';
 
 /** Bounds the results of many mutations together: a few bytes of request can return a whole cell. */
-export interface AnswerRoom {
+export interface ResultBudget {
   /** Called with the size of an append just before its commit. Throws to refuse it. */
   readonly admit: (bytes: number) => void;
   /** Runs the read that answers a repeated nonce, or rejects without running it. */
@@ -138,7 +138,7 @@ export class ByteRows {
     mutations: readonly ByteMutation[],
     condition: ByteCondition | null,
     timing: Timing = this.#context.timing,
-    budget: AnswerRoom | null = null,
+    budget: ResultBudget | null = null,
   ): Promise<CheckAndMutateResult> {
     this.#engine.checkOpen();
     const conditions = condition === null ? NO_CONDITIONS : [condition];
@@ -172,7 +172,7 @@ export class ByteRows {
   #once(
     request: RowRequest,
     repeated: readonly ByteMutation[],
-    budget: AnswerRoom | null,
+    budget: ResultBudget | null,
   ): Promise<CheckAndMutateResult> {
     const { rows, nonces } = this.#engine;
     if (request.nonce === null) return rows.run(request);
@@ -188,7 +188,7 @@ export class ByteRows {
     tableName: string,
     mutations: readonly ByteMutation[],
     tso: bigint,
-    budget: AnswerRoom | null,
+    budget: ResultBudget | null,
   ): Promise<CheckAndMutateResult> {
     const { rows, reads, catalog } = this.#engine;
     await rows.acknowledged(tso);

@@ -1,5 +1,5 @@
 /** What one batch may make the server hold: a few bytes of a request ask for a whole row, or for an exception with its stack. */
-import type { AnswerRoom } from '../../../engine/index.ts';
+import type { ResultBudget } from '../../../engine/index.ts';
 import { Mutex } from '../../../io/index.ts';
 import type { Result } from '../../../model/index.ts';
 import { ProtoReader } from '../../../wire/index.ts';
@@ -42,7 +42,7 @@ export function checkActionCount(request: Uint8Array): void {
 }
 
 /** The size of a batch's answer. What does not fit is left to the client's next batch. */
-export class BatchRoom implements AnswerRoom {
+export class BatchRoom implements ResultBudget {
   readonly #bytesMax: number;
   #bytes = 0;
   /** One for all that do not fit. */

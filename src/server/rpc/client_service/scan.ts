@@ -213,7 +213,7 @@ export class Scans {
     try {
       if (rows === 0) return this.#answer(call, request, client, EMPTY_FETCH, opened);
       if (isStoreRegion(client.found) && client.hold !== null) {
-        this.#goOn(client.found, client.hold);
+        this.#renewHold(client.found, client.hold);
       }
       const { handlesPartials, handlesHeartbeats, limitOfRows } = request;
       const fetch: Fetch = {
@@ -239,9 +239,9 @@ export class Scans {
     }
   }
 
-  #goOn(found: FoundRegion, hold: PastHold): void {
+  #renewHold(found: FoundRegion, hold: PastHold): void {
     try {
-      this.#engine.reads.goOn(found.table, hold);
+      this.#engine.reads.renewHold(found.table, hold);
     } catch (error) {
       if (!(error instanceof SnapshotTooOld)) throw error;
       throw new RemoteException('ScannerResetException', error.message, { cause: error });
