@@ -143,3 +143,17 @@ test.each([
     await expect(store.backups.create(url)).rejects.toThrow(/^(?!.*secret).*s3:\/\/BUCKET\/PREFIX/);
   }),
 );
+
+test.each(['/app/s3:/b/p', 'gs://b/p', '/app/https:/id:secret@host/b'])(
+  '%s becomes no local folder',
+  (url) =>
+    onStore(1, async (store) => {
+      await expect(store.backups.create(url)).rejects.toThrow(/^(?!.*secret).*two slashes/);
+    }),
+);
+
+test('a folder that is named like a URL still takes backups', () =>
+  onStore(1, async (store, env) => {
+    await env.fs.ensureFolder('/app/s3:/b');
+    expect(await store.backups.create('/app/s3:/b')).toMatchObject({ kind: 'full' });
+  }));
