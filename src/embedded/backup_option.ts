@@ -66,6 +66,7 @@ export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem):
       logBytesMax === undefined
         ? null
         : parseAtLeast('logBytesMax', 'bytes', logBytesMax, LOG_BYTES_MIN),
+    restoreIfMissing: given.restoreIfMissing === true,
   };
 }
 

@@ -17,6 +17,9 @@ const MANAGED: ReadonlySet<string> = new Set(['manifest', 'wal', 'data', 'archiv
 /** All that a store has in its data folder, apart from the lock and what a repair leaves. */
 export const STORE_ENTRIES: readonly string[] = [...MANAGED, 'cellar-manifest.copy'];
 
+/** In a data folder: how the names of the folders begin in which `restoreIfMissing` works. */
+export const RESTORED_NAME = '.cellar-restored';
+
 /** In `tmp/`: the file that keeps space for dropping a table on a full disk. */
 export const RESERVE_NAME = 'cellar.reserve';
 

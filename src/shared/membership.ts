@@ -45,6 +45,8 @@ export class Membership implements SharedFolder {
   /** Null until the first holder is found. A later one must have the same store. */
   #serverId: string | null = null;
   #held: Held | null = null;
+  /** The last attempt to become the holder. */
+  #opening: Promise<void> = Promise.resolve();
   /** The last release of the store, which the next search must not overtake. */
   #released: Promise<void> = Promise.resolve();
   /** The latest socket to a holder. It is spare until `dial` hands it out. */
@@ -72,7 +74,12 @@ export class Membership implements SharedFolder {
       if (clock.monotonicMs() - unusableSinceMs < Math.min(UNSHARED_WAIT_MS, timeoutMs / 2)) return;
       throw isUnreachable ? unreachable(this.path, locked) : locked;
     };
-    const timer = timers.after(timeoutMs, () => this.#stop(), true);
+    // This caller's own open cannot be stopped, and may include a long restore.
+    const expire = async (): Promise<void> => {
+      await Promise.allSettled([this.#opening]);
+      if (this.#held === null) this.#stop();
+    };
+    const timer = timers.after(timeoutMs, () => void expire(), true);
     try {
       await this.#find(giveUp);
     } finally {
@@ -133,7 +140,7 @@ export class Membership implements SharedFolder {
       if ((record !== null && (await this.#follow(record))) || this.#closed.signal.aborted) return;
       if (await isWanted(this.path)) continue;
       try {
-        await this.#hold();
+        await (this.#opening = this.#hold());
       } catch (error) {
         if (!(error instanceof FolderLockedException)) throw error;
         this.#holderPid = error.holderPid;

@@ -1,22 +1,24 @@
 /**
  * Restores a data folder that holds no store, before its open. The store is restored into
- * `DIR/.restored` and moved up, the manifest last, so the next start finishes an interrupted move.
+ * a subfolder and moved up, the manifest last, so the next start finishes an interrupted move.
  * The folder's own lock keeps out the other processes that start at the same time.
  */
-import type { Logger } from '../../engine/index.ts';
+import { type Logger, warnOwner } from '../../engine/index.ts';
 import { IoException, listIfFolder, parentOf } from '../../io/index.ts';
 import type { Env, LockNote } from '../../io/index.ts';
 import {
   BACKUP_ID,
+  RESTORED_NAME,
   STORE_ENTRIES,
   refuseBackupPlace,
   refuseManagedPlace,
 } from '../../manifest/index.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
+import { BackupException } from '../common/errors.ts';
+import { BACKUP_WARNING } from '../schedule/job.ts';
 import { storageOf } from '../storage/index.ts';
 import { restoreBackup } from './restore.ts';
 
-const RESTORED = '.restored';
 const MANIFEST = 'manifest';
 
 /**
@@ -32,14 +34,19 @@ export async function restoreIfMissing(
   const { fs } = env;
   const hasStore = async (at: string): Promise<boolean> =>
     (await fs.stat(`${at}/${MANIFEST}/CURRENT`)) !== null;
-  if ((await hasStore(dir)) || !(await hasBackups(env, dest))) return;
+  if (await hasStore(dir)) return;
+  if (!(await hasBackups(env, dest))) {
+    // A misspelt prefix and the mount point of an absent disk both look like a first start.
+    const warning = `${dest} has no backup, so ${dir} starts empty: unless this is the first start, correct that name or mount its disk, and remove the new store`;
+    return warnOwner(logger, BACKUP_WARNING, warning);
+  }
   await refuseManagedPlace(fs, dir, 'create a store in');
   await refuseBackupPlace(fs, dir);
   await ensureDurableFolder(env, dir);
   const lock = await fs.lockFolder(dir, note);
   try {
     if (await hasStore(dir)) return;
-    const restored = `${dir}/${RESTORED}`;
+    const restored = `${dir}/${RESTORED_NAME}`;
     if (!(await hasStore(restored))) {
       await refuseRemains(env, dest, dir);
       logger.info({ from: dest }, 'restoring the missing store');
@@ -47,6 +54,12 @@ export async function restoreIfMissing(
       logger.info({ from: dest, tso: `${tso}`, tables }, 'restored the missing store');
     }
     await moveUp(env, restored, dir);
+  } catch (error) {
+    // The error may name flags, which an open does not have.
+    if (error instanceof BackupException) {
+      error.message += ` (restore by hand: cellar restore ${dest} ${dir})`;
+    }
+    throw error;
   } finally {
     await lock.release();
   }

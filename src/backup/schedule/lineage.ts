@@ -12,6 +12,7 @@ import { Timelines, branchText, storeText, timelineOf } from '../chain/timelines
 import type { Line } from '../chain/timelines.ts';
 import { mustBranch } from '../create/branching.ts';
 import type { Survey } from '../create/own_backups.ts';
+import type { ScheduleSettings } from './settings.ts';
 
 export const MARK_EVERY_MS = 600_000;
 
@@ -24,10 +25,12 @@ export class Lineage {
   storeDir = '';
   line: Line = [];
   warnings: readonly string[] = [];
+  readonly #restoresAtOpen: boolean;
   #markedAtMs = -Infinity;
 
-  constructor(dir: string) {
-    this.set = { dir, backups: [], broken: [] };
+  constructor({ to, restoreIfMissing = false }: ScheduleSettings) {
+    this.set = { dir: to, backups: [], broken: [] };
+    this.#restoresAtOpen = restoreIfMissing;
   }
 
   /** Makes the next `look` leave a mark. */
@@ -56,9 +59,11 @@ export class Lineage {
     const timeline = (this.timeline = last === null || isDisplaced ? null : timelineOf(last));
     this.line = timeline === null ? [] : timelines.lineTo(timeline);
     const others = timeline === null ? [] : timelines.divergedFrom(timeline);
+    const cannotRestart = this.#restoresAtOpen && timelines.lines().length > 1;
     this.warnings = [
       ...(isDisplaced ? [describeDisplaced(dest)] : []),
       ...(others.length > 0 ? [describeDiverged(dest, others)] : []),
+      ...(cannotRestart ? [describeAmbiguous(dest)] : []),
       ...this.#describeLostStore(engine),
     ];
     if (timeline !== null) await this.#markIfDue(engine, survey, timelines, timeline);
@@ -101,6 +106,9 @@ export class Lineage {
 
 const describeDisplaced = (dest: string): string =>
   `this data folder was copied, moved, repaired or set back, so a restore from ${dest} may not give its rows until it has taken a new full backup`;
+
+const describeAmbiguous = (dest: string): string =>
+  `restoreIfMissing will fail, because ${dest} holds the backups of several stores or copies: give each its own target`;
 
 /** It names no backup, so that it stays the same, and is logged once, while the others go on. */
 function describeDiverged(dest: string, others: readonly Line[]): string {

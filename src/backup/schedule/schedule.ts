@@ -87,7 +87,7 @@ export class BackupSchedule {
     this.#engine = engine;
     this.#io = io;
     this.#target = new Target(engine.manifest, to);
-    this.#lineage = new Lineage(to);
+    this.#lineage = new Lineage(settings);
     this.#keeper = new ChainKeeper(engine, this.#target, this.#lineage, settings);
     this.#jobs = {
       backup: new Job(engine, io, `back up to ${to}`),

@@ -19,6 +19,8 @@ export interface ScheduleSettings {
   readonly closeTimeoutMs: number;
   /** Null: in proportion to the store. */
   readonly logBytesMax: number | null;
+  /** Absent in the settings that release 0.3.0 saved. */
+  readonly restoreIfMissing?: boolean;
 }
 
 /** Returns whether the store's automatic backups have ever reached a target. */

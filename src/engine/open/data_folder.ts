@@ -1,8 +1,9 @@
 /** Prepares the folder of a store before its lock is taken. */
-import { IoException, parentOf, ReadOnlyException } from '../../io/index.ts';
+import { IoException, listIfPermitted, parentOf, ReadOnlyException } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
 import {
   DataLayout,
+  RESTORED_NAME,
   findCollision,
   refuseBackupPlace,
   refuseManagedPlace,
@@ -22,6 +23,7 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   }
   const { manifest, wal } = new DataLayout(dir);
   if ((await fs.stat(`${manifest}/CURRENT`)) !== null) return;
+  if (stat !== null) await refuseUnfinishedRestore(fs, dir);
   const hasManifest = (await fs.stat(manifest)) !== null;
   if (mustExist && !hasManifest && (await fs.stat(wal)) === null) {
     throw new IoException(`${dir} holds no store`, dir);
@@ -39,6 +41,20 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   await refuseBackupPlace(fs, dir);
   await fs.ensureFolder(dir);
   await syncAncestors(fs, dir);
+}
+
+/** An empty store in its place would keep every later start from restoring. */
+async function refuseUnfinishedRestore(fs: FileSystem, dir: string): Promise<void> {
+  const isRestoring = async (): Promise<boolean> =>
+    (await listIfPermitted(fs, dir)).some((name) => name.startsWith(RESTORED_NAME));
+  if (!(await isRestoring())) return;
+  // A restore that still runs has the lock, and a caller of a shared folder waits for that.
+  const lock = await fs.lockFolder(dir, { address: null });
+  if (!(await isRestoring().finally(() => lock.release()))) return;
+  throw new IoException(
+    `${dir} holds an interrupted restore: start again with restoreIfMissing (--restore-if-missing), or empty the folder`,
+    dir,
+  );
 }
 
 /** A folder that a killed open has made may not be durable either, so the whole path is synced. */

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { renameSync, rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   connect,
   open,
@@ -163,3 +163,18 @@ test('the backups of a shared folder go on in whichever process takes it over', 
   rmSync(`${top}/restored`, { recursive: true });
   expect([...(await restoredRows(top))]).toEqual(['a', 'b', 'c']);
 }, 300_000);
+
+test("a shared folder's own restore may take longer than timeoutMs", async () => {
+  const top = scratchFolder();
+  const backup = { to: `${top}/backups`, restoreIfMissing: true };
+  await using first = await open(`${top}/first`, { env });
+  await first.admin.createTable({ name: 't', families: ['f'] });
+  await first.backups.create(backup.to);
+  const info = vi.fn().mockImplementationOnce(() => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+  });
+  const logger = { debug: vi.fn(), info, warn: vi.fn(), error: vi.fn() };
+  await using db = await openShared(`${top}/data`, { backup, logger, timeoutMs: 1000 });
+  expect(info.mock.calls[0]![1]).toBe('restoring the missing store');
+  expect((await db.status()).tables).toBe(1);
+});

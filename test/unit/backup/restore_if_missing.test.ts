@@ -1,4 +1,6 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { deleteBackups } from '../../../src/backup/index.ts';
+import { open } from '../../../src/embedded/index.ts';
 import { BUCKET, MINUTE, Site, TO } from '../../support/scheduled.ts';
 
 const OPTION = { restoreIfMissing: true };
@@ -30,12 +32,23 @@ describe.each([TO, BUCKET])('from %s', (to) => {
     }
   });
 
+  test('a store warns while the backups of an unrelated one would fail its next start', async () => {
+    const site = await Site.start({ to, ...OPTION });
+    await using other = await open('/other', { env: site.env });
+    const { id } = await other.backups.create(to);
+    await site.pass();
+    expect(site.status.warnings).toEqual([expect.stringContaining('restoreIfMissing will fail')]);
+    await deleteBackups(site.env, to, [id], false);
+    await site.pass();
+    expect(site.status.warnings).toEqual([]);
+  });
+
   test('the backups of two stores fail the open', async () => {
     const site = await afterLoss(to);
     await site.open({ to });
     await site.db.close();
     await site.fs.remove('/data');
-    await expect(site.open({ to, ...OPTION })).rejects.toThrow('--store');
+    await expect(site.open({ to, ...OPTION })).rejects.toThrow(/--store.*cellar restore/);
     expect(await site.files('/data')).toEqual([]);
   });
 });
@@ -57,6 +70,17 @@ test('neither an absent disk nor damaged backups pass for none', async () => {
   await expect(site.open(OPTION)).rejects.toThrow('mount its disk');
 });
 
+test.each([TO, `${BUCKET}-misspelt`])('an empty start from %s is announced', async (to) => {
+  const site = await afterLoss(BUCKET);
+  await site.fs.ensureFolder('/mnt');
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  await site.open({ to, ...OPTION });
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('starts empty'), 'CellarBackupWarning'],
+  ]);
+});
+
 test('the remains of a store are left alone', async () => {
   const site = await afterLoss(TO, '/data/manifest');
   const remains = await site.files('/data');
@@ -70,12 +94,13 @@ test('a start that crashes at any rename is finished by the next', async () => {
     let left = renames;
     let crashed: Promise<void> | undefined;
     site.machine.disk.failWhen = ({ kind, path }) => {
-      if (kind !== 'rename' || !path.includes('.restored') || left-- > 0) return null;
+      if (kind !== 'rename' || !path.includes('.cellar-restored') || left-- > 0) return null;
       crashed = site.machine.crash({ keepUnsynced: renames % 2 });
       return 'io';
     };
     await site.open(OPTION).catch(async () => {
       await crashed;
+      await expect(site.open()).rejects.toThrow('interrupted restore');
       await site.open(OPTION);
     });
     expect(await site.db.table('t').exists('a')).toBe(true);
