@@ -38,8 +38,9 @@ export class Lag {
     const tso = backup?.toTso ?? 0n;
     if (tso !== this.#point.tso) {
       const ms = Math.min(backup?.createdMs ?? nowMs, this.#hasStepped ? this.#point.ms : Infinity);
+      // A saved time without backups must be replaced, or the lag of a later target counts from it.
+      this.#isUnsaved ||= backup === null || this.#point.tso === 0n || this.#hasStepped;
       this.#point = { tso, ms, monotonicMs };
-      this.#isUnsaved = backup === null || this.#hasStepped;
       this.#hasStepped = false;
     }
     if (nowMs < Math.max(this.#lastNowMs, this.#point.ms)) {

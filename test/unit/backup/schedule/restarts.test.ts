@@ -76,3 +76,11 @@ test('a kept setting is backed up although it is no commit', async () => {
   for (let i = 0; i < 2; i++) await site.pass();
   expect(await site.kinds()).toBe('fii');
 });
+
+test('the lag of a new target counts from its own first run', async () => {
+  const site = await Site.start();
+  await site.pass(DAY);
+  await site.db.close();
+  await site.open({ to: '/elsewhere' });
+  expect(site.status).toMatchObject({ lagMs: 1, warnings: [] });
+});
