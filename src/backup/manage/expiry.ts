@@ -1,8 +1,9 @@
 /** Decides which chains a schedule deletes, so that `keep` holds both ways. It does no I/O. */
+import { invariant } from '../../io/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import { firstTso } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
-import { Timelines, timelineOf } from '../chain/timelines.ts';
+import { Timelines, isMarked, timelineOf } from '../chain/timelines.ts';
 import type { Marks } from '../chain/timelines.ts';
 import { chainsNewestFirst, listPruned, newestStates, takeHeld } from './prune_plan.ts';
 import type { Chain, PruneFacts, PrunePlan, SpareReason, SparedChain } from './prune_plan.ts';
@@ -47,7 +48,11 @@ export function planExpiry({ set, readers, damage, marks }: Facts, rule: Expiry)
     const isOld = (tso: bigint): boolean => physicalMsOf(tso) < rule.nowMs - keepMs;
     const covering = sound.find(([full]) => isOld(firstTso(full!)) && full!.all);
     const byHand = chain.slice(0, chain.findLastIndex(({ takenBy }) => takenBy === 'hand') + 1);
-    const isDue = covering !== undefined && isOld(chain.at(-1)!.toTso) && chain.every(isOwn);
+    const isExpired = covering !== undefined && isOld(chain.at(-1)!.toTso);
+    const isDue = isExpired && chain.every(isOwn);
+    if (isExpired && !isDue && isInherited && isMarked(chain)) {
+      spared.push({ reason: 'other-copy', chain });
+    }
     if (isDue && byHand.some(({ takenBy }) => takenBy !== 'hand')) {
       spared.push({ reason: 'by-hand', chain: byHand });
     }
@@ -59,7 +64,11 @@ export function planExpiry({ set, readers, damage, marks }: Facts, rule: Expiry)
     if (!Array.isArray(verdict) && isIntact && !chain[0]!.linked) sound.push(chain);
   }
   const damaged = [...damage].map(([id, what]) => ({ id, what }));
-  return { pruned: listPruned(replaced, kept), spared, damaged };
+  const pruned = listPruned(replaced, kept);
+  for (const { id, takenBy } of pruned.flatMap(({ backups }) => backups)) {
+    invariant(takenBy !== 'hand', 'a schedule deletes no backup that was taken by hand', id);
+  }
+  return { pruned, spared, damaged };
 }
 
 /** Returns a warning that names the chains which stay beyond `keep` until an operator acts. */
@@ -67,6 +76,7 @@ export function describeSpared(dest: string, spared: readonly SparedChain[]): st
   if (spared.length === 0) return [];
   const why = (one: SparedChain): string => {
     if (one.reason === 'last-backup') return `the last backup of table ${one.tables.join(', ')}`;
+    if (one.reason === 'other-copy') return 'an earlier release began it, perhaps by hand';
     return one.reason === 'by-hand' ? 'a backup by hand depends on it' : 'a newer one is damaged';
   };
   const named = spared

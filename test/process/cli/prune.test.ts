@@ -120,3 +120,11 @@ test('no store is created among backups', async () => {
   }
   expect(files()).toEqual(before);
 });
+
+test("a restored store's prune says why the chains of its source stay", async () => {
+  const { dir, run } = await site();
+  rmSync(`${dir}/db`, { recursive: true });
+  await run('restore ~/b ~/db');
+  await run('backup create ~/b --data ~/db');
+  expect(await run(PRUNE)).toContain('a restore makes a new one');
+});

@@ -128,6 +128,13 @@ async function explainEmptyPlan(
 ): Promise<string> {
   const { backups, broken } = await listBackups(io.env, dest);
   const hasOwn = backups.some(({ storeId }) => owner === undefined || storeId === owner.storeId);
+  const hasItsSource = ({ storeId: own, ancestors = [] }: Backup): boolean =>
+    backups.some(
+      ({ storeId }) => storeId !== own && ancestors.at(-1)?.timeline.startsWith(storeId),
+    );
+  if (hasOwn && backups.some(hasItsSource)) {
+    return "Nothing to delete: --keep applies to each store, and a restore makes a new one; 'cellar backup delete --cascade' deletes the chains of its source";
+  }
   if (hasOwn || broken.length > 0) return 'Nothing to delete';
   if (backups.length === 0) return `Nothing to delete: ${dest} holds no backups`;
   return `Nothing to delete: ${dest} holds only backups of other stores; --all-stores prunes those`;

@@ -1,7 +1,8 @@
 /** What `keep` deletes and spares. */
 import { expect, test } from 'vitest';
 import { deleteBackups } from '../../../../src/backup/index.ts';
-import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
+import { writeBackup } from '../../../support/backup_manifest.ts';
+import { BUCKET, DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const idsIn = async (site: Site) => (await site.backups()).map(({ id }) => id);
 
@@ -14,6 +15,34 @@ test('a short `keep` holds in a process that has just started', async () => {
   const [first] = await idsIn(site);
   for (let i = 0; i < 8; i++) await site.put('r').then(() => site.pass(MINUTE / 2));
   expect(await idsIn(site)).not.toContain(first);
+});
+
+test.each([
+  { to: TO, isBusy: true },
+  { to: BUCKET, isBusy: false },
+])('a `keep` of 40m holds both ways in $to, busy: $isBusy', async ({ to, isBusy }) => {
+  const site = await Site.start({ to, keep: '40m' });
+  for (let minute = 2; minute <= 130; minute += 2) {
+    if (isBusy) await site.put('r');
+    await site.pass(2 * MINUTE);
+    const oldestMs = (await site.backups())[0]!.createdMs;
+    const ageMinutes = (site.machine.clock.nowMs() - oldestMs) / MINUTE;
+    expect(ageMinutes).toBeGreaterThanOrEqual(Math.min(minute, 40));
+    expect(ageMinutes).toBeLessThanOrEqual(60);
+  }
+});
+
+test('a restored store names a chain that it spares because an earlier release began it', async () => {
+  const site = await Site.start();
+  await site.db.close();
+  const full = { ...(await site.backups())[0]! };
+  delete full.takenBy;
+  await writeBackup(site.env, `${TO}/${full.id}`, full);
+  await site.fs.remove('/data');
+  site.machine.clock.advance(MINUTE);
+  await site.open({ restoreIfMissing: true });
+  await passWeeks(site);
+  expect(site.status.warnings).toEqual([expect.stringContaining(`${full.id} (an earlier release`)]);
 });
 
 test('a daily reader renews and prunes, and commits no time that is unconfirmed', async () => {
