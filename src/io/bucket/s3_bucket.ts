@@ -123,7 +123,10 @@ class S3Bucket implements Bucket {
     return this.#send('read', key, async (s3, object, options) => {
       const reply = await s3.getObject({ ...object, ...range }, options).catch(nullIfAbsent);
       if (reply === null) return null;
-      return { body: reply.Body as Readable, sizeBytes: reply.ContentLength, etag: reply.ETag! };
+      const body = reply.Body as Readable & { setTimeout?(ms: number, run: () => void): void };
+      // Some versions of the SDK, such as 3.940, cancel their own timeout once the reply begins.
+      body.setTimeout?.(this.#session.stallMs, () => body.destroy(stalled()));
+      return { body, sizeBytes: reply.ContentLength, etag: reply.ETag! };
     });
   }
 
@@ -169,6 +172,8 @@ class S3Bucket implements Bucket {
     );
   }
 }
+
+const stalled = (): Error => Object.assign(new Error('the reply stalled'), { code: 'ETIMEDOUT' });
 
 interface Reply {
   readonly body: Readable;
