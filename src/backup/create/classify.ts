@@ -1,11 +1,18 @@
-/** Tells a store's own backups in a folder from others, and derives its records. It does no I/O. */
+/**
+ * Tells a store's own backups in a folder from those of its copies, which have the same store id.
+ * It does no I/O. Any of these proves that the store took a backup:
+ *
+ * 1. The store's manifest has a record of the backup.
+ * 2. The backup is a merge, and the manifest has a record of its last source.
+ * 3. The store's WAL has the backup's closing record.
+ */
 import { packBackupDetail } from '../../engine/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
 import { closingId } from '../chain/chains.ts';
 import type { Backup, BackupBody } from '../chain/format.ts';
 
-/** What a store has read of its manifest and of a folder of backups. */
+/** The contents of a store's manifest and of a folder of backups. */
 export interface FolderFacts {
   /** The store's records of backups, in any folder. */
   readonly records: readonly BackupRecord[];
@@ -13,12 +20,13 @@ export interface FolderFacts {
   readonly underWay: ReadonlySet<string>;
   /** The ids of all backups in the folder, in order. */
   readonly ids: readonly string[];
+  /** The random id in the folder's `.cellar-id`; null if it has none. */
   readonly key: string | null;
-  /** The location that records of this folder should have. */
+  /** `PATH#KEY`, by which a record names this folder. */
   readonly location: string;
-  /** How the location of a record of this path begins, whatever its key. */
+  /** `PATH#` for each spelling of the folder's path. */
   readonly pathPrefixes: readonly string[];
-  /** The recorded locations with this key from which the folder has moved. A copy has not moved. */
+  /** The recorded locations that this folder had before it was moved. */
   readonly movedFrom: ReadonlySet<string>;
   /** The new or merged backups that have the store's id and no record, by TSO. */
   readonly unrecorded: readonly Backup[];
@@ -26,72 +34,53 @@ export interface FolderFacts {
   readonly unreadable: readonly string[];
 }
 
-/**
- * A backup with the store's id. All but the last kind are its own, and have the record that they
- * should have in its manifest.
- *
- *     recorded   the manifest has its record
- *     merged     it replaces a recorded backup, and ends where that did
- *     logged     only the WAL has its closing record
- *     foreign    it came after the store's own backups, and the store did not take it
- */
-export type Classified =
-  | { readonly kind: 'recorded' | 'merged' | 'logged'; readonly record: BackupRecord }
-  | { readonly kind: 'foreign'; readonly backup: Backup };
-
-/** Gives each backup its kind. `logged` are those whose closing record was found in the WAL. */
-export function classify(facts: FolderFacts, logged: readonly Backup[]): Classified[] {
-  const known = classifyByRecords(facts);
-  const details = new Map(ownRecords(known).map(({ id, detail }) => [id, detail]));
-  const lastId = facts.ids.findLast((id) => details.has(id)) ?? '';
-  const later = facts.unrecorded
-    .filter(({ id }) => id > lastId)
-    .map((backup): Classified => {
-      if (!logged.includes(backup)) return { kind: 'foreign', backup };
-      const { id, all, tables, parentId } = backup;
-      const detail =
-        details.get(parentId ?? '') ?? packBackupDetail({ all, tables, standalone: true });
-      details.set(id, detail);
-      return { kind: 'logged', record: recordOf(backup, facts.location, detail) };
-    });
-  return [...known, ...later];
+export interface Ownership {
+  /** The records that the manifest should have of the store's own backups, the newest first. */
+  readonly own: readonly BackupRecord[];
+  /** The backups that another copy took after the store's last recorded one, the oldest first. */
+  readonly foreign: readonly Backup[];
 }
 
-function classifyByRecords(facts: FolderFacts): Classified[] {
-  const { records, unrecorded, location } = facts;
-  const merges = unrecorded.flatMap((backup) => {
-    const source = records.find(
+/** Returns whose the backups are. `logged` are those whose closing record was found in the WAL. */
+export function classify(facts: FolderFacts, logged: readonly Backup[]): Ownership {
+  const own = new Map(findRecorded(facts).map((record) => [record.id, record]));
+  const lastRecordedId = facts.ids.findLast((id) => own.has(id)) ?? '';
+  const later = facts.unrecorded.filter(({ id }) => id > lastRecordedId);
+  for (const backup of later.filter((one) => logged.includes(one))) {
+    const { id, all, tables, parentId } = backup;
+    // The store has kept no WAL for a chain of which it has no record.
+    const detail =
+      own.get(parentId ?? '')?.detail ?? packBackupDetail({ all, tables, standalone: true });
+    own.set(id, recordOf(backup, facts.location, detail));
+  }
+  return {
+    own: [...own.values()].sort((a, b) => Number(b.toTso - a.toTso)),
+    foreign: later.filter(({ id }) => !own.has(id)),
+  };
+}
+
+/** Returns the records of the folder's backups that have proof 1 or 2. */
+function findRecorded(facts: FolderFacts): BackupRecord[] {
+  const records = facts.records.map((record) => updateRecord(facts, record));
+  const currentIds = new Set(facts.ids);
+  for (const backup of facts.unrecorded) {
+    const lastSource = facts.records.find(
       ({ id, toTso }) => toTso === backup.toTso && backup.replaces.includes(id),
     );
-    return source === undefined ? [] : [{ backup, detail: source.detail }];
-  });
-  const current = new Set(facts.ids);
-  for (const id of merges.flatMap(({ backup }) => backup.replaces)) current.delete(id);
-  return [
-    ...records.map((record) => ({ kind: 'recorded' as const, record: refresh(facts, record) })),
-    ...merges.map(({ backup, detail }) => ({
-      kind: 'merged' as const,
-      record: recordOf(backup, location, detail),
-    })),
-  ].filter(({ record }) => current.has(record.id));
+    if (lastSource === undefined) continue;
+    records.push(recordOf(backup, facts.location, lastSource.detail));
+    // An interrupted merge leaves its sources in the folder.
+    for (const id of backup.replaces) currentIds.delete(id);
+  }
+  return records.filter(({ id }) => currentIds.has(id));
 }
 
-/** Returns the record of a backup that is in the folder: the same object, if it is up to date. */
-function refresh({ movedFrom, location }: FolderFacts, record: BackupRecord): BackupRecord {
+/** Returns the record for a backup that is in the folder: the same object, if it is up to date. */
+function updateRecord({ movedFrom, location }: FolderFacts, record: BackupRecord): BackupRecord {
   // A record that kept the old path of a moved folder could outlive the folder, and hold the WAL.
   const here = movedFrom.has(record.location) ? { ...record, location } : record;
   return here.state === 'running' ? { ...here, state: 'complete' } : here;
 }
-
-/** Returns the records of the store's own backups, the newest first. */
-export const ownRecords = (backups: readonly Classified[]): BackupRecord[] =>
-  backups
-    .flatMap((one) => (one.kind === 'foreign' ? [] : [one.record]))
-    .sort((a, b) => Number(b.toTso - a.toTso));
-
-/** Returns the backups that another copy of the store took, the oldest first. */
-export const foreignBackups = (backups: readonly Classified[]): Backup[] =>
-  backups.flatMap((one) => (one.kind === 'foreign' ? [one.backup] : []));
 
 /** Returns the edits that make the manifest's records of the folder equal to `own`. */
 export function buildEdits(facts: FolderFacts, own: readonly BackupRecord[]): Edit[] {
@@ -109,8 +98,9 @@ export function buildEdits(facts: FolderFacts, own: readonly BackupRecord[]): Ed
 }
 
 /**
- * A folder that was removed and recreated has another key. One without a key may be the mount point
- * of a disk that will be back.
+ * Returns whether a record is of this folder, so that it must go if its backup is absent. The path
+ * decides, because a folder that was recreated has a new key. A folder without a key may be the
+ * mount point of an absent disk, so the records of complete backups then stay.
  */
 function belongsHere({ key, pathPrefixes, movedFrom }: FolderFacts, record: BackupRecord): boolean {
   const isAtPath = pathPrefixes.some((prefix) => record.location.startsWith(prefix));

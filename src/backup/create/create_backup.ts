@@ -4,7 +4,7 @@
  */
 import { packBackupDetail } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { isBucketUrl } from '../../io/index.ts';
+import { invariant, isBucketUrl } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -75,6 +75,7 @@ export async function createBackup(
   try {
     await removeAbandoned(engine, dest);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
+    invariant(body.fromTso === (parent?.toTso ?? 0n), 'a backup begins where its parent ends', id);
     const { keepMs } = scheduled ?? {};
     const takenBy = scheduled === null ? 'hand' : 'schedule';
     await scheduled?.afterCopy?.();

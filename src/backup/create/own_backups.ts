@@ -13,7 +13,7 @@ import { LogReader, controlOf } from '../../wal/index.ts';
 import { backupIdsIn, closingId, readBackups } from '../chain/chains.ts';
 import { timelineOf } from '../chain/timelines.ts';
 import type { Backup } from '../chain/format.ts';
-import { buildEdits, classify, foreignBackups, ownRecords } from './classify.ts';
+import { buildEdits, classify } from './classify.ts';
 import type { FolderFacts } from './classify.ts';
 import { readKey, removeAbandoned } from './destination.ts';
 import { absoluteDest, storageOf } from '../storage/index.ts';
@@ -47,15 +47,14 @@ export async function surveyBackups(
   options: SurveyOptions = {},
 ): Promise<Survey> {
   const facts = await readFacts(engine, dest, options);
-  const backups = classify(facts, await findLogged(engine, facts));
-  const own = ownRecords(backups);
+  const { own, foreign } = classify(facts, await findLogged(engine, facts));
   return {
     dest,
     key: facts.key,
     ids: facts.ids,
     own,
     last: await firstReadable(engine, dest, own),
-    foreign: foreignBackups(backups),
+    foreign,
     edits: buildEdits(facts, own),
   };
 }
@@ -122,9 +121,9 @@ async function isSeparateFolder(
 
 /** Earlier releases wrote the manifest record last, and none for a standalone backup. */
 async function findLogged(engine: BackupHost, facts: FolderFacts): Promise<Backup[]> {
-  const backups = classify(facts, []);
-  const [newest] = ownRecords(backups);
-  return newest === undefined ? [] : closedInLog(engine, newest.toTso, foreignBackups(backups));
+  const { own, foreign } = classify(facts, []);
+  const [newest] = own;
+  return newest === undefined ? [] : closedInLog(engine, newest.toTso, foreign);
 }
 
 /** Returns a record's location. Its path is absolute: a relative one names another folder elsewhere. */

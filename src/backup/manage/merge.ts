@@ -1,6 +1,6 @@
 /** Merges consecutive backups. The sources are removed only after the result has been verified. */
 import type { Env } from '../../io/index.ts';
-import { StoreException } from '../../io/index.ts';
+import { StoreException, invariant } from '../../io/index.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { findBackup, isBackupOf, listBackups, takenEnds } from '../chain/chains.ts';
@@ -48,6 +48,11 @@ export async function mergeBackups(
     if (plan.published !== null) await requireReplaceable(work, dest, plan, plan.published);
     const merged =
       plan.published ?? (await writeMerged(work, dest, plan, removal, options.quick === true));
+    invariant(
+      plan.sources.every(({ id }) => id !== merged.id),
+      'a merge keeps its result',
+      merged.id,
+    );
     // The last first, so that a crash leaves a chain.
     await removal.remove(plan.sources.map(({ id }) => id).reverse());
     return merged;
@@ -129,6 +134,10 @@ async function writeMerged(
   await removal.sweep();
   try {
     const parts = await writeParts(work, dest, row, draft, isQuick);
+    const isWhole =
+      parts[0]?.fromTso === first.parts[0]?.fromTso &&
+      parts.at(-1)?.toTso === last.parts.at(-1)?.toTso;
+    invariant(isWhole, 'a merged backup spans its sources', id);
     const ends = row.flatMap(takenEnds);
     const { takenBy } = row.find((one) => one.takenBy === 'hand') ?? last;
     const { storeId, storeDir, storeInode, branch, createdMs, toTso, all, tables, prepared } = last;

@@ -1,4 +1,5 @@
 /** Decides which chains a prune deletes and what replaces each. It does no I/O. */
+import { invariant } from '../../io/index.ts';
 import { TSO_KNOB_DEFAULTS } from '../../tso/index.ts';
 import { dependentsOf, hasTables, isBackupOf } from '../chain/chains.ts';
 import type { BackupSet, BrokenBackup } from '../chain/chains.ts';
@@ -96,6 +97,8 @@ export function listPruned(
   // After an interrupted merge, two full backups share their incremental ones.
   const settled = new Set(kept.flat());
   return [...replaced].map(([chain, replacedBy]) => {
+    const isReplaced = replacedBy.length > 0 && replacedBy.every((one) => kept.includes(one));
+    invariant(isReplaced, 'a pruned chain is replaced by chains that stay', chain[0]!.id);
     const backups = chain.filter((backup) => !settled.has(backup)).reverse();
     for (const backup of backups) settled.add(backup);
     return { backups, replacedBy };

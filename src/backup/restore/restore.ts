@@ -8,7 +8,7 @@
  */
 import { openRegionServer } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { IoException, isBucketUrl } from '../../io/index.ts';
+import { IoException, invariant, isBucketUrl } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
 import type { Backup } from '../chain/format.ts';
@@ -143,6 +143,7 @@ async function restoreInto(
   choice: RestoreChoice,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
+  invariant(choice.tso <= choice.chain.at(-1)!.toTso, 'the chain reaches the restored point');
   const { env, layout } = target.engine;
   const work = new Work(env, options);
   await using mirror = await storageOf(withTempInStore(env, layout.dir), dest).mirror(work);
