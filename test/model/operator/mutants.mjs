@@ -211,4 +211,32 @@ export const OPERATOR_MUTANTS = [
     from: 'Math.min(physicalMsOf(tso), ms)',
     to: 'physicalMsOf(tso)',
   },
+  {
+    name: 'a chain expires within keep',
+    theme: 'weeks',
+    file: 'src/backup/manage/expiry.ts',
+    from: 'rule.nowMs - keepMs',
+    to: 'rule.nowMs - keepMs / 4',
+  },
+  {
+    name: 'a copy goes on with the timeline of its original',
+    theme: 'weeks',
+    file: 'src/backup/create/branching.ts',
+    from: 'return marks.has(timeline) &&',
+    to: 'return false &&',
+  },
+  {
+    name: 'an old volume continues the backups that it lacks',
+    theme: 'weeks',
+    file: 'src/backup/chain/timelines.ts',
+    from: 'last.toTso <= tso && isUnseen',
+    to: 'isUnseen',
+  },
+  {
+    name: 'a restored store never prunes its source',
+    theme: 'weeks',
+    file: 'src/backup/manage/expiry.ts',
+    from: 'hasRecord || timelineOf(backup) !== timeline',
+    to: 'hasRecord',
+  },
 ];

@@ -3,6 +3,7 @@ import { listBackups, restoreBackup } from '../../../../src/backup/index.ts';
 import type { RestoreOptions } from '../../../../src/backup/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { BackupStatus } from '../../../../src/model/index.ts';
+import { physicalMsOf } from '../../../../src/tso/index.ts';
 import { check } from '../world.ts';
 import { DAY, KEEP_MS, MINUTE, OPTIONS, type Commit, type Copy, type Site } from './site.ts';
 
@@ -31,12 +32,13 @@ export async function expectTrue(site: Site, copy: Copy, status?: BackupStatus, 
   if (status === undefined || status.restorableTso === null) return;
   const { warnings, restorableTso, restorableUntilMs, lagMs } = status;
   site.journal.note(() => `  ${copy.dir}: lag ${lagMs}; ${warnings.join('; ')}`);
-  check(site.mayAsk || !warnings.join().includes('diverged'), 'one history is called diverged');
+  const isDiverged = warnings.join().includes('diverged');
+  check(site.mayAsk || !isDiverged, 'one history is called diverged');
   if (warnings.some((one) => !/diverged|spares/.test(one))) return site.journal.count('warned');
   const found = await tryRestore(site);
   if (found instanceof Error) {
     check(site.mayAsk && /choose with/.test(found.message), `a restore fails: ${found.message}`);
-    check(!isSettled || warnings.length > 0, `${copy.dir} does not warn: ${found.message}`);
+    check(!isSettled || isDiverged, `${copy.dir} does not warn: ${found.message}`);
     return site.journal.count('asked');
   }
   const own = rowsOf(copy.commits.slice(0, found.length));
@@ -46,6 +48,27 @@ export async function expectTrue(site: Site, copy: Copy, status?: BackupStatus, 
     .filter(({ tso, ms }) => lagMs === 0 || tso <= restorableTso || ms <= restorableUntilMs!);
   check(lost.length === 0, `a restore lacks the reported rows ${rowsOf(lost)} of ${copy.dir}`);
   site.journal.count('restored');
+}
+
+/** A store that was set back must not hide the rows that the target had `before`. */
+export async function expectNotHidden(site: Site, before: string[] | Error) {
+  const found = await tryRestore(site);
+  if (before instanceof Error || found instanceof Error) return;
+  const hidden = before.filter((row) => !found.includes(row));
+  check(hidden.length === 0, `a restore omits ${hidden.join()} without asking`);
+}
+
+/** No chain of production goes within its `keep`, although that of staging is shorter. */
+export async function expectNoEarlyPrune(site: Site) {
+  const { backups } = await site.inspect((env) => listBackups(env, site.to));
+  for (const { id, kind, storeDir, toTso } of backups) {
+    if (kind === 'full' && storeDir === site.production.dir)
+      site.fullMs.set(id, physicalMsOf(toTso));
+  }
+  for (const [id, ms] of site.fullMs) {
+    const isThere = backups.some((one) => one.id === id);
+    check(isThere || ms < site.nowMs - KEEP_MS, `${id} was pruned within keep`);
+  }
 }
 
 /** Runs production undisturbed for longer than `keep`, which must then hold both ways. */

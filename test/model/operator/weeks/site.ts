@@ -45,6 +45,8 @@ export class Site {
   mayAsk = false;
   isHarmed = false;
   byHand: string[] = [];
+  /** The times of the full backups that production has taken into `to`, by their ids. */
+  readonly fullMs = new Map<string, number>();
   machine: SimEnv;
   #skippedMs = 0;
   #rows = 0;
@@ -98,7 +100,8 @@ export class Site {
   }
 
   async open(copy: Copy, backsUp = true) {
-    const backup = backsUp ? { to: this.to, keep: KEEP_MS } : undefined;
+    const keep = copy === this.production ? KEEP_MS : DAY / 4;
+    const backup = backsUp ? { to: this.to, keep } : undefined;
     copy.db ??= await this.machine.drive(open(copy.dir, { ...OPTIONS, env: this.envOf(), backup }));
     return copy.db;
   }

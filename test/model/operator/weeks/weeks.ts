@@ -5,7 +5,13 @@
 import { BackupException, listBackups, restoreBackup } from '../../../../src/backup/index.ts';
 import { entriesOf } from '../../../../src/backup/chain/format.ts';
 import type { Journal } from '../../sim/journal.ts';
-import { expectKept, expectTrue, tryRestore } from './promises.ts';
+import {
+  expectKept,
+  expectNoEarlyPrune,
+  expectNotHidden,
+  expectTrue,
+  tryRestore,
+} from './promises.ts';
 import { DAY, MINUTE, Site, type Copy } from './site.ts';
 
 type Event = (site: Site, copy: Copy) => Promise<void>;
@@ -134,9 +140,11 @@ const startStaging: Event = async (site) => {
 
 const mountOldVolume: Event = async (site, copy) => {
   await (site.random.chance(0.5) ? crash : stop)(site, copy);
+  const before = await tryRestore(site);
   await site.mount(site.volume!, copy);
   site.mayAsk = true;
   await pick(site, [run, shortRun])(site, copy);
+  await expectNotHidden(site, before);
 };
 
 const restoreEarlier: Event = async (site, copy) => {
@@ -151,6 +159,7 @@ const changeTarget: Event = async (site) => {
   for (const one of site.copies) await site.close(one);
   const to = `${site.to}-next`;
   Object.assign(site, { to, staging: null, mayAsk: false, isHarmed: false, byHand: [] });
+  site.fullMs.clear();
   await run(site, site.production);
 };
 
@@ -181,6 +190,7 @@ export async function runWeeks(seed: number, steps: number, journal: Journal) {
       () => `${new Date(site.nowMs).toISOString()} ${event.name} ${copy.dir} ${site.to}`,
     );
     await event(site, copy);
+    await expectNoEarlyPrune(site);
   }
   await expectKept(site);
 }
