@@ -155,7 +155,7 @@ describe('states of any moment', () => {
     expect(asOf).toBeGreaterThan(backups[0]!.toTso);
   });
 
-  test('83: puts, deletes and increments between backups, read as of each', async () => {
+  test('puts, deletes and increments between backups, read as of each', async () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     const table = store.table('t');
     const first = await table.put('r', { 'f:a': '1' });
@@ -215,7 +215,7 @@ describe('what changes beside cells', () => {
     }
   });
 
-  test('89: bulk loads, whole and across regions, also when they were compacted away since', async () => {
+  test('bulk loads, whole and across regions, also when they were compacted away since', async () => {
     const donor = await openEngine('donor', { env });
     await donor.admin.createTable({ name: 't', families: ['f'] });
     for (const row of ['a', 'n', 'z']) await donor.table('t').put(row, { 'f:q': row }, { ts: 5 });
@@ -347,7 +347,7 @@ describe('chains', () => {
     expect(await pruneBackups(env, 'backups', { ageMs: 0 }).then(prunedIds)).toEqual([]);
   });
 
-  test('90: a table stays in the set while its full backup lives', async () => {
+  test('a table stays in the set while its full backup lives', async () => {
     for (const name of ['x', 'y']) await store.admin.createTable({ name, families: ['f'] });
     await createBackup(store.server, 'backups', { tables: ['x', 'y'] });
     const second = await createBackup(store.server, 'backups', { tables: ['x'] });
@@ -422,7 +422,7 @@ describe('restores', () => {
     );
   });
 
-  test('76: write numbers ahead of the clock are refused, or given anew', async () => {
+  test('write numbers ahead of the clock are refused, or given anew', async () => {
     await store.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 5 }] });
     const table = store.table('t');
     for (let i = 1; i <= 3; i++) await table.put('r', { 'f:q': `v${i}` }, { ts: i });

@@ -181,7 +181,7 @@ describe('there and back', () => {
 });
 
 describe('what HBase users met', () => {
-  test('84: by default one version, no marker, and the summary says so', async () => {
+  test('by default one version, no marker, and the summary says so', async () => {
     await store.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 3 }] });
     const table = store.table('t');
     for (const ts of [1, 2, 3]) await table.put('r', { 'f:q': `v${ts}` }, { ts });
@@ -191,7 +191,7 @@ describe('what HBase users met', () => {
     expect(manifest.notes).toContain('delete markers are not exported (raw exports have them)');
   });
 
-  test('85: a start below 0 counts as 0, with a note; an end after the start of the export is cut', async () => {
+  test('a start below 0 counts as 0, with a note; an end after the start of the export is cut', async () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     await store.table('t').put('r', { 'f:q': 'v' }, { ts: 0 });
     await store.table('t').put('r', { 'f:p': 'future' }, { ts: 10n ** 15n });
@@ -203,7 +203,7 @@ describe('what HBase users met', () => {
     expect(manifest.notes[1]).toMatch(/^end time 10000000000000000 is after the export's start/);
   });
 
-  test('86: both family markers of a row survive', async () => {
+  test('both family markers of a row survive', async () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     const table = store.table('t');
     await table.put('r', { 'f:q': 'a' }, { ts: 5 });
@@ -219,7 +219,7 @@ describe('what HBase users met', () => {
   });
 
   test.each(['sequencefile', 'hfile'] as const)(
-    '87, 92: markers alone, of every type, in %s',
+    'markers alone, of every type, in %s',
     async (format) => {
       await store.admin.createTable({ name: 't', families: ['f'] });
       const table = store.table('t');

@@ -16,7 +16,7 @@ async function rawOf(connection: Connection, table: string): Promise<string[]> {
 }
 
 test.each(['sequencefile', 'jsonl'] as const)(
-  '87, 92: %s: an export of nothing but markers, of family versions too, brings them over',
+  '%s: an export of nothing but markers, of family versions too, brings them over',
   async (format) => {
     const env = memoryEnv();
     const store = await open('source', { env });
@@ -44,7 +44,7 @@ test.each(['sequencefile', 'jsonl'] as const)(
   },
 );
 
-test('82: a label used again after an abort is listed twice, each with its own counts', async () => {
+test('a label used again after an abort is listed twice, each with its own counts', async () => {
   const store = await open();
   await store.admin.createTable({ name: 't', families: ['f'] });
   const { transactions: verbs } = store;
