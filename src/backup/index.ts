@@ -1,4 +1,19 @@
-/** Exports, imports, backups and restores, the log's archive, forks and differences. */
+/**
+ * Backups, and the other ways in which data leaves and enters a store. docs/architecture.md has the
+ * rules.
+ *
+ *     storage    one interface to a folder or a bucket; only `io/bucket` knows AWS's SDK
+ *     chain      the format of a backup, and how backups form chains and timelines
+ *     create     takes a backup, from the WAL that `engine/install/log_archive.ts` keeps for it
+ *     restore    chooses a chain, and builds tables from it
+ *     manage     verifies, merges, prunes and deletes backups, and holds the leases of readers
+ *     schedule   the option `backup`, whose jobs `schedule.ts` starts
+ *     views      forks, diffs, and read-only views, whose writes `io/view_fs.ts` keeps in memory
+ *     transfer   exports, imports and WAL replays, by ordinary reads and writes
+ *     formats    the files of exports
+ *     snapshot   exports a table snapshot in HBase's layout
+ *     common     checked files, locks and errors
+ */
 export * from './common/errors.ts';
 export { absoluteDest } from './storage/index.ts';
 export { exportTables } from './transfer/export.ts';
