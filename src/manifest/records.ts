@@ -90,7 +90,7 @@ export interface RegionRecord {
 
 export type FileKind = 'store' | 'history' | 'staged' | 'reference';
 
-/** Overrides the write number and timestamp of a file's cells (bulk load, staged transactions). */
+/** Overrides a file's write numbers and LATEST timestamps (bulk load, staged transactions). */
 export interface FileStamp {
   readonly writeNumber: bigint;
   /** For cells that asked for LATEST; null when all have explicit timestamps. */

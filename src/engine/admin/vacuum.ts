@@ -102,9 +102,9 @@ export class Vacuum {
     const { isShortOfSpace } = await this.#plan(tables);
     const transactions = await this.eraseTransactions();
     // Lineage is inferred from shared files, so record it before the compaction rewrites them.
-    const edges = recordLineage(manifest, inferLineage(manifest));
+    const edits = recordLineage(manifest, inferLineage(manifest));
     if (isShortOfSpace) await this.#saveSpace(tables);
-    if (edges.length > 0) await this.#withSpace(tables, () => manifest.commit(edges));
+    if (edits.length > 0) await this.#withSpace(tables, () => manifest.commit(edits));
     const firstSegment = await this.#withSpace(tables, () => this.#renewLog(table));
     const before = this.#filesOf(tables);
     const ledger = catalog.find(hiddenName(LEDGER_TABLE));

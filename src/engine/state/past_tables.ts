@@ -27,7 +27,7 @@ import { tsoText } from './tso_text.ts';
 /** A family of a region as a reader sees it. */
 export interface ReadableFamily extends Skippable {
   readonly settings: FamilySettings;
-  sources(wishes: SourceOptions): CellSource[];
+  sources(options: SourceOptions): CellSource[];
 }
 
 /** A region as a reader sees it: a `Region` or a `PastRegion`. */
@@ -257,8 +257,8 @@ class PastRegion implements ReadableRegion {
 
 function pastFamily(region: Region, { id, settings }: FamilyState): ReadableFamily {
   // A dropped family without files has left no store.
-  const sources = (wishes: SourceOptions): CellSource[] =>
-    (region.current.storeOf(id) ?? Store.empty(id, settings)).sources(wishes);
+  const sources = (options: SourceOptions): CellSource[] =>
+    (region.current.storeOf(id) ?? Store.empty(id, settings)).sources(options);
   return { settings, sources };
 }
 

@@ -29,7 +29,7 @@ export interface OrderedWrite {
 const keyOf = ({ family, qualifier }: CellColumn): string => columnKey(family, qualifier);
 
 export class RowOrder<Write extends OrderedWrite> {
-  /** The minimum timestamp of the row's writes, which a replace sets to clear delete markers. */
+  /** The minimum timestamp of the row's writes. A replace raises it above delete markers. */
   leastMs = 0;
   /** Deletes that are not in `#deleted` yet. Most rows get no put after them. */
   readonly #deletes: CallerMutation[] = [];
