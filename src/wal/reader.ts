@@ -17,6 +17,7 @@ import {
   compareHalves,
   type Crc32c,
   findRecord,
+  KIND_COMMIT,
   KIND_SEGMENT_END,
   SEGMENT_HEADER_SIZE,
   segmentSeed,
@@ -277,20 +278,18 @@ export class LogReader {
   }
 
   /**
-   * Returns the segment to start in: that of `startAt`, or the last whose first record is not above
-   * `from`.
+   * Returns the segment to start in: that of `startAt`, or the last before which all records are
+   * below `from`.
    */
   async #first(segments: readonly SurveyedSegment[]): Promise<SurveyedSegment | undefined> {
     const place = this.#startAt;
     if (place !== null) return segments.find(({ number }) => number === place.segment);
     for (const segment of segments.toReversed()) {
-      const record = await this.#firstRecord(segment);
-      const { tsoHigh, tsoLow } = record;
-      if (
-        compareHalves(tsoHigh, tsoLow, this.#fromHigh, this.#fromLow) <= 0 &&
-        tsoHigh + tsoLow > 0
-      )
-        return segment;
+      const { kind, tsoHigh, tsoLow } = await this.#firstRecord(segment);
+      const order = compareHalves(tsoHigh, tsoLow, this.#fromHigh, this.#fromLow);
+      // A record other than a commit, such as a close, may repeat the TSO of the one before it.
+      const isBefore = kind === KIND_COMMIT ? order <= 0 : order < 0;
+      if (isBefore && tsoHigh + tsoLow > 0) return segment;
     }
     return segments[0];
   }

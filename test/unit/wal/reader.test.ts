@@ -53,6 +53,15 @@ test('reads archive and log as one, from any TSO on', async () => {
   expect(await env.drive(readAll(env, [DIR], { fromLow: 40 }))).toEqual(want(40));
 });
 
+test('finds the last commit by its TSO when the next segment begins with a close', async () => {
+  const env = machine();
+  await withLog(env, async (log) => {
+    await log.commit({ value: 'v' });
+    await log.writer.rollToNewFile();
+  });
+  expect(await env.drive(readAll(env, [DIR], { fromLow: 1 }))).toEqual([lineOf(1, 'v')]);
+});
+
 test('with two buffers the bytes of a batch stay while the next is read', async () => {
   const env = machine();
   await withLog(
