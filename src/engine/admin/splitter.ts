@@ -145,16 +145,18 @@ export class Splitter {
   consider(table: TableState, region: Region): void {
     if (this.#isStopped || this.#running !== null || !this.#isTooLarge(table, region)) return;
     this.#running = this.#splitLarge(table, region)
-      .catch((error: unknown) => {
-        this.failures++;
-        this.#refused.set(region, sizeOf(region));
-        const fields = { err: error, table: table.name, region: region.encodedName };
-        this.#deps.logger.warn(fields, 'a region could not be split');
-      })
+      .catch((error: unknown) => this.#noteFailure(table, region, error))
       .finally(() => {
         this.#running = null;
         this.#considerAll();
       });
+  }
+
+  #noteFailure(table: TableState, region: Region, error: unknown): void {
+    this.failures++;
+    this.#refused.set(region, sizeOf(region));
+    const fields = { err: error, table: table.name, region: region.encodedName };
+    this.#deps.logger.warn(fields, 'a region could not be split');
   }
 
   /** Checks all regions, because `consider` ignores calls while a split is running. */
@@ -175,8 +177,14 @@ export class Splitter {
     const { memstoreFlushSizeBytes, maxFileSizeBytes } = table.settings;
     // No policy splits below this size, so skip parsing the policy.
     if (size <= Math.min(2 * memstoreFlushSizeBytes, maxFileSizeBytes)) return false;
-    const policy = policyOf(table);
-    return !policy.isDisabled && size > policy.sizeMax(table.regions.length);
+    try {
+      const policy = policyOf(table);
+      return !policy.isDisabled && size > policy.sizeMax(table.regions.length);
+    } catch (error) {
+      // An unusable policy must not fail the flush, or another table's split, that led here.
+      this.#noteFailure(table, region, error);
+      return false;
+    }
   }
 
   async #splitLarge(table: TableState, region: Region): Promise<void> {
