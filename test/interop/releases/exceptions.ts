@@ -102,17 +102,6 @@ export const CORRECTIONS: readonly Correction[] = [
     ],
   },
   {
-    result: 'The option `backup` takes the URL of a bucket.',
-    edits: [
-      {
-        releases: ['38d85fbc'],
-        file: '/unit/backup/schedule/option.test.ts',
-        was: 's3://bucket/b',
-        now: 'gs://bucket/b',
-      },
-    ],
-  },
-  {
     result: 'The holder of a shared folder starts the backups that a later caller asks for.',
     edits: [
       {
