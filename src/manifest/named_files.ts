@@ -37,6 +37,30 @@ export const isWholeFile = (record: Pick<FileRecord, 'reference' | 'flags'>): bo
   record.reference === null && !record.flags.includes('part');
 
 /**
+ * Returns the size of each file that the records name, by path. After a split or a bulk load, each
+ * region's record has only its share, so a size is too small if some of those records are absent.
+ */
+export function sizesByPath(records: Iterable<FileRecord>): Map<string, number> {
+  const sizes = new Map<string, number>();
+  const wholeSizes = new Map<string, number>();
+  // Clones and snapshots repeat the shares under other table ids, and the archive as another kind.
+  const sums = new Map<string, number>();
+  for (const record of records) {
+    const { path, tableId, kind, sizeBytes } = record;
+    const key = `${tableId}/${kind}/${path}`;
+    const sum = (sums.get(key) ?? 0) + sizeBytes;
+    sums.set(key, sum);
+    sizes.set(path, Math.max(sum, sizes.get(path) ?? 0));
+    if (isWholeFile(record)) wholeSizes.set(path, sizeBytes);
+  }
+  return new Map([...sizes, ...wholeSizes]);
+}
+
+/** Returns the sum of `sizesByPath`. */
+export const sumFileBytes = (records: Iterable<FileRecord>): number =>
+  [...sizesByPath(records).values()].reduce((sum, size) => sum + size, 0);
+
+/**
  * Whether the file holds the state or the staged cells of two-phase transactions. Damage there
  * stops the transactions concerned, not the store.
  */

@@ -78,7 +78,7 @@ export class StoreFile {
    */
   #retire: (() => void) | null = null;
   /** `#retire` has run. The file may be deleted, and must not be read again. */
-  #isRetired = false;
+  #isDisposed = false;
 
   constructor(info: StoreFileInfo, context: FileContext) {
     this.info = info;
@@ -168,7 +168,7 @@ export class StoreFile {
     return this.#reader;
   }
 
-  /** Opens the file for a holder. Rejects with RetiredFileException if it is already retired. */
+  /** Opens the file for a holder. Rejects with RetiredFileException if it is retired and unheld. */
   async open(): Promise<HFileReader> {
     this.#checkPresent();
     return (this.#opening ??= this.#open());
@@ -191,7 +191,7 @@ export class StoreFile {
 
   #checkPresent(): void {
     const { path } = this.info;
-    if (this.#isRetired)
+    if (this.#isDisposed)
       throw new RetiredFileException(`${path} has left its region: try again`, path);
   }
 
@@ -248,8 +248,8 @@ export class StoreFile {
   }
 
   #retireIfUnused(): void {
-    if (this.#holders > 0 || this.#retire === null || this.#isRetired) return;
-    this.#isRetired = true;
+    if (this.#holders > 0 || this.#retire === null || this.#isDisposed) return;
+    this.#isDisposed = true;
     this.#reader = null;
     this.#retire();
   }

@@ -32,10 +32,10 @@ export async function measureRange(
 
 /** Returns the offset of the block that would hold the row; after the last row, the file's size. */
 async function findOffset(file: StoreFile, row: Uint8Array): Promise<number> {
-  const { firstRow, lastRow, sizeBytes } = file.info;
+  const { firstRow, lastRow } = file.info;
   if (firstRow === null || lastRow === null || compareBytes(row, firstRow) <= 0) return 0;
-  if (compareBytes(row, lastRow) > 0) return sizeBytes;
   const reader = await file.open();
+  if (compareBytes(row, lastRow) > 0) return reader.sizeBytes;
   let chunk = reader.root;
   for (let level = 1; ; level++) {
     const { offsets, sizes } = chunk.entries;

@@ -8,7 +8,7 @@
  * files. Its cells keep their write numbers.
  */
 import type { Env } from '../../io/index.ts';
-import { markClones, put, remove } from '../../manifest/index.ts';
+import { markClones, put, remove, sizesByPath } from '../../manifest/index.ts';
 import type {
   DataLayout,
   Edit,
@@ -127,7 +127,7 @@ export class TableSnapshots {
       .filter(({ kind, name }) => kind === 'table' && matches(name))
       .map((record) => {
         const files = this.#filesOf(record);
-        const sizes = new Map(files.map(({ path, sizeBytes }) => [path, sizeBytes]));
+        const sizes = sizesByPath(files);
         return {
           name: record.name,
           tso: record.tso,

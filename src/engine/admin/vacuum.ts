@@ -6,7 +6,7 @@
  */
 import { highOf, lowOf } from '../../cell/index.ts';
 import { DiskFullException, Mutex, parentOf } from '../../io/index.ts';
-import { LEDGER_TABLE, familyFolders, storeFilePaths } from '../../manifest/index.ts';
+import { LEDGER_TABLE, familyFolders, storeFilePaths, sumFileBytes } from '../../manifest/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import { TableNotFoundException, canonicalTableName, isHiddenTable } from '../../model/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../model/index.ts';
@@ -22,7 +22,7 @@ import type { TableState } from '../state/table_state.ts';
 import { inferLineage, recordLineage } from './lineage.ts';
 import { findCopies, findHolders } from './vacuum_holders.ts';
 import type { HolderDependencies } from './vacuum_holders.ts';
-import { planVacuum, sumBytes } from './vacuum_plan.ts';
+import { planVacuum } from './vacuum_plan.ts';
 import type { VacuumPlan } from './vacuum_plan.ts';
 
 /** A busy store always has scans under way. They get a second to end before they are reported. */
@@ -120,8 +120,8 @@ export class Vacuum {
     return {
       table: table.name,
       oldestReadableTso: past.floors.earliest(table.id),
-      bytesBefore: sumBytes(before),
-      bytesAfter: sumBytes(this.#filesOf(tables)),
+      bytesBefore: sumFileBytes(before),
+      bytesAfter: sumFileBytes(this.#filesOf(tables)),
       holders: [...(await findHolders(this.#deps, facts)), ...transactions],
     };
   }

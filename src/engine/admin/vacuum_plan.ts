@@ -1,4 +1,5 @@
 /** Plans which files a vacuum removes, and whether disk space is short. It does no I/O. */
+import { sizesByPath, sumFileBytes } from '../../manifest/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import type { VacuumHolder } from '../../model/index.ts';
 
@@ -42,26 +43,17 @@ export function planVacuum(facts: PlanFacts): Omit<VacuumPlan, 'holders'> {
   const removes: VacuumRemoval[] = [
     {
       what: 'store files',
-      files: sizesOf(compacted).length,
+      files: sizesByPath(compacted).size,
       replacedBy: 'files of their live cells',
     },
-    { what: 'history files', files: sizesOf(history).length, replacedBy: null },
-    { what: 'files of dropped tables', files: sizesOf(dropped).length, replacedBy: null },
+    { what: 'history files', files: sizesByPath(history).size, replacedBy: null },
+    { what: 'files of dropped tables', files: sizesByPath(dropped).size, replacedBy: null },
     { what: 'WAL segments', files: walSegments, replacedBy: 'a flush of all tables' },
   ];
   return {
     table,
     removes: removes.filter(({ files }) => files > 0),
-    bytes: sumBytes([...live, ...dropped]),
-    isShortOfSpace: freeBytes < sumBytes(compacted) + SPARE_BYTES,
+    bytes: sumFileBytes([...live, ...dropped]),
+    isShortOfSpace: freeBytes < sumFileBytes(compacted) + SPARE_BYTES,
   };
 }
-
-/** Returns the size of the files on the disk. */
-export const sumBytes = (records: readonly FileRecord[]): number =>
-  sizesOf(records).reduce((sum, size) => sum + size, 0);
-
-/** Regions share files after a split, so each path counts once. */
-const sizesOf = (records: readonly FileRecord[]): number[] => [
-  ...new Map(records.map(({ path, sizeBytes }) => [path, sizeBytes])).values(),
-];

@@ -1,5 +1,5 @@
 /**
- * Keeps the WAL beyond recovery's needs: for backup chains, manifest holds (feeds, replicas),
+ * Keeps the WAL beyond recovery's needs: for backup chains, manifest holds (pushes),
  * readers in this process, and `cellar wal archive`. While any of them needs it, released segments
  * move to the archive. Bulk loads and clones bypass the WAL, so their files get extra manifest
  * records, which keep them on disk until a backup has copied those commits.
@@ -12,7 +12,7 @@
  */
 import { Mutex } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { put, remove, settingsUnder } from '../../manifest/index.ts';
+import { put, remove, settingsUnder, sumFileBytes } from '../../manifest/index.ts';
 import type { BackupRecord, DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
 import { tableSettings } from '../../model/index.ts';
 import type { Oracle } from '../../tso/index.ts';
@@ -310,9 +310,7 @@ export class LogArchive {
 
   /** Counts a file once, however many records name it. */
   #sumFiles(counts: (record: FileRecord) => boolean): number {
-    const records = [...this.#manifest.all('file')].filter(counts);
-    const sizes = new Map(records.map(({ path, sizeBytes }) => [path, sizeBytes]));
-    return [...sizes.values()].reduce((sum, sizeBytes) => sum + sizeBytes, 0);
+    return sumFileBytes([...this.#manifest.all('file')].filter(counts));
   }
 
   #listArchived(): Promise<SizedSegment[]> {

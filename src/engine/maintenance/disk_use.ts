@@ -1,4 +1,5 @@
 /** Reports where a store's disk space went, what holds it, and when it will be freed. */
+import { sizesByPath } from '../../manifest/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import type { Chore, DiskUse } from '../../model/index.ts';
 import { MAJOR_PERIOD } from '../background/compaction_rules.ts';
@@ -58,12 +59,12 @@ function measureFiles({ manifest, catalog }: SurveySources): Record<Share, numbe
   };
   const files = Array.from(manifest.all('file'), (file) => ({ file, share: shareOf(file) }));
   const bytes = { 'store files': 0, history: 0, WAL: 0, archive: 0, snapshots: 0 };
-  const counted = new Set<string>();
+  const uncounted = sizesByPath(manifest.all('file'));
   for (const kind of CHORES.keys()) {
     for (const { file, share } of files) {
-      if (share !== kind || counted.has(file.path)) continue;
-      counted.add(file.path);
-      bytes[kind] += file.sizeBytes;
+      if (share !== kind) continue;
+      bytes[kind] += uncounted.get(file.path) ?? 0;
+      uncounted.delete(file.path);
     }
   }
   return bytes;
