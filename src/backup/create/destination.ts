@@ -13,19 +13,18 @@ import { crcText } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 
-/** A URL of remote storage, also after `path.join` or `path.resolve` has made a path of it. */
-const URL_AS_PATH = /(?:^|\/)(?:s3[an]?|gc?s|r2|b2|az|abfss?|hdfs|sftp|https?):\//i;
+/**
+ * A URL of remote storage, also after `path.join` or `path.resolve` has made a path of it, or with
+ * the quotes or spaces that a file of environment variables can leave.
+ */
+const URL_AS_PATH = /(?:^|\/)[\s"']*(?:s3[an]?|minio|gc?s|r2|b2|az|abfss?|hdfs|sftp|https?):\//i;
 
 /** Throws IoException or IllegalArgumentException if backups must not be written to `dest`. */
 export async function checkDestination({ env, layout }: BackupHost, dest: string): Promise<void> {
   if (isBucketUrl(dest)) return;
   const stat = await env.fs.stat(dest);
   // Such backups would stay on the machine that they were meant to leave. Existing ones go on.
-  if (stat === null && URL_AS_PATH.test(dest)) {
-    throw new IllegalArgumentException(
-      'cannot back up to this URL: give a folder, or s3://BUCKET/PREFIX with two slashes; AWS_ENDPOINT_URL names a server other than AWS',
-    );
-  }
+  if (stat === null) refuseUrlAsPath(dest);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dest} is a file`, dest);
   const [place, own] = [await resolvePlace(env.fs, dest), await resolvePlace(env.fs, layout.dir)];
   if (place === own || place.startsWith(`${own}/`)) {
@@ -34,6 +33,14 @@ export async function checkDestination({ env, layout }: BackupHost, dest: string
     );
   }
   await refuseManagedPlace(env.fs, dest, 'back up to');
+}
+
+/** Throws IllegalArgumentException if the path was meant as a URL, which may hold a secret. */
+export function refuseUrlAsPath(dest: string): void {
+  if (!URL_AS_PATH.test(dest)) return;
+  throw new IllegalArgumentException(
+    'cannot back up to this URL: give a folder, or s3://BUCKET/PREFIX with two slashes and no quote or space before it; AWS_ENDPOINT_URL names a server other than AWS',
+  );
 }
 
 /** Returns the folder's key, or null if no store has used it for backups yet. */

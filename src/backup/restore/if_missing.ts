@@ -15,6 +15,7 @@ import {
 } from '../../manifest/index.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
+import { refuseUrlAsPath } from '../create/destination.ts';
 import { BACKUP_WARNING } from '../schedule/job.ts';
 import { storageOf } from '../storage/index.ts';
 import { restoreBackup } from './restore.ts';
@@ -69,6 +70,7 @@ export async function restoreIfMissing(
 async function hasBackups(env: Env, dest: string): Promise<boolean> {
   const names = await storageOf(env, dest).list();
   if (names !== null) return names.some((name) => BACKUP_ID.test(name));
+  refuseUrlAsPath(dest);
   if ((await env.fs.stat(parentOf(dest))) !== null) return false;
   throw new IoException(
     `cannot tell whether ${dest} has backups: ${parentOf(dest)} does not exist; mount its disk or, for the first start, create it`,

@@ -144,12 +144,17 @@ test.each([
   }),
 );
 
-test.each(['/app/s3:/b/p', 'gs://b/p', '/app/https:/id:secret@host/b'])(
-  '%s becomes no local folder',
-  (url) =>
-    onStore(1, async (store) => {
-      await expect(store.backups.create(url)).rejects.toThrow(/^(?!.*secret).*two slashes/);
-    }),
+test.each([
+  '/app/s3:/b/p',
+  'gs://b/p',
+  '/app/https:/id:secret@host/b',
+  ' s3://b/p',
+  '/app/"s3:/b/p"',
+  'minio://b/p',
+])('%s becomes no local folder', (url) =>
+  onStore(1, async (store) => {
+    await expect(store.backups.create(url)).rejects.toThrow(/^(?!.*secret).*two slashes/);
+  }),
 );
 
 test('a folder that is named like a URL still takes backups', () =>

@@ -81,6 +81,11 @@ test.each([TO, `${BUCKET}-misspelt`])('an empty start from %s is announced', asy
   ]);
 });
 
+test.each(['"s3://b/p"', 's3:/id:secret@b/p'])('%s is not taken for an absent disk', async (to) => {
+  const site = await afterLoss(BUCKET);
+  await expect(site.open({ to, ...OPTION })).rejects.toThrow(/^(?!.*secret).*two slashes/);
+});
+
 test('the remains of a store are left alone', async () => {
   const site = await afterLoss(TO, '/data/manifest');
   const remains = await site.files('/data');
