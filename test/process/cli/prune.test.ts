@@ -128,3 +128,11 @@ test("a restored store's prune says why the chains of its source stay", async ()
   await run('backup create ~/b --data ~/db');
   expect(await run(PRUNE)).toContain('a restore makes a new one');
 });
+
+test('the source of a restored store is not advised to delete its own chains', async () => {
+  const { run } = await site();
+  await run('restore ~/b ~/staging');
+  await run('backup create ~/b --data ~/staging');
+  await run(PRUNE);
+  expect((await run(PRUNE)).trim()).toBe('Nothing to delete');
+});

@@ -127,15 +127,15 @@ async function explainEmptyPlan(
   owner: BackupOwner | undefined,
 ): Promise<string> {
   const { backups, broken } = await listBackups(io.env, dest);
-  const hasOwn = backups.some(({ storeId }) => owner === undefined || storeId === owner.storeId);
+  const inScope = backups.filter(({ storeId }) => owner === undefined || storeId === owner.storeId);
   const hasItsSource = ({ storeId: own, ancestors = [] }: Backup): boolean =>
     backups.some(
       ({ storeId }) => storeId !== own && ancestors.at(-1)?.timeline.startsWith(storeId),
     );
-  if (hasOwn && backups.some(hasItsSource)) {
-    return "Nothing to delete: --keep applies to each store, and a restore makes a new one; 'cellar backup delete --cascade' deletes the chains of its source";
+  if (inScope.some(hasItsSource)) {
+    return "Nothing to delete: --keep applies to each store, and a restore makes a new one; if its source is no longer in use, 'cellar backup delete --cascade' deletes that store's chains";
   }
-  if (hasOwn || broken.length > 0) return 'Nothing to delete';
+  if (inScope.length > 0 || broken.length > 0) return 'Nothing to delete';
   if (backups.length === 0) return `Nothing to delete: ${dest} holds no backups`;
   return `Nothing to delete: ${dest} holds only backups of other stores; --all-stores prunes those`;
 }
