@@ -168,7 +168,7 @@ export class StoreFile {
     return this.#reader;
   }
 
-  /** Opens the file for a holder. Rejects with RetiredFileException if it is retired and unheld. */
+  /** Opens the file. Rejects with RetiredFileException if it is retired and has no holder. */
   async open(): Promise<HFileReader> {
     this.#checkPresent();
     return (this.#opening ??= this.#open());
