@@ -16,7 +16,8 @@ export const PLOTTED: readonly Headline[] = [
   ['applications', 'accounts/transfers', 'Transfer between accounts in a transaction'],
   ['applications', 'sessions/visit', 'Open a store, get, put and close'],
   ['server', 'wide/ycsb-a', 'Server: reads and updates (YCSB A)'],
-  ['server', 'wide/ycsb-e', 'Server: short scans (YCSB E)'],
+  ['server', 'wide/ycsb-e', 'Server: short scans of ten columns (YCSB E)'],
+  ['server', 'narrow/ycsb-e', 'Server: short scans of one column (YCSB E)'],
 ];
 
 export const LISTED: readonly Headline[] = [
