@@ -32,6 +32,8 @@ async function measure(dist, name) {
   };
   const startMs = performance.now();
   await Promise.all(Array.from({ length: WRITERS }, write));
+  // A build that puts its flushes off would otherwise do less work within the measured time.
+  await db.admin.flush('t');
   const rate = (1000 * CALLS) / (performance.now() - startMs);
   await db.close();
   return rate;
