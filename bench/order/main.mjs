@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const TURNS = 7;
+const TURNS = 15;
 const CALLS = 300_000;
 const WRITERS = 64;
 const VALUES = { 'f:q': 'x'.repeat(100) };

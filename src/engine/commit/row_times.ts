@@ -25,7 +25,8 @@ export const ROW_LEAD_MS_MAX = 50;
  * cell of an increment, and past its own marker.
  */
 const STEPS_MAX = 3;
-const SWEEP_ENTRIES_MIN = 4096;
+/** Keeps the map small, so that it is collected young. */
+const SWEEP_ENTRIES_MIN = 512;
 /**
  * More live entries than this mean that the clock has stalled. `sweep` then advances the oracle to
  * bound the memory.
