@@ -13,7 +13,10 @@ import type { SegmentStore } from './segment_store.ts';
 
 /** Bytes that every segment keeps free, so that its end record and a close record always fit. */
 export const RESERVE: number = 2 * (RECORD_HEADER_SIZE + NONCE_SIZE);
-/** The space for a writer's first records: in a new log, and after the end of a recovered one. */
+/**
+ * The space for a writer's first records: in a new log, and after the end of a recovered one. It is
+ * small so that a program that writes one row does not write megabytes of zeros.
+ */
 const NEW_LOG_BYTES = 64 * 1024;
 const RESUMED_LOG_BYTES = 4 * 1024;
 /** The space then grows to this size, and doubles until the segment has its usual one. */

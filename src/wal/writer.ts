@@ -1,7 +1,8 @@
 /**
  * The write-ahead log as the commit queue sees it. Appends are synchronous and cannot fail. They
  * gather in a batch, and each turn writes one batch and syncs it if a commit asked for that.
- * Commits that arrive during a turn form the next batch (group commit).
+ * Commits that arrive during a turn form the next batch (group commit). More than one sync in
+ * flight would gain 5 % at most.
  *
  * Invariants: one turn runs at a time. Batches are written to `#written`, and records are encoded
  * for `#space.current`. The two differ while a batch that crosses a segment boundary waits or is

@@ -1,10 +1,12 @@
 /**
- * A client's socket, read and written past Node's streams where that can be done: they allocate 64 KB and take a tick for each read,
- * and make a request object for each write.
+ * Reads and writes a client's socket without Node's streams, which allocate 64 KB and take a tick
+ * for each read, and make a request object for each write. It does not poll, because polling would
+ * lower the latency only at the cost of half as much processor time again.
  *
- * Node reads into a buffer of ours (`onread`) only for sockets that we construct, and tells a descriptor only by `_handle`. So the
- * handle of an accepted socket is given to a new one, as Node does between processes. Where the handle is not as expected (Windows,
- * another runtime, another kind of socket) the socket is used as the stream it is.
+ * Node reads into our buffer (`onread`) only for sockets that we construct, and exposes the
+ * descriptor only through `_handle`. So the handle of an accepted socket is moved to a new socket,
+ * as Node does between processes. If the handle is not as expected (Windows, another runtime,
+ * another kind of socket), the socket is used as a plain stream.
  */
 import { Socket } from 'node:net';
 import { NO_BYTES } from '../../cell/index.ts';
