@@ -15,8 +15,12 @@ const SLOW_COPY_MS = 5;
 const COPIES_AFTER_SLOW = 200;
 /** Quick syncs in a row before blocking, after the start and after each slow one. */
 const QUICK_SYNCS_MIN = 8;
-/** A writer that pauses for longer between its commits gains little from blocking. */
-const PAUSE_MS_MAX = 0.3;
+/**
+ * A writer that pauses for longer between its commits gains little from blocking. The strict limit
+ * applies to the average, because the time of a writer's own reads varies widely.
+ */
+const MEAN_PAUSE_MS_MAX = 0.5;
+const PAUSE_MS_MAX = 2;
 /** Commits in a row without such a pause before blocking: more than one request usually makes. */
 const BACK_TO_BACK_MIN = 8;
 /** Turns taken in microtasks before one goes through the event loop. */
@@ -42,6 +46,7 @@ export class SyncPace {
   readonly #mayBlock: boolean;
   #quickCount = 0;
   #backToBack = 0;
+  #meanPauseMs = 0;
   #turnEndMs = 0;
   #microtaskTurns = 0;
   /** Consecutive synced turns with at most BURST_MAX writers. */
@@ -68,7 +73,9 @@ export class SyncPace {
   noteCommit(): void {
     const count = ++this.#commitsSinceTurn;
     if (count === 1) {
-      const hasPaused = this.#clock.monotonicMs() - this.#turnEndMs > PAUSE_MS_MAX;
+      const pauseMs = Math.min(this.#clock.monotonicMs() - this.#turnEndMs, PAUSE_MS_MAX);
+      this.#meanPauseMs += (pauseMs - this.#meanPauseMs) * SMOOTHING;
+      const hasPaused = pauseMs === PAUSE_MS_MAX || this.#meanPauseMs > MEAN_PAUSE_MS_MAX;
       this.#backToBack = hasPaused ? 0 : this.#backToBack + 1;
     }
     if (count > EARLY_COMMITS_MIN || this.#writers < SHARED_WRITERS_MAX || !this.#mayBlock) return;

@@ -66,6 +66,7 @@ test.each([
 
 test.each([
   { writer: 'commits back to back', pauses: [0.05], want: 100 },
+  { writer: 'reads between its commits', pauses: [0.1, 0.3, 0.2, 0.9, 0.4], want: 100 },
   { writer: 'commits every millisecond', pauses: [0.8], want: 0 },
   { writer: 'commits every 10 ms', pauses: [10], want: 0 },
   { writer: 'makes three commits for each request', pauses: [10, 0, 0], want: 0 },
