@@ -66,7 +66,8 @@ export class Invoker {
   /** Releases a scanner, pin, feed or transaction. The server also does so when the socket closes. */
   async release(id: string): Promise<void> {
     const invoker = this.withLimits({ timeoutMs: 1000, signal: undefined });
-    await invoker.write(['session'], 'release', id).catch(() => undefined);
+    const call: Call = { target: ['session'], method: 'release', args: [id], isRepeatable: false };
+    await invoker.invoke({ ...call, endsWithSocket: true }).catch(() => undefined);
   }
 
   /** Makes a call after those made before it. The caller may reuse the arguments at once. */

@@ -65,6 +65,8 @@ export interface Call {
   readonly revise?: (isAnyCommitted: IsAnyCommitted) => Promise<void>;
   /** It commits a mutation that names no durability. */
   readonly needsDefault?: boolean;
+  /** It is pointless once the socket is lost, so it does not wait for the server to return. */
+  readonly endsWithSocket?: boolean;
 }
 
 export interface LinkOptions {
@@ -141,6 +143,7 @@ export class Link {
             response = null;
           }
         } catch (failure) {
+          if (call.endsWithSocket === true && failure instanceof Unanswered) throw failure.reason;
           op.judge(failure, isRepeatable);
           needsRevision = op.isInDoubt && call.revise !== undefined;
           line.takeBack(place);

@@ -147,7 +147,6 @@ function binaryWriter(Base: WriterClass): Protocol['Writer'] {
 
 function compactWriter(Base: WriterClass): Protocol['Writer'] {
   return class extends Base {
-
     override writeByte(value: number): void {
       this.trans.writeByte(value);
     }

@@ -2,7 +2,8 @@
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { IllegalArgumentException } from '../../../src/index.ts';
+import { IllegalArgumentException, connect, startServer } from '../../../src/index.ts';
+import { Operation } from '../../../src/client/rpc/session.ts';
 import { ClientSession } from '../../../src/server/extension/session.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { WAYS, outcomeOf, reach } from '../../support/ways.ts';
@@ -65,6 +66,20 @@ describe.each(WAYS)('on %s', (way) => {
     expect(new Set(await next)).toEqual(new Set([tso]));
     await Promise.all(feeds.map((feed) => feed.return()));
   });
+});
+
+test('closing a follower does not wait for a server that is gone', async () => {
+  const server = await startServer({ connection: await reach('open') });
+  const db = await connect(`hbase+rpc://${server.addresses.rpc}`);
+  onTestFinished(() => db.close());
+  const feed = db.changes({ follow: true, from: await put(db) });
+  await feed.next();
+  await server.close();
+  await sleep(20);
+  const retries = vi.spyOn(Operation.prototype, 'pause');
+  onTestFinished(() => retries.mockRestore());
+  await feed.return();
+  expect(retries).not.toHaveBeenCalled();
 });
 
 test('a follower polls alone on a server without the shared poll', async () => {
