@@ -337,3 +337,16 @@ test.each(RELEASES.slice(4))('a table that %s declared keeps its types', async (
   await expect(declare({ key: orderedKey('text') })).rejects.toThrow('key is [text, int desc]');
   expect(await (await declare()).get(['a', 1])).toEqual({ at: new Date(1), n: 3n, pack: [1] });
 });
+
+test.each(RELEASES.slice(4))('the timelines of %s go on and restore', async (release) => {
+  const to = unpack(release, 'timelines');
+  expect((await listBackups(machine(), to)).backups.map(({ version }) => version)).toContain(6);
+  const backup = { to, restoreIfMissing: true };
+  const db = await open(path.join(work, 'lost'), { env: machine(), backup });
+  await db.table('t').put('third', { 'f:q': 'x' }, { ts: 1 });
+  await db.close();
+  await restoreBackup(machine(), to, path.join(work, 'new'));
+  await using restored = await openAt(path.join(work, 'new'));
+  const rows = ['first', 'second', 'third'];
+  expect(await cellsOf(restored, 't')).toEqual(rows.map((row) => `${row} f:q@1=x`));
+});

@@ -167,7 +167,7 @@ for (const row of ['first', 'second']) {
   await scheduled.close();
 }
 
-// The rest came after the archive of 38d85fbc: declared tables.
+// The rest came after the archive of 38d85fbc: declared tables, and backup format 6.
 if (declareTable !== undefined) {
   const declared = await open(at('declared'), options);
   const fields = { at: codecs.date, n: codecs.long, pack: codecs.msgpack() };
@@ -175,6 +175,16 @@ if (declareTable !== undefined) {
   const table = await declareTable(declared, { name: 't', key, fields });
   await table.put(['a', 1], { at: new Date(1), n: 3n, pack: [1] });
   await declared.close();
+
+  // Each run loses its folder, so the second one begins a timeline.
+  for (const row of ['first', 'second']) {
+    const backup = { to: at('timelines'), restoreIfMissing: true };
+    const diskless = await open(at('diskless'), { ...options, backup });
+    if (row === 'first') await diskless.admin.createTable({ name: 't', families: ['f'] });
+    await diskless.table('t').put(row, { 'f:q': 'x' }, { ts: 1 });
+    await diskless.close();
+    fs.rmSync(at('diskless'), { recursive: true });
+  }
 }
 
 for (const name of fs.readdirSync(work)) readTree(name, name === 'store' ? 'closed' : name);
