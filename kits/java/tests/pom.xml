@@ -13,7 +13,7 @@
   <parent>
     <groupId>io.cellardb</groupId>
     <artifactId>cellar-kits</artifactId>
-    <version>0.3.0</version>
+    <version>0.4.0</version>
   </parent>
   <artifactId>cellar-kits-tests</artifactId>
   <name>Tests of the installed kit</name>
