@@ -7,7 +7,7 @@ import {
   restoreBackup,
   verifyBackups,
 } from '../../../src/backup/index.ts';
-import { MemoryBuckets } from '../../../src/io/index.ts';
+import { MemoryBuckets, simEnv } from '../../../src/io/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { INCREMENTAL, STAGED, X, prepare } from '../../support/races.ts';
 import { BUCKET, DAY, Site } from '../../support/scheduled.ts';
@@ -157,8 +157,14 @@ test.each([
   }),
 );
 
-test('a folder that is named like a URL still takes backups', () =>
-  onStore(1, async (store, env) => {
+test('a folder that is named like a URL still takes backups', async () => {
+  // Windows allows no colon in a name, so such a folder cannot exist there.
+  const env = simEnv({ seed: 1, personality: 'linux' });
+  const backUp = async () => {
+    await using store = await open('/data', { ...SMALL, env });
+    await store.admin.createTable({ name: 't', families: ['f'] });
     await env.fs.ensureFolder('/app/s3:/b');
-    expect(await store.backups.create('/app/s3:/b')).toMatchObject({ kind: 'full' });
-  }));
+    return await store.backups.create('/app/s3:/b');
+  };
+  expect(await env.drive(backUp())).toMatchObject({ kind: 'full' });
+});
