@@ -172,7 +172,7 @@ async function joined(dist, input, external, plugins = [], options = {}) {
  * files beside themselves. An optional peer is imported by a variable, whose value Turbopack looks
  * up: it then fails the build if the package is absent.
  */
-const UNBUNDLED = /\brequire\((?="@node-rs\/|[A-Z_]+\))/g;
+const UNBUNDLED = /(?<=__toESM\()require\((?="@node-rs\/|[^"])/g;
 
 /**
  * What `cellardb` and `cellardb/testing` load. It is CommonJS without any import(), which is all that Jest runs by default.
