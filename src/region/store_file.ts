@@ -365,7 +365,7 @@ class LazySource implements CellSource {
       return;
     }
     try {
-      await this.cursor.load();
+      await this.loadBlock();
     } catch (error) {
       this.file.noteFailure(error);
       throw error;
@@ -374,11 +374,20 @@ class LazySource implements CellSource {
 
   loadSync(): boolean {
     try {
-      return this.cursor === null ? this.file.openSync() : this.cursor.loadSync();
+      return this.cursor === null ? this.file.openSync() : this.loadBlockSync();
     } catch (error) {
       this.file.noteFailure(error);
       throw error;
     }
+  }
+
+  /** Loads the block of the open file that the last move waits for. */
+  protected loadBlock(): Promise<void> {
+    return this.cursor!.load();
+  }
+
+  protected loadBlockSync(): boolean {
+    return this.cursor!.loadSync();
   }
 
   close(): void {
@@ -456,8 +465,9 @@ class PointSource extends LazySource {
     return this.#ruleOut('column Bloom filter');
   }
 
-  override async load(): Promise<void> {
-    if (this.#key === null || !(this.#waitsForBloom || this.#waitsForColumns)) return super.load();
+  protected override async loadBlock(): Promise<void> {
+    if (this.#key === null || !(this.#waitsForBloom || this.#waitsForColumns))
+      return super.loadBlock();
     const { row, rowAt, rowLength } = this.#key;
     const qualifiers = this.#window?.qualifiers ?? null;
     if (this.#waitsForColumns && qualifiers !== null) {
@@ -466,9 +476,9 @@ class PointSource extends LazySource {
     await this.probe!.loadForRow(row, rowAt, rowLength);
   }
 
-  override loadSync(): boolean {
+  protected override loadBlockSync(): boolean {
     if (this.#key === null || !(this.#waitsForBloom || this.#waitsForColumns))
-      return super.loadSync();
+      return super.loadBlockSync();
     const { row, rowAt, rowLength } = this.#key;
     if (this.#waitsForBloom) return this.probe!.loadForRowSync(row, rowAt, rowLength);
     this.#columns!.giveUp(row, rowAt, rowLength, this.#window!.qualifiers!);
