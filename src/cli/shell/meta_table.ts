@@ -4,6 +4,7 @@
  */
 import { toStringBinary } from '../../cell/index.ts';
 import { open } from '../../embedded/index.ts';
+import { mapExistingTables } from '../../model/existing_tables.ts';
 import type { PortableConnection, PortableRegion, Result, ScanOptions } from '../../model/index.ts';
 import { compareMetaRows } from '../../server/meta/row_order.ts';
 import { encodeTableState } from '../../wire/index.ts';
@@ -16,14 +17,15 @@ export async function scanMeta(store: PortableConnection, options: ScanOptions):
   await using copy = await open();
   await copy.admin.createTable({ name: 'meta', families: ['info', 'rep_barrier', 'table'] });
   const meta = copy.table('meta');
-  for (const name of await store.admin.listTables()) {
+  await mapExistingTables(await store.admin.listTables(), async (name) => {
     const isEnabled = await store.admin.isEnabled(name);
+    const regions = await store.regions(name);
     await meta.put(name, { 'table:state': encodeTableState(isEnabled) });
-    for (const region of await store.regions(name)) {
+    for (const region of regions) {
       const state = isEnabled ? 'OPEN' : 'CLOSED';
       await meta.put(region.name, { 'info:regioninfo': regionText(region), 'info:state': state });
     }
-  }
+  });
   // The copy is in byte order, so the bounds and the limit are applied after sorting.
   const sign = reversed === true ? -1 : 1;
   const order = (row: Uint8Array, bound: Uint8Array | string): number =>

@@ -19,6 +19,7 @@ import {
   withoutFamily,
 } from '../../model/index.ts';
 import { createWith } from '../../model/conveniences.ts';
+import { mapExistingTables } from '../../model/existing_tables.ts';
 import type { CreateTableOptions } from '../../model/index.ts';
 import type {
   Bytes,
@@ -246,13 +247,15 @@ export class HBaseAdmin implements PortableAdmin {
   }
 
   async flush(name?: string): Promise<void> {
-    for (const one of name === undefined ? await this.listTables() : [name]) {
-      // Disabling a table has flushed it.
-      if (!(await this.isEnabled(one))) continue;
-      await this.#on('flush', one, (calls, table) =>
-        calls.eachRegion(table, (row) => calls.region('FlushRegion', table, row, {})),
-      );
+    if (name === undefined) {
+      await mapExistingTables(await this.listTables(), (one) => this.flush(one));
+      return;
     }
+    // Disabling a table has flushed it.
+    if (!(await this.isEnabled(name))) return;
+    await this.#on('flush', name, (calls, table) =>
+      calls.eachRegion(table, (row) => calls.region('FlushRegion', table, row, {})),
+    );
   }
 
   /** HBase queues the compactions. This waits for those that have started. */

@@ -1,5 +1,6 @@
 /** The administration of Thrift 1 (HBase: thrift.ThriftHBaseServiceHandler). */
 import { withSentDefaults } from '../../model/descriptors/changes.ts';
+import { mapExistingTables } from '../../model/existing_tables.ts';
 import {
   IllegalArgumentException,
   TTL_FOREVER,
@@ -91,11 +92,12 @@ export const V1_ADMIN: Methods = {
   majorCompact: compact(true),
   getTableNames: query({}, list(TEXT), (_, { connection }) => connection.admin.listTables()),
   getTableNamesWithIsTableEnabled: query({}, map(TEXT, BOOL), async (_, { connection }) => {
-    const entries: [string, boolean][] = [];
-    for (const name of await connection.admin.listTables()) {
-      entries.push([name, await connection.admin.isEnabled(name)]);
-    }
-    return entries;
+    const { admin } = connection;
+    const entryOf = async (name: string): Promise<[string, boolean]> => [
+      name,
+      await admin.isEnabled(name),
+    ];
+    return mapExistingTables(await admin.listTables(), entryOf);
   }),
   getColumnDescriptors: query({ table }, map(TEXT, FAMILY), async (args, { connection }) => {
     const { families } = withSentDefaults(await connection.admin.describeTable(args.table));

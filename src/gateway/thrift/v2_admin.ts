@@ -1,6 +1,7 @@
 /** The administration of Thrift 2 (HBase: thrift2.ThriftHBaseServiceHandler). */
 import { mapKeyOf } from '../../cell/index.ts';
 import { changeOf, familyChangeOf, familySpecOf } from '../../model/descriptors/changes.ts';
+import { mapExistingTables } from '../../model/existing_tables.ts';
 import { DoNotRetryIOException, TableNotDisabledException } from '../../model/index.ts';
 import type { PortableAdmin, TableDescription } from '../../model/index.ts';
 import { BINARY, BOOL, I32, I64, TEXT, encoded, field, list, optional, struct } from './codecs.ts';
@@ -57,13 +58,12 @@ async function listNamespace(admin: PortableAdmin, namespace: string): Promise<s
 const listMatching = (admin: PortableAdmin, pattern: string | undefined): Promise<string[]> =>
   admin.listTables(pattern === undefined ? {} : { pattern });
 
-/** Leaves out tables that do not exist. */
+/** Leaves out tables that do not exist, and the store's own, which `tableExists` hides. */
 async function describeAll(admin: PortableAdmin, names: string[]): Promise<TableDescription[]> {
-  const tables: TableDescription[] = [];
-  for (const name of new Set(names)) {
-    if (await admin.tableExists(name)) tables.push(await admin.describeTable(name));
-  }
-  return tables;
+  const found = await mapExistingTables(new Set(names), async (name) =>
+    (await admin.tableExists(name)) ? [await admin.describeTable(name)] : [],
+  );
+  return found.flat();
 }
 
 const readNamespace = async (admin: PortableAdmin, name: string): Promise<Namespace> => ({

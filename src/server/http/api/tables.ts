@@ -8,13 +8,8 @@
  *     GET /api/tables/NAME/history            how far back the table can be read
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { TableNotFoundException } from '../../../model/index.ts';
-import type {
-  Admin,
-  FileDescription,
-  RegionDescription,
-  TableDescription,
-} from '../../../model/index.ts';
+import { mapExistingTables } from '../../../model/existing_tables.ts';
+import type { FileDescription, RegionDescription } from '../../../model/index.ts';
 import { given } from './answers.ts';
 import { byteTextOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
@@ -36,7 +31,8 @@ export function addTableRoutes(app: FastifyInstance, deps: ApiDependencies): voi
     const names = await admin.listTables(
       given({ namespace: textOf(query, 'namespace'), pattern: textOf(query, 'pattern') }),
     );
-    const tables = (await describeAll(admin, names)).map(({ name, enabled, families, splits }) => ({
+    const described = await mapExistingTables(names, (name) => admin.describeTable(name));
+    const tables = described.map(({ name, enabled, families, splits }) => ({
       name,
       enabled,
       families: families.map((family) => family.name),
@@ -115,17 +111,4 @@ function fileJson(file: FileDescription, text: ByteText): FileJson {
     max_commit_tso: String(file.maxTso),
     drop_tso: dropTso === null ? null : String(dropTso),
   };
-}
-
-/** Describes the tables, leaving out those that were dropped since they were listed. */
-async function describeAll(admin: Admin, names: readonly string[]): Promise<TableDescription[]> {
-  const tables: TableDescription[] = [];
-  for (const name of names) {
-    try {
-      tables.push(await admin.describeTable(name));
-    } catch (error) {
-      if (!(error instanceof TableNotFoundException)) throw error;
-    }
-  }
-  return tables;
 }
