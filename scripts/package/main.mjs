@@ -4,7 +4,7 @@
 //     build/server/              the files that both kits carry
 //     build/*.jar, build/*.whl   the parts `java` and `python`
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { crc32 } from 'node:zlib';
 import { licences } from '../bundle.mjs';
@@ -38,7 +38,11 @@ async function buildExecutable() {
   const fileName = isWindows ? 'cellar.exe' : 'cellar';
   const executable = `${process.platform}-${process.arch}/${fileName}`;
 
-  rmSync(out, { recursive: true, force: true });
+  // Other commands keep their results here too, such as a prepared release.
+  mkdirSync(out, { recursive: true });
+  for (const name of readdirSync(out).filter((one) => /^(cellar|LICENSE|server$)/.test(one))) {
+    rmSync(path.join(out, name), { recursive: true });
+  }
   mkdirSync(path.dirname(path.join(server, executable)), { recursive: true });
   writeFileSync(path.join(server, 'main.cjs'), script);
   writeExecutable(script, path.join(server, executable));
