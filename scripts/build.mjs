@@ -2,7 +2,7 @@
 // built output. dist is emptied first: a renamed module must not live on there. Then the command line is put into one file
 // and runs once, which leaves its compiled code beside it.
 import { rmSync, chmodSync, mkdtempSync } from 'node:fs';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -19,6 +19,8 @@ await compile(path.join(root, 'src'), dist);
 chmodSync(path.join(dist, 'cli', 'main.js'), 0o755);
 await bundle(dist);
 await runOnce();
+// The server's failure is ignored, because a sandbox may forbid listening. The program must start.
+execFileSync(process.execPath, [main, '--version']);
 
 /** A server that is talked to, so that what the first requests of others need is compiled, too. */
 async function runOnce() {
