@@ -23,7 +23,7 @@ export const PLOTTED: readonly Headline[] = [
 export const LISTED: readonly Headline[] = [
   ['embedded', 'narrow/load', 'Loading a million rows'],
   ['embedded', 'narrow/uniform', 'Random reads of those rows'],
-  ['server', 'small/start', "From a server's start to its first response"],
+  ['server', 'small/start', "From a server's start to its first response, at `SYNC_WAL`"],
 ];
 
 /** Returns the README's plot as SVG. */
