@@ -4,6 +4,7 @@
  *     setting       value
  *     log.start     number of the oldest segment that recovery needs
  *     log.end       `<segment>:<offset>` that the log has reached: at its last close or roll
+ *     log.next      the least number of a new segment (takeover.ts). A reader may ignore it.
  *     log.flushed   `<segment>:<offset>:<first TSO>:<last TSO>`: the cells and nonces of all records
  *                   before that position are in store files and in the manifest. The TSOs are those
  *                   of the segment's records up to there. A reader may ignore it and replay them.
@@ -16,6 +17,7 @@ import { type Edit, type ManifestReader, put, remove } from './state.ts';
 /** On disk. */
 export const LOG_START = 'log.start';
 const LOG_END = 'log.end';
+const LOG_NEXT = 'log.next';
 export const LOG_FLUSHED = 'log.flushed';
 
 /** The bounds in the form that log recovery takes; null where none is recorded. */
@@ -27,6 +29,14 @@ export interface LogBounds {
 /** Returns the edit that records the oldest needed segment. */
 export const putLogStart = (segment: number): Edit =>
   put('setting', { name: LOG_START, value: String(segment) });
+
+/** Returns the edit that records the least number of a new segment. */
+export const putLogNext = (segment: number): Edit =>
+  put('setting', { name: LOG_NEXT, value: String(segment) });
+
+/** Returns the least number of a new segment. Throws as `logBoundsOf` does. */
+export const logNextOf = (manifest: ManifestReader): number =>
+  Number(numbersOf(manifest, LOG_NEXT, /^(\d{1,10})$/)?.[0] ?? 1);
 
 /** Returns the edit that records how far the log is synced. */
 export const putLogEnd = ({ segment, offset }: LogPlace): Edit =>

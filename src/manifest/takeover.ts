@@ -1,30 +1,40 @@
 /**
  * Protects a data folder from a holder that lost its lock while it was stalled. That holder may be
- * between its check of the lock and a write. The write goes through a descriptor that is already
- * open, so it does no harm once a copy has taken the file's name.
+ * between its check of the lock and a change. A write goes through a descriptor that is already
+ * open, so it does no harm once a copy has taken the file's name. Creating, renaming or removing a
+ * segment does no harm if no later segment gets the same number.
  */
-import { DISPLACED_NAME, IoException, listIfFolder, parentOf } from '../io/index.ts';
-import type { FileSystem } from '../io/index.ts';
+import {
+  DISPLACED_NAME,
+  DiskFullException,
+  IoException,
+  listIfFolder,
+  parentOf,
+} from '../io/index.ts';
+import type { Env, FileSystem } from '../io/index.ts';
 import { segmentNumbersIn, segmentPath } from '../wal/index.ts';
 import { generationOf } from './format.ts';
 import type { DataLayout } from './layout.ts';
+import { logNextOf, putLogNext } from './log_bounds.ts';
+import type { Manifest } from './manifest.ts';
 import { manifestCopyPath } from './manifest_copy.ts';
 import { copySynced } from './set_aside.ts';
 
 /** The segment that takes records, the one before it during a roll, and the one made ahead. */
 const OPEN_SEGMENTS_MAX = 3;
+/** The holder's next number can be some way past its files, since it discards unused segments. */
+const SKIPPED_NUMBERS = 100;
+
+/** Whether a holder was displaced and, if its files could not be copied, why. */
+export type Takeover = 'none' | 'detached' | IoException;
 
 /**
  * After such a takeover, replaces each file that is written in place by a copy. Call it under the
- * lock, before reading these files. Returns the error that stopped it, or null: a store must open
- * on a full disk, and a repair must run on a failing one. The next call then tries again.
+ * lock, before reading these files. An I/O error is returned, not thrown: a store must open on a
+ * full disk, and a repair must run on a failing one. Each call copies again until `finishTakeover`.
  */
-export async function detachDisplacedHolder(
-  fs: FileSystem,
-  layout: DataLayout,
-): Promise<IoException | null> {
-  const marker = `${layout.dir}/${DISPLACED_NAME}`;
-  if ((await fs.stat(marker)) === null) return null;
+export async function detachDisplacedHolder(fs: FileSystem, layout: DataLayout): Promise<Takeover> {
+  if ((await fs.stat(`${layout.dir}/${DISPLACED_NAME}`)) === null) return 'none';
   try {
     for (const number of (await segmentNumbersIn(fs, layout.wal)).slice(-OPEN_SEGMENTS_MAX)) {
       await replaceByCopy(fs, segmentPath(layout.wal, number));
@@ -35,12 +45,37 @@ export async function detachDisplacedHolder(
     for (const name of await listIfFolder(fs, layout.manifest)) {
       if (generationOf(name) !== null) await replaceByCopy(fs, `${layout.manifest}/${name}`);
     }
-    await fs.remove(marker);
-    return null;
+    return 'detached';
   } catch (error) {
     if (error instanceof IoException) return error;
     throw error;
   }
+}
+
+/**
+ * Returns the number of the WAL's next segment, given the one that recovery proposes. After a
+ * takeover it skips the numbers that the displaced holder may use, and records that for later
+ * opens. Throws as a manifest commit does, except on a full disk, where the next open tries again.
+ */
+export async function finishTakeover(
+  {
+    env,
+    dir,
+    manifest,
+    takeover,
+  }: { env: Env; dir: string; manifest: Manifest; takeover: Takeover },
+  proposed: number,
+): Promise<number> {
+  const skipped = takeover === 'none' ? 0 : SKIPPED_NUMBERS;
+  const next = Math.max(proposed, logNextOf(manifest)) + skipped;
+  if (takeover !== 'detached') return next;
+  try {
+    await manifest.commit([putLogNext(next)]);
+    await env.fs.remove(`${dir}/${DISPLACED_NAME}`);
+  } catch (error) {
+    if (!(error instanceof DiskFullException)) throw error;
+  }
+  return next;
 }
 
 async function replaceByCopy(fs: FileSystem, path: string): Promise<void> {

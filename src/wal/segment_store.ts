@@ -166,6 +166,8 @@ export class SegmentStore {
   async #release(info: SegmentInfo, archive: boolean): Promise<void> {
     const { dir, archiveDir, segmentBytes } = this.#options;
     const { fs } = this.#env;
+    // A displaced holder may have finished its own release of this segment.
+    if ((await fs.stat(info.path)) === null) return fs.syncFolder(dir);
     if (archive) {
       invariant(archiveDir !== null, 'the log has no archive folder', dir);
       await fs.ensureFolder(archiveDir);
@@ -173,7 +175,9 @@ export class SegmentStore {
       await fs.syncFolder(parentOf(archiveDir));
       await fs.syncFolder(parentOf(parentOf(archiveDir)));
       const archived = `${archiveDir}/${nameOf(info.path)}`;
-      await fs.remove(archived); // A crash during an earlier attempt may have left this link.
+      // A crash may have left this link. An unconditional removal by a displaced holder could
+      // delete its successor's.
+      if ((await fs.stat(archived)) !== null) await fs.remove(archived);
       await linkOrCopy(fs, info.path, archived);
       await fs.syncFolder(archiveDir);
       await fs.remove(info.path);

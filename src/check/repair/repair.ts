@@ -226,7 +226,7 @@ async function carryOut(plan: RepairPlan, old: FoundManifest, claim: FolderClaim
     return replaceManifest(env, layout.dir, state, generation++);
   };
   await beginReport(fs, plan);
-  // If this fails, the next open tries again and warns.
+  // The next open does this again, and warns if it fails.
   await detachDisplacedHolder(fs, layout);
   for (const step of plan.fileSteps) await step();
   for (const path of old.paths) await setAside(fs, layout, path, { by: copySynced });

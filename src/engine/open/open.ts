@@ -33,6 +33,8 @@ import {
   Manifest,
   acceptLogLoss,
   detachDisplacedHolder,
+  finishTakeover,
+  type Takeover,
   flushedRecordsOf,
   logBoundsOf,
   markClones,
@@ -113,9 +115,12 @@ async function lockAndOpen(
   let claim: FolderClaim | null = null;
   try {
     claim = await FolderClaim.take(env.fs, new DataLayout(folder), () => readManifest(env, folder));
-    const err = await detachDisplacedHolder(env.fs, new DataLayout(folder));
-    if (err !== null) logger.warn({ err }, 'failed to copy the files of a displaced holder');
-    return await openFolder({ env, dir: folder, settings, logger, lock, claim }, toolOptions);
+    const takeover = await detachDisplacedHolder(env.fs, new DataLayout(folder));
+    if (typeof takeover !== 'string') {
+      logger.warn({ err: takeover }, 'failed to copy the files of a displaced holder');
+    }
+    const locked = { env, dir: folder, settings, logger, lock, claim, takeover };
+    return await openFolder(locked, toolOptions);
   } catch (error) {
     await Promise.all([claim?.release(), lock.release()]);
     if (error instanceof CorruptionException || isUnreadable(error)) {
@@ -220,6 +225,7 @@ interface Opened {
   readonly logger: Logger;
   readonly lock: FolderLock;
   readonly claim: FolderClaim;
+  readonly takeover: Takeover;
   readonly manifest: Manifest;
   readonly startMs: number;
 }
@@ -342,7 +348,7 @@ async function replayLog(
   const recovered = await recoverLog(env, wal, options, (record) => replay.record(record));
   // Record the loss, so that the next open does not report it again.
   if (recovered.lost.length > 0) await manifest.commit(acceptLogLoss(manifest));
-  return recovered;
+  return { ...recovered, nextNumber: await finishTakeover(opened, recovered.nextNumber) };
 }
 
 function logOptionsOf(
@@ -361,7 +367,9 @@ function logOptionsOf(
     // If a full disk stopped the migration at open, no record may precede it.
     beforeFirstWrite: () => manifest.migrate(),
     recordStart: async (segment) => {
-      if (logBoundsOf(manifest).start !== segment) await manifest.commit([putLogStart(segment)]);
+      // The start never moves back: a displaced holder may still remove a segment before it.
+      const start = logBoundsOf(manifest).start ?? 0;
+      if (segment > start) await manifest.commit([putLogStart(segment)]);
     },
   };
 }

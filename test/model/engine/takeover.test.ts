@@ -1,0 +1,100 @@
+/**
+ * A holder stalls between its check of the lock and an operation on a path of the WAL, and loses
+ * the lock. The operation happens while its successor runs, and must do that one no harm.
+ */
+import { expect, test } from 'vitest';
+import { open } from '../../../src/index.ts';
+import { DISPLACED_NAME, IoException } from '../../../src/io/index.ts';
+import { TestMachine } from '../../../src/testing/index.ts';
+
+const DIR = '/store';
+const VALUE = { 'f:q': 'x'.repeat(10_000) };
+
+/** Puts rows that fill a sixth of a segment each, and records those that are acknowledged. */
+async function fill(db, rows, count) {
+  for (let i = 0; i < count; i++) {
+    const row = `r${rows.length}`;
+    await db.table('t').put(row, VALUE);
+    rows.push(row);
+  }
+}
+
+/** Runs a holder up to its operation number `at`. Returns that operation, or null if it has fewer. */
+function runUntilStall(machine, options, rows, at) {
+  return new Promise((resolve, reject) => {
+    let count = 0;
+    const fs = new Proxy(machine.env.fs, {
+      get: (target, name) =>
+        typeof target[name] !== 'function'
+          ? target[name]
+          : (...args) => {
+              const changes = ['remove', 'rename', 'link'].includes(name) || args[1] === 'create';
+              const counts = changes && rows.length > 0 && args[0].includes('/wal/');
+              if (!counts || count++ !== at) return target[name](...args);
+              resolve({ name, args });
+              return new Promise(() => undefined);
+            },
+    });
+    const run = async () => {
+      const db = await open(DIR, { ...options, env: { ...machine.env, fs } });
+      await db.admin.createTable({ name: 't', families: ['f'] });
+      await fill(db, rows, 20);
+      await db.admin.flush('t');
+      await fill(db, rows, 9);
+      await db.close();
+    };
+    run().then(() => resolve(null), reject);
+  });
+}
+
+/** Returns each row once, because the successor repeats a put that was not acknowledged. */
+async function rowsInFeed(db) {
+  const rows = new Set();
+  for await (const { cells = [] } of db.changes({ from: 0n })) {
+    for (const { row } of cells) rows.add(Buffer.from(row).toString());
+  }
+  return [...rows];
+}
+
+const BOTH = [false, true];
+const CASES = BOTH.flatMap((feed) =>
+  BOTH.flatMap((restarts) => BOTH.map((flushes) => ({ feed, restarts, flushes }))),
+);
+
+test.each(CASES)('a late operation does no harm: %o', async ({ feed, restarts, flushes }) => {
+  const options = { logSegmentBytes: 65_536, oracle: { enable_feature_binlog: feed } };
+  for (let at = 0; ; at++) {
+    const machine = new TestMachine();
+    const reopen = () => open(DIR, { ...options, env: machine.env });
+    const rows = [];
+    const late = await runUntilStall(machine, options, rows, at);
+    if (late === null) return expect(at).toBeGreaterThan(10);
+    const label = JSON.stringify(late);
+    await machine.kill();
+    await (await machine.env.fs.open(`${DIR}/${DISPLACED_NAME}`, 'create')).close();
+
+    if (restarts) await (await reopen()).close();
+    const successor = await reopen();
+    await fill(successor, rows, 8);
+    await machine.env.fs[late.name](...late.args).catch((error) => {
+      if (!(error instanceof IoException)) throw error;
+    });
+    await fill(successor, rows, 8);
+    if (feed) expect(await rowsInFeed(successor), label).toEqual(rows);
+    if (flushes) {
+      await successor.admin.flush('t');
+      await machine.elapse(1000);
+      const segments = (await machine.env.fs.list(`${DIR}/wal`)).filter((n) => n.endsWith('.wal'));
+      expect(segments.length, label).toBeLessThanOrEqual(2);
+    }
+    await machine.kill();
+
+    await using db = await reopen();
+    const found = await db.table('t').scan().toArray();
+    expect(
+      found.map(({ rowText }) => rowText),
+      label,
+    ).toEqual(rows.toSorted());
+    if (feed) expect(await rowsInFeed(db), label).toEqual(rows);
+  }
+});
