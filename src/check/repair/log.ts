@@ -52,7 +52,7 @@ export async function planLogRepair(
       await recoverLog(env, layout.wal, options, () => undefined);
     });
   }
-  await planArchiveRepair(plan, env);
+  await planArchiveRepair(plan, env, log);
   planRewrites(plan);
 }
 
@@ -100,12 +100,16 @@ async function touchedSegments({ fs, layout }: RepairPlan, log: RecoveredLog): P
     .filter((path) => damaged.includes(path) || !kept.includes(path));
 }
 
-/** The archive must reach the live log without a gap: everything up to the damage leaves it. */
-async function planArchiveRepair(plan: RepairPlan, env: Env): Promise<void> {
+/**
+ * The archive must reach the live log without a gap: everything up to the damage leaves it. If no
+ * live segment is left, all of it leaves, because the new log reuses its numbers.
+ */
+async function planArchiveRepair(plan: RepairPlan, env: Env, log: RecoveredLog): Promise<void> {
   const verdicts = await checkArchive(env, plan.layout);
-  const last = verdicts.findLastIndex(({ fault }) => fault !== null);
+  const isLogLost = log.segments.length === 0;
+  const last = verdicts.findLastIndex(({ fault }) => isLogLost || fault !== null);
   if (last < 0) return;
-  const end = verdicts[last]!.isAfterGap === true ? last : last + 1;
+  const end = verdicts[last]!.isAfterGap === true && !isLogLost ? last : last + 1;
   plan.unwanted.push(...verdicts.slice(0, end).map(({ path }) => path));
   plan.actions.push(`set aside ${end} archived segment(s)`);
   plan.endsBackupChains = true;

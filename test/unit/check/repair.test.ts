@@ -152,3 +152,27 @@ test.each(['flipped', 'missing'])('the log archive restarts after a %s segment',
   await restoreBackup(env, backups, `${dir}-restored`);
   expect((await rowsIn(`${dir}-restored`)).size).toBe(10);
 });
+
+test('after the loss of the whole WAL, the feed has a gap and then the new commits', async () => {
+  const dir = `${top}/no-wal`;
+  const options = { env, logSegmentBytes: 65_536, oracle: { enable_feature_binlog: true } };
+  const db = await open(dir, options);
+  await db.admin.createTable({ name: 'T', families: ['f'] });
+  const from = await db.table('T').put('first', { 'f:q': '' });
+  for (let i = 0; i < 10; i++) await db.table('T').put(key(i), { 'f:q': 'x'.repeat(30_000) });
+  await db.admin.flush();
+  await db.close();
+  fs.rmSync(`${dir}/wal`, { recursive: true });
+
+  await repair(dir);
+  await using again = await open(dir, options);
+  const tso = await again.table('T').put('new', { 'f:q': '' });
+  const changes = [];
+  for await (const change of again.changes({ from })) {
+    if (change.kind !== 'watermark') changes.push(change);
+  }
+  expect(changes).toMatchObject([
+    { kind: 'gap', tables: null },
+    { kind: 'commit', tso },
+  ]);
+});
