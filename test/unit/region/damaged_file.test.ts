@@ -40,5 +40,5 @@ test.each([
   const folder = await damagedStore(bloom, magic);
   await using db = await open(folder, { blockingReads: read === 'getSync' });
   await expect(READS[read](db.table('t'))).rejects.toThrow(/checksum/i);
-  expect((await db.status()).damagedFiles).toHaveLength(1);
+  expect(db.status().damagedFiles).toHaveLength(1);
 });

@@ -1,5 +1,5 @@
 /** A call on all tables leaves out a table that another client drops during the call. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { scanMeta } from '../../../src/cli/shell/meta_table.ts';
 import { connect } from '../../../src/index.ts';
 import { served } from '../gateway/thrift/support.ts';
@@ -8,14 +8,13 @@ import { served } from '../gateway/thrift/support.ts';
 async function dropDuring(admin, method) {
   await admin.createTable({ name: 'a', families: ['f'] });
   const original = admin[method].bind(admin);
-  const spy = vi.spyOn(admin, method).mockImplementation(async (...args) => {
-    spy.mockRestore();
+  admin[method] = async (...args) => {
+    admin[method] = original;
     const result = await original(...args);
     await admin.disableTable('a');
     await admin.dropTable('a');
     return result;
-  });
-  onTestFinished(() => spy.mockRestore());
+  };
 }
 
 test.each(['listTables', 'isEnabled'])("the shell's hbase:meta, after %s", async (method) => {
