@@ -4,13 +4,7 @@
  * open, so it does no harm once a copy has taken the file's name. Creating, renaming or removing a
  * segment does no harm if no later segment gets the same number.
  */
-import {
-  DISPLACED_NAME,
-  DiskFullException,
-  IoException,
-  listIfFolder,
-  parentOf,
-} from '../io/index.ts';
+import { DISPLACED_NAME, IoException, listIfFolder, parentOf } from '../io/index.ts';
 import type { Env, FileSystem } from '../io/index.ts';
 import { segmentNumbersIn, segmentPath } from '../wal/index.ts';
 import { generationOf } from './format.ts';
@@ -55,7 +49,7 @@ export async function detachDisplacedHolder(fs: FileSystem, layout: DataLayout):
 /**
  * Returns the number of the WAL's next segment, given the one that recovery proposes. After a
  * takeover it skips the numbers that the displaced holder may use, and records that for later
- * opens. Throws as a manifest commit does, except on a full disk, where the next open tries again.
+ * opens. Throws ManifestFailedException. After an IoException, the next open tries again.
  */
 export async function finishTakeover(
   {
@@ -67,13 +61,14 @@ export async function finishTakeover(
   proposed: number,
 ): Promise<number> {
   const skipped = takeover === 'none' ? 0 : SKIPPED_NUMBERS;
-  const next = Math.max(proposed, logNextOf(manifest)) + skipped;
+  // Readers know a log's beginning by the number 1. That segment is never discarded unused.
+  const next = proposed === 1 ? 1 : Math.max(proposed, logNextOf(manifest)) + skipped;
   if (takeover !== 'detached') return next;
   try {
     await manifest.commit([putLogNext(next)]);
     await env.fs.remove(`${dir}/${DISPLACED_NAME}`);
   } catch (error) {
-    if (!(error instanceof DiskFullException)) throw error;
+    if (!(error instanceof IoException)) throw error;
   }
   return next;
 }

@@ -1,5 +1,5 @@
 /** Manages the log's segment files: lists and creates them, and releases those no longer needed. */
-import type { Env } from '../io/index.ts';
+import type { Env, FileSystem } from '../io/index.ts';
 import { Mutex, StoreException, invariant, linkOrCopy, parentOf } from '../io/index.ts';
 import { compareHalves } from './format.ts';
 import { copySegmentInfo, createSegment, type OpenSegment, type SegmentInfo } from './segment.ts';
@@ -174,11 +174,7 @@ export class SegmentStore {
       // Its parent may be new too.
       await fs.syncFolder(parentOf(archiveDir));
       await fs.syncFolder(parentOf(parentOf(archiveDir)));
-      const archived = `${archiveDir}/${nameOf(info.path)}`;
-      // A crash may have left this link. An unconditional removal by a displaced holder could
-      // delete its successor's.
-      if ((await fs.stat(archived)) !== null) await fs.remove(archived);
-      await linkOrCopy(fs, info.path, archived);
+      await linkIntoArchive(fs, info.path, `${archiveDir}/${nameOf(info.path)}`);
       await fs.syncFolder(archiveDir);
       await fs.remove(info.path);
     } else if (
@@ -215,6 +211,18 @@ export class SegmentStore {
       }
     }
   }
+}
+
+/**
+ * Keeps an equal file that an earlier attempt left. A displaced holder that made it may remove
+ * `path` at any time, so the segment must never be without its archived name.
+ */
+async function linkIntoArchive(fs: FileSystem, path: string, archived: string): Promise<void> {
+  if ((await fs.stat(archived)) !== null) {
+    if (Buffer.compare(await fs.readFile(path), await fs.readFile(archived)) === 0) return;
+    await fs.remove(archived);
+  }
+  await linkOrCopy(fs, path, archived);
 }
 
 function nameOf(path: string): string {

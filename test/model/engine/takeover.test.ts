@@ -47,6 +47,11 @@ function runUntilStall(machine, options, rows, at) {
   });
 }
 
+async function displace(machine) {
+  await machine.kill();
+  await (await machine.env.fs.open(`${DIR}/${DISPLACED_NAME}`, 'create')).close();
+}
+
 /** Returns each row once, because the successor repeats a put that was not acknowledged. */
 async function rowsInFeed(db) {
   const rows = new Set();
@@ -70,8 +75,7 @@ test.each(CASES)('a late operation does no harm: %o', async ({ feed, restarts, f
     const late = await runUntilStall(machine, options, rows, at);
     if (late === null) return expect(at).toBeGreaterThan(10);
     const label = JSON.stringify(late);
-    await machine.kill();
-    await (await machine.env.fs.open(`${DIR}/${DISPLACED_NAME}`, 'create')).close();
+    await displace(machine);
 
     if (restarts) await (await reopen()).close();
     const successor = await reopen();
@@ -96,5 +100,34 @@ test.each(CASES)('a late operation does no harm: %o', async ({ feed, restarts, f
       label,
     ).toEqual(rows.toSorted());
     if (feed) expect(await rowsInFeed(db), label).toEqual(rows);
+  }
+});
+
+const WITH_FEED = { logSegmentBytes: 65_536, oracle: { enable_feature_binlog: true } };
+
+test('the feed of a store that was taken over while empty starts at its first commit', async () => {
+  const machine = new TestMachine();
+  await (await open(DIR, { env: machine.env })).close();
+  await displace(machine);
+  await using db = await open(DIR, { ...WITH_FEED, env: machine.env });
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  await fill(db, [], 2);
+  expect(await rowsInFeed(db)).toEqual(['r0', 'r1']);
+});
+
+test('a segment stays archived if the late removal falls into its release', async () => {
+  for (let at = 0; ; at++) {
+    const machine = new TestMachine();
+    const rows = [];
+    const late = await runUntilStall(machine, WITH_FEED, rows, at);
+    if (late.name !== 'remove') continue;
+    await displace(machine);
+    const { fs } = machine.env;
+    const link = fs.link.bind(fs);
+    fs.link = (from, to) => fs.remove(late.args[0]).then(() => link(from, to));
+    await using db = await open(DIR, { ...WITH_FEED, env: machine.env });
+    await fill(db, rows, 8);
+    await db.admin.flush('t');
+    return expect(await rowsInFeed(db)).toEqual(rows);
   }
 });
