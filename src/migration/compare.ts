@@ -65,23 +65,23 @@ export async function isRedundant(
   await using scan = scanner;
   for (let results; (results = await scan.nextBatch(ROWS_PER_GET)).length > 0;) {
     const cells = cellsIn(results);
-    if (withoutCells(cells, cellsIn(await read(rowsOf(cells)))).length > 0) return false;
+    if (!cells.every(among(cellsIn(await read(rowsOf(cells)))))) return false;
     await work.step(cells.reduce((bytes, cell) => bytes + sizeOf(cell), 0));
   }
   return true;
 }
 
-/** Returns the cells for which `others` has none with the same key and value. */
-export function withoutCells(cells: readonly Cell[], others: readonly RawCell[]): Cell[] {
+/** Returns a function that tells whether `cells` has one with a cell's key and value. */
+export function among(cells: readonly RawCell[]): (cell: RawCell) => boolean {
   const keyOf = ({ row, family, qualifier, ts }: RawCell): string =>
     `${ts} ${row.length} ${keyText(row)}${family}:${keyText(qualifier)}`;
-  const missing = new Map(cells.map((cell) => [keyOf(cell), cell]));
-  for (const other of others) {
-    if (missing.size === 0) break;
-    const key = keyOf(other);
-    if (missing.has(key) && equalBytes(missing.get(key)!.value, other.value)) missing.delete(key);
+  const values = new Map<string, Uint8Array[]>();
+  for (const cell of cells) {
+    const key = keyOf(cell);
+    if (!values.has(key)) values.set(key, []);
+    values.get(key)!.push(cell.value);
   }
-  return [...missing.values()];
+  return (cell) => values.get(keyOf(cell))?.some((value) => equalBytes(value, cell.value)) === true;
 }
 
 /** Returns the cells of the rows that were found. */

@@ -2,7 +2,7 @@
 import { crc32c, equalBytes, joinHalves } from '../cell/index.ts';
 import { parseTableName } from '../model/index.ts';
 import type { Cell, ScanOptions, TableDescription } from '../model/index.ts';
-import { cellsIn, readAsOf, withoutCells } from './compare.ts';
+import { among, cellsIn, readAsOf } from './compare.ts';
 import { EVERY_VERSION } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import type { LocalStore } from './local_store.ts';
@@ -81,7 +81,7 @@ export class PullTargets {
       if (cells.length === 0) continue;
       const keptTso = this.#keptTsos.get(name);
       const kept = keptTso === undefined ? [] : await readAsOf(table, [result.row], keptTso);
-      if (withoutCells(cells, cellsIn(kept)).length === 0) continue;
+      if (cells.every(among(cellsIn(kept)))) continue;
       this.#keptTsos.set(name, await store.tso());
       this.localWrites.push(await snapshotBeforeReplacing(store, name));
       return;

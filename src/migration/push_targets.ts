@@ -13,7 +13,7 @@ import type { Result, TableSchema } from '../model/index.ts';
 import { optionalCodecsOf, tryCodec } from './codec_probe.ts';
 import { forCleanup } from './cluster_link.ts';
 import { ROWS_PER_GET, cellsIn, firstDifference, isRedundant } from './compare.ts';
-import { readAsOf, rowsOf, withoutCells } from './compare.ts';
+import { among, readAsOf, rowsOf } from './compare.ts';
 import { EVERY_VERSION } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import { checkCluster, sampleRegions } from './identity.ts';
@@ -221,7 +221,7 @@ export class PushTargets {
       const cells = endangered(cellsIn(there));
       if (cells.length === 0) continue;
       const own = cellsIn(await this.#readSent(sent, rowsOf(cells)));
-      if (withoutCells(cells, own).length === 0) continue;
+      if (cells.every(among(own))) continue;
       await this.#record(await snapshotBeforeReplacing(cluster, name));
       return true;
     }

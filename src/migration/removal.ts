@@ -6,7 +6,7 @@
 import type { RawCell } from '../client/index.ts';
 import { whileDisabled } from '../model/index.ts';
 import type { Cell, PortableConnection } from '../model/index.ts';
-import { withoutCells } from './compare.ts';
+import { among } from './compare.ts';
 import { keyText } from './feed_batch.ts';
 
 export interface Removal {
@@ -54,6 +54,6 @@ export function endangeredBy(incoming: readonly RawCell[]): (present: readonly C
   }
   const isReached = (cell: Cell): boolean =>
     [familyOf(cell), columnOf(cell)].some((key) => cell.ts <= (newest.get(key) ?? -1n));
-  const puts = incoming.filter(({ type }) => type === 'Put');
-  return (present) => withoutCells(present.filter(isReached), puts);
+  const isRewritten = among(incoming.filter(({ type }) => type === 'Put'));
+  return (present) => present.filter((cell) => isReached(cell) && !isRewritten(cell));
 }
