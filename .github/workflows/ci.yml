@@ -35,6 +35,7 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
+      - run: npx vitest run test/process/stored_data
 
   # The gate on a push or pull request, and the full run on request.
   suites:

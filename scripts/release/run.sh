@@ -62,7 +62,7 @@ node test/release/write_data.mjs . "$work/fixtures/data-$version.json.gz"
 node test/release/write_migrations.mjs . "$work/fixtures/migrations-$version.json.gz"
 node test/release/surface.mjs . >"$work/fixtures/surface-$version.txt"
 mv "$work"/fixtures/* test/release/
-npx vitest run test/release/ test/process/migration/released_states
+npx vitest run test/release/ test/process/{stored_data,migration/released_states}
 
 (cd "$out" && shasum -a 256 -- *) >"$work/SHA256SUMS"
 mv "$out" build/release

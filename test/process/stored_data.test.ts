@@ -1,4 +1,4 @@
-/** Stored data opens, whole: a store, backups and exports of each release (write_data.mjs). */
+/** Stored data opens, whole: a store, backups and exports of each release (test/release). */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -22,8 +22,16 @@ import { mergeBackups, pruneBackups } from '../../src/backup/index.ts';
 import { MemoryBuckets } from '../../src/io/index.ts';
 import { readColumnTypes } from '../../src/model/index.ts';
 import { repair } from '../support/check.ts';
-import { BACKED_UP, BEFORE_DELETE, cellsOf, dataOf, EARLY, LAST, RELEASES } from './fixture.ts';
-import type { Release } from './fixture.ts';
+import {
+  BACKED_UP,
+  BEFORE_DELETE,
+  cellsOf,
+  dataOf,
+  EARLY,
+  LAST,
+  RELEASES,
+} from '../release/fixture.ts';
+import type { Release } from '../release/fixture.ts';
 
 let work: string;
 beforeEach(() => void (work = mkdtempSync(path.join(tmpdir(), 'cellar-release-'))));
