@@ -202,12 +202,14 @@ class Script {
     this.#add(`pin ${name}`, (db) => db.snapshot({ name, leaseMs: WEEK_MS }));
   }
 
-  /** For a minute the clock is a year ahead, and the store does its background work. */
+  /** For a minute the clock is a year ahead, and the store does its background work. Pins last. */
   #leap() {
+    const pins = [...this.#store.pins, ...this.pins];
     this.#add('the clock leaps', async (db, { env }) => {
       env.clock.step(YEAR_MS);
       await db.admin.flush();
       await env.timers.sleep(62_000);
+      for (const name of pins) await db.openSnapshot(name);
       env.clock.step(-YEAR_MS);
     });
   }

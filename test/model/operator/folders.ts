@@ -1,4 +1,5 @@
 /** What an operator does with cp and rm, what a disk does, and check and repair. */
+import { SEGMENT_HEADER_SIZE } from '../../../src/wal/index.ts';
 import { describe, differences, type Content, type Difference } from './content.ts';
 import { BACKUP_FOLDERS, check, isPlain, STORES } from './world.ts';
 import type { Command, Draw, Loss, Store, World } from './world.ts';
@@ -96,7 +97,9 @@ function harming(world: World, dir: string, harm: (typeof HARMS)[number]): Comma
         1,
         original.findLastIndex((byte) => byte !== 0),
       );
-      const at = random.int(used);
+      const drawn = random.int(used);
+      // A segment's header is too small a part of its file to be hit by chance.
+      const at = harm.includes('WAL') && drawn % 2 === 0 ? drawn % SEGMENT_HEADER_SIZE : drawn;
       if (harm.startsWith('flip')) await machine.write(path, original.with(at, original[at]! ^ 4));
       else if (harm.startsWith('cut')) await machine.write(path, original.subarray(0, at));
       else if (harm.endsWith('read')) await machine.breakSector(path, at);

@@ -44,8 +44,11 @@ async function addDroppedFamily({ random, reopen }: Scene) {
   await db.admin.addFamily('aimed', 'g');
   await db.table('aimed').put('r', { 'g:new': 'added' });
   await db.close();
-  db = await reopen();
-  const { cells } = (await db.table('aimed').get('r'))!;
+  const unreadable = (error: unknown): never => {
+    throw new SimFailure(0, `after a family came back, the row is unreadable: ${String(error)}`);
+  };
+  db = await reopen().catch(unreadable);
+  const { cells } = (await db.table('aimed').get('r').catch(unreadable))!;
   const found = cells.map(({ family, value }) => `${family}=${Buffer.from(value).toString()}`);
   check(found.join() === 'f=kept,g=added', `after a family came back, the row is ${found.join()}`);
   await db.close();

@@ -163,6 +163,21 @@ const changeTarget: Event = async (site) => {
   await run(site, site.production);
 };
 
+/** A copy writes while its original is closed. The original then runs again, and only reads. */
+async function returnAfterCopy(site: Site) {
+  const { production } = site;
+  const staging: Copy = { dir: '/staging', commits: [], db: null };
+  await stop(site, production);
+  await site.mount(site.snapshot(production), staging);
+  Object.assign(site, { staging, mayAsk: true });
+  await site.open(staging);
+  await site.write(staging);
+  await stop(site, staging);
+  const db = await site.open(production);
+  await site.pass(MINUTE);
+  await expectTrue(site, production, db.status().backup, true);
+}
+
 const ONE_HISTORY = [
   ...[run, run, run, shortRun, shortRun, shortRun, loseFolder, loseFolder],
   ...[crash, outage, runWithoutOption, correctClock, backUpByHand, loseFile],
@@ -193,4 +208,5 @@ export async function runWeeks(seed: number, steps: number, journal: Journal) {
     await expectNoEarlyPrune(site);
   }
   await expectKept(site);
+  if (!site.mayAsk) await returnAfterCopy(site);
 }
