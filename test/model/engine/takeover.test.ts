@@ -52,6 +52,8 @@ async function displace(machine) {
   await (await machine.env.fs.open(`${DIR}/${DISPLACED_NAME}`, 'create')).close();
 }
 
+const rowsInTable = async (db) => (await db.table('t').scan().toArray()).map((row) => row.rowText);
+
 /** Returns each row once, because the successor repeats a put that was not acknowledged. */
 async function rowsInFeed(db) {
   const rows = new Set();
@@ -94,11 +96,7 @@ test.each(CASES)('a late operation does no harm: %o', async ({ feed, restarts, f
     await machine.kill();
 
     await using db = await reopen();
-    const found = await db.table('t').scan().toArray();
-    expect(
-      found.map(({ rowText }) => rowText),
-      label,
-    ).toEqual(rows.toSorted());
+    expect(await rowsInTable(db), label).toEqual(rows.toSorted());
     if (feed) expect(await rowsInFeed(db), label).toEqual(rows);
   }
 });
@@ -129,5 +127,41 @@ test('a segment stays archived if the late removal falls into its release', asyn
     await fill(db, rows, 8);
     await db.admin.flush('t');
     return expect(await rowsInFeed(db)).toEqual(rows);
+  }
+});
+
+/** Opens the store, cuts the power at operation number `at`, and returns whether there was one. */
+async function crashInOpen(machine, at) {
+  let count = 0;
+  let crash: Promise<void> | undefined;
+  machine.disk.failWhen = () => {
+    if (count++ === at) crash = machine.crash({ keepUnsynced: 0.5 });
+    return null;
+  };
+  await machine.open(DIR, WITH_FEED).catch((error) => {
+    if (crash === undefined) throw error;
+  });
+  await crash;
+  return crash !== undefined;
+}
+
+test.each([1, 2])('a power cut in takeover %i loses no row and no change', async (takeovers) => {
+  for (let at = 0; ; at++) {
+    const machine = new TestMachine({ seed: at });
+    const rows = [];
+    for (let i = 0; i < takeovers; i++) {
+      const holder = await machine.open(DIR, WITH_FEED);
+      if (i === 0) await holder.admin.createTable({ name: 't', families: ['f'] });
+      await fill(holder, rows, 8);
+      await displace(machine);
+    }
+    const hasCrashed = await crashInOpen(machine, at);
+    await machine.kill();
+
+    await using db = await machine.open(DIR, WITH_FEED);
+    await fill(db, rows, 8);
+    expect(await rowsInTable(db), `operation ${at}`).toEqual(rows.toSorted());
+    expect(await rowsInFeed(db), `operation ${at}`).toEqual(rows);
+    if (!hasCrashed) return expect(at).toBeGreaterThan(20);
   }
 });

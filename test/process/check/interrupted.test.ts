@@ -1,10 +1,10 @@
 /** A repair that is stopped at any I/O, by a kill or a loss of power, hides no loss. */
 import { expect, test } from 'vitest';
-import type { SimEnv } from '../../../src/io/index.ts';
+import { type SimEnv, simEnv } from '../../../src/io/index.ts';
 import { readManifest } from '../../../src/manifest/index.ts';
 import { session } from '../../support/machine.ts';
 import { findings, keysIn, killedStore, loseManifest, offsetOf } from '../../support/sim_check.ts';
-import { repair, unreported } from '../../support/sim_check.ts';
+import { fill, repair, unreported } from '../../support/sim_check.ts';
 
 type Store = Awaited<ReturnType<typeof killedStore>>;
 
@@ -54,6 +54,37 @@ test.each(Object.keys(HARMS))('%s', { timeout: 300_000 }, async (harm) => {
     expect(await unreported(env, store.tsos, losses)).toEqual([]);
     const incremental = session(env, (db) => db.backups.create('/backups', { incremental: true }));
     await expect(incremental).rejects.toThrow('full');
+  }
+});
+
+test('the whole WAL: the feed has a gap and then the new commits', async () => {
+  const options = { logSegmentBytes: 65_536, oracle: { enable_feature_binlog: true } };
+  const damaged = simEnv({ seed: 1 });
+  const load = async (db) => {
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    const [first] = (await fill(db, 0, 400)).values();
+    await db.admin.flush();
+    return first;
+  };
+  const from = await session(damaged, load, options);
+  await damaged.drive(damaged.fs.remove('/db/wal'));
+  await damaged.drive(damaged.fs.syncFolder('/db'));
+  const putAndReadFeed = async (db) => {
+    await fill(db, 400, 401);
+    const kinds = [];
+    for await (const { kind } of db.changes({ from })) kinds.push(kind);
+    return kinds;
+  };
+
+  for (let count = 1; ; count++) {
+    const stopped = damaged.kill();
+    if (await endsWithin(stopped, count)) return expect(count).toBeGreaterThan(20);
+    const env = count % 2 === 0 ? stopped.kill() : stopped.crash({ keepUnsynced: 0.5 });
+    await repair(env);
+    expect(await findings(env), `${count}`).toEqual([]);
+    const kinds = await session(env, putAndReadFeed, options);
+    expect(kinds, `${count}`).toEqual(['gap', 'commit', 'watermark']);
+    expect(await keysIn(env), `${count}`).toHaveLength(401);
   }
 });
 

@@ -1,9 +1,9 @@
 /** The status reports a damaged store file, whichever of its blocks a read finds damaged. */
-import { readFileSync, readdirSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { open } from '../../../src/index.ts';
-import { flip } from '../../support/check.ts';
+import { filesIn, flip } from '../../support/check.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
 /** Returns the folder of a store whose only file has a flipped bit in the block with this magic. */
@@ -14,9 +14,8 @@ async function damagedStore(BLOOMFILTER, magic) {
   await db.table('t').put('r', { 'f:q': 'v' });
   await db.admin.flush('t');
   await db.close();
-  const [file] = readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name))
+  const [file] = filesIn(folder)
+    .map((name) => join(folder, name))
     .filter((path) => readFileSync(path).includes(magic));
   const headerBytes = 33;
   flip(file, readFileSync(file).indexOf(magic) + headerBytes);
