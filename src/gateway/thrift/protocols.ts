@@ -55,6 +55,7 @@ interface PackageWriter {
 
 /** The writing half of a protocol. */
 export interface Writer extends PackageWriter {
+  readonly isBinary: boolean;
   /** Writes the length of a byte string. The caller then copies its bytes to `trans`. */
   writeLength(length: number): void;
   /** Writes a 64-bit integer given as two halves. */
@@ -117,6 +118,8 @@ export async function loadProtocols(): Promise<Protocols> {
 
 function binaryWriter(Base: WriterClass): Protocol['Writer'] {
   return class extends Base {
+    readonly isBinary = true;
+
     override writeByte(value: number): void {
       this.trans.writeByte(value);
     }
@@ -147,6 +150,8 @@ function binaryWriter(Base: WriterClass): Protocol['Writer'] {
 
 function compactWriter(Base: WriterClass): Protocol['Writer'] {
   return class extends Base {
+    readonly isBinary = false;
+
     override writeByte(value: number): void {
       this.trans.writeByte(value);
     }

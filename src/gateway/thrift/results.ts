@@ -9,6 +9,7 @@
  */
 import { TIMESTAMP_FROM_KEY_END, TIMESTAMP_SIZE, u32 } from '../../cell/index.ts';
 import type { Result } from '../../model/index.ts';
+import { writeBinaryRows } from './binary_rows.ts';
 import { COLON, Cells } from './cells.ts';
 import { list, written } from './codecs.ts';
 import type { Codec } from './codecs.ts';
@@ -87,8 +88,13 @@ export const CELL_LIST: Codec<never, Result | null> = written(T_LIST, (writer, r
 const rowList = (sortsColumns: boolean): Codec<unknown, readonly Result[]> =>
   list(written(T_STRUCT, (writer, result: Result) => writeRow(writer, result, sortsColumns)));
 
+const MAPPED_ROW_LIST = rowList(false);
+
 /** Thrift 1: a list of TRowResult, with the columns in a map. */
-export const ROW_LIST: Codec<unknown, readonly Result[]> = rowList(false);
+export const ROW_LIST: Codec<unknown, readonly Result[]> = written(T_LIST, (writer, results) => {
+  if (writer.isBinary) writeBinaryRows(writer, results);
+  else MAPPED_ROW_LIST.write(writer, results);
+});
 /** The same with the columns in a list. */
 export const SORTED_ROW_LIST: Codec<unknown, readonly Result[]> = rowList(true);
 

@@ -195,7 +195,7 @@ test('calls are counted by their method, never by text of the client', async () 
   ]);
 });
 
-test('rows of any shape are the same in the binary and the compact protocol', async () => {
+test('rows of any shape are the same on the binary fast path as in the compact protocol', async () => {
   await using s = await served();
   await s.server.connection.admin.createTable({ name: 'u', families: ['f', 'family_name'] });
   using compact = new ThriftClient(s.server.addresses.thrift!, {
