@@ -461,7 +461,8 @@ export interface FailedOperation {
 
 /** The outcome of one entry of `checkAndMutateAll`. Test `ok` first. */
 export type CheckAndMutateOutcome =
-  ({ readonly ok: true } & CheckAndMutateResult) | FailedOperation;
+  | ({ readonly ok: true } & CheckAndMutateResult)
+  | FailedOperation;
 
 /**
  * The outcome of one operation of a batch. Test `ok` first. `tso` is that of a write's commit, and

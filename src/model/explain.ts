@@ -4,7 +4,8 @@ import type { ReadOptions, ScanOptions } from './requests.ts';
 
 /** The read to explain, as `get` and `scan` take it. */
 export type ExplainTarget =
-  { readonly get: Bytes; readonly options?: ReadOptions } | { readonly scan: ScanOptions };
+  | { readonly get: Bytes; readonly options?: ReadOptions }
+  | { readonly scan: ScanOptions };
 
 /** Why a region was skipped: it is outside the key range, or the limit was reached before it. */
 export type RegionRuledOut = 'key range' | 'limit';

@@ -23,7 +23,10 @@ export const MUTATE_INCREMENT = 1;
 export const MUTATE_PUT = 2;
 export const MUTATE_DELETE = 3;
 export type MutateType =
-  typeof MUTATE_APPEND | typeof MUTATE_INCREMENT | typeof MUTATE_PUT | typeof MUTATE_DELETE;
+  | typeof MUTATE_APPEND
+  | typeof MUTATE_INCREMENT
+  | typeof MUTATE_PUT
+  | typeof MUTATE_DELETE;
 
 /** The bytes of a commit's label. On disk: a WAL record has room for no more. */
 export const LABEL_BYTES_MAX = 300;

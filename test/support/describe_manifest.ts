@@ -12,7 +12,12 @@ import { type AnyEdit, COLLECTION_NAMES, ManifestState } from '../../src/manifes
 
 /** TSOs and other 64-bit values as decimal text, bytes as `toStringBinary` shows them. */
 export type Described =
-  null | boolean | number | string | readonly Described[] | { readonly [name: string]: Described };
+  | null
+  | boolean
+  | number
+  | string
+  | readonly Described[]
+  | { readonly [name: string]: Described };
 
 export interface DescribedManifestRecord {
   readonly offset: number;

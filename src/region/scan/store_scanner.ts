@@ -53,7 +53,10 @@ export const ROW_PAUSE = 2;
 /** The filter wants nothing more of the store. */
 export const ROW_END_OF_SCAN = 3;
 export type RowState =
-  typeof ROW_DONE | typeof ROW_WAIT | typeof ROW_PAUSE | typeof ROW_END_OF_SCAN;
+  | typeof ROW_DONE
+  | typeof ROW_WAIT
+  | typeof ROW_PAUSE
+  | typeof ROW_END_OF_SCAN;
 
 /** How far `next` is tried before a seek: a seek costs as much as about this many steps. */
 const STEPS_MAX = 8;

@@ -324,7 +324,8 @@ type EncodableValue<T> = T extends `${infer Item}[]`
 /** A message as it is read: an absent field is undefined, or empty if it is repeated. */
 export type Decoded<N extends MessageName> = {
   readonly [F in keyof Messages[N]]:
-    DecodedValue<TypeOf<N, F>> | (TypeOf<N, F> extends `${string}[]` ? never : undefined);
+    | DecodedValue<TypeOf<N, F>>
+    | (TypeOf<N, F> extends `${string}[]` ? never : undefined);
 };
 
 /** A message to write: null and undefined leave a field out. */

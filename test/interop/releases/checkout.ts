@@ -16,7 +16,7 @@ const RUNS_MANUAL = /\/(readme|examples\.slow|docs_examples)\.test\.ts$/;
 /** Fills `dir` anew, and returns the paths of the test files that import only the public API. */
 export function checkOut(release: Release, dir: string): string[] {
   const commit = release === '0.1.0' ? 'c8962ba' : release.replace(/^\d+\./, 'v$&');
-  const paths = ['test', 'docs', 'examples', 'data', 'scripts', 'README.md'];
+  const paths = ['test', 'docs', 'examples', 'data', 'scripts', 'README.md', 'tsconfig.json'];
   const input = execFileSync('git', ['archive', commit, ...paths], { cwd: ROOT, maxBuffer: 1e9 });
   fs.emptyDirSync(dir);
   execFileSync('tar', ['-x', '-C', dir], { input });

@@ -2,7 +2,14 @@
 import type { FsFault, FsOp, FsOpKind, SeededRandom, SimEnv } from '../../../src/io/index.ts';
 
 export type FaultKind =
-  'diskFull' | 'logSync' | 'logWrite' | 'metadata' | 'manifest' | 'data' | 'read' | 'dataRead';
+  | 'diskFull'
+  | 'logSync'
+  | 'logWrite'
+  | 'metadata'
+  | 'manifest'
+  | 'data'
+  | 'read'
+  | 'dataRead';
 
 interface FaultPlan {
   readonly kind: FaultKind;

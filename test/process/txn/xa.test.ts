@@ -12,7 +12,14 @@ import { startServer } from '../../../src/server/index.ts';
 import { xaExceptionOf } from '../../../src/txn/xa.ts';
 
 type State =
-  'none' | 'ACTIVE' | 'IDLE' | 'PREPARED' | 'COMMITTED' | 'ABORTED' | 'TIMED OUT' | 'RDONLY';
+  | 'none'
+  | 'ACTIVE'
+  | 'IDLE'
+  | 'PREPARED'
+  | 'COMMITTED'
+  | 'ABORTED'
+  | 'TIMED OUT'
+  | 'RDONLY';
 
 const STATES: readonly State[] = [
   'none',

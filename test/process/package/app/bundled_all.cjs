@@ -1,4 +1,5 @@
 // An application for esbuild that uses the server, every codec and Level.
+'use strict';
 const cellar = require('cellardb');
 const { CellarLevel } = require('cellardb/level');
 const { inFolder, runCodecs, runServer } = require('./scenario.cjs');

@@ -1,4 +1,5 @@
 // As with `fakeTimers: { enableGlobally: true }`: the timers are fake before the library loads.
+'use strict';
 const { expect, jest: runner, test } = require('@jest/globals');
 const { inFolder, runStore } = require('./scenario.cjs');
 

@@ -1,3 +1,4 @@
+'use strict';
 const { expect, jest: runner, test } = require('@jest/globals');
 const { register } = require('./scenario.cjs');
 

@@ -1,4 +1,5 @@
 // Prints the parts of the library that are loaded after each step.
+'use strict';
 const path = require('node:path');
 const { open, prefixFilter, startServer } = require('cellardb');
 

@@ -1,4 +1,5 @@
 // What an application does with the installed package. Every runner in this folder goes through it.
+'use strict';
 const { mkdtempSync, rmSync } = require('node:fs');
 const { connect } = require('node:net');
 const { tmpdir } = require('node:os');
