@@ -83,7 +83,8 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
     expect((await run('env', args)).out).toContain('1 row(s)');
   });
 
-  test.each([
+  // Jest reports its own last timer as a leak if other runners starve it for a second.
+  test.sequential.each([
     { kind: 'CommonJS', flags: [], match: 'cjs', count: 8 },
     { kind: 'ES modules', flags: ['--experimental-vm-modules'], match: 'mjs', count: 6 },
   ])('works in Jest with $kind', async ({ flags, match, count }) => {
