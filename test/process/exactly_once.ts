@@ -121,7 +121,7 @@ export class ServerProcess {
   /** Serves the folder at any port. */
   static async start(dir: string, dies: ServerDeath | null = null): Promise<ServerProcess> {
     const [verb, point] = dies ?? ['none', 'none'];
-    const child = fork(SERVER, [path.join(DIST, 'index.js'), dir, verb, point], {
+    const child = fork(SERVER, [path.join(DIST, 'bundle/library.js'), dir, verb, point], {
       execArgv: [],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
