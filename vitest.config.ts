@@ -10,9 +10,6 @@ const V8_FLAGS = [
   ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=500000'] : []),
 ];
 
-/** The workers fill all cores, so the collector's helper threads only add work. */
-const GC_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=32', '--max-semi-space-size=32'];
-
 export default defineConfig({
   plugins: [bindImports()],
   test: {
@@ -21,7 +18,7 @@ export default defineConfig({
     dir: 'test',
     // Threads take no V8 flags, and a thread that starts a process copies the page tables of all.
     pool: 'forks',
-    execArgv: [...V8_FLAGS, ...GC_FLAGS],
+    execArgv: V8_FLAGS,
     // Node 20 parses these certificates at each start, which triples its time. Only npm needs them.
     env: { NODE_EXTRA_CA_CERTS: '', CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' },
     // The test files of a worker share their modules and compiled code, so `vi.mock` is unreliable.
