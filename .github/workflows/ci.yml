@@ -35,7 +35,8 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
-      - run: npx vitest run test/process/stored_data
+      - run: npx vitest run test/process/stored_data test/process/engine/ test/process/feed/ test/process/hfile/
+      - run: npx vitest run --dir test/model backup/ engine/ feed/ txn/
 
   # The gate on a push or pull request, and the full run on request.
   suites:
