@@ -4,8 +4,15 @@ import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import type { Connection, ScanOptions } from '../../src/index.ts';
 
-/** The releases that git can check out. */
-export const PUBLISHED = ['0.1.0', 'bb5429d', 'f2c2e52f', '38d85fbc'];
+/** The commit of each published release, by the name of its fixtures. */
+export const COMMITS = {
+  '0.1.0': 'c8962ba',
+  bb5429d: 'bb5429d',
+  f2c2e52f: 'f2c2e52f',
+  '38d85fbc': '38d85fbc',
+  '0.4.0': 'bfd7c640',
+};
+export const PUBLISHED = Object.keys(COMMITS);
 const RECORDED = readdirSync(import.meta.dirname).flatMap(
   (name) => /^data-(.+)\.json\.gz$/.exec(name)?.[1] ?? [],
 );

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import fs from 'fs-extra';
 import ts from 'typescript';
-import type { Release } from '../../release/fixture.ts';
+import { COMMITS, type Release } from '../../release/fixture.ts';
 import { CORRECTIONS, NOT_PROGRAMS, NOT_PROGRAM_TESTS } from './exceptions.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
@@ -15,7 +15,7 @@ const RUNS_MANUAL = /\/(readme|examples\.slow|docs_examples)\.test\.ts$/;
 
 /** Fills `dir` anew, and returns the paths of the test files that import only the public API. */
 export function checkOut(release: Release, dir: string): string[] {
-  const commit = release === '0.1.0' ? 'c8962ba' : release.replace(/^\d+\./, 'v$&');
+  const commit = COMMITS[release];
   const paths = ['test', 'docs', 'examples', 'data', 'scripts', 'README.md', 'tsconfig.json'];
   const input = execFileSync('git', ['archive', commit, ...paths], { cwd: ROOT, maxBuffer: 1e9 });
   fs.emptyDirSync(dir);

@@ -5,11 +5,12 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { COMMITS } from '../../release/fixture.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 /** c8962ba has no client, and bb5429d has no shared folders. */
-const RELEASES = ['bb5429d', 'f2c2e52f', '38d85fbc'];
+const RELEASES = Object.values(COMMITS).slice(1);
 const ONE = { 'f:n': 1n };
 const require = createRequire(import.meta.url);
 const home = mkdtempSync(path.join(tmpdir(), 'cellar-releases-'));
