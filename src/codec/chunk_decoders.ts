@@ -11,24 +11,23 @@
  */
 import { wordsOf } from '../cell/index.ts';
 import { check } from './format_error.ts';
+import { decodeSnappyInWasm } from './snappy_wasm.ts';
 
 /** Up to here, four bytes at a time are quicker than a native copy. */
 const WORDS_MAX = 128;
-/** The longest Snappy element whose tag holds its length. */
-const SHORT_MAX = 64;
 
 /** The output of a decoder. Its caller checks that lengths and offsets lie within the buffers. */
 class Output {
   readonly bytes: Uint8Array;
-  readonly words: DataView;
+  readonly #words: DataView;
   readonly #input: Uint8Array;
-  readonly inputWords: DataView;
+  readonly #inputWords: DataView;
 
-  constructor(input: Uint8Array, size: number, into: Uint8Array | undefined) {
-    this.bytes = into?.subarray(0, size) ?? new Uint8Array(size);
-    this.words = wordsOf(this.bytes);
+  constructor(input: Uint8Array, bytes: Uint8Array) {
+    this.bytes = bytes;
+    this.#words = wordsOf(this.bytes);
     this.#input = input;
-    this.inputWords = wordsOf(input);
+    this.#inputWords = wordsOf(input);
   }
 
   /** Copies input. Whole words may write up to three bytes too many, which later output replaces. */
@@ -40,14 +39,14 @@ class Output {
       at + length + 3 > this.bytes.length
     ) {
       this.bytes.set(input.subarray(from, from + length), at);
-    } else copyFours(this.inputWords, from, this.words, at, length);
+    } else copyFours(this.#inputWords, from, this.#words, at, length);
   }
 
   /** Repeats earlier output; the ranges may overlap. */
   repeat(at: number, offset: number, length: number): void {
     const { bytes } = this;
     if (offset >= 4 && at + length + 3 <= bytes.length) {
-      copyFours(this.words, at - offset, this.words, at, length);
+      copyFours(this.#words, at - offset, this.#words, at, length);
     } else for (let i = 0; i < length; i++) bytes[at + i] = bytes[at - offset + i]!;
   }
 }
@@ -56,23 +55,11 @@ function copyFours(from: DataView, fromAt: number, to: DataView, at: number, len
   for (let i = 0; i < length; i += 4) to.setInt32(at + i, from.getInt32(fromAt + i, true), true);
 }
 
-/** As `copyFours`, but writes up to 15 bytes too many. */
-function copySixteens(
-  from: DataView,
-  fromAt: number,
-  to: DataView,
-  at: number,
-  length: number,
-): void {
-  for (let i = 0; i < length; i += 16) {
-    to.setInt32(at + i, from.getInt32(fromAt + i, true), true);
-    to.setInt32(at + i + 4, from.getInt32(fromAt + i + 4, true), true);
-    to.setInt32(at + i + 8, from.getInt32(fromAt + i + 8, true), true);
-    to.setInt32(at + i + 12, from.getInt32(fromAt + i + 12, true), true);
-  }
+function roomFor(size: number, into: Uint8Array | undefined): Uint8Array {
+  return into?.length === size ? into : (into?.subarray(0, size) ?? new Uint8Array(size));
 }
 
-/** The bytes of a raw snappy chunk, at most `sizeMax`. Throws FormatFault. */
+/** Returns the bytes of a raw snappy chunk, at most `sizeMax`. Throws FormatFault. */
 export function decodeSnappy(input: Uint8Array, sizeMax: number, into?: Uint8Array): Uint8Array {
   let at = 0;
   let size = 0;
@@ -83,30 +70,19 @@ export function decodeSnappy(input: Uint8Array, sizeMax: number, into?: Uint8Arr
     if (byte < 0x80) break;
   }
   check(size <= sizeMax, 'a snappy chunk is longer than its block');
-  const out = new Output(input, size, into);
+  const output = roomFor(size, into);
+  // The slower decoder also says what is wrong with a damaged chunk.
+  if (!decodeSnappyInWasm(input, at, output)) decodeSnappyInScript(input, at, output);
+  return output;
+}
+
+/** Fills `output` from the elements that begin at `from` of `input`. Throws FormatFault. */
+export function decodeSnappyInScript(input: Uint8Array, from: number, output: Uint8Array): void {
+  const out = new Output(input, output);
+  const size = output.length;
+  let at = from;
   let filled = 0;
-  const { words, inputWords } = out;
-  const inputEnd = input.length - SHORT_MAX - 1;
-  const outputEnd = size - SHORT_MAX;
   while (at < input.length) {
-    // Short elements away from the ends need no checks of length, and no loop to mispredict.
-    while (at < inputEnd && filled < outputEnd) {
-      const head = inputWords.getInt32(at, true);
-      const kind = head & 3;
-      const length = kind === 1 ? ((head >> 2) & 7) + 4 : ((head >> 2) & 63) + 1;
-      if (kind === 0) {
-        if (length > 60) break;
-        copySixteens(inputWords, at + 1, words, filled, length);
-        at += 1 + length;
-      } else {
-        const offset =
-          kind === 1 ? ((head >> 8) & 0xff) | ((head & 0xe0) << 3) : (head >> 8) & 0xffff;
-        if (kind === 3 || offset < 4 || offset > filled) break;
-        copySixteens(words, filled - offset, words, filled, length);
-        at += 1 + kind;
-      }
-      filled += length;
-    }
     const tag = input[at++]!;
     const kind = tag & 3;
     if (kind === 0) {
@@ -137,7 +113,6 @@ export function decodeSnappy(input: Uint8Array, sizeMax: number, into?: Uint8Arr
     filled += length;
   }
   check(filled === size, 'a snappy chunk ends early');
-  return out.bytes;
 }
 
 function littleEndian(input: Uint8Array, at: number, bytes: number): number {
@@ -148,7 +123,7 @@ function littleEndian(input: Uint8Array, at: number, bytes: number): number {
 
 /** The bytes of a raw LZ4 block, at most `sizeMax`. Throws FormatFault. */
 export function decodeLz4(input: Uint8Array, sizeMax: number, into?: Uint8Array): Uint8Array {
-  const out = new Output(input, sizeMax, into);
+  const out = new Output(input, roomFor(sizeMax, into));
   let at = 0;
   let filled = 0;
   while (at < input.length) {

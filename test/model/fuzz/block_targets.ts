@@ -14,6 +14,7 @@ import {
 } from '../../../src/hfile/rows/row_block.ts';
 import { ROW_BLOCK_HEAD, RowBlockBuilder } from '../../../src/hfile/rows/row_block_builder.ts';
 import { keyOf, plainOf, viewOf } from '../../support/hfile.ts';
+import { decodeInBothWays } from '../../support/snappy.ts';
 import type { FuzzTarget } from './target.ts';
 
 const CHUNK_MAX = 1 << 16;
@@ -25,6 +26,8 @@ export const snappy: FuzzTarget = {
       snappyjs.compress(Buffer.from(Array.from({ length: 400 }, (_, i) => i ** 2 % period).join())),
     ),
   async run(input) {
+    const { inWasm, inScript } = decodeInBothWays(input);
+    assert.deepEqual(inWasm, inScript);
     let plain;
     try {
       plain = decodeSnappy(input, CHUNK_MAX, chunk);

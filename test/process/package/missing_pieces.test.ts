@@ -90,6 +90,12 @@ test('a folder is locked where links are refused, as on Android', () => {
   expect(run(scratchFolder(), body, { before, from: ROOT }).result).toBe(true);
 });
 
+test('Snappy is read without WebAssembly', () => {
+  const before = 'delete globalThis.WebAssembly';
+  const body = `await fill('SNAPPY'); await db.admin.flush('SNAPPY'); return count('SNAPPY')`;
+  expect(run(deploy(), body, { before })).toEqual({ result: ROWS, warnings: [] });
+});
+
 test('without the LZ4 codec, its tables are still read and written', () => {
   const folder = deploy();
   expect(run(folder, `await fill('LZ4')`).warnings).toEqual([]);
