@@ -84,6 +84,7 @@ export async function loadCodec(name: CompressionName): Promise<Codec | null> {
     case 'GZ':
       return gzipCodec;
     case 'SNAPPY':
+      return snappyCodec;
     case 'LZ4':
     case 'ZSTD':
       return framed(name, await loadChunkCodec(name));
@@ -118,7 +119,10 @@ function describeMissing(name: ChunkCodecName, cause: unknown): string {
  * package to be imported.
  */
 export class Codecs {
-  readonly #loaded: Map<CompressionName, Codec | null> = new Map();
+  readonly #loaded: Map<CompressionName, Codec | null> = new Map([
+    ['GZ', gzipCodec],
+    ['SNAPPY', snappyCodec],
+  ]);
 
   /** Returns a codec that was loaded; null for NONE, undefined if it needs `load`. */
   loaded(name: CompressionName): Codec | null | undefined {
@@ -237,8 +241,11 @@ function decompressFramed(chunks: ChunkCodec, data: Uint8Array, plain: Uint8Arra
   return plain;
 }
 
+const SNAPPY_CHUNKS: ChunkCodec = { compress: encodeSnappy, decompress: decodeSnappy };
+const snappyCodec: Codec = framed('SNAPPY', SNAPPY_CHUNKS);
+
 function snappyChunks(): Promise<ChunkCodec> {
-  return Promise.resolve({ compress: encodeSnappy, decompress: decodeSnappy });
+  return Promise.resolve(SNAPPY_CHUNKS);
 }
 
 /** The library puts the uncompressed length in front of its block: 4 bytes, little-endian. */

@@ -53,11 +53,17 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   busyTimeoutMs: ['int', 'ms', 'how long a write waits for memory'],
   asyncSyncMs: ['int', 'ms', 'longest time for which a logged commit stays unsynced'],
   blockingSync: ['bool', '', 'let open, close and a single writer block the thread'],
-  blockingReads: ['bool', '', 'let getSync block the thread to read the disk'],
+  blockingReads: [
+    'bool',
+    '',
+    'let getSync read the disk; by default if the block cache has its default size',
+  ],
   salvage: ['bool', '', 'skip damaged parts of the log instead of refusing to open'],
   tsoFloor: ['text', '', "repair the oracle's state; new TSOs start above this one"],
   mustExist: ['bool', '', 'fail if the folder holds no store'],
 };
+/** Their defaults depend on the machine or on other options. */
+const DERIVED: ReadonlySet<NamedOption> = new Set(['blockCacheBytes', 'blockingReads']);
 const KEPT: ReadonlySet<NamedOption> = new Set(['historyRetentionMs', 'historyBytesMax']);
 
 const FACTORS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
@@ -79,7 +85,7 @@ function describeOptions(): OptionDescription[] {
       option,
       type,
       unit,
-      default: option === 'blockCacheBytes' ? null : plain(defaults[option]),
+      default: DERIVED.has(option) ? null : plain(defaults[option]),
       changeable: false,
       kept,
       what,

@@ -81,7 +81,10 @@ export interface OpenOptions {
    * short file operations of open and close, while the disk is fast. Default true.
    */
   readonly blockingSync?: boolean;
-  /** Lets `getSync` block the thread to read the disk, where it would throw NotInMemoryException. Default false. */
+  /**
+   * Whether `getSync` blocks the thread to read the disk, or else throws NotInMemoryException. By
+   * default it does unless `blockCacheBytes` is given.
+   */
   readonly blockingReads?: boolean;
   /** Skips damaged parts of the WAL instead of refusing to open. The logger gets what was lost. */
   readonly salvage?: boolean;
@@ -171,6 +174,8 @@ export interface Settings {
   readonly asyncSyncMs: number;
   readonly blockingSync: boolean;
   readonly blockingReads: boolean;
+  /** The program has asked for blocking reads, so it may never yield to an import. */
+  readonly preloadsReaders: boolean;
   readonly salvage: boolean;
   /** If null, a lost oracle state is an error. */
   readonly tsoFloor: bigint | null;
@@ -189,12 +194,15 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     );
   }
   const memstoreBytes = bytesOf('memstoreBytes', options.memstoreBytes, MEMSTORE_BYTES);
+  const hasDefaultCache = options.blockCacheBytes === undefined;
+  const blockingReads = flagOf('blockingReads', options.blockingReads, hasDefaultCache);
   return {
     durability,
     memstoreBytes,
     regionMemstoreBytes: bytesOf('regionMemstoreBytes', options.regionMemstoreBytes, memstoreBytes),
     oversizedCommits: flagOf('oversizedCommits', options.oversizedCommits, false),
-    cachesOnDemand: options.blockCacheBytes === undefined && memoryBytes !== undefined,
+    // A `getSync` that may not read files relies on the cache to keep what `get` has read.
+    cachesOnDemand: hasDefaultCache && blockingReads && memoryBytes !== undefined,
     blockCacheBytes: countOf(
       'blockCacheBytes',
       options.blockCacheBytes,
@@ -226,7 +234,8 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     logSegmentBytes: countOf('logSegmentBytes', options.logSegmentBytes, 16 * MEBIBYTE, 64 * 1024),
     asyncSyncMs: countOf('asyncSyncMs', options.asyncSyncMs, 200, 1),
     blockingSync: flagOf('blockingSync', options.blockingSync, true),
-    blockingReads: flagOf('blockingReads', options.blockingReads, false),
+    blockingReads,
+    preloadsReaders: options.blockingReads === true,
     salvage: flagOf('salvage', options.salvage, false),
     tsoFloor: floorOf(options.tsoFloor),
     mustExist: flagOf('mustExist', options.mustExist, false),

@@ -159,7 +159,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       random: (below) => this.env.random.int(below),
       memstoreBytes: this.settings.memstoreBytes,
       // A program may count on `getSync` for rows that it has read, and that fit the cache.
-      mayBlock: () => this.settings.blockingReads || this.files.cache.demand?.hasDeclined === true,
+      mayBlock: () => this.settings.blockingReads,
     });
     this.rows = new RowWriter({
       env: this.env,

@@ -251,9 +251,8 @@ export interface Table extends PortableTable {
   /** Returns the row's visible cells, or null if it has none. */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   /**
-   * Returns the same as `get`, without a promise. If the row is not in memory it throws
-   * NotInMemoryException or, in a store opened with `blockingReads`, blocks the thread while it
-   * reads the disk.
+   * Returns the same as `get`, without a promise. If the row is not in memory it blocks the thread
+   * while it reads the disk or, if the store's `blockingReads` is off, throws NotInMemoryException.
    */
   getSync(row: Bytes, options?: ReadOptions): Result | null;
   /**

@@ -241,6 +241,8 @@ async function recover(opened: Opened): Promise<RegionServer> {
   const catalog = new Catalog();
   await forgetUnsynced(manifest, logger);
   catalog.load({ manifest, files, settings });
+  for (const { families } of catalog.tables())
+    for (const one of families) await files.loadCodec(one);
   // The oracle starts after the replay, and until then no leap of the clock can be recognized.
   const nonces = new Nonces(() => (engine.current?.oracle ?? env.clock).nowMs());
   nonces.restore(manifest.all('nonces'));

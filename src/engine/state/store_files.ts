@@ -110,12 +110,11 @@ export class StoreFiles {
     readonly settings: {
       readonly blockCacheBytes: number;
       readonly cachesOnDemand: boolean;
-      readonly blockingReads: boolean;
+      readonly preloadsReaders: boolean;
     };
   }): Promise<StoreFiles> {
     const codecs = new Codecs();
-    // A blocking read cannot wait for a package to be imported.
-    if (deps.settings.blockingReads) await codecs.loadAll();
+    if (deps.settings.preloadsReaders) await codecs.loadAll();
     const warming = new WarmingBudget((deps.env.memoryBytes ?? 0) / 4);
     const context: FileContext = {
       fs: deps.env.fs,
@@ -126,7 +125,8 @@ export class StoreFiles {
       readerOptions: { checksums: { ...javascriptChecksums }, codecs, warming },
     };
     const files = new StoreFiles({ ...deps, context });
-    if (deps.settings.blockingReads || deps.manifest.size('file') > 0) await files.#loadChecksums();
+    if (deps.settings.preloadsReaders || deps.manifest.size('file') > 0)
+      await files.#loadChecksums();
     return files;
   }
 
@@ -139,6 +139,14 @@ export class StoreFiles {
     return (this.#loadingChecksums ??= loadChecksums().then((loaded) => {
       Object.assign(this.#context.readerOptions.checksums!, loaded);
     }));
+  }
+
+  /**
+   * Loads the codec of a family's files, because a blocking read cannot wait for an import. The first
+   * read or write reports a codec that is missing.
+   */
+  async loadCodec({ settings }: FamilyState): Promise<void> {
+    await this.#context.readerOptions.codecs!.load(settings.compression).catch(() => undefined);
   }
 
   /** Sets the listener that is called, within a read, when a file `wantsRewrite`. */
@@ -282,6 +290,7 @@ export class StoreFiles {
     const { table, region, family } = where;
     const folder = this.#layout.family(table.name, region.encodedName, family.settings.name);
     await this.#ensureFolder(folder);
+    await this.loadCodec(family);
     const name = Buffer.from(this.#env.random.bytes(16)).toString('hex');
     return { path: `${folder}/${name}`, historyPath: `${folder}/${name}.history` };
   }

@@ -17,8 +17,6 @@ export const POOLED_READ_WEIGHT = 4;
 export class CacheDemand {
   /** Whether the cache may use its whole budget. */
   isHigh = false;
-  /** Whether a block was left out although the budget had room for it. */
-  hasDeclined = false;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #windowEndMs = 0;
   #missedBytes = 0;
@@ -37,8 +35,6 @@ export class CacheDemand {
     }
     this.#missedBytes += missedBytes;
     this.isHigh = this.#missedBytes > MISSED_BYTES_MAX;
-    if (this.isHigh || cachedBytes < MODEST_CACHE_BYTES) return true;
-    this.hasDeclined = true;
-    return false;
+    return this.isHigh || cachedBytes < MODEST_CACHE_BYTES;
   }
 }

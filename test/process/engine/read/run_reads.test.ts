@@ -187,11 +187,31 @@ test.each<[object, number]>([
   },
 );
 
-test('getSync reads no unopened file by default', async () => {
-  const store = await openStore({}, {});
+test.each([
+  { options: {}, reads: true },
+  { options: { blockingReads: false }, reads: false },
+  { options: { blockCacheBytes: 2 ** 26 }, reads: false },
+  { options: { blockCacheBytes: 2 ** 26, blockingReads: true }, reads: true },
+])('the options $options alone decide whether getSync reads files', async ({ options, reads }) => {
+  const [dir, settings] = [realFolder(), { ...options, env: realEnv({ workersMax: 0 }) }];
+  const store = await openStore(settings, { COMPRESSION: 'ZSTD' }, dir);
+  const expectRule = (db) => {
+    const read = () => db.table('t').getSync('r').text('f:a');
+    if (reads) expect(read()).toBe('1');
+    else expect(read).toThrow(NotInMemoryException);
+  };
   await store.table('t').put('r', { 'f:a': '1' });
+  const rows = Array.from({ length: 100 }, (_, i) => `large${i}`);
+  for (const row of rows) await store.table('t').put(row, { 'g:a': Buffer.alloc(100_000) });
   await store.admin.flush('t');
-  expect(() => store.table('t').getSync('r')).toThrow(NotInMemoryException);
+  expectRule(store);
+  await store.close();
+  await using reopened = await openEngine(dir, settings);
+  expectRule(reopened);
+  const table = reopened.table('t');
+  for (const row of rows) await table.get(row, { families: ['g'] });
+  expectRule(reopened);
+  expect(rows.map((row) => table.getSync(row, { families: ['g'] }).rowText)).toEqual(rows);
 });
 
 test.each([
