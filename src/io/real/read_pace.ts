@@ -1,8 +1,8 @@
 /**
  * Decides whether a small read of a file is made in the calling thread. From the page cache it takes a
  * tenth of the way through Node's thread pool and back; from the disk it holds up everybody. Nobody can
- * ask which it will be, so the reads before tell. After a slow run of reads the pool takes over, for
- * longer each time. A single slow read proves little: the thread may just have lost its processor.
+ * ask which it will be, so the reads before tell. After two slow runs of reads in succession the pool
+ * takes over, for longer each time. One proves little: the thread may just have lost its processor.
  */
 
 /** A block of a store file, not a run of them. */
@@ -22,6 +22,7 @@ export class ReadPace {
   #nextRest = REST_MIN;
   #run = 0;
   #runMs = 0;
+  #wasSlow = false;
 
   /** Whether this read is made in the thread; then its time is `note`d. */
   isQuick(bytes: number): boolean {
@@ -37,8 +38,10 @@ export class ReadPace {
     this.#runMs += elapsedMs;
     if (++this.#run < RUN_MAX && this.#runMs < RUN_MS) return;
     const isSlow = this.#runMs > SLOW_MS * this.#run;
-    this.#restLeft = isSlow ? this.#nextRest : 1;
-    this.#nextRest = isSlow
+    const isDisk = isSlow && this.#wasSlow;
+    this.#wasSlow = isSlow;
+    this.#restLeft = isDisk ? this.#nextRest : 1;
+    this.#nextRest = isDisk
       ? Math.min(4 * this.#nextRest, REST_MAX)
       : Math.max(this.#nextRest / 2, REST_MIN);
     this.#run = this.#runMs = 0;
