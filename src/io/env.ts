@@ -177,6 +177,8 @@ export interface Job<Input, Output> {
   readonly input: Input;
   /** Of shared memory in the input that its owner gives up afterwards: a worker sees to it that it does not keep it alive. */
   readonly sharedBytes?: number;
+  /** The job takes less time than the start of a worker, and may hold the calling thread instead. */
+  readonly isBrief?: boolean;
   /**
    * Classes beyond io's own that come back from the worker as themselves, with their fields (those that are text,
    * numbers, booleans, bytes or null). Any other error comes back as `JobFailedException`.

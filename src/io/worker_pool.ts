@@ -102,7 +102,8 @@ export class WorkerPool implements Executor {
 
   /**
    * A worker that has had nothing to do for `idleMs` is stopped; the next job starts another.
-   * `fallback` runs each job for which no worker of this build can be started.
+   * `fallback` runs each job for which no worker of this build can be started, and brief jobs that
+   * find no idle worker.
    */
   constructor(workersMax: number, idleMs: number = IDLE_MS, fallback: Executor | null = null) {
     invariant(workersMax >= 1, 'a pool has at least one worker', workersMax);
@@ -117,6 +118,10 @@ export class WorkerPool implements Executor {
   }
 
   async run<Input, Output>(job: Job<Input, Output>): Promise<Output> {
+    const fallback = this.#fallback;
+    if (job.isBrief === true && fallback !== null && this.#idleWorker() === undefined) {
+      return fallback.run(job);
+    }
     const order: JobOrder = {
       id: this.#nextId++,
       module: builtModule(job.module),
@@ -124,7 +129,6 @@ export class WorkerPool implements Executor {
       input: job.input,
       sharedBytes: job.sharedBytes ?? 0,
     };
-    const fallback = this.#fallback;
     const runInline = fallback && (() => fallback.run(job));
     const output = await new Promise((resolve, reject) => {
       this.#queue.push({ order, runInline, errors: job.errors ?? {}, resolve, reject });
@@ -150,6 +154,10 @@ export class WorkerPool implements Executor {
     this.#ending.add(ended);
   }
 
+  #idleWorker(): PooledWorker | undefined {
+    return [...this.#workers].find((worker) => worker.job === null);
+  }
+
   #isBusy(): boolean {
     return this.#queue.length > 0 || [...this.#workers].some((worker) => worker.job !== null);
   }
@@ -160,7 +168,7 @@ export class WorkerPool implements Executor {
       if (!this.#isBusy()) for (const tell of this.#whenIdle.splice(0)) tell();
       return;
     }
-    let worker = [...this.#workers].find((other) => other.job === null);
+    let worker = this.#idleWorker();
     if (worker === undefined && this.#workers.size >= this.#workersMax) return;
     this.#queue.shift();
     try {

@@ -20,6 +20,11 @@ import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 
 const RETRY_MS = 1000;
+/**
+ * A close flushes up to this much of memstores on its own thread. A new worker would spend longer on
+ * its start and its compilation than this holds the event loop.
+ */
+const BRIEF_BYTES_MAX = 4 * 1024 * 1024;
 const NOTHING_WRITTEN: RewriteOutput = { file: null, history: null, cellsRead: 0 };
 
 export interface FlusherDependencies extends FileSwitchDependencies {
@@ -77,6 +82,9 @@ async function allOf<T>(works: readonly Promise<T>[]): Promise<T[]> {
 }
 
 const regionsOf = (places: readonly RegionPlace[]): Region[] => places.map(({ region }) => region);
+
+const heapBytesOf = (places: readonly RegionPlace[]): number =>
+  places.reduce((sum, { region }) => sum + region.memstoreHeapBytes, 0);
 
 export class Flusher {
   readonly #deps: FlusherDependencies;
@@ -192,7 +200,9 @@ export class Flusher {
     const { stores, flushedTso } =
       checkpoint === null ? this.#freeze(places) : await this.#freezeInInstall(places, checkpoint);
     await syncLog();
-    const switches = await this.#writeAll(stores.filter(({ memstores }) => memstores.length > 0));
+    const parts = stores.filter(({ memstores }) => memstores.length > 0);
+    const isBrief = control.kind === 'flushAtClose' && heapBytesOf(places) <= BRIEF_BYTES_MAX;
+    const switches = await this.#writeAll(parts, isBrief);
     const further = checkpoint?.plan.bind(null, flushedTso) ?? null;
     if ((await switchFiles(this.#deps, control, switches, further)) > 0) this.flushes++;
     this.#lastFailure = null;
@@ -220,10 +230,10 @@ export class Flusher {
   }
 
   /** Writes the stores in two parallel jobs. Waits for both before it throws. */
-  async #writeAll(parts: readonly Frozen[]): Promise<StoreSwitch[]> {
+  async #writeAll(parts: readonly Frozen[], isBrief: boolean): Promise<StoreSwitch[]> {
     const middle = Math.ceil(parts.length / 2);
     const halves = [parts.slice(0, middle), parts.slice(middle)].filter((half) => half.length > 0);
-    const outputs = (await allOf(halves.map((half) => this.#write(half, true)))).flat();
+    const outputs = (await allOf(halves.map((half) => this.#write(half, true, isBrief)))).flat();
     return outputs.map((output, i) => switchOf(parts[i]!, output, true));
   }
 
@@ -263,11 +273,15 @@ export class Flusher {
     return { stores, flushedTso };
   }
 
-  async #write(parts: readonly Frozen[], isSynced: boolean): Promise<RewriteOutput[]> {
+  async #write(
+    parts: readonly Frozen[],
+    isSynced: boolean,
+    isBrief = false,
+  ): Promise<RewriteOutput[]> {
     const { env, files } = this.#deps;
     const places = await allOf(parts.map(({ place }) => files.place(place)));
     const inputs = parts.map((part, i) => this.#inputOf(part, places[i]!, isSynced));
-    const outputs = await env.executor.run(rewriteEachJob(inputs));
+    const outputs = await env.executor.run({ ...rewriteEachJob(inputs), isBrief });
     if (isSynced) await allOf(inputs.map(({ outputPath }) => files.syncFolderOf(outputPath)));
     return outputs;
   }

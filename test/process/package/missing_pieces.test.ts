@@ -71,6 +71,22 @@ test.each([
   });
 });
 
+test.each([
+  { rows: 10, workers: 0 },
+  { rows: 100, workers: 1 },
+])('a close starts $workers workers to flush $rows rows of 100 kB', ({ rows, workers }) => {
+  const body = `let workers = 0;
+    process.on('worker', () => workers++);
+    const other = await cellar.open('other');
+    await other.admin.createTable({ name: 't', families: ['f'] });
+    for (let i = 0; i < ${rows}; i++) await other.table('t').put('r' + i, { 'f:q': value });
+    await other.close();
+    const reopened = await cellar.open('other');
+    const { length } = await reopened.admin.files('t');
+    return [workers, length, await reopened.table('t').count()]`;
+  expect(run(scratchFolder(), body, { from: ROOT }).result).toEqual([workers, 1, rows]);
+});
+
 test('writes and two-phase loads need no shared memory', () => {
   const body = `await fill('NONE');
     const txn = db.transaction({ label: 'l' });
