@@ -19,6 +19,7 @@ import type { Result } from '../model/result.ts';
 import { requireArray, requireObject } from '../model/values.ts';
 import { codecs, fieldTypeOf, type Codec } from '../model/records/codecs.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
+import { RecordEncoder } from '../model/records/record_encoder.ts';
 import { RowCodec } from '../model/records/row_codec.ts';
 import type { ColumnCodecs, RowOf, TypedOperation, TypedRow } from '../model/records/typed_api.ts';
 
@@ -27,6 +28,7 @@ const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'] as co
 /** Methods throw IllegalArgumentException for an argument, and RangeError for a stored row. */
 export class RecordSchema {
   readonly codec: RowCodec;
+  readonly encoder: RecordEncoder;
   readonly #codecOf: ReadonlyMap<string, Codec<unknown>>;
   readonly #key: OrderedKey<unknown> | undefined;
   readonly #allColumns: Pick<ReadOptions, 'columns'>;
@@ -43,6 +45,7 @@ export class RecordSchema {
       throw new IllegalArgumentException('The key of a typed table must come from orderedKey');
     }
     this.codec = new RowCodec(this.#codecOf, this.#prefix);
+    this.encoder = new RecordEncoder(this.#codecOf, this.#prefix);
     this.#key = key;
     this.#allColumns = { columns: this.codec.names };
   }
@@ -119,7 +122,7 @@ export class RecordSchema {
   replacing(record: object): Values {
     requireObject(record, 'Values of replace');
     if (Object.values(record).some((value) => value !== undefined))
-      return this.codec.encode(record);
+      return this.encoder.encode(record);
     if (isPlainObject(record) && Object.keys(record).length === 0) return {};
     throw new IllegalArgumentException('Values of replace have no columns: to delete all, pass {}');
   }
@@ -166,7 +169,7 @@ export class RecordSchema {
   readonly toOperation = (one: TypedOperation<ColumnCodecs, unknown>): Operation => {
     requireObject(one, 'An operation');
     if ('put' in one) {
-      const values = this.codec.encode(one.values);
+      const values = this.encoder.encode(one.values);
       return { ...one, put: this.row(one.put), values, options: one.options };
     }
     if ('replace' in one) {

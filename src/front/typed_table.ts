@@ -10,6 +10,7 @@ import type { Result } from '../model/result.ts';
 import type { TransactTable, WideTransaction } from '../model/transactions.ts';
 import { checkOptionNames, requireObject } from '../model/values.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
+import { RECORD_WRITERS } from '../model/records/record_encoder.ts';
 import { readPage } from './pages.ts';
 import { RecordSchema } from './record_schema.ts';
 import type {
@@ -48,7 +49,8 @@ function viewOf(table: TypedSource, schema: RecordSchema): unknown {
 
 /** Returns a typed table. `put` and `get` are not async, which would cost further promises. */
 export function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs, unknown> {
-  const { codec, toValues, toRow } = schema;
+  const { encoder, toValues, toRow } = schema;
+  const writeRecord = RECORD_WRITERS.get(table);
   const writable = (): Table => {
     if (table.put !== undefined) return table;
     throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
@@ -71,7 +73,11 @@ export function tableView(table: Table, schema: RecordSchema): TypedTable<Column
     count: async (options) => table.count(schema.scanOptions(options)),
     put(row, values, options) {
       try {
-        return writable().put(schema.row(row), codec.encode(values), options);
+        const target = writable();
+        const key = schema.row(row);
+        const record = encoder.rank(values);
+        const commit = options === undefined ? writeRecord?.(key, record) : null;
+        return commit ?? target.put(key, record.toValues(), options);
       } catch (error) {
         return Promise.reject(toError(error));
       }
@@ -111,7 +117,7 @@ function transactionView(
   tx: GroupTransaction,
   schema: RecordSchema,
 ): TypedTransaction<ColumnCodecs, unknown> {
-  const { codec, toValues, toRow } = schema;
+  const { encoder, toValues, toRow } = schema;
   const scan = (options: object | undefined): Promise<Result[]> =>
     tx.scan(schema.scanOptions(options));
   return {
@@ -126,7 +132,7 @@ function transactionView(
     page: (options) => readPage((range) => tx.scan(range), schema.scanOptions(options), toRow),
     count: (options) => scan(options).then((all) => all.length),
     put(row, values, options): unknown {
-      tx.put(schema.row(row), codec.encode(values), options);
+      tx.put(schema.row(row), encoder.encode(values), options);
       // Released programs may chain on the result.
       return Promise.resolve();
     },

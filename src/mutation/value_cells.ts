@@ -229,7 +229,7 @@ function toAmount(amount: bigint | number): bigint {
 }
 
 /** Checks a value and returns the length of its bytes. */
-function valueLength(value: Value, column: Column): number {
+export function valueLength(value: Value, column: Column): number {
   if (typeof value === 'string') {
     if (value.length <= SHORT_TEXT_MAX && isAscii(value)) return value.length;
     if (!value.isWellFormed()) checkText(value, `The value of ${describeColumn(column)}`);

@@ -182,7 +182,7 @@ export class MutationBuffer {
     if (cells === 1) this.#noteFirstCell(this.at[index]!);
     const at = this.end;
     const size = LATER_HEADER_SIZE + length + valueLength;
-    if (at + size > this.buf.length) this.#grow(at + size);
+    this.reserve(size);
     const { buf } = this;
     const qualifierAt = at + LATER_HEADER_SIZE;
     for (let i = 0; i < length; i++) buf[qualifierAt + i] = qualifier[from + i]!;
@@ -192,12 +192,26 @@ export class MutationBuffer {
     } else if (this.#lastEditHas(qualifierAt, length)) return -1;
     buf[at] = length;
     putU16(buf, at + 1, valueLength);
-    this.cells[index] = cells + 1;
-    this.length[index] = this.length[index]! + size;
-    this.end = at + size;
-    this.size += this.#sharedSize + size;
-    this.cellCount++;
+    this.joinWritten(size, this.#sharedSize);
     return qualifierAt + length;
+  }
+
+  /** Makes room for so many bytes after `end`. It may move the buffer. */
+  reserve(bytes: number): void {
+    if (this.end + bytes > this.buf.length) this.#grow(this.end + bytes);
+  }
+
+  /**
+   * Counts the later cell of `size` bytes at `end` into the last edit, whose `sharedSizeOf` is given.
+   * A caller that writes later cells itself must not add to that edit with `addLater`.
+   */
+  joinWritten(size: number, sharedSize: number): void {
+    const index = this.count - 1;
+    this.cells[index] = this.cells[index]! + 1;
+    this.length[index] = this.length[index]! + size;
+    this.end += size;
+    this.size += sharedSize + size;
+    this.cellCount++;
   }
 
   #noteFirstCell(at: number): void {
@@ -283,7 +297,7 @@ export class MutationBuffer {
 
   #begin(familyIndex: number, length: number, floorHigh: number, floorLow: number): number {
     const at = this.end;
-    if (at + length > this.buf.length) this.#grow(at + length);
+    this.reserve(length);
     const index = this.count++;
     if (index > 0 && this.family[index - 1]! > familyIndex) this.#ordered = false;
     this.at[index] = at;

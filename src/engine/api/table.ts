@@ -22,6 +22,7 @@ import { paced, toError } from '../../io/index.ts';
 import { requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
+import { RECORD_WRITERS, RankedRecord } from '../../model/records/record_encoder.ts';
 import type { BatchOptions } from '../../model/index.ts';
 import type {
   Amounts,
@@ -94,6 +95,11 @@ export class EmbeddedTable implements Table {
     this.name = name;
     this.#fastIncrement = new FastIncrement(engine);
     this.#byteRows = new ByteRows(engine, { isHBase: false, durability });
+    RECORD_WRITERS.set(this, (row, record) => {
+      engine.checkOpen();
+      const commit = this.#writeNow(true, row, record, undefined, false);
+      return commit && this.#acknowledge(commit);
+    });
   }
 
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint> {
@@ -139,7 +145,7 @@ export class EmbeddedTable implements Table {
   #writeNow(
     isPut: boolean,
     given: Bytes,
-    values: Values | null,
+    values: Values | RankedRecord | null,
     spec: PutOptions | DeleteSpec | undefined,
     isThrottledAfter: boolean,
   ): CommitOptions | null {
@@ -150,8 +156,10 @@ export class EmbeddedTable implements Table {
       const table = catalog.writable(this.name);
       const region = rows.freeRegionOf(table, row);
       if (region === null) return null;
-      let distinct = false;
-      if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
+      let distinct = isPut;
+      if (values instanceof RankedRecord) {
+        if (!this.#encoder.putRecord(buffer, table, row, values)) return null;
+      } else if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
       else this.#encoder.delete(buffer, table, row, spec);
       if (!queue.admission.tryAdmit(region, buffer, this.#timing, isThrottledAfter)) return null;
       const requested = toDurability(spec?.durability);
@@ -160,7 +168,8 @@ export class EmbeddedTable implements Table {
       return options;
     } catch (error) {
       // As on every other path, a wrong argument is reported before an unknown table or family.
-      toWrite(isPut ? { put: given, values: values!, options: spec } : { delete: given, spec });
+      const cells = values instanceof RankedRecord ? values.toValues() : values!;
+      toWrite(isPut ? { put: given, values: cells, options: spec } : { delete: given, spec });
       throw error;
     } finally {
       rows.release(buffer);

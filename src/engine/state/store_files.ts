@@ -13,7 +13,7 @@ import {
   javascriptChecksums,
   loadChecksums,
 } from '../../hfile/index.ts';
-import { Codecs } from '../../codec/index.ts';
+import { Codecs, compressionNamed } from '../../codec/index.ts';
 import type { HFileSummary } from '../../hfile/index.ts';
 import type { DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
 import type { FamilySettings, FileDescription } from '../../model/index.ts';
@@ -146,7 +146,8 @@ export class StoreFiles {
    * read or write reports a codec that is missing.
    */
   async loadCodec({ settings }: FamilyState): Promise<void> {
-    await this.#context.readerOptions.codecs!.load(settings.compression).catch(() => undefined);
+    const name = compressionNamed(settings.compression) ?? 'NONE';
+    await this.#context.readerOptions.codecs!.load(name).catch(() => undefined);
   }
 
   /** Sets the listener that is called, within a read, when a file `wantsRewrite`. */

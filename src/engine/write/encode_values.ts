@@ -2,17 +2,19 @@
  * Encodes plain puts and deletes from caller values straight into a commit buffer, without the
  * byte form in between. The checks and the cells are those of mutation/value_cells.ts.
  */
-import { LATEST_HIGH, LATEST_LOW, highOf, lowOf } from '../../cell/index.ts';
+import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, highOf, lowOf } from '../../cell/index.ts';
 import { toRow } from '../../model/index.ts';
 import type { Bytes, Column, DeleteSpec, PutOptions, Value, Values } from '../../model/index.ts';
-import { addDeleteCells, addPutCells, writeValue } from '../../mutation/index.ts';
+import type { RankedRecord } from '../../model/records/record_encoder.ts';
+import { addDeleteCells, addPutCells, valueLength, writeValue } from '../../mutation/index.ts';
 import type { CellSink } from '../../mutation/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 import type { TableState } from '../state/table_state.ts';
 import { NO_FLOOR, checkCellSize, encodeRowDelete, newCellFields } from './encode_cells.ts';
+import { joinLaterCells } from './encode_record.ts';
 
 /**
- * Reusable; allocates nothing per cell. Both methods throw IllegalArgumentException,
+ * Reusable; allocates nothing per cell. Its methods throw IllegalArgumentException,
  * NoSuchColumnFamilyException, and DoNotRetryIOException for a cell over the limit.
  */
 export class CellEncoder implements CellSink {
@@ -38,6 +40,28 @@ export class CellEncoder implements CellSink {
   ): boolean {
     this.#begin(buffer, table, row);
     return addPutCells(this, values, options);
+  }
+
+  /** Adds the cells of a record's put without options. Returns false if it has no values. */
+  putRecord(
+    buffer: MutationBuffer,
+    table: TableState,
+    row: Uint8Array,
+    record: RankedRecord,
+  ): boolean {
+    const { columns, values } = record;
+    this.stamp(null, 0);
+    for (let rank = 0; rank < columns.length;) {
+      if (values[rank] === undefined) rank++;
+      else {
+        const { column } = columns[rank]!;
+        const value = record.valueAt(rank);
+        this.#begin(buffer, table, row);
+        this.add(column, TYPE_PUT, value, valueLength(value, column));
+        rank = joinLaterCells(buffer, record, rank, table.settings.maxCellSizeBytes);
+      }
+    }
+    return buffer.count > 0;
   }
 
   /** Adds the markers of a delete for which `needsNewest` is false. */

@@ -2,9 +2,6 @@
  * The usual values of the simple built-in codecs, converted without a buffer or a native call for
  * each. Whatever is not usual gives undefined and is left to the codec, which has the rules and the errors.
  */
-import { putU32 } from '../../cell/index.ts';
-import { booleanBytes } from '../column_types/values.ts';
-import type { Value } from '../requests.ts';
 import { codecs } from './codecs.ts';
 import type { Codec } from './codecs.ts';
 
@@ -13,33 +10,10 @@ export type Form = (typeof FORMS)[number] | 'other';
 
 /** A substring keeps its whole string alive, so that string is no longer than this. */
 const SHARED_TEXT_MAX = 1024;
-const TRUE = booleanBytes(true);
-const FALSE = booleanBytes(false);
-const scratch = new DataView(new ArrayBuffer(8));
 
 /** Returns which of the simple built-in codecs this is. */
 export const formOf = (codec: Codec<unknown>): Form =>
   FORMS.find((form) => codecs[form] === codec) ?? 'other';
-
-/** Returns a value that a put stores as the bytes that the codec would give. */
-export function plainValueOf(form: Form, value: unknown): Value | undefined {
-  if (typeof value === 'string') return form === 'text' && value.isWellFormed() ? value : undefined;
-  if (typeof value === 'bigint')
-    return form === 'long' && BigInt.asIntN(64, value) === value ? value : undefined;
-  if (typeof value === 'boolean' && form === 'boolean') return value ? TRUE : FALSE;
-  if (typeof value !== 'number') return undefined;
-  if (form === 'double') {
-    const bytes = new Uint8Array(8);
-    scratch.setFloat64(0, value);
-    putU32(bytes, 0, scratch.getInt32(0));
-    putU32(bytes, 4, scratch.getInt32(4));
-    return bytes;
-  }
-  if (form !== 'int' || !Object.is(value | 0, value)) return undefined;
-  const bytes = new Uint8Array(4);
-  putU32(bytes, 0, value);
-  return bytes;
-}
 
 /** Reads the values of one result, whose cells are `buf[from, to)`. */
 export class InPlaceReader {

@@ -1,4 +1,4 @@
-/** The columns of a typed table, prepared once: converts a record to a row and back. */
+/** The columns of a typed table, prepared once: converts a row to a record. */
 import {
   KEY_AT,
   ROW_AT,
@@ -7,21 +7,16 @@ import {
   sameWords,
   wordsOf,
 } from '../../cell/index.ts';
-import { IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
-import type { Value, Values } from '../requests.ts';
 import { PACKED_CELL_HEADER, splitColumn } from '../result.ts';
 import type { Result } from '../result.ts';
-import { toValueBytes } from '../values.ts';
 import type { Codec } from './codecs.ts';
-import { InPlaceReader, formOf, plainValueOf } from './in_place.ts';
+import { InPlaceReader, formOf } from './in_place.ts';
 import type { Form } from './in_place.ts';
 
 interface PreparedColumn {
   /** The record's property. */
   readonly name: string;
-  /** `family:qualifier`. */
-  readonly column: string;
   readonly codec: Codec<unknown>;
   readonly form: Form;
   /** As a KeyValue has it: the family's length, the family and the qualifier. */
@@ -36,7 +31,6 @@ export class RowCodec {
   readonly names: readonly string[];
   readonly #declared: readonly PreparedColumn[];
   readonly #sorted: readonly PreparedColumn[];
-  readonly #byName: ReadonlyMap<string, PreparedColumn>;
 
   /** `prefix` turns a property's name into its column's. */
   constructor(codecOf: ReadonlyMap<string, Codec<unknown>>, prefix: string) {
@@ -51,7 +45,6 @@ export class RowCodec {
         const key = Buffer.concat([Buffer.of(family.length), family, qualifier]);
         return {
           name,
-          column: prefix + name,
           codec,
           form: formOf(codec),
           key: wordsOf(key),
@@ -59,35 +52,8 @@ export class RowCodec {
           rank,
         };
       });
-    this.#byName = new Map(this.#sorted.map((column) => [column.name, column]));
-    this.#declared = [...codecOf.keys()].map((name) => this.#byName.get(name)!);
-  }
-
-  /**
-   * Returns the `values` of a write, in the order that the memstore takes without a search.
-   * Throws IllegalArgumentException, naming the column.
-   */
-  encode(record: object): Values {
-    const sorted = this.#sorted;
-    const byRank = new Array<Value | undefined>(sorted.length);
-    for (const name of Object.keys(record)) {
-      const value = (record as Record<string, unknown>)[name];
-      if (value === undefined) continue;
-      const column = this.#byName.get(name) ?? this.#refuse(name);
-      byRank[column.rank] = plainValueOf(column.form, value) ?? encodeWithCodec(column, value);
-    }
-    const values: Record<string, Value> = {};
-    for (let rank = 0; rank < sorted.length; rank++) {
-      const value = byRank[rank];
-      if (value !== undefined) values[sorted[rank]!.column] = value;
-    }
-    return values;
-  }
-
-  #refuse(name: string): never {
-    throw new IllegalArgumentException(
-      `Column ${name} has no codec; these have: ${this.#declared.map((one) => one.name).join(', ')}`,
-    );
+    const byName = new Map(this.#sorted.map((column) => [column.name, column]));
+    this.#declared = [...codecOf.keys()].map((name) => byName.get(name)!);
   }
 
   /** Returns the newest values of the declared columns. Throws RangeError, naming the column. */
@@ -146,17 +112,6 @@ function hasKey(
     words.getUint16(at) === key.getUint16(0) &&
     words.getUint8(at + length - 1) === key.getUint8(length - 1)
   );
-}
-
-function encodeWithCodec({ name, codec }: PreparedColumn, value: unknown): Value {
-  try {
-    const encoded = codec.encode(value);
-    const bytes = toValueBytes(encoded);
-    // The codec may reuse its buffer for the next column or row, before the table has copied it.
-    return bytes === encoded ? Buffer.from(bytes) : bytes;
-  } catch (cause) {
-    throw new IllegalArgumentException(`Cannot encode column ${name}: ${String(cause)}`, { cause });
-  }
 }
 
 function decodeWithCodec(

@@ -86,3 +86,46 @@ test('a record has the newest values of the declared columns, in the declared or
   expect(await typed.get('r', { ts: 2 })).toEqual({ 'f:b': false });
   expect((await typed.get('r', { familyTimeRanges: { f: { max: 2 } } }))['f:b']).toBe(true);
 });
+
+test('a record is stored as a plain put of its encoded values is, or refused as that is', async () => {
+  await using db = await open();
+  const CONFIGURATION = { 'hbase.server.keyvalue.maxsize': '4000' };
+  await db.admin.createTable({ name: 't', families: ['f', 'g'], CONFIGURATION });
+  const raw = db.table('t');
+  const lengths = fc.oneof(fc.nat(40), fc.constantFrom(341, 342, 1024, 1025, 3900));
+  const text = fc.tuple(fc.constantFrom('x', 'é', '€'), lengths).map(([one, n]) => one.repeat(n));
+  const kinds = [
+    [codecs.text, text],
+    [codecs.bytes, lengths.map((n) => Buffer.alloc(n, 200))],
+    [codecs.int, fc.integer()],
+    [codecs.long, fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n)],
+    [codecs.double, fc.double({ noNaN: true })],
+    [codecs.boolean, fc.boolean()],
+  ];
+  // A row edit takes 64 cells, and later qualifiers of 255 bytes.
+  const names = [...Array(150).keys()].map((i) => `${i % 10 === 0 ? 'g' : 'f'}:${i}`);
+  names.push(`f:${'q'.repeat(255)}`, `f:${'q'.repeat(256)}`);
+  const codecOf = Object.fromEntries(names.map((name, i) => [name, kinds[i % 6][0]]));
+  const records = fc.constantFrom(1, 3, 7, 200).chain((step) => {
+    const valueOf = (i) => (step === 1 && i % 6 < 2 ? fc.constant(`${i}`) : kinds[i % 6][1]);
+    const fields = names.flatMap((name, i) => (i % step === 0 ? [[name, valueOf(i)]] : []));
+    return fc.record(Object.fromEntries(fields), step === 1 ? {} : { requiredKeys: [] });
+  });
+  const stored = (row, put) =>
+    put.then(
+      async () => (await raw.get(row)).cells.map((c) => [c.qualifier, c.value].join('=')),
+      (error) => error.message,
+    );
+  let rows = 1000;
+  await fc.assert(
+    fc.asyncProperty(records, async (record) => {
+      const [a, b] = [`${rows++}`, `${rows++}`];
+      const values = Object.keys(record).map((name) => [name, codecOf[name].encode(record[name])]);
+      values.sort(([x], [y]) => (x < y ? -1 : 1));
+      expect(await stored(a, typedTable(raw, codecOf).put(a, record))).toEqual(
+        await stored(b, raw.put(b, Object.fromEntries(values))),
+      );
+    }),
+    { numRuns: 40 },
+  );
+});
