@@ -8,7 +8,7 @@ import { rate, settleProcess, together } from '../embedded/driver.ts';
 import type { StoreOptions } from '../embedded/store.ts';
 import type { Filling, Operation, Sample, Session, Turn } from '../run/plan.ts';
 import { CALLERS } from '../run/workloads.ts';
-import type { ApplicationStore, OpenApplication, Person, Value } from './store.ts';
+import type { ApplicationStore, MemberKey, OpenApplication, Person, Value } from './store.ts';
 
 /** The writes of a fill that are under way together, and the most that their values take. */
 const FILL_ROWS = 500;
@@ -23,6 +23,25 @@ const TEXT_LENGTH_MAX = 1000;
 const OPERATIONS_PER_TURN = 256;
 
 const keyOf = (row: number): string => String(row).padStart(9, '0');
+
+const memberKeyOf = (row: number): MemberKey => [`team ${keyOf(Math.floor(row / 100))}`, row % 100];
+
+/** Returns a row's visits after the edits, which update a tenth of the rows and delete a fiftieth. */
+function editedVisits(row: number): number | undefined {
+  const share = (Math.imul(row, 0x9e3779b1) >>> 0) / 2 ** 32;
+  return share < 0.02 ? undefined : share < 0.12 ? row + 1 : row;
+}
+
+function sumEditedVisits(start: number, rows: number): number {
+  let sum = 0;
+  for (let row = start, left = SCAN_ROWS; row < rows && left > 0; row++) {
+    const visits = editedVisits(row);
+    if (visits === undefined) continue;
+    sum += visits;
+    left--;
+  }
+  return sum;
+}
 
 const personOf = (row: number): Person => ({
   name: `Person ${row}`,
@@ -77,6 +96,19 @@ export class ApplicationDriver {
         return this.#forRows(rows, (row) => store.putPerson(keyOf(row), personOf(row)));
       case 'cache':
         return this.#forRows(rows, (row) => store.getVisits(keyOf(row)));
+      case 'members':
+        return this.#forRows(rows, (row) => store.members.put(memberKeyOf(row), personOf(row)));
+      case 'edits': {
+        const edited = [...Array(rows).keys()].filter((row) => editedVisits(row) !== row);
+        return this.#forRows(edited.length, (i) => {
+          const [key, visits] = [memberKeyOf(edited[i]!), editedVisits(edited[i]!)];
+          return visits === undefined
+            ? store.members.delete(key)
+            : store.members.setVisits(key, visits);
+        });
+      }
+      case 'members-cache':
+        return this.#forRows(rows, (row) => store.members.getVisits(memberKeyOf(row)));
       case 'accounts':
         return this.#forRows(rows, (row) => store.setBalance(keyOf(row), DEPOSIT));
       case 'values':
@@ -118,6 +150,13 @@ export class ApplicationDriver {
         return equal(
           await store.sumVisits(keyOf(row), SCAN_ROWS),
           SCAN_ROWS * (row + (SCAN_ROWS - 1) / 2),
+        );
+      case 'get-member':
+        return equal(await store.members.getVisits(memberKeyOf(row)), editedVisits(row));
+      case 'scan-members':
+        return equal(
+          await store.members.sumVisits(memberKeyOf(row), SCAN_ROWS),
+          sumEditedVisits(row, rows),
         );
       case 'get':
         return equal((await store.get(keyOf(row)))?.length, this.#value.length);

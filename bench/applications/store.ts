@@ -16,12 +16,26 @@ export interface Person {
 export type Value = string | Uint8Array;
 type Eventually<T> = T | Promise<T>;
 
+/** A team's name and a number. */
+export type MemberKey = [team: string, number: number];
+
+/** Records with a key of two parts. */
+export interface Members {
+  put(key: MemberKey, person: Person): Promise<unknown>;
+  /** Changes one field of a record. */
+  setVisits(key: MemberKey, visits: number): Promise<unknown>;
+  delete(key: MemberKey): Promise<unknown>;
+  getVisits(key: MemberKey): Eventually<number | undefined>;
+  sumVisits(start: MemberKey, limit: number): Eventually<number>;
+}
+
 /** A write is on the disk when its promise resolves. A store holds one kind of row. */
 export interface ApplicationStore {
   putPerson(key: string, person: Person): Promise<unknown>;
   /** These two decode whole records, and return the `visits` of one or the sum over a range. */
   getVisits(key: string): Eventually<number>;
   sumVisits(start: string, limit: number): Eventually<number>;
+  readonly members: Members;
   put(key: string, value: Value): Promise<unknown>;
   get(key: string): Eventually<Value | null | undefined>;
   delete(key: string): Promise<unknown>;

@@ -7,15 +7,15 @@ import { loadPeer } from '../common/peers.ts';
 import { importCellar } from '../embedded/stores/cellar.ts';
 import { TUNED_PRAGMAS } from '../embedded/stores/index.ts';
 import { openSqlite } from '../embedded/stores/sqlite.ts';
-import type { OpenApplication, Person, Value } from './store.ts';
+import type { MemberKey, OpenApplication, Person, Value } from './store.ts';
 
 const cellar: OpenApplication = async ({ dir, dist }) => {
-  const { open, typedTable, codecs } = await importCellar<typeof Cellar>(dist);
+  const { open, typedTable, orderedKey, codecs } = await importCellar<typeof Cellar>(dist);
   const db = await open(dir);
   await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
   const table = db.table('t');
   const { text, int, double, boolean } = codecs;
-  const people = typedTable(table, {
+  const columns = {
     'f:name': text,
     'f:email': text,
     'f:city': text,
@@ -24,19 +24,32 @@ const cellar: OpenApplication = async ({ dir, dist }) => {
     'f:visits': int,
     'f:score': double,
     'f:active': boolean,
+  };
+  const people = typedTable(table, columns);
+  const members = typedTable(table, columns, { key: orderedKey('text', 'int') });
+  const recordOf = ({ name, email, city, note, age, visits, score, active }: Person) => ({
+    'f:name': name,
+    'f:email': email,
+    'f:city': city,
+    'f:note': note,
+    'f:age': age,
+    'f:visits': visits,
+    'f:score': score,
+    'f:active': active,
   });
   return {
-    putPerson: (key, { name, email, city, note, age, visits, score, active }) =>
-      people.put(key, {
-        'f:name': name,
-        'f:email': email,
-        'f:city': city,
-        'f:note': note,
-        'f:age': age,
-        'f:visits': visits,
-        'f:score': score,
-        'f:active': active,
-      }),
+    members: {
+      put: (key, person) => members.put(key, recordOf(person)),
+      setVisits: (key, visits) => members.put(key, { 'f:visits': visits }),
+      delete: (key) => members.delete(key),
+      getVisits: async (key) => (await members.get(key))?.['f:visits'],
+      async sumVisits(start, limit) {
+        let sum = 0;
+        for await (const { values } of members.scan({ start, limit })) sum += values['f:visits']!;
+        return sum;
+      },
+    },
+    putPerson: (key, person) => people.put(key, recordOf(person)),
     getVisits: async (key) => (await people.get(key))!['f:visits']!,
     async sumVisits(start, limit) {
       let sum = 0;
@@ -62,9 +75,9 @@ const cellar: OpenApplication = async ({ dir, dist }) => {
 };
 
 interface Lmdb {
-  get<T>(key: string): T;
-  put(key: string, value: unknown): Promise<unknown>;
-  remove(key: string): Promise<unknown>;
+  get<T>(key: string | MemberKey): T;
+  put(key: string | MemberKey, value: unknown): Promise<unknown>;
+  remove(key: string | MemberKey): Promise<unknown>;
   getRange(range: object): Iterable<{ value: Person }>;
   getKeys(range: object): Iterable<string>;
   getKeysCount(range: object): number;
@@ -78,14 +91,22 @@ const lmdb: OpenApplication = ({ dir }) => {
     overlappingSync: false,
     sharedStructuresKey: Symbol.for('structures'),
   });
+  const sumVisits = (start: string | MemberKey, limit: number): number => {
+    let sum = 0;
+    for (const { value } of db.getRange({ start, limit })) sum += value.visits;
+    return sum;
+  };
   return {
+    members: {
+      put: (key, person) => db.put(key, person),
+      setVisits: (key, visits) => db.put(key, { ...db.get<Person>(key), visits }),
+      delete: (key) => db.remove(key),
+      getVisits: (key) => db.get<Person | undefined>(key)?.visits,
+      sumVisits,
+    },
     putPerson: (key, person) => db.put(key, person),
     getVisits: (key) => db.get<Person>(key).visits,
-    sumVisits(start, limit) {
-      let sum = 0;
-      for (const { value } of db.getRange({ start, limit })) sum += value.visits;
-      return sum;
-    },
+    sumVisits,
     put: (key, value) => db.put(key, value),
     get: (key) => db.get<Value>(key),
     delete: (key) => db.remove(key),
@@ -109,6 +130,16 @@ const sqlite: OpenApplication = ({ dir }) => {
   const fields = 'name, email, city, note, age, visits, score, active';
   db.exec('CREATE TABLE IF NOT EXISTS t (k TEXT PRIMARY KEY, v) WITHOUT ROWID');
   db.exec(`CREATE TABLE IF NOT EXISTS people (k TEXT PRIMARY KEY, ${fields}) WITHOUT ROWID`);
+  db.exec(
+    `CREATE TABLE IF NOT EXISTS members (team TEXT, n INTEGER, ${fields}, PRIMARY KEY (team, n)) WITHOUT ROWID`,
+  );
+  const putMember = db.prepare(`REPLACE INTO members VALUES (?, ?${', ?'.repeat(8)})`);
+  const setVisits = db.prepare('UPDATE members SET visits = ? WHERE team = ? AND n = ?');
+  const removeMember = db.prepare('DELETE FROM members WHERE team = ? AND n = ?');
+  const getMember = db.prepare<Person>('SELECT * FROM members WHERE team = ? AND n = ?');
+  const scanMembers = db.prepare<Person>(
+    'SELECT * FROM members WHERE (team, n) >= (?, ?) ORDER BY team, n LIMIT ?',
+  );
   const putPerson = db.prepare(`REPLACE INTO people VALUES (?${', ?'.repeat(8)})`);
   const getPerson = db.prepare<Person>('SELECT * FROM people WHERE k = ?');
   const scanPeople = db.prepare<Person>('SELECT * FROM people WHERE k >= ? ORDER BY k LIMIT ?');
@@ -129,6 +160,17 @@ const sqlite: OpenApplication = ({ dir }) => {
     }));
   };
   return {
+    members: {
+      put: (key, { name, email, city, note, age, visits, score, active }) =>
+        write(() =>
+          putMember.run(...key, name, email, city, note, age, visits, score, Number(active)),
+        ),
+      setVisits: (key, visits) => write(() => setVisits.run(visits, ...key)),
+      delete: (key) => write(() => removeMember.run(...key)),
+      getVisits: (key) => getMember.get(...key)?.visits,
+      sumVisits: (start, limit) =>
+        scanMembers.all(...start, limit).reduce((sum, { visits }) => sum + visits, 0),
+    },
     putPerson: (key, { name, email, city, note, age, visits, score, active }) =>
       write(() => putPerson.run(key, name, email, city, note, age, visits, score, Number(active))),
     getVisits: (key) => getPerson.get(key)!.visits,

@@ -38,12 +38,25 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
     turns: Array<Turn>(timing.turns).fill({ kind: 'repeat', operation, ms: timing.turnMs }),
   });
   const fromFiles: Turn[] = [{ kind: 'restart' }, fill('cache')];
+  const cached = fill('members-cache');
+  const reopened: Turn[] = [{ kind: 'restart' }, cached];
   const transfers = repeat('transfers', 'transfers, 32 at a time', 'transfer', [fill('accounts')]);
   return [
     dataset('records', 100_000, 'records of eight typed fields', [
       puts('people'),
       repeat('gets', 'gets', 'get-person', fromFiles),
       repeat('scans', 'scans of 50', 'scan-people', fromFiles),
+    ]),
+    dataset('edited', 100_000, 'such records with a key of two parts, some updated or deleted', [
+      {
+        ...puts('edits'),
+        title: 'updates and deletes',
+        warmUp: [fill('members'), { kind: 'restart' }],
+      },
+      repeat('gets', 'gets', 'get-member', [cached]),
+      repeat('scans', 'scans of 50', 'scan-members', [cached]),
+      repeat('reopened-gets', 'gets after a restart', 'get-member', reopened),
+      repeat('reopened-scans', 'scans of 50 after a restart', 'scan-members', reopened),
     ]),
     dataset('queue', 100_000, 'finished jobs in a queue', [
       repeat('jobs', 'take the oldest job and add one', 'job', [fill('jobs')]),

@@ -14,6 +14,14 @@ export class Sink {
     this.sum = (this.sum + sum) & 0xfffffff;
     this.length += bytes.length;
   }
+
+  /** Adds each column of a packed record as a view, which is what a store with columns returns. */
+  addColumns(record: Uint8Array, { columns, valueLength }: Layout): void {
+    if (columns === 1) return this.add(record);
+    for (let at = 0; at < record.length; at += valueLength) {
+      this.add(record.subarray(at, at + valueLength));
+    }
+  }
 }
 
 /**

@@ -25,9 +25,25 @@ export interface Mix {
   readonly scanRows?: number;
 }
 
-/** What an application writes to all rows; `cache` reads them instead. */
-export type Filling = 'people' | 'cache' | 'values' | 'jobs' | 'accounts';
-export type Operation = 'get-person' | 'scan-people' | 'get' | 'job' | 'transfer' | 'count';
+/** What an application writes to all rows. A `cache` reads them instead, and `edits` changes some. */
+export type Filling =
+  | 'people'
+  | 'cache'
+  | 'members'
+  | 'edits'
+  | 'members-cache'
+  | 'values'
+  | 'jobs'
+  | 'accounts';
+export type Operation =
+  | 'get-person'
+  | 'scan-people'
+  | 'get-member'
+  | 'scan-members'
+  | 'get'
+  | 'job'
+  | 'transfer'
+  | 'count';
 /** A short use of a store, timed from its open on. Each `first-put` has a new process. */
 export type Session = 'unit-test' | 'visit' | 'first-put';
 

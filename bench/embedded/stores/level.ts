@@ -28,11 +28,15 @@ const SYNC = { sync: true };
 /** Returns an opener with these settings. */
 export const level =
   (settings: Settings): OpenStore =>
-  async ({ dir }) => {
+  async ({ dir, layout }) => {
     const { ClassicLevel } = loadPeer<Library>('classic-level');
     const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
     const db = new ClassicLevel(path.join(dir, 'level'), encodings);
     await db.open(settings.open ?? {});
+    const consume = (record: Uint8Array | undefined, sink: Sink): boolean => {
+      if (record !== undefined) sink.addColumns(record, layout);
+      return record !== undefined;
+    };
     let lastIncrement = Promise.resolve();
     return {
       put: (key, record) => db.put(key, record, SYNC),
@@ -48,7 +52,7 @@ export const level =
         const entries = await db.iterator({ gte, limit, ...settings.iterator }).all();
         for (const [key, value] of entries) {
           sink.add(key);
-          sink.add(value);
+          sink.addColumns(value, layout);
         }
         return entries.length;
       },
@@ -58,8 +62,3 @@ export const level =
       close: () => db.close(),
     };
   };
-
-function consume(record: Uint8Array | undefined, sink: Sink): boolean {
-  if (record !== undefined) sink.add(record);
-  return record !== undefined;
-}

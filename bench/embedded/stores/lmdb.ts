@@ -21,7 +21,7 @@ interface Settings {
 /** Returns an opener that passes these options to `open`. */
 export const lmdb =
   (settings: Settings): OpenStore =>
-  ({ dir }) => {
+  ({ dir, layout }) => {
     const db = loadPeer<{ open(options: object): Database }>('lmdb').open({
       path: path.join(dir, 'lmdb'),
       keyEncoding: 'binary',
@@ -37,14 +37,14 @@ export const lmdb =
       putBatch: (keys, records) => durable(keys.map((key, i) => db.put(key, records[i]!)).at(-1)!),
       read(key, sink) {
         const record = db.get(key);
-        if (record !== undefined) sink.add(record);
+        if (record !== undefined) sink.addColumns(record, layout);
         return record !== undefined;
       },
       scan(start, limit, sink) {
         let count = 0;
         for (const { key, value } of db.getRange({ start, limit })) {
           sink.add(key);
-          sink.add(value);
+          sink.addColumns(value, layout);
           count++;
         }
         return count;
