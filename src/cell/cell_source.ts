@@ -18,7 +18,6 @@ import {
   valueLengthAt,
 } from './key_value.ts';
 import { qualifierAtOf } from './row_edit.ts';
-import type { RowRoom } from './row_room.ts';
 
 export const END = 0;
 export const READY = 1;
@@ -155,11 +154,6 @@ export interface RowRun {
   reseek(key: SeekKey): SourceState;
   /** Completes `cell`, of which a move may give only the key and the lengths. */
   fillValue?(): void;
-  /**
-   * Writes the newest cell of each column, without moving. Returns false, perhaps after some cells,
-   * if the row has a marker or a tag, or cannot be written in one pass. Only on the row's first cell.
-   */
-  copyRow?(room: RowRoom): boolean;
 }
 
 /** Collects the runs of one row, the newest source first. */
@@ -206,8 +200,6 @@ export interface CellSource {
    * Moves forward only, to the first cell at or after `key`; never behind the current cell. Cheaper than `seek` when the key is near.
    */
   reseek(key: SeekKey): SourceState;
-  /** True only if it is known, without loading, that the next cell is of another row or that there is none. Only after READY. */
-  endsRow?(): boolean;
   /**
    * Gives `sink` the runs of the current row, without moving. Returns false if that is not
    * possible, or if the sink gives up. Only on the first cell of a row.
@@ -215,12 +207,6 @@ export interface CellSource {
   openRow?(sink: RunSink): boolean;
   /** Moves to the next row, without WAIT. Only after `openRow` has returned true. */
   passRow?(): SourceState;
-  /**
-   * Counts and passes rows before `end`, the start of a row, for as long as it is certain that the
-   * read shows a put of each. It may stop early, or count none, and never returns WAIT. Only on the
-   * first cell of a row, and only if no other source of the store has these rows.
-   */
-  countRows?(count: RowCount, end: SeekKey | null): SourceState;
   /** True only if it is known to have no marker that reaches below its own timestamp: versions may be passed unseen. */
   hidesNothingOlder?(): boolean;
   /**

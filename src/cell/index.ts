@@ -11,4 +11,4 @@ export * from './kept_key.ts';
 export * from './seek_target.ts';
 export * from './string_binary.ts';
 export * from './row_edit.ts';
-export * from './row_room.ts';
+export type * from './row_room.ts';

@@ -18,6 +18,7 @@ import type {
 import type { Result } from '../model/result.ts';
 import { requireArray, requireObject } from '../model/values.ts';
 import { codecs, fieldTypeOf, type Codec } from '../model/records/codecs.ts';
+import { InPlaceReader } from '../model/records/in_place.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
 import { RecordEncoder } from '../model/records/record_encoder.ts';
 import { RowCodec } from '../model/records/row_codec.ts';
@@ -55,8 +56,10 @@ export class RecordSchema {
 
   readonly toRow = (result: Result): TypedRow<ColumnCodecs, unknown> => {
     const key = result.row;
-    const row = this.#key === undefined ? result.rowText : this.#key.decode(key);
-    return { row, key, values: this.codec.decode(result) };
+    const parts = this.#key?.decode(key);
+    const reader = new InPlaceReader(result);
+    const values = this.codec.decode(result, reader);
+    return { row: this.#key === undefined ? reader.rowText() : parts, key, values };
   };
 
   row(key: unknown): Bytes {

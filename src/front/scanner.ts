@@ -4,6 +4,7 @@
  */
 import { IllegalArgumentException, shown } from '../model/index.ts';
 import type { Result, ScanSpec, Scanner } from '../model/index.ts';
+import type { BufferedIterator } from '../model/records/typed_scan.ts';
 
 const BATCH_ROWS = 1000;
 const NO_RESULTS: readonly Result[] = [];
@@ -24,28 +25,38 @@ export class PagedScanner implements Scanner {
   readonly #bytesMax: number;
   #page = NO_RESULTS;
   #at = 0;
+  #pageRows: number;
   /** The last call that has not ended. Overlapping calls get their rows in the order of the calls. */
   #last: Promise<unknown> | null = null;
   #isClosed = false;
   /** Thrown by every later call, because an empty batch would look like the end of the scan. */
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(source: PageSource, spec: ScanSpec) {
+  /** The iterator's pages double from `firstRows` on, so that a loop that ends early wastes little. */
+  constructor(source: PageSource, spec: ScanSpec, firstRows: number = BATCH_ROWS) {
+    this.#pageRows = spec.limit <= BATCH_ROWS ? BATCH_ROWS : firstRows;
     this.#source = source;
     this.#bytesMax = spec.maxResultSizeBytes;
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Result> {
-    return {
-      next: () =>
-        this.#last === null && this.#at < this.#page.length
-          ? Promise.resolve({ done: false, value: this.#page[this.#at++]! })
-          : this.#inOrder(() => this.#next()),
+    const iterator: BufferedIterator = {
+      next: () => {
+        const value = this.#takeBuffered();
+        if (value !== null) return Promise.resolve({ done: false, value });
+        return this.#inOrder(() => this.#next());
+      },
+      takeBuffered: () => this.#takeBuffered(),
       return: async () => {
         await this.close();
         return { done: true, value: undefined };
       },
     };
+    return iterator;
+  }
+
+  #takeBuffered(): Result | null {
+    return this.#last === null && this.#at < this.#page.length ? this.#page[this.#at++]! : null;
   }
 
   nextBatch(count: number = BATCH_ROWS): Promise<Result[]> {
@@ -72,7 +83,9 @@ export class PagedScanner implements Scanner {
   }
 
   async #next(): Promise<IteratorResult<Result>> {
-    if (!(await this.#fill(BATCH_ROWS))) return { done: true, value: undefined };
+    const count = this.#pageRows;
+    this.#pageRows = Math.min(2 * count, BATCH_ROWS);
+    if (!(await this.#fill(count))) return { done: true, value: undefined };
     const value = this.#page[this.#at++];
     return value === undefined ? { done: true, value } : { done: false, value };
   }

@@ -267,6 +267,10 @@ export class CacheFile {
     return (this.#slab = { bytes, words, usedBytes: 0, entries: [] });
   }
 
+  get budgetBytes(): number {
+    return this.#cache.budgetBytes;
+  }
+
   /** As `BlockCache#freeBytes`. */
   get freeBytes(): number {
     return this.#cache.freeBytes;
@@ -299,7 +303,7 @@ export class BlockCache {
   readonly spares: SpareBlocks;
   /** Null if the whole budget is used from the start. */
   readonly demand: CacheDemand | null;
-  readonly #budgetBytes: number;
+  readonly budgetBytes: number;
   readonly #probation: List = new List();
   readonly #protected: List = new List();
   readonly #inMemory: List = new List();
@@ -319,7 +323,7 @@ export class BlockCache {
   /** `budgetBytes` 0 keeps nothing: every block is read when it is needed. */
   constructor(budgetBytes: number = CACHE_SIZE_DEFAULT, demand: CacheDemand | null = null) {
     this.demand = demand;
-    this.#budgetBytes = budgetBytes;
+    this.budgetBytes = budgetBytes;
     this.spares = new SpareBlocks();
     this.#garbage = new GarbageMeter(Math.max(GARBAGE_SHARE * budgetBytes, GARBAGE_BYTES_MIN));
     const rowIndexBytesMax = (): number =>
@@ -353,9 +357,7 @@ export class BlockCache {
 
   /** The part of the budget that blocks, row indexes and read-ahead leave. */
   get freeBytes(): number {
-    return (
-      this.#budgetBytes - this.sizeBytes - this.indexes.sizeBytes - this.readAhead.chargedBytes
-    );
+    return this.budgetBytes - this.sizeBytes - this.indexes.sizeBytes - this.readAhead.chargedBytes;
   }
 
   metrics(): BlockCacheMetrics {
@@ -366,7 +368,7 @@ export class BlockCache {
       blockCount: this.#blockCount,
       sizeBytes: this.sizeBytes,
       indexSizeBytes: this.#index.sizeBytes,
-      budgetBytes: this.#budgetBytes,
+      budgetBytes: this.budgetBytes,
     };
   }
 
@@ -393,8 +395,8 @@ export class BlockCache {
   admits(hash: number, sizeBytes: number): boolean {
     // Require space for two blocks, because even a full cache has up to one free after an eviction.
     if (this.freeBytes >= 2 * sizeBytes) return true;
-    if (sizeBytes > this.#budgetBytes) return false;
-    const count = Math.min(Math.ceil(this.#budgetBytes / BYTES_PER_MISS), MISSES_MAX);
+    if (sizeBytes > this.budgetBytes) return false;
+    const count = Math.min(Math.ceil(this.budgetBytes / BYTES_PER_MISS), MISSES_MAX);
     const missed = (this.#missed ??= new Int32Array(count));
     const slot = (hash >>> 8) % count;
     const isRepeated = missed[slot] === hash;
@@ -434,7 +436,7 @@ export class BlockCache {
     this.#probation.remove(entry);
     this.#protected.addFirst(entry);
     entry.movedAt = this.#tick;
-    const limit = PROTECTED_SHARE * this.#budgetBytes;
+    const limit = PROTECTED_SHARE * this.budgetBytes;
     while (this.#protected.sizeBytes > limit) {
       const oldest = this.#protected.last;
       if (oldest === null || oldest === entry) return;
@@ -456,12 +458,12 @@ export class BlockCache {
   }
 
   #victim(): Entry | null {
-    if (this.#index.sizeBytes > INDEX_SHARE * this.#budgetBytes) return this.#index.last;
-    if (this.#inMemory.sizeBytes > IN_MEMORY_SHARE * this.#budgetBytes) return this.#inMemory.last;
+    if (this.#index.sizeBytes > INDEX_SHARE * this.budgetBytes) return this.#index.last;
+    if (this.#inMemory.sizeBytes > IN_MEMORY_SHARE * this.budgetBytes) return this.#inMemory.last;
     const stale = this.#protected.last;
     if (stale !== null && this.#tick - stale.movedAt > STALE_FACTOR * this.#blockCount)
       return stale;
-    const isProbationLarge = this.#probation.sizeBytes > PROBATION_SHARE * this.#budgetBytes;
+    const isProbationLarge = this.#probation.sizeBytes > PROBATION_SHARE * this.budgetBytes;
     if (isProbationLarge && this.#probation.last !== null) return this.#probation.last;
     return this.#protected.last ?? this.#inMemory.last ?? this.#index.last ?? this.#probation.last;
   }

@@ -27,7 +27,16 @@ import {
   wordsOf,
 } from '../cell/index.ts';
 import { BLOCK_SIZE_MAX } from './block.ts';
-import { check, ByteReader, vlongSize } from '../codec/index.ts';
+import {
+  ByteReader,
+  FAST_SAME_KEY_LENGTH,
+  FAST_SAME_TYPE,
+  FAST_SAME_VALUE,
+  FAST_SAME_VALUE_LENGTH,
+  FAST_SHARED_TIMESTAMP,
+  check,
+  vlongSize,
+} from '../codec/index.ts';
 import { TagDictionary } from './tag_dictionary.ts';
 
 export type EncodingName = 'NONE' | 'PREFIX' | 'DIFF' | 'FAST_DIFF' | 'ROW_INDEX_V1';
@@ -48,13 +57,6 @@ export const DIFF_SAME_TYPE = 4;
 export const DIFF_TIMESTAMP_IS_DIFF = 8;
 export const DIFF_TIMESTAMP_SHIFT = 4; // Three bits: bytes of the timestamp, less one.
 export const DIFF_TIMESTAMP_SIGN = 0x80;
-
-/** Flags of FAST_DIFF. On disk. The low three bits count the leading timestamp bytes that are as before. */
-export const FAST_SHARED_TIMESTAMP = 7; // Three bits: bytes shared with the last timestamp.
-export const FAST_SAME_KEY_LENGTH = 8;
-export const FAST_SAME_VALUE_LENGTH = 16;
-export const FAST_SAME_TYPE = 32;
-export const FAST_SAME_VALUE = 64;
 
 export interface CellsShape {
   /** Every cell is followed by a u16 tags length and tags. */

@@ -24,12 +24,17 @@ import {
   DIFF_TIMESTAMP_SHIFT,
   DIFF_TIMESTAMP_SIGN,
   ENCODING_IDS,
+} from './block_decoding.ts';
+import {
   FAST_SAME_KEY_LENGTH,
   FAST_SAME_TYPE,
   FAST_SAME_VALUE,
   FAST_SAME_VALUE_LENGTH,
-} from './block_decoding.ts';
-import { bytesOf, putVarint, putVlong, vlongSizeOf } from '../codec/index.ts';
+  bytesOf,
+  putVarint,
+  putVlong,
+  vlongSizeOf,
+} from '../codec/index.ts';
 
 /** Bytes that a cell may add beyond its own: flags, varints, write number, family, row index entry. */
 const CELL_SLACK = 256;

@@ -15,7 +15,14 @@ import {
   u32,
 } from '../cell/index.ts';
 import type { CellFields, SeekKey } from '../cell/index.ts';
-import { check, isVlongNegative, vlongHigh, vlongLow, vlongSize } from '../codec/index.ts';
+import {
+  VLONG_OF_EIGHT,
+  check,
+  isVlongNegative,
+  vlongHigh,
+  vlongLow,
+  vlongSize,
+} from '../codec/index.ts';
 import type { CellsShape, PlainCells } from './block_decoding.ts';
 
 /**
@@ -33,10 +40,6 @@ export interface FileStamp {
    */
   readonly keepsBefore?: boolean;
 }
-
-/** The first byte of a vlong with eight more bytes, which every TSO since 1978 needs. */
-export const VLONG_OF_EIGHT = 0x88;
-export const VLONG_OF_EIGHT_SIZE = 9;
 
 /** The number of whole bytes that fit a double exactly. */
 const PREFIX_LENGTH = 6;

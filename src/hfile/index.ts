@@ -1,7 +1,7 @@
 /**
  * HFiles: reading, writing, and the cache of their blocks.
  *
- * A scan reads a file through cursor.ts, with read_ahead.ts. A get uses rows/row_finder.ts, which
+ * A scan reads a file through rows/block_walk.ts, with read_ahead.ts. A get uses rows/row_finder.ts, which
  * tries the in-memory row index (about 13 bytes a row) before the Bloom filter and the block index.
  * An uncached block is read synchronously into a reused buffer for as long as such reads are quick
  * (io/real/read_pace.ts). If the whole file fits into the cache, misses also load the neighbouring
@@ -28,7 +28,9 @@ export type { Checksums } from './checksums.ts';
 export { HFileCursor } from './cursor.ts';
 export { familyFileOptions, hbaseFileOptions } from './family_options.ts';
 export { READ_AHEAD_DEFAULT } from './read_ahead.ts';
-export type { CursorOptions } from './cursor.ts';
+export { BlockWalk } from './rows/block_walk.ts';
+export type { CursorOptions } from './rows/block_walk.ts';
+export type { RowBlock } from './rows/row_block.ts';
 export { prefixNumber, sharedLength } from './data_block.ts';
 export type { FileStamp } from './data_block.ts';
 export { TRAILER_MAGIC, TRAILER_SIZE } from './metadata.ts';

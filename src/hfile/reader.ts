@@ -37,7 +37,7 @@ import { hasIdentity, type HFileIdentity } from './identity.ts';
 import { check, locate } from '../codec/index.ts';
 import type { CompressionName } from '../codec/index.ts';
 import { HFileCursor } from './cursor.ts';
-import type { BlockSource, CursorOptions } from './cursor.ts';
+import type { BlockSource, CursorOptions } from './rows/block_walk.ts';
 import type { FileStamp } from './data_block.ts';
 import { IndexChunk, readNonRootEntries } from './index_chunk.ts';
 import type { IndexEntries } from './index_chunk.ts';

@@ -2,7 +2,7 @@
 import type { BlockRequest, CachedBlock } from './block_cache.ts';
 import { BloomProbe } from './bloom_probe.ts';
 import { HFileCursor } from './cursor.ts';
-import type { BlockSource, CursorOptions } from './cursor.ts';
+import type { BlockSource, CursorOptions } from './rows/block_walk.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { FileStamp } from './data_block.ts';
 import type { HFileReader } from './reader.ts';

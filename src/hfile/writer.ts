@@ -278,14 +278,14 @@ export class HFileWriter {
   }
 
   /** Returns whether `appendRow` can take the row that `row` stands at the start of. */
-  takesRow({ block, entry, isStamped }: BlockCursor): boolean {
+  takesRow({ block, entry, stamp }: BlockCursor): boolean {
     return (
       this.#block instanceof RowBlockBuilder &&
       block!.isPlain(entry) &&
       block!.hasTags === this.#hasTags &&
       block!.hasWriteNumbers &&
       this.#options.hasWriteNumbers !== false &&
-      !isStamped &&
+      stamp === null &&
       block!.cellAt(entry + 1) - block!.cellAt(entry) <= ROW_CUT_FACTOR * this.#blockSizeBytes
     );
   }

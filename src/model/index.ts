@@ -37,3 +37,4 @@ export type { BoundSides, KeyPart } from './column_types/key_parts.ts';
 export * from './column_types/key_text.ts';
 export * from './column_types/save.ts';
 export * from './column_types/values.ts';
+export * from './row_shape.ts';

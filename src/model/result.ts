@@ -1,12 +1,16 @@
 /**
  * The result of a read: the cells of one row, or of a part of it, decoded on demand. Its bytes stay
  * valid after the scan moves on.
+ *
+ * It holds packed cells, or else the copy of a plain row that `PlainRow#copyTo` writes. Such an
+ * *encoded* result finds values by its shape, and makes packed cells only if they are asked for.
  */
 import { inspect, type InspectOptions } from 'node:util';
 import {
   KEY_AT,
   LATEST,
   ROW_AT,
+  ROW_LENGTH_SIZE,
   TIMESTAMP_FROM_KEY_END,
   compareRanges,
   toBytes,
@@ -16,9 +20,12 @@ import {
   u64,
   wordsOf,
 } from '../cell/index.ts';
+import type { RowRoom } from '../cell/index.ts';
+import { PlainRow, SPAN_SIZE, spanAt, spanLength } from '../codec/index.ts';
 import { IllegalArgumentException } from './errors.ts';
 import type { Bytes, Column } from './requests.ts';
 import { columnName, describeContent, lazyContent } from './result_content.ts';
+import type { RowShape } from './row_shape.ts';
 import { shown, toArgumentBytes } from './values.ts';
 
 /** One decoded cell. The byte arrays are views into the result's own bytes. */
@@ -99,14 +106,17 @@ const CONTENT: unique symbol = Symbol('content');
  * that was read.
  */
 export class Result {
-  readonly #memory: ArrayBufferLike | null;
-  readonly #buf: Uint8Array;
-  readonly #words: DataView | null;
-  readonly #from: number;
-  readonly #to: number;
-  /** The column that was found last by its text, and the packed cell after its first one. */
+  #memory: ArrayBufferLike | null;
+  #buf: Uint8Array;
+  #words: DataView | null;
+  #from: number;
+  #to: number;
+  #shape: RowShape | null;
+  readonly #packedBytes: number;
+  /** The column that was found last by its text, and the offset or index of the next cell. */
   #lastColumn = '';
   #nextAt: number;
+  #valueLength = 0;
   /** The number of cells in this result. */
   readonly size: number;
   /** True when more cells of the same row follow in the next result (scan with `batch`). */
@@ -114,7 +124,8 @@ export class Result {
 
   /**
    * @internal `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result.
-   * `memory`: that of `buf`, if it begins with it; `words`: a view of `buf`.
+   * `memory`: that of `buf`, if it begins with it; `words`: a view of `buf`. With a `shape`,
+   * the range is an encoded row that has `packedBytes` as packed cells.
    */
   constructor(
     buf: Uint8Array,
@@ -124,13 +135,17 @@ export class Result {
     partial: boolean,
     memory: ArrayBufferLike | null = null,
     words: DataView | null = null,
+    shape: RowShape | null = null,
+    packedBytes: number = to - from,
   ) {
+    this.#shape = shape;
+    this.#packedBytes = packedBytes;
     this.#words = words;
     this.#memory = memory;
     this.#buf = buf;
     this.#from = from;
     this.#to = to;
-    this.#nextAt = from;
+    this.#nextAt = shape === null ? from : 0;
     this.size = size;
     this.partial = partial;
     (this as { [CONTENT]?: unknown })[CONTENT] = lazyContent(this);
@@ -138,18 +153,19 @@ export class Result {
 
   /** The row key. */
   get row(): Uint8Array {
-    const at = this.#from + PACKED_CELL_HEADER;
-    return this.#range(at + ROW_AT, u16(this.#buf, at + KEY_AT));
+    const at = this.rowAt;
+    return this.#range(at, u16(this.#buf, at - ROW_LENGTH_SIZE));
   }
 
   /** The row key as UTF-8 text. */
   get rowText(): string {
-    const at = this.#from + PACKED_CELL_HEADER;
-    return this.#text(at + ROW_AT, u16(this.#buf, at + KEY_AT));
+    const at = this.rowAt;
+    return this.#text(at, u16(this.#buf, at - ROW_LENGTH_SIZE));
   }
 
   /** All cells in HBase's order. Decoded at each call. */
   get cells(): Cell[] {
+    this.#pack();
     const cells: Cell[] = [];
     for (let at = this.#from; at < this.#to; at += PACKED_CELL_HEADER + u32(this.#buf, at)) {
       cells.push(decodeCell(this.#buf, at));
@@ -159,16 +175,14 @@ export class Result {
 
   /** Returns the column's newest value, as a view of the result's bytes, or null. */
   value(column: Column): Uint8Array | null {
-    const at = this.#find(column);
-    if (at < 0) return null;
-    const valueAt = at + KEY_AT + u32(this.#buf, at);
-    return this.#range(valueAt, u32(this.#buf, at + 4));
+    const at = this.#findValue(column);
+    return at < 0 ? null : this.#range(at, this.#valueLength);
   }
 
   /** Returns the column's value as UTF-8 text, or null. */
   text(column: Column): string | null {
-    const at = this.#find(column);
-    return at < 0 ? null : this.#text(at + KEY_AT + u32(this.#buf, at), u32(this.#buf, at + 4));
+    const at = this.#findValue(column);
+    return at < 0 ? null : this.#text(at, this.#valueLength);
   }
 
   /**
@@ -194,7 +208,7 @@ export class Result {
 
   /** Returns whether the result has a cell of this column. */
   has(column: Column): boolean {
-    return this.#find(column) >= 0;
+    return this.#findValue(column) >= 0;
   }
 
   /** Returns the value parsed as JSON; null if the column has none. Throws SyntaxError. */
@@ -227,27 +241,110 @@ export class Result {
 
   /** The cells in their packed binary form. Do not change these bytes. */
   get packed(): Uint8Array {
+    this.#pack();
     return this.#range(this.#from, this.#to - this.#from);
   }
 
   /** @internal The buffer that `packed` is a view of. */
   get packedIn(): Uint8Array {
+    this.#pack();
     return this.#buf;
   }
 
   /** @internal The words of `packedIn`. */
   get packedWords(): DataView {
-    return this.#words ?? wordsOf(this.#buf);
+    this.#pack();
+    return this.heldWords;
   }
 
   /** @internal The offset of `packed` in `packedIn`. */
   get packedAt(): number {
+    this.#pack();
     return this.#from;
+  }
+
+  /** @internal The buffer that holds the cells, packed or encoded. */
+  get heldIn(): Uint8Array {
+    return this.#buf;
+  }
+
+  /** @internal The words of `heldIn`. */
+  get heldWords(): DataView {
+    return (this.#words ??= wordsOf(this.#buf));
+  }
+
+  /** @internal The offset of the cells in `heldIn`. */
+  get heldFrom(): number {
+    return this.#from;
+  }
+
+  /** @internal The offset after the cells. */
+  get heldTo(): number {
+    return this.#to;
+  }
+
+  /** @internal The columns of an encoded result; null for packed cells. */
+  get shape(): RowShape | null {
+    return this.#shape;
+  }
+
+  /** @internal The offset of the row key in `heldIn`. Its length stands before it. */
+  get rowAt(): number {
+    if (this.#shape === null) return this.#from + PACKED_CELL_HEADER + ROW_AT;
+    return this.entryAt + spanAt(this.#words!.getInt32(this.#from, true));
+  }
+
+  /** @internal The offset that the spans of an encoded result count from. */
+  get entryAt(): number {
+    return this.#from + SPAN_SIZE * (1 + this.size);
   }
 
   /** @internal The length of `packed`. */
   get byteLength(): number {
-    return this.#to - this.#from;
+    return this.#packedBytes;
+  }
+
+  /** Turns an encoded result into one of packed cells. Earlier views keep their bytes. */
+  #pack(): void {
+    if (this.#shape === null) return;
+    const { entryAt } = this;
+    const row = new PlainRow();
+    const packed = new PackedRoom(this.#packedBytes);
+    row.read(
+      this.#buf,
+      this.#words!,
+      entryAt,
+      this.#to,
+      this.#buf[entryAt]!,
+      this.#shape.familyKey,
+    );
+    row.expand(packed, null, null);
+    this.#buf = packed.chunkBytes;
+    this.#words = packed.chunkWords;
+    this.#memory = this.#shape = null;
+    this.#from = this.#nextAt = 0;
+    this.#to = this.#packedBytes;
+  }
+
+  /** Returns the offset of the column's newest value and sets `#valueLength`, or returns -1. */
+  #findValue(column: Column): number {
+    const shape = this.#shape;
+    if (shape === null) {
+      const at = this.#find(column);
+      if (at < 0) return -1;
+      this.#valueLength = u32(this.#buf, at + 4);
+      return at + KEY_AT + u32(this.#buf, at);
+    }
+    let index = typeof column === 'string' ? shape.indexOfName(column, this.#nextAt) : -1;
+    if (index < 0 && !(typeof column === 'string' && isPlainName(column))) {
+      const { family, qualifier } = splitColumn(column);
+      index = shape.indexOf(family, qualifier);
+    }
+    if (index < 0) return -1;
+    this.#nextAt = index + 1;
+    const span = this.#words!.getInt32(this.#from + SPAN_SIZE * (1 + index), true);
+    this.#valueLength = spanLength(span);
+    return this.entryAt + spanAt(span);
   }
 
   #text(at: number, length: number): string {
@@ -299,6 +396,27 @@ export class Result {
       }
     }
     return -1;
+  }
+}
+
+/** Memory of a known size for the packed cells of one row. */
+class PackedRoom implements RowRoom {
+  readonly chunkBytes: Uint8Array;
+  readonly chunkWords: DataView;
+  #at = 0;
+
+  constructor(size: number) {
+    this.chunkBytes = Buffer.allocUnsafe(size);
+    this.chunkWords = wordsOf(this.chunkBytes);
+  }
+
+  addCell(length: number, writeHigh: number, writeLow: number): number {
+    const at = this.#at;
+    this.chunkWords.setUint32(at, length);
+    this.chunkWords.setUint32(at + 4, writeHigh);
+    this.chunkWords.setUint32(at + 8, writeLow);
+    this.#at += PACKED_CELL_HEADER + length;
+    return at + PACKED_CELL_HEADER;
   }
 }
 

@@ -1,13 +1,6 @@
 /** The rows [from, to) of a source: a half of a split file, or the part of a file that lies in a region. */
 import { END, READY, compareRanges, rowStart } from '../cell/index.ts';
-import type {
-  CellSource,
-  CellView,
-  RowCount,
-  RunSink,
-  SeekKey,
-  SourceState,
-} from '../cell/index.ts';
+import type { CellSource, CellView, RunSink, SeekKey, SourceState } from '../cell/index.ts';
 
 /** The source itself if it is not bounded. Empty bounds are open. */
 export function rowRangeOf(source: CellSource, from: Uint8Array, to: Uint8Array): CellSource {
@@ -46,24 +39,12 @@ class RowRangeSource implements CellSource {
     return this.#within(this.#source.reseek(key));
   }
 
-  endsRow(): boolean {
-    return this.#source.endsRow?.() === true;
-  }
-
   openRow(sink: RunSink): boolean {
     return this.#source.openRow?.(sink) === true;
   }
 
   passRow(): SourceState {
     return this.#within(this.#source.passRow!());
-  }
-
-  countRows(count: RowCount, end: SeekKey | null): SourceState {
-    const to = this.#to;
-    const endsFirst =
-      to.length > 0 &&
-      (end === null || compareRanges(to, 0, to.length, end.row, end.rowAt, end.rowLength) < 0);
-    return this.#within(this.#source.countRows?.(count, endsFirst ? rowStart(to) : end) ?? READY);
   }
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {

@@ -3,12 +3,11 @@
  * manifest. Reads skip it by key range, time range or Bloom filter. It stays on disk while a reader
  * holds it.
  */
-import { CellFields, END, READY, WAIT, compareRanges, equalBytes, isLess } from '../cell/index.ts';
+import { CellFields, END, READY, WAIT, compareRanges } from '../cell/index.ts';
 import type {
   CellSource,
   CellView,
   NewestTimestamp,
-  RowCount,
   RunSink,
   SeekKey,
   SourceState,
@@ -93,6 +92,11 @@ export class StoreFile {
   /** The number of cursors and pins that hold the file. */
   get holders(): number {
     return this.#holders;
+  }
+
+  /** As `CellSource#hidesNothingOlder`. Such a marker makes the least timestamp 0. */
+  get hidesNothingOlder(): boolean {
+    return this.info.minTimestampHigh > 0 || this.info.minTimestampLow > 0;
   }
 
   get isOpen(): boolean {
@@ -288,8 +292,6 @@ class LazySource implements CellSource {
   /** Collects the counters of an explained read. */
   readonly tally: SourceTally | null;
   #isClosed = false;
-  /** Computed once, because a cursor is used for only one `RowCount`. */
-  #showsAllPuts: boolean | null = null;
 
   constructor(file: StoreFile, options: CursorOptions, tally: SourceTally | null) {
     this.file = file;
@@ -327,10 +329,6 @@ class LazySource implements CellSource {
     return this.attach() ? this.cursor!.reseek(key) : WAIT;
   }
 
-  endsRow(): boolean {
-    return this.cursor !== null && this.cursor.endsRow();
-  }
-
   openRow(sink: RunSink): boolean {
     return this.cursor!.openRow(sink);
   }
@@ -339,15 +337,8 @@ class LazySource implements CellSource {
     return this.cursor!.passRow();
   }
 
-  countRows(count: RowCount, end: SeekKey | null): SourceState {
-    this.#showsAllPuts ??= showsAllPuts(count, this.file);
-    if (this.#showsAllPuts) count.rowsLeft -= this.cursor!.passPlainRows(count.rowsLeft, end);
-    return READY;
-  }
-
   hidesNothingOlder(): boolean {
-    const { minTimestampHigh, minTimestampLow } = this.file.info;
-    return minTimestampHigh > 0 || minTimestampLow > 0;
+    return this.file.hidesNothingOlder;
   }
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
@@ -396,16 +387,6 @@ class LazySource implements CellSource {
     this.cursor?.close();
     this.file.released();
   }
-}
-
-/** Returns whether the count's read point, times and columns admit every put of an open file. */
-function showsAllPuts(count: RowCount, { info, reader }: StoreFile): boolean {
-  const { maxWriteHigh = Infinity, maxWriteLow = 0 } = info;
-  if (isLess(count.readHigh, count.readLow, maxWriteHigh, maxWriteLow)) return false;
-  if (!count.showsTimes(info)) return false;
-  const wanted = count.qualifiers;
-  const own = reader?.properties.qualifiers;
-  return wanted === null || own?.every((one) => wanted.some((q) => equalBytes(q, one))) === true;
 }
 
 /** A cursor for gets, which checks the key range and the Bloom filter before the block index. */

@@ -48,6 +48,12 @@ export class EmbeddedScanner implements PageSource {
     this.#rowsLeft = spec.limit;
   }
 
+  /** Lets rows stay encoded, for a caller that seldom needs `Result#packed`. Returns the scanner. */
+  encoded(): this {
+    this.#batch.takesEncoded = true;
+    return this;
+  }
+
   /** Whether it is known that no row is left. */
   get hasEnded(): boolean {
     return this.#isClosed;

@@ -77,6 +77,8 @@ import type { BatchTarget } from './batch.ts';
 import { explainRead } from './explain.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
+const FIRST_PAGE_ROWS = 32;
+
 export class EmbeddedTable implements Table {
   readonly name: string;
   readonly #engine: RegionServer;
@@ -368,8 +370,9 @@ export class EmbeddedTable implements Table {
   scan(options?: ScanOptions, check?: () => void): Scanner {
     const request = toScan(options);
     return new PagedScanner(
-      new EmbeddedScanner(this.#engine, this.name, request, check),
+      new EmbeddedScanner(this.#engine, this.name, request, check).encoded(),
       request.spec,
+      FIRST_PAGE_ROWS,
     );
   }
 

@@ -5,7 +5,7 @@ import type { CellFilter } from '../../filter/index.ts';
 import { STORE_LIMIT_NONE, scanSpecOf } from '../../model/index.ts';
 import type { ReadSpec, Result, ScanSpec } from '../../model/index.ts';
 import { CellBatch, checkBatch } from '../../region/index.ts';
-import type { RegionScanner } from '../../region/index.ts';
+import type { RegionRows } from '../../region/index.ts';
 
 /** Limits for one complete row. `examinedMax` makes a long search yield to the event loop. */
 const ONE_ROW = { resultsMax: 1, bytesMax: Infinity, examinedMax: 20_000 };
@@ -53,7 +53,7 @@ export function oneRowOf(spec: ReadSpec, row: Uint8Array): ScanSpec {
 
 /** Returns the scanner's one row, or null. Closes the scanner. */
 export async function readOneRow(
-  scanner: RegionScanner,
+  scanner: RegionRows,
   sleep: (ms: number) => Promise<void>,
 ): Promise<Result | null> {
   const batch = new CellBatch();

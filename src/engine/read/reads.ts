@@ -8,7 +8,12 @@ import type { CellView } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
-import { NotInMemoryException, SnapshotInFuture, SnapshotNotVisible } from '../../model/index.ts';
+import {
+  NotInMemoryException,
+  STORE_LIMIT_NONE,
+  SnapshotInFuture,
+  SnapshotNotVisible,
+} from '../../model/index.ts';
 import type { AsOf, ReadSpec, Result, ScanSpec, TimeRangeSpec } from '../../model/index.ts';
 import { ttlOfTags } from '../../mutation/index.ts';
 import {
@@ -16,7 +21,8 @@ import {
   NewestReader,
   PAUSED,
   RegionScanner,
-  RowCounter,
+  RowCursorPool,
+  RowScanner,
   openStores,
 } from '../../region/index.ts';
 import type {
@@ -25,19 +31,23 @@ import type {
   ReadableStore,
   Region,
   RegionVersion,
-  ScanStore,
+  RegionRows,
   Store,
   StoreTally,
 } from '../../region/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import type { RowTimes } from '../commit/row_times.ts';
 import type { Catalog } from '../state/catalog.ts';
-import type { PastTables, ReadableRegion, ReadableTable } from '../state/past_tables.ts';
+import type {
+  PastTables,
+  ReadableFamily,
+  ReadableRegion,
+  ReadableTable,
+} from '../state/past_tables.ts';
 import type { PastHold, Pins } from '../state/pins.ts';
 import { newFilter, prepareFilter } from './read_filter.ts';
 import type { ReadPoint } from '../state/read_point.ts';
-import { countResults, countRows } from './count.ts';
-import type { RegionCount } from './count.ts';
+import { countRows } from './count.ts';
 import { OpenScans } from './open_scans.ts';
 import { ResumableScan } from './resumable_scan.ts';
 import { ReaderPool } from './reader_pool.ts';
@@ -86,6 +96,7 @@ export class Reads {
   readonly #random: (below: number) => number;
   readonly #mayBlock: () => boolean;
   readonly readers: RowReaders = new RowReaders();
+  readonly #rowCursors: RowCursorPool = new RowCursorPool();
   /** The pooled readers of read-modify-write, per store. */
   readonly #newestReaders = new ReaderPool<Store, NewestReader>(
     (store) => new NewestReader(this.readers.wholeStoreOf(store)),
@@ -395,31 +406,42 @@ export class Reads {
     spec: ScanSpec,
     moment: ReadMoment,
     tally: ScanTally | null = null,
-  ): RegionScanner | null {
+    counts: boolean = false,
+  ): RegionRows | null {
     const cut = cutToRegion(spec, region);
     if (cut === null) return null;
-    const stores = this.#openStores(table, region, cut, moment, tally);
+    region.readRequests++;
+    const seen = this.#past.seenAt(table, region, joinHalves(moment.high, moment.low));
+    checkFamilies(seen.table, cut);
+    const { stores, current } = seen.region;
+    const openCells = (rows: ScanSpec, isChecker: boolean): RegionScanner =>
+      this.#openCells(stores, rows, moment, tally, isChecker);
+    const needsCells =
+      cut.filter !== null ||
+      cut.batch !== STORE_LIMIT_NONE ||
+      tally !== null ||
+      stores !== current.stores;
+    const cursors = needsCells ? null : this.#rowCursors.take(current, moment, cut.cacheBlocks);
+    if (cursors === null) return openCells(cut, false);
+    return new RowScanner({ cursors, spec: cut, moment, counts, openCells });
+  }
+
+  #openCells(
+    families: readonly ReadableFamily[],
+    spec: ScanSpec,
+    moment: ReadMoment,
+    tally: ScanTally | null,
+    isChecker: boolean,
+  ): RegionScanner {
+    const stores = openStores(readableStores(families, spec, moment, tally), spec, moment);
     const { high: readHigh, low: readLow, nowMs } = moment;
     try {
-      const filter = this.filterOf(cut);
-      return new RegionScanner({ stores, spec: cut, readHigh, readLow, nowMs, filter });
+      const filter = this.filterOf(spec);
+      return new RegionScanner({ stores, spec, readHigh, readLow, nowMs, filter, isChecker });
     } catch (error) {
       for (const { source } of stores) source.close();
       throw error;
     }
-  }
-
-  #openStores(
-    table: ReadableTable,
-    region: ReadableRegion,
-    spec: ScanSpec,
-    moment: ReadMoment,
-    tally: ScanTally | null,
-  ): ScanStore[] {
-    region.readRequests++;
-    const seen = this.#past.seenAt(table, region, joinHalves(moment.high, moment.low));
-    checkFamilies(seen.table, spec);
-    return openStores(readableStores(seen.region, spec, moment, tally), spec, moment);
   }
 
   /** As `openRegion`, for a scanner that its caller may leave idle. `hold` pins `moment`. */
@@ -476,30 +498,18 @@ export class Reads {
     const moment = await this.moment(spec, asOf);
     const table = this.table(tableName, spec);
     const hold = this.hold(moment);
-    const open = (region: ReadableRegion, rows: ScanSpec): RegionCount | null => {
+    // Without a filter, a row's first cell decides, and the direction makes no difference.
+    const rest =
+      spec.filter === null ? { reversed: false, storeLimit: 1, batch: STORE_LIMIT_NONE } : null;
+    const open = (region: ReadableRegion, rows: ScanSpec): RegionRows | null => {
       this.renewHold(table, hold);
-      return this.#openCount(table, region, rows, moment);
+      return this.openRegion(table, region, { ...rows, ...rest }, moment, null, true);
     };
     try {
       return await countRows(table, spec, { open, sleep: this.#sleep, check });
     } finally {
       hold.release();
     }
-  }
-
-  #openCount(
-    table: ReadableTable,
-    region: ReadableRegion,
-    spec: ScanSpec,
-    moment: ReadMoment,
-  ): RegionCount | null {
-    if (spec.filter !== null) {
-      const scanner = this.openRegion(table, region, spec, moment);
-      return scanner && countResults(scanner);
-    }
-    // Without a filter, the direction makes no difference to the number.
-    const cut = cutToRegion({ ...spec, reversed: false }, region);
-    return cut && new RowCounter(this.#openStores(table, region, cut, moment, null), cut, moment);
   }
 }
 
@@ -511,14 +521,14 @@ const notInMemory = (table: string): NotInMemoryException =>
   );
 
 function readableStores(
-  region: ReadableRegion,
+  families: readonly ReadableFamily[],
   spec: ScanSpec,
   moment: ReadMoment,
   tally: ScanTally | null,
 ): ReadableStore[] {
   const { high, low } = moment;
   const { cacheBlocks } = spec;
-  return region.stores.map((store) => {
+  return families.map((store) => {
     const { settings, dead, ownWrites } = store;
     const counters = tally?.store(settings.name) ?? null;
     return {

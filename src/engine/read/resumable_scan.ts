@@ -8,7 +8,7 @@ import { END, READY } from '../../cell/index.ts';
 import type { SourceState } from '../../cell/index.ts';
 import { ScannerResetException } from '../../model/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
-import type { BatchLimits, CellBatch, RegionScanner, RegionVersion } from '../../region/index.ts';
+import type { BatchLimits, CellBatch, RegionRows, RegionVersion } from '../../region/index.ts';
 import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import type { OpenScans, ReleasableScan } from './open_scans.ts';
 import { RegionWalk } from './region_walk.ts';
@@ -16,7 +16,7 @@ import { RegionWalk } from './region_walk.ts';
 export interface ScanOpener {
   readonly table: ReadableTable;
   /** Opens the rows of `spec` that the region holds; null if it holds none. */
-  open(region: ReadableRegion, spec: ScanSpec): RegionScanner | null;
+  open(region: ReadableRegion, spec: ScanSpec): RegionRows | null;
   /** Throws SnapshotTooOld if the scan's read point is no longer readable. */
   checkReadable(): void;
 }
@@ -27,7 +27,7 @@ export class ResumableScan implements ReleasableScan {
   readonly #opener: ScanOpener;
   /** The rows that remained when the current scanner was opened or the last one was released. */
   #rest: ScanSpec;
-  #scanner: RegionScanner | null = null;
+  #scanner: RegionRows | null = null;
   /** Set once the scan was suspended: its region may have been split since. */
   #walk: RegionWalk | null = null;
   #lastRow: Uint8Array | null = null;
@@ -127,11 +127,11 @@ export class ResumableScan implements ReleasableScan {
   }
 
   /** Returns whether another daughter of the original region follows this scanner's. */
-  #continuesAfter(scanner: RegionScanner): boolean {
+  #continuesAfter(scanner: RegionRows): boolean {
     return this.#walk?.isDone === false && scanner.rowsLeft > 0 && !scanner.isFilterDone();
   }
 
-  #release(scanner: RegionScanner): void {
+  #release(scanner: RegionRows): void {
     const row = scanner.currentRow();
     if (row.length > 0) this.#lastRow = row;
     this.#rest = { ...this.#rest, limit: scanner.rowsLeft };
@@ -143,7 +143,7 @@ export class ResumableScan implements ReleasableScan {
     this.#scans.delete(this);
   }
 
-  #resume(): RegionScanner | null {
+  #resume(): RegionRows | null {
     if (this.#isClosed) return null;
     const { table } = this.#opener;
     if (this.#resetReason !== null) {

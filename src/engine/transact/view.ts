@@ -11,7 +11,7 @@ import type { Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
 import { afterOwnWrites, checkCells, checkRow } from '../../mutation/index.ts';
 import type { CallerMutation, RegionBounds, Replacement } from '../../mutation/index.ts';
 import { CellBatch } from '../../region/index.ts';
-import type { Memstore, OverlaidStore, Region, RegionScanner } from '../../region/index.ts';
+import type { Memstore, OverlaidStore, Region, RegionRows } from '../../region/index.ts';
 import { prepareScan } from '../read/read_filter.ts';
 import { COUNT_STEP } from '../read/count.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
@@ -149,7 +149,7 @@ export class TransactView implements TransactionBackend {
   }
 
   /** Appends the scanner's results, charges them to the transaction, and returns the row count. */
-  async #collect(scanner: RegionScanner, results: Result[]): Promise<number> {
+  async #collect(scanner: RegionRows, results: Result[]): Promise<number> {
     const { memory, engine } = this.#snapshot;
     const batch = new CellBatch();
     batch.rowBytesMax = this.table.settings.maxRowSizeBytes;

@@ -22,23 +22,23 @@ import {
   copyRange,
   wordsOf,
 } from '../../cell/index.ts';
-import type { RowRoom, RowRun, SeekKey, SourceState } from '../../cell/index.ts';
-import { vlongHigh, vlongLow, vlongSize } from '../../codec/index.ts';
-import { invariant } from '../../io/index.ts';
+import type { RowRun, SeekKey, SourceState } from '../../cell/index.ts';
 import {
   FAST_SAME_KEY_LENGTH,
   FAST_SAME_TYPE,
   FAST_SAME_VALUE_LENGTH,
   FAST_SHARED_TIMESTAMP,
-} from '../block_decoding.ts';
-import {
   VLONG_OF_EIGHT,
   VLONG_OF_EIGHT_SIZE,
-  compareShort,
-  compareVersion,
-} from '../data_block.ts';
-import { copyLaterCells } from './copy_entry.ts';
-import { varintAt, varintSize } from './row_block.ts';
+  varintAt,
+  varintSize,
+  vlongHigh,
+  vlongLow,
+  vlongSize,
+} from '../../codec/index.ts';
+import type { WriteStamp } from '../../codec/index.ts';
+import { invariant } from '../../io/index.ts';
+import { compareShort, compareVersion } from '../data_block.ts';
 import type { RowBlock } from './row_block.ts';
 
 /** A seek is cheaper than stepping over more versions than these. */
@@ -47,9 +47,6 @@ const EAGER_VALUE_MAX = 128;
 const BUFFER_BYTES_MIN = 256;
 /** `rest` releases a buffer that is larger than this. */
 const BUFFER_BYTES_KEPT = 4096;
-
-/** The write number of all cells of a stamped file. */
-type WriteStamp = Pick<CellFields, 'writeHigh' | 'writeLow'>;
 
 export class BlockCursor implements RowRun {
   readonly cell: CellFields = new CellFields();
@@ -61,7 +58,8 @@ export class BlockCursor implements RowRun {
   entryEnd = 0;
   /** The last `step` began another column or row. */
   isNewColumn = true;
-  #stamp: WriteStamp | null = null;
+  /** The write number of the cells, if it is not the one that the block says. */
+  stamp: WriteStamp | null = null;
   #bytes: Uint8Array = NO_BYTES;
   #words: DataView = NO_WORDS;
   /** The value is in `cell` already. */
@@ -76,7 +74,7 @@ export class BlockCursor implements RowRun {
     this.block = block;
     this.entry = entry;
     this.entryEnd = block.cellAt(entry + 1);
-    this.#stamp = stamp;
+    this.stamp = stamp;
     cell.writeHigh = stamp === null ? 0 : stamp.writeHigh;
     cell.writeLow = stamp === null ? 0 : stamp.writeLow;
     const cellAt = block.cellAt(entry);
@@ -104,11 +102,6 @@ export class BlockCursor implements RowRun {
   /** Whether `cell` has its value, without `fillValue`. */
   get hasValue(): boolean {
     return this.#hasValue;
-  }
-
-  /** Whether the cells have another write number than the block says. */
-  get isStamped(): boolean {
-    return this.#stamp !== null;
   }
 
   /** Whether the block has no further cell of the row. */
@@ -190,7 +183,7 @@ export class BlockCursor implements RowRun {
           qualifierLength,
         ) !== 0;
     }
-    this.start(block, entry, this.#stamp);
+    this.start(block, entry, this.stamp);
     this.isNewColumn = isNewColumn;
   }
 
@@ -221,7 +214,7 @@ export class BlockCursor implements RowRun {
 
   #readWriteNumber({ bytes, words }: RowBlock, at: number): number {
     const isFull = bytes[at] === VLONG_OF_EIGHT;
-    if (this.#stamp === null) {
+    if (this.stamp === null) {
       this.cell.writeHigh = isFull ? words.getUint32(at + 1) : vlongHigh(bytes, at);
       this.cell.writeLow = isFull ? words.getUint32(at + 5) : vlongLow(bytes, at);
     }
@@ -243,26 +236,6 @@ export class BlockCursor implements RowRun {
     copyRange(bytes, words, from, this.#bytes, this.#words, tagsAt, tagsLength);
   }
 
-  copyRow(room: RowRoom): boolean {
-    const block = this.block!;
-    const { cell } = this;
-    if (!block.isPlain(this.entry) || !block.hasWriteNumbers || this.isStamped) return false;
-    const at = room.add(cell.length, cell.writeHigh, cell.writeLow);
-    if (at < 0) return false;
-    const { bytes, words } = room;
-    copyRange(this.#bytes, this.#words, 0, bytes, words, at, cell.valueAt);
-    copyRange(
-      block.bytes,
-      block.words,
-      this.valueAt,
-      bytes,
-      words,
-      at + cell.valueAt,
-      cell.valueLength,
-    );
-    return copyLaterCells(block, this.nextAt, this.entryEnd, cell, room);
-  }
-
   #grow(size: number, keptBytes: number): void {
     const bytes = Buffer.allocUnsafe(Math.max(BUFFER_BYTES_MIN, size + (size >> 1)));
     if (keptBytes > 0) bytes.set(this.#bytes.subarray(0, keptBytes));
@@ -279,7 +252,7 @@ export class BlockCursor implements RowRun {
     this.block = other.block;
     this.entry = other.entry;
     this.entryEnd = other.entryEnd;
-    this.#stamp = other.#stamp;
+    this.stamp = other.stamp;
     this.#hasValue = false;
     cell.rowAt = ROW_AT;
     cell.rowLength = other.cell.rowLength;

@@ -24,17 +24,26 @@ import {
   wordsOf,
 } from '../../cell/index.ts';
 import type { SeekKey } from '../../cell/index.ts';
-import { isVlongNegative, vlongSize } from '../../codec/index.ts';
-import { invariant } from '../../io/index.ts';
 import {
   FAST_SAME_KEY_LENGTH,
   FAST_SAME_TYPE,
   FAST_SAME_VALUE,
   FAST_SAME_VALUE_LENGTH,
   FAST_SHARED_TIMESTAMP,
-} from '../block_decoding.ts';
+  ROW_HAS_FAMILY,
+  ROW_HAS_TAGS,
+  ROW_HAS_WRITE_NUMBERS,
+  VLONG_OF_EIGHT,
+  VLONG_OF_EIGHT_SIZE,
+  isVlongNegative,
+  varintAt,
+  varintSize,
+  vlongSize,
+} from '../../codec/index.ts';
+import type { PlainRow } from '../../codec/index.ts';
+import { invariant } from '../../io/index.ts';
 import type { CellsShape } from '../block_decoding.ts';
-import { VLONG_OF_EIGHT, VLONG_OF_EIGHT_SIZE, areTagsWhole, compareShort } from '../data_block.ts';
+import { areTagsWhole, compareShort } from '../data_block.ts';
 
 /** A block is closed after the row that takes it to this size. A get then reads little else. */
 export const ROW_BLOCK_BYTES = 4096;
@@ -57,25 +66,6 @@ const OBJECT_BYTES = 480;
 export const SPARE_BYTES: number = 20 * 1024;
 const SPARE_ENTRIES = 512;
 const SPARES_MAX = 64;
-
-/** Returns the varint at `at`; -1 if it is not in its shortest form or has more than 28 bits. */
-export function varintAt(bytes: Uint8Array, at: number): number {
-  const first = bytes[at]!;
-  return first <= 0x7f ? first : longVarintAt(bytes, at);
-}
-
-function longVarintAt(bytes: Uint8Array, at: number): number {
-  let value = 0;
-  for (let i = 0; i < 4; i++) {
-    const byte = bytes[at + i] ?? 0;
-    value |= (byte & 0x7f) << (7 * i);
-    if (byte <= 0x7f) return byte === 0 && i > 0 ? -1 : value;
-  }
-  return -1;
-}
-
-export const varintSize = (value: number): number =>
-  value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4;
 
 /** A buffer and a DataView of it. */
 export interface Memory {
@@ -146,6 +136,17 @@ export class RowBlock {
   /** Returns whether an entry is its whole row here, with one put without tags in each column. */
   isPlain(entry: number): boolean {
     return (this.#headOf(entry) & PLAIN) !== 0;
+  }
+
+  /** Points `row` at an entry. Returns false if the entry is not plain, or is too long for it. */
+  readPlain(entry: number, row: PlainRow): boolean {
+    if (!this.isPlain(entry)) return false;
+    const format =
+      (this.hasTags ? ROW_HAS_TAGS : 0) |
+      (this.hasWriteNumbers ? ROW_HAS_WRITE_NUMBERS : 0) |
+      (entry === 0 ? ROW_HAS_FAMILY : 0);
+    const { bytes, words, family } = this;
+    return row.read(bytes, words, this.cellAt(entry), this.cellAt(entry + 1), format, family);
   }
 
   /** Orders an entry's row against the key's. */

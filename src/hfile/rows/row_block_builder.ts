@@ -11,16 +11,18 @@ import {
   wordsOf,
 } from '../../cell/index.ts';
 import type { CellView, KeptKey, SortedEdit } from '../../cell/index.ts';
-import { putVarint, putVlong } from '../../codec/index.ts';
 import {
-  ENCODING_IDS,
   FAST_SAME_KEY_LENGTH,
   FAST_SAME_TYPE,
   FAST_SAME_VALUE_LENGTH,
   FAST_SHARED_TIMESTAMP,
-} from '../block_decoding.ts';
+  VLONG_OF_EIGHT,
+  VLONG_OF_EIGHT_SIZE,
+  putVarint,
+  putVlong,
+} from '../../codec/index.ts';
+import { ENCODING_IDS } from '../block_decoding.ts';
 import type { CellsShape } from '../block_decoding.ts';
-import { VLONG_OF_EIGHT, VLONG_OF_EIGHT_SIZE } from '../data_block.ts';
 import { ENTRY_CELLS_MAX } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
 

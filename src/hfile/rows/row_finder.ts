@@ -28,10 +28,12 @@ import type { LookupResult, MissingBlock, RowLookup } from './row_lookup.ts';
 /** Searches that cost as much as reading and indexing STEP_BYTES of blocks. */
 const SEARCHES_PER_STEP = 64;
 /**
- * Steps are rarer if the file does not fit into the cache, because only the index gains from them.
+ * Steps are rarer if the cache has no room for the file, because only the index gains from them.
  */
 const SEARCHES_PER_UNCACHED_STEP = 16 * SEARCHES_PER_STEP;
 const STEP_BYTES = 64 * 1024;
+/** A program that reads a few rows and ends gets no index. */
+const SEARCHES_BEFORE_INDEX = SEARCHES_PER_STEP - 1;
 /** Searches between two requests for the memory of a row index. */
 const SEARCHES_PER_REQUEST = 4096;
 
@@ -197,7 +199,7 @@ export class RowFinder {
     const count = this.#searches++;
     if (this.#index?.isDropped === true) this.#index = null;
     if (this.#index === null) {
-      if (count % SEARCHES_PER_REQUEST === 0) this.#makeIndex();
+      if (count % SEARCHES_PER_REQUEST === SEARCHES_BEFORE_INDEX) this.#makeIndex();
     } else if (count % SEARCHES_PER_STEP === 0 && this.#sweep.length > 0) {
       if (count % SEARCHES_PER_UNCACHED_STEP !== 0 && !this.#reader.around.hasRoom) return;
       lookup.indexing = this.#indexing ??= this.#indexNext(this.#index, this.#sweep, range);
@@ -206,6 +208,8 @@ export class RowFinder {
 
   #makeIndex(): void {
     const { bloom, properties, trailer, cached, root } = this.#reader;
+    // Most gets then read a block, beside which the index would save little.
+    if (trailer.plainSize > cached.budgetBytes) return;
     const hasKeyPerRow = properties.bloomType === 'ROW' || properties.bloomType === 'ROWCOL';
     const rowCount = Math.max(
       0,

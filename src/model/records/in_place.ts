@@ -2,6 +2,8 @@
  * The usual values of the simple built-in codecs, converted without a buffer or a native call for
  * each. Whatever is not usual gives undefined and is left to the codec, which has the rules and the errors.
  */
+import { ROW_LENGTH_SIZE } from '../../cell/index.ts';
+import type { Result } from '../result.ts';
 import { codecs } from './codecs.ts';
 import type { Codec } from './codecs.ts';
 
@@ -15,42 +17,70 @@ const SHARED_TEXT_MAX = 1024;
 export const formOf = (codec: Codec<unknown>): Form =>
   FORMS.find((form) => codecs[form] === codec) ?? 'other';
 
-/** Reads the values of one result, whose cells are `buf[from, to)`. */
+/** Reads the values of one result. Each form's method takes a range of `Result#heldIn`. */
 export class InPlaceReader {
-  readonly #buf: Uint8Array;
+  readonly result: Result;
+  readonly bytes: Uint8Array;
   readonly #words: DataView;
   readonly #from: number;
   readonly #to: number;
   /** The cells with one character for each byte. One native call then serves all ASCII values. */
   #text: string | null = null;
 
-  constructor(buf: Uint8Array, words: DataView, from: number, to: number) {
-    this.#words = words;
-    this.#buf = buf;
-    this.#from = from;
-    this.#to = to;
+  constructor(result: Result) {
+    this.result = result;
+    this.bytes = result.heldIn;
+    this.#words = result.heldWords;
+    this.#from = result.rowAt;
+    this.#to = result.heldTo;
   }
 
   /** Returns what the codec would decode from the `length` bytes at `at`. */
   read(form: Form, at: number, length: number): unknown {
-    const words = this.#words;
-    if (form === 'text') return this.#readText(at, at + length);
-    if (form === 'int') return length === 4 ? words.getInt32(at) : undefined;
-    if (form === 'boolean') return length === 1 ? words.getUint8(at) !== 0 : undefined;
-    if (form === 'other' || length !== 8) return undefined;
-    return form === 'long' ? words.getBigInt64(at) : words.getFloat64(at);
+    if (form === 'text') return this.text(at, length);
+    if (form === 'int') return this.int(at, length);
+    if (form === 'long') return this.long(at, length);
+    if (form === 'double') return this.double(at, length);
+    return form === 'boolean' ? this.boolean(at, length) : undefined;
   }
 
-  #readText(at: number, end: number): string | undefined {
-    const buf = this.#buf;
+  int(at: number, length: number): number | undefined {
+    return length === 4 ? this.#words.getInt32(at) : undefined;
+  }
+
+  long(at: number, length: number): bigint | undefined {
+    return length === 8 ? this.#words.getBigInt64(at) : undefined;
+  }
+
+  double(at: number, length: number): number | undefined {
+    return length === 8 ? this.#words.getFloat64(at) : undefined;
+  }
+
+  boolean(at: number, length: number): boolean | undefined {
+    return length === 1 ? this.#words.getUint8(at) !== 0 : undefined;
+  }
+
+  text(at: number, length: number): string | undefined {
     const from = this.#from;
-    if (!(buf instanceof Buffer)) return undefined;
-    if (this.#to - from <= SHARED_TEXT_MAX && isAscii(this.#words, at, end)) {
-      return (this.#text ??= buf.toString('latin1', from, this.#to)).slice(at - from, end - from);
-    }
-    const text = buf.toString('utf8', at, end);
+    const shared = isAscii(this.#words, at, at + length) ? (this.#text ?? this.#share()) : null;
+    if (shared !== null) return shared.slice(at - from, at - from + length);
+    if (!(this.bytes instanceof Buffer)) return undefined;
+    const text = this.bytes.toString('utf8', at, at + length);
     // Bytes that are not UTF-8 become this character.
     return text.includes('\ufffd') ? undefined : text;
+  }
+
+  /** Returns `Result#rowText`. */
+  rowText(): string {
+    const at = this.#from;
+    const length = this.#words.getUint16(at - ROW_LENGTH_SIZE);
+    return (this.#text === null ? undefined : this.text(at, length)) ?? this.result.rowText;
+  }
+
+  #share(): string | null {
+    const { bytes } = this;
+    if (this.#to - this.#from > SHARED_TEXT_MAX || !(bytes instanceof Buffer)) return null;
+    return (this.#text = bytes.toString('latin1', this.#from, this.#to));
   }
 }
 

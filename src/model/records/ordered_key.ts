@@ -6,6 +6,7 @@ import type { KeyPart, PartForm } from '../column_types/key_parts.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import { requireArray, shown, toArgumentBytes } from '../values.ts';
 import { codecs, type Codec } from './codecs.ts';
+import { joinUsual, splitUsual } from './usual_keys.ts';
 
 /** The JavaScript type of each kind of key part. */
 interface PartValues {
@@ -64,7 +65,10 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
       throw new IllegalArgumentException(`${what} has ${count} parts, not ${values.length}`);
     }
     try {
-      return Buffer.concat(Array.from(values, (value, i) => toPart(parts[i]!, value)));
+      return (
+        joinUsual(parts, values) ??
+        Buffer.concat(Array.from(values, (value, i) => toPart(parts[i]!, value)))
+      );
     } catch (cause) {
       const text = `Cannot encode the key ${form}: ${toError(cause).message}`;
       throw new IllegalArgumentException(text, { cause });
@@ -78,6 +82,8 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
     prefix: (first) => join(first, `A prefix of the key ${form}`, 0, prefixMax),
     decode(row) {
       const bytes = toArgumentBytes(row, 'Row');
+      const usual = splitUsual(parts, bytes);
+      if (usual !== null) return usual as never;
       try {
         const values = splitKeyInPlace(parts, Buffer.from(bytes));
         return values.map((value, i) => parts[i]!.codec.decode(value)) as never;

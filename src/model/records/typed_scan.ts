@@ -3,9 +3,15 @@ import { toError } from '../../io/index.ts';
 import type { Result } from '../result.ts';
 import type { TypedScan } from './typed_api.ts';
 
+/** The iterator of a scanner that fetches pages. */
+export interface BufferedIterator extends AsyncIterator<Result> {
+  /** Instead of `next`: returns the next result if it needs no wait, and else null. */
+  takeBuffered?(): Result | null;
+}
+
 /** Behaves as an async generator, which would cost several times as much for each row. */
 export class DecodingScan<Row> implements TypedScan<Row>, AsyncIterator<Row>, AsyncDisposable {
-  readonly #results: AsyncIterator<Result>;
+  readonly #results: BufferedIterator;
   readonly #decode: (result: Result) => Row;
   /** The last step. As in a generator, `return` waits for it, so that it keeps its row. */
   #last: Promise<unknown> | null = null;
@@ -25,6 +31,14 @@ export class DecodingScan<Row> implements TypedScan<Row>, AsyncIterator<Row>, As
   }
 
   next(): Promise<IteratorResult<Row>> {
+    const result = this.#results.takeBuffered?.() ?? null;
+    if (result !== null) {
+      try {
+        return Promise.resolve({ done: false, value: this.#decode(result) });
+      } catch (error) {
+        return this.throw(error);
+      }
+    }
     return (this.#last = this.#results.next()).then(this.#decodeStep);
   }
 

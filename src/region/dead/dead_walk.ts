@@ -3,7 +3,7 @@ import { READY, WAIT } from '../../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
 import type { MatchSpec } from '../scan/store_matcher.ts';
 import { SURVEYING, Skipper, ignoresDeadCells } from './skipper.ts';
-import type { ScannedRows, Skippable, Work } from './skipper.ts';
+import type { RowView, ScannedRows, Skip, Skippable, Work } from './skipper.ts';
 
 export class DeadWalk {
   /** Successive rows in which nothing alive was found, the current one included. */
@@ -14,7 +14,7 @@ export class DeadWalk {
   #low = 0;
   #nowMs = 0;
   #skipper: Skipper | null | undefined;
-  /** What `rows` was at the last `skipRows`. */
+  /** What `rows` was at the last `findSkip`. */
   #skippedAt = 0;
   /** Where `skipRows` is moving the source to. */
   #skipTo: SeekKey | null = null;
@@ -30,6 +30,13 @@ export class DeadWalk {
     this.#low = low;
     this.#nowMs = nowMs;
     this.#skipper = undefined;
+  }
+
+  /** Forgets the rows that were walked, and a running survey, because the reader seeks. */
+  restart(): void {
+    this.survey?.stopSurveys();
+    this.#skipper = undefined;
+    this.foundAlive();
   }
 
   foundAlive(): void {
@@ -51,22 +58,30 @@ export class DeadWalk {
     return this.#skipper?.isSurveying === true ? this.#skipper : null;
   }
 
+  /** Whether a dead row was walked since the last `findSkip`. */
+  get maySkip(): boolean {
+    return this.rows !== this.#skippedAt;
+  }
+
+  /** As `Skipper#skipRows`, once for each dead row. */
+  findSkip(next: RowView, rows: ScannedRows, work: Work): Skip {
+    const skip = this.skipper?.skipRows(next, this.rows, rows, work) ?? null;
+    if (skip !== WAIT && skip !== SURVEYING) this.#skippedAt = this.rows;
+    return skip;
+  }
+
   /**
    * Moves a source that stands at the start of a row past known dead rows, if the last row was dead.
    * Returns its state, or else WAIT or SURVEYING, after which the same call goes on.
    */
   skipRows(source: CellSource, rows: ScannedRows, work: Work): SourceState | typeof SURVEYING {
-    if (this.rows === this.#skippedAt) return READY;
-    const skip = this.#skipTo ?? this.skipper?.skipRows(source.cell, this.rows, rows, work) ?? null;
+    const skip = this.#skipTo ?? (this.maySkip ? this.findSkip(source.cell, rows, work) : null);
+    if (skip === null) return READY;
     if (skip === WAIT || skip === SURVEYING) return skip;
-    let state: SourceState = READY;
-    if (skip !== null) {
-      state = rows.reversed
-        ? source.seekBeforeRow(skip.row, skip.rowAt, skip.rowLength)
-        : source.reseek(skip);
-    }
+    const state = rows.reversed
+      ? source.seekBeforeRow(skip.row, skip.rowAt, skip.rowLength)
+      : source.reseek(skip);
     this.#skipTo = state === WAIT ? skip : null;
-    if (state !== WAIT) this.#skippedAt = this.rows;
     return state;
   }
 }

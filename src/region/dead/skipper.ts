@@ -64,6 +64,9 @@ export interface Work {
   examined: number;
 }
 
+/** The key of the row that a cursor stands on. */
+export type RowView = Pick<CellView, 'block' | 'rowAt' | 'rowLength'>;
+
 /** The rows of a scan, within its region. */
 export type ScannedRows = Pick<ScanSpec, 'from' | 'to' | 'reversed'>;
 
@@ -116,7 +119,7 @@ export class Skipper {
    * Returns the row that a scan should seek to or, if it is reversed, seek before. `cell` is the
    * first cell of an unread row that follows `deadRows` dead rows.
    */
-  skipRows(cell: CellView, deadRows: number, rows: ScannedRows, work: Work): Skip {
+  skipRows(cell: RowView, deadRows: number, rows: ScannedRows, work: Work): Skip {
     const { reversed } = rows;
     const streak = this.#rows;
     if (deadRows === 1) streak.start = null;

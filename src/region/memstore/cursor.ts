@@ -166,6 +166,7 @@ export class MemstoreCursor implements CellSource {
     return this.#enterAt(order.reseek(), key);
   }
 
+  /** Returns whether the current cell is the last of its row. */
   endsRow(): boolean {
     if (!this.#isInLinks()) return !this.#isOfRow(this.#wide!.peek());
     const words = this.#words;
@@ -173,12 +174,21 @@ export class MemstoreCursor implements CellSource {
   }
 
   openRow(sink: RunSink): boolean {
+    return sink.add(this.openRun());
+  }
+
+  /** Returns the cells of the current row, valid until the next call. */
+  openRun(): MemstoreCursor {
     const run = (this.#run ??= new MemstoreCursor(this.#parts));
     run.#isConfined = true;
     run.#enter(this.#row);
-    return sink.add(run);
+    return run;
   }
 
+  /**
+   * Writes the newest cell of each column, whatever its write number. Returns false, perhaps after
+   * some cells, if the row has a marker or a tag or is wide, or if `room` refuses a cell.
+   */
   copyRow(room: RowRoom): boolean {
     const words = this.#words;
     if (flagsOf(words, this.#row) !== 0) return false;
@@ -192,6 +202,7 @@ export class MemstoreCursor implements CellSource {
     return this.#nextRow();
   }
 
+  /** As `RowCursor#countRows`. */
   countRows(count: RowCount, end: SeekKey | null): SourceState {
     const { stats } = this.#parts;
     if (!count.showsTimes(stats)) return READY;

@@ -82,7 +82,7 @@ export class SlabCell extends CellFields {
   }
 }
 
-/** Writes a stored cell without tags as a KeyValue. Returns false if `RowRoom#add` rejects it. */
+/** Writes a stored cell without tags as a KeyValue. Returns false if `RowRoom#addCell` rejects it. */
 export function copyCell(
   blocks: readonly Uint8Array[],
   blockWords: readonly DataView[],
@@ -95,10 +95,10 @@ export function copyCell(
   const at = keyValueAt(edit);
   const laterAt = edit === ref ? laterCellsAt(block, at) : laterAtOf(blocks, ref, at);
   const length = edit === ref ? laterAt - at : expandedLength(block, at, laterAt);
-  const to = room.add(length, words.getUint32(at - 8), words.getUint32(at - 4));
+  const to = room.addCell(length, words.getUint32(at - 8), words.getUint32(at - 4));
   if (to < 0) return false;
-  if (edit === ref) copyRange(block, words, at, room.bytes, room.words, to, length);
-  else expandCell(block, words, at, laterAt, room.bytes, room.words, to);
+  if (edit === ref) copyRange(block, words, at, room.chunkBytes, room.chunkWords, to, length);
+  else expandCell(block, words, at, laterAt, room.chunkBytes, room.chunkWords, to);
   return true;
 }
 

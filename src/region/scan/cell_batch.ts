@@ -19,9 +19,11 @@ import {
   wordsOf,
 } from '../../cell/index.ts';
 import type { CellView, RowRoom } from '../../cell/index.ts';
+import type { PlainRow } from '../../codec/index.ts';
 import type { RowCells } from '../../filter/index.ts';
 import type { BlockCursor } from '../../hfile/index.ts';
 import { PACKED_CELL_HEADER, Result, RowTooBigException } from '../../model/index.ts';
+import type { RowShape } from '../../model/index.ts';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
@@ -30,7 +32,9 @@ const CHUNK_SIZE_REUSED = 256 * 1024;
 /** HBase's default of hbase.table.max.rowsize; a table may have less. */
 const ROW_BYTES_MAX: number = 1024 * 1024 * 1024;
 const NO_LIMIT: number = Infinity;
-const SPAN_FIELDS = 5;
+const SPAN_FIELDS = 6;
+/** A wider row is left to the matcher, with which a scan can pause. */
+const UNPAUSED_CELLS_MAX = 4096;
 
 /** The limits of one scanner step. The next step resumes where this one stopped. */
 export interface BatchLimits {
@@ -71,7 +75,7 @@ interface Chunk {
 
 const NO_CHUNK: Chunk = { bytes: NO_BYTES, words: NO_WORDS, memory: NO_BYTES.buffer };
 
-export class CellBatch {
+export class CellBatch implements RowRoom {
   /** Finished results. */
   size = 0;
   /** Bytes of packed cells of the finished results. */
@@ -86,9 +90,25 @@ export class CellBatch {
   rows = 0;
   /** A result of more bytes is refused with RowTooBigException: the table's hbase.table.max.rowsize. */
   rowBytesMax: number = NO_LIMIT;
+  /** Rows that a count has passed without a result. */
+  passedRows = 0;
+  /** Set by an owner that takes only `Result`s: a row of one family may then stay encoded. */
+  takesEncoded = false;
+  /** Whether the row that is being read may stay encoded. */
+  keepsEncoding = false;
+  /** Set if the open row is encoded (codec/plain_row.ts). */
+  openShape: RowShape | null = null;
   readonly layout: CellLayout;
+  /** The bytes before each KeyValue. */
+  readonly cellHeaderBytes: number;
+  /** How much longer an encoded open row is as packed cells. */
+  #openSavedBytes = 0;
+  /** By the index of a finished result. */
+  readonly #shapes: (RowShape | null)[] = [];
+  #holdsCuts = false;
+  /** At most `#examinedMax`. */
+  #pauseAt = NO_LIMIT;
   #chunkSizeMax: number;
-  readonly #header: number;
   readonly #dropsTags: boolean;
   #chunk: Chunk = NO_CHUNK;
   #chunkSize = 0;
@@ -98,7 +118,7 @@ export class CellBatch {
   #chunks: Chunk[] = [];
   /** The index of `#chunk` in `#chunks`; -1 while it has no finished result. */
   #chunkIndex = -1;
-  /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial. */
+  /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial, packed size. */
   readonly #spans: number[] = [];
   #resultsMax = NO_LIMIT;
   #bytesMax = NO_LIMIT;
@@ -117,7 +137,7 @@ export class CellBatch {
   constructor(chunkSizeMax: number = CHUNK_SIZE_DEFAULT, layout: CellLayout = 'packed') {
     this.layout = layout;
     this.#chunkSizeMax = chunkSizeMax;
-    this.#header = layout === 'packed' ? PACKED_CELL_HEADER : BLOCK_CELL_HEADER;
+    this.cellHeaderBytes = layout === 'packed' ? PACKED_CELL_HEADER : BLOCK_CELL_HEADER;
     this.#dropsTags = layout === 'block';
   }
 
@@ -125,8 +145,10 @@ export class CellBatch {
   begin(limits: BatchLimits, cellsMax: number): void {
     this.#resultsMax = limits.resultsMax;
     this.#bytesMax = limits.bytesMax;
-    this.#surchargeBytes = (limits.cellOverheadBytes ?? this.#header) - this.#header;
+    this.#surchargeBytes =
+      (limits.cellOverheadBytes ?? this.cellHeaderBytes) - this.cellHeaderBytes;
     this.#examinedMax = limits.examinedMax ?? NO_LIMIT;
+    this.releaseCuts();
     this.#partsAllowed = limits.partsAllowed ?? false;
     this.cutsEarly = limits.cutsEarly ?? false;
     this.#rowsMax = limits.rowsMax ?? NO_LIMIT;
@@ -145,7 +167,26 @@ export class CellBatch {
   }
 
   get isAtExaminedLimit(): boolean {
-    return this.examined >= this.#examinedMax;
+    return this.examined >= this.#pauseAt;
+  }
+
+  /**
+   * Begins a row that is read whole or not at all. Until `releaseCuts`, `append` and `cut` return
+   * true instead of cutting it, and the reader must then drop the row.
+   */
+  holdCuts(isOneFamily: boolean): void {
+    this.#holdsCuts = true;
+    this.keepsEncoding = isOneFamily && this.takesEncoded;
+  }
+
+  /** Until `releaseCuts`, `isAtExaminedLimit` is true after so many further cells. */
+  limitExamined(cells: number): void {
+    this.#pauseAt = this.examined + cells;
+  }
+
+  releaseCuts(): void {
+    this.#holdsCuts = this.keepsEncoding = false;
+    this.#pauseAt = this.#examinedMax;
   }
 
   /**
@@ -154,6 +195,7 @@ export class CellBatch {
    */
   append(cell: CellView, words: DataView | null | undefined = cell.words): boolean {
     const cut = this.openCells > 0 && this.#mustCut();
+    if (cut && this.#holdsCuts) return true;
     if (cut) this.closeRow(true);
     this.appendUncut(cell, words);
     return cut && this.isFull;
@@ -163,13 +205,13 @@ export class CellBatch {
   appendUncut(cell: CellView, words: DataView | null | undefined): void {
     const hidden = this.#dropsTags && cell.tagsLength > 0 ? 2 + cell.tagsLength : 0;
     const length = cell.length - hidden;
-    const at = this.#beginCell(cell, length);
+    const at = this.#beginCell(length, cell.writeHigh, cell.writeLow);
     copyRange(cell.block, words ?? null, cell.at, this.#chunk.bytes, this.#chunk.words, at, length);
   }
 
   /** As `appendUncut` of a cell without tags, whose value is still in its block. */
   appendFromBlock({ cell, block, valueAt }: BlockCursor): void {
-    const at = this.#beginCell(cell, cell.length);
+    const at = this.#beginCell(cell.length, cell.writeHigh, cell.writeLow);
     const { bytes, words } = this.#chunk;
     copyRange(cell.block, cell.words, 0, bytes, words, at, cell.valueAt);
     copyRange(
@@ -184,34 +226,48 @@ export class CellBatch {
   }
 
   /** Writes a cell's header, reserves `length` bytes after it, and returns their offset. */
-  #beginCell(cell: CellView, length: number): number {
-    const header = this.#header;
+  #beginCell(length: number, writeHigh: number, writeLow: number): number {
+    const header = this.cellHeaderBytes;
     const need = header + length;
     if (this.#at + need > this.#chunkSize) this.#grow(need);
     const to = this.#chunk.words;
     const at = this.#at;
     to.setUint32(at, length);
     if (header === PACKED_CELL_HEADER) {
-      to.setUint32(at + 4, cell.writeHigh);
-      to.setUint32(at + 8, cell.writeLow);
+      to.setUint32(at + 4, writeHigh);
+      to.setUint32(at + 8, writeLow);
     }
     this.#at = at + need;
     this.openCells++;
     return at + header;
   }
 
-  /**
-   * Points `room` at the free bytes after the open row, at least `bytesMin` of them. After writing
-   * there, call `setOpenRow` to add the cells to the row.
-   */
-  exposeFreeSpace(room: RowRoom, bytesMin: number): void {
-    if (this.#at + bytesMin > this.#chunkSize) this.#grow(bytesMin);
-    room.bytes = this.#chunk.bytes;
-    room.words = this.#chunk.words;
-    room.at = this.#at;
-    room.end = this.#chunkSize;
-    room.header = this.#header;
-    room.cells = 0;
+  addCell(length: number, writeHigh: number, writeLow: number): number {
+    return this.refusesCells ? -1 : this.#beginCell(length, writeHigh, writeLow);
+  }
+
+  get chunkBytes(): Uint8Array {
+    return this.#chunk.bytes;
+  }
+
+  get chunkWords(): DataView {
+    return this.#chunk.words;
+  }
+
+  /** Whether a reader that can neither cut the open row nor pause must give it up. */
+  get refusesCells(): boolean {
+    return this.wouldCut || this.openCells >= UNPAUSED_CELLS_MAX;
+  }
+
+  /** Makes a copy of `row` the open row, which was empty. Only with `keepsEncoding`. */
+  setOpenRowEncoded(row: PlainRow, shape: RowShape): void {
+    const size = row.copyBytes;
+    if (this.#at + size > this.#chunkSize) this.#grow(size);
+    row.copyTo(this.#chunk.bytes, this.#chunk.words, this.#at);
+    this.#at += size;
+    this.openCells = row.cells;
+    this.openShape = shape;
+    this.#openSavedBytes = row.keyValueBytes + row.cells * PACKED_CELL_HEADER - size;
   }
 
   /** Whether the open row has reached a limit at which rows are cut into parts. */
@@ -219,10 +275,12 @@ export class CellBatch {
     return this.openCells > 0 && this.#mustCut();
   }
 
-  /** Resizes the open row, to roll cells back or add those written after `exposeFreeSpace`. */
+  /** Rolls the open row back to an earlier size. */
   setOpenRow(bytes: number, cells: number): void {
     this.#at = this.#openFrom + bytes;
     this.openCells = cells;
+    this.openShape = null;
+    this.#openSavedBytes = 0;
   }
 
   /**
@@ -231,6 +289,7 @@ export class CellBatch {
    */
   cut(): boolean {
     if (this.openCells === 0 || !this.#mustCut()) return false;
+    if (this.#holdsCuts) return true;
     this.closeRow(true);
     return this.isFull;
   }
@@ -247,12 +306,12 @@ export class CellBatch {
   }
 
   #openCharge(): number {
-    return this.#at - this.#openFrom + this.openCells * this.#surchargeBytes;
+    return this.openBytes + this.openCells * this.#surchargeBytes;
   }
 
   /** Makes the open row a result. */
   closeRow(partial: boolean): void {
-    if (this.#at - this.#openFrom > this.rowBytesMax) this.#checkOpenRow();
+    if (this.openBytes > this.rowBytesMax) this.#checkOpenRow();
     if (this.#chunkIndex < 0) this.#chunkIndex = this.#chunks.push(this.#chunk) - 1;
     const at = this.size * SPAN_FIELDS;
     const spans = this.#spans;
@@ -261,28 +320,20 @@ export class CellBatch {
     spans[at + 2] = this.#at;
     spans[at + 3] = this.openCells;
     spans[at + 4] = partial ? 1 : 0;
-    this.size++;
+    spans[at + 5] = this.openBytes;
+    this.#shapes[this.size++] = this.openShape;
     if (!partial) this.rows++;
     this.hasParts = partial;
-    this.bytes += this.#at - this.#openFrom;
+    this.bytes += this.openBytes;
     this.chargedBytes += this.#openCharge();
     this.#openFrom = this.#at;
-    this.openCells = 0;
+    this.dropRow();
   }
 
   /** Hands out the open row, which has cells, without making it one of the finished results. */
   takeRow(): Result {
-    if (this.#at - this.#openFrom > this.rowBytesMax) this.#checkOpenRow();
-    const { bytes, memory, words } = this.#chunk;
-    const result = new Result(
-      bytes,
-      this.#openFrom,
-      this.#at,
-      this.openCells,
-      false,
-      memory,
-      words,
-    );
+    if (this.openBytes > this.rowBytesMax) this.#checkOpenRow();
+    const result = this.openResult();
     // Release an oversized chunk, or a pooled reader would keep it alive after the result is gone.
     if (this.#chunkSize > this.#chunkSizeMax) {
       this.#chunk = NO_CHUNK;
@@ -290,21 +341,24 @@ export class CellBatch {
       this.#chunkSize = this.#at = 0;
     }
     this.#openFrom = this.#at;
-    this.openCells = 0;
+    this.dropRow();
     return result;
   }
 
-  /** Bytes of the open row's cells. */
+  /** Returns the open row, which has cells, as a result that is valid until the row is dropped. */
+  openResult(): Result {
+    const { bytes, memory, words } = this.#chunk;
+    const { openCells, openShape, openBytes } = this;
+    const from = this.#openFrom;
+    return new Result(bytes, from, this.#at, openCells, false, memory, words, openShape, openBytes);
+  }
+
+  /** Bytes of the open row's cells. An encoded row counts as its packed cells would. */
   get openBytes(): number {
-    return this.#at - this.#openFrom;
+    return this.#at - this.#openFrom + this.#openSavedBytes;
   }
 
-  /** The chunk that the open row lies in, until the next `append`. */
-  get openChunk(): Uint8Array {
-    return this.#chunk.bytes;
-  }
-
-  /** Offset of the open row in `openChunk`. */
+  /** Offset of the open row in `chunkBytes`. */
   get openAt(): number {
     return this.#openFrom;
   }
@@ -316,8 +370,7 @@ export class CellBatch {
 
   /** Forgets the open row. */
   dropRow(): void {
-    this.#at = this.#openFrom;
-    this.openCells = 0;
+    this.setOpenRow(0, 0);
   }
 
   /** The finished result at `index` (0 … size-1). */
@@ -334,6 +387,8 @@ export class CellBatch {
       partial,
       memory,
       words,
+      this.#shapes[index],
+      spans[at + 5],
     );
   }
 
@@ -351,7 +406,7 @@ export class CellBatch {
   rowAt(index: number): Uint8Array {
     const spans = this.#spans;
     const buf = this.#chunks[spans[index * SPAN_FIELDS]!]!.bytes;
-    const at = spans[index * SPAN_FIELDS + 1]! + this.#header;
+    const at = spans[index * SPAN_FIELDS + 1]! + this.cellHeaderBytes;
     return buf.subarray(at + ROW_AT, at + ROW_AT + u16(buf, at + KEY_AT));
   }
 
@@ -401,7 +456,7 @@ export class CellBatch {
   /** Releases the memory of a batch that holds no cells. */
   releaseChunk(): void {
     if (this.size > 0 || this.openCells > 0) return;
-    this.#spans.length = 0;
+    this.#spans.length = this.#shapes.length = 0;
     this.#chunk = NO_CHUNK;
     this.#chunkIndex = -1;
     this.#chunkSize = this.#at = this.#openFrom = 0;
@@ -433,17 +488,23 @@ export class CellBatch {
   /** Returns a view through which `filterRowCells` edits the open row in place. */
   openRow(): RowCells {
     const { openCells } = this;
-    return new OpenRow(this.#chunk.bytes, this.#openFrom, openCells, this.#header, (end, count) => {
-      this.#at = end;
-      this.openCells = count;
-    });
+    return new OpenRow(
+      this.#chunk.bytes,
+      this.#openFrom,
+      openCells,
+      this.cellHeaderBytes,
+      (end, count) => {
+        this.#at = end;
+        this.openCells = count;
+      },
+    );
   }
 
   /** Puts the open row's cells in the order of their families; within a family they stay as they are. */
   sortOpenRow(): void {
     const row = this.openRow();
     const cells: { family: string; bytes: Uint8Array }[] = [];
-    const header = this.#header;
+    const header = this.cellHeaderBytes;
     let at = this.#openFrom;
     for (let i = 0; i < row.count; i++) {
       const { block, rowAt, rowLength, qualifierAt, length } = row.cellAt(i);
@@ -465,13 +526,14 @@ export class CellBatch {
    * Enforces `rowBytesMax`. As in HBase, cells count with the header that a cell block gives them.
    */
   #checkOpenRow(): void {
-    const size = this.openBytes - this.openCells * (this.#header - BLOCK_CELL_HEADER);
+    const size = this.openBytes - this.openCells * (this.cellHeaderBytes - BLOCK_CELL_HEADER);
     if (size > this.rowBytesMax) this.#refuseOpenRow(this.rowBytesMax);
   }
 
   #refuseOpenRow(bytesMax: number): never {
     this.#chunk = NO_CHUNK;
-    this.#chunkSize = this.#openFrom = this.#at = this.openCells = 0;
+    this.#chunkSize = this.#openFrom = 0;
+    this.dropRow();
     throw new RowTooBigException(
       `Max row size allowed: ${bytesMax}, but the row is bigger than that: scan it in parts`,
     );

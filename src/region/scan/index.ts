@@ -1,7 +1,8 @@
 /**
  * Gets and scans of one region, and HBase's rules for the cells that reads and compactions keep.
  *
- * A scan (region_scanner.ts) has a `StoreScanner` for each family, which takes row runs from its
+ * A scan without a filter merges row cursors (rows/row_scanner.ts). Any other scan
+ * (region_scanner.ts) has a `StoreScanner` for each family, which takes row runs from its
  * merged cursors (`CellSource#openRow`). A get (point_reader.ts) hashes its row once and looks it
  * up in each memstore and file (row_runs.ts). After loading a block, it resumes at that file and
  * keeps the runs of newer sources. It falls back to cursors if the row spans blocks, or if a ROWCOL
@@ -11,8 +12,9 @@ export { MergeSource, mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
 export type { BatchLimits, CellLayout } from './cell_batch.ts';
 export { RegionScanner, checkBatch } from './region_scanner.ts';
-export type { RegionScanOptions, ScanStore } from './region_scanner.ts';
-export { RowCounter } from './row_counter.ts';
+export type { RegionRows, RegionScanOptions, ScanStore } from './region_scanner.ts';
+export { RowCursorPool } from './rows/row_cursor_pool.ts';
+export { RowScanner } from './rows/row_scanner.ts';
 export { openStores, selectFamily } from './selection.ts';
 export type { ReadMoment, ReadableStore } from './selection.ts';
 export { CellTally } from './explain_cells.ts';

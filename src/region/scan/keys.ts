@@ -1,6 +1,6 @@
 /** Key comparisons for the read path. None of them allocates. */
 import { TIMESTAMP_SIZE, compareRanges, sameBytes, u32 } from '../../cell/index.ts';
-import type { CellView, SeekKey, SeekTarget } from '../../cell/index.ts';
+import type { CellView, SeekKey } from '../../cell/index.ts';
 
 /**
  * Compares two cells of one row by qualifier, and then in descending order of timestamp, type and
@@ -85,9 +85,4 @@ export function isAmong(
     if (sameBytes(block, qualifierAt, wanted, 0, qualifierLength)) return true;
   }
   return false;
-}
-
-/** Returns the start of the cell's row, set in `target`, or `end` if that is not after the cell. */
-export function lesserRow(target: SeekTarget, cell: CellView, end: SeekKey | null): SeekKey {
-  return end !== null && compareCellToKey(cell, end) >= 0 ? end : target.toRowOf(cell);
 }

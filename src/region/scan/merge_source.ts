@@ -30,14 +30,13 @@ import type {
   CellSource,
   CellView,
   NewestTimestamp,
-  RowCount,
   RunSink,
   SeekKey,
   SourceState,
 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { CellTally } from './explain_cells.ts';
-import { compareCellToKey, compareInRow, compareRows, lesserRow, sameRowAs } from './keys.ts';
+import { compareCellToKey, compareInRow, compareRows, sameRowAs } from './keys.ts';
 import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
 
 /**
@@ -104,8 +103,6 @@ export class MergeSource implements CellSource {
   #waiting: CellSource | null = null;
   /** The number of leading slots of `#order` that are in the row of the last `openRow`. */
   #rowSlots = 0;
-  /** Made by the first `countRows`. */
-  #secondRow: SeekTarget | null = null;
   /** Reversed only: the current row, and whether the slots are positioned for it. */
   readonly #row: KeptBytes = new KeptBytes();
   #inRow = false;
@@ -205,14 +202,6 @@ export class MergeSource implements CellSource {
     return this.#inRow ? this.#finishMoveInRow() : this.#finishMove();
   }
 
-  endsRow(): boolean {
-    // A reversed merge reads within one row anyway.
-    if (this.#inRow) return false;
-    const front = this.#order[0]!;
-    if (this.#live > 1 && this.#sameRow(front, this.#order[1]!)) return false;
-    return front.source.endsRow?.() === true;
-  }
-
   openRow(sink: RunSink): boolean {
     const order = this.#order;
     const front = order[0]!;
@@ -245,20 +234,6 @@ export class MergeSource implements CellSource {
     }
     // A postponed seek is to a column of the row that was read, so none is left here.
     this.#hasLazySeeks = false;
-    return this.#finishMove();
-  }
-
-  countRows(count: RowCount, end: SeekKey | null): SourceState {
-    const front = this.#order[0]!;
-    const second = this.#live > 1 ? this.#order[1]! : null;
-    if (second !== null && (second.isLazy || this.#sameRow(front, second))) return READY;
-    const own =
-      second === null ? end : lesserRow((this.#secondRow ??= new SeekTarget()), second.cell, end);
-    if (front.source.countRows?.(count, own) === END) this.#drop(0);
-    else {
-      front.cell = front.source.cell;
-      if (second !== null) this.#reorder(front, 0);
-    }
     return this.#finishMove();
   }
 

@@ -163,6 +163,7 @@ export class PointReader {
     this.#onDemandFrom = first.length;
     // A filter that needs no family sees no row.
     this.#order = first.length === 0 || onDemand.length === 0 ? first : first.concat(onDemand);
+    this.#batch.keepsEncoding = this.#order.length === 1;
     this.#spec = spec;
     this.#filter = filter;
   }

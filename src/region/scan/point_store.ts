@@ -161,7 +161,7 @@ export class PointStore {
       if (this.scanner.readRow(matched) === ROW_WAIT) state = WAIT;
     }
     this.abandon();
-    if (state !== WAIT) checkFastRead(batch, from, matched);
+    if (state !== WAIT) checkFastRead(batch, from, matched.openRowView());
   }
 
   /** Finds the row's first cell; END if it has none. After WAIT: `load`, then `seek`. After READY: `startRow`. */

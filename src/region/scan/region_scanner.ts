@@ -41,7 +41,12 @@ export interface RegionScanOptions {
   /** The time at which TTLs are evaluated. */
   readonly nowMs: number;
   readonly filter: CellFilter | null;
+  /** Only the matcher reads rows; see fast_read_check.ts. */
+  readonly isChecker?: boolean;
 }
+
+/** A scan of one region, with cell cursors or with row cursors. */
+export type RegionRows = Pick<RegionScanner, keyof RegionScanner>;
 
 const SEEK_FIRST = 0;
 const SEEK_ROW = 1;
@@ -58,8 +63,6 @@ export class RegionScanner {
   readonly #stores: readonly StoreScanner[];
   /** Families that are read only for rows that the filter has passed. */
   readonly #lazy: LazyStores;
-  /** The only store, if rows may be taken without the matcher. */
-  readonly #plain: StoreScanner | null;
   readonly #spec: ScanSpec;
   readonly #filter: CellFilter | null;
   readonly #filtersRows: boolean;
@@ -79,7 +82,7 @@ export class RegionScanner {
 
   /** Throws IncompatibleFilterException when a filter of whole rows is to work on parts of rows (`batch`). */
   constructor(options: RegionScanOptions) {
-    const { spec, filter } = options;
+    const { spec, filter, isChecker = false } = options;
     this.#spec = spec;
     this.#filter = filter;
     this.#filtersRows = filter !== null && filter.hasFilterRow();
@@ -94,7 +97,18 @@ export class RegionScanner {
       const { storeLimit, storeOffset, versions, raw } = spec;
       const { settings, qualifiers, timeRange, tally = null } = store;
       scanner.begin(
-        { settings, qualifiers, timeRange, versions, raw, filter, storeLimit, storeOffset, tally },
+        {
+          settings,
+          qualifiers,
+          timeRange,
+          versions,
+          raw,
+          filter,
+          storeLimit,
+          storeOffset,
+          tally,
+          isChecker,
+        },
         options.readHigh,
         options.readLow,
         options.nowMs,
@@ -103,8 +117,6 @@ export class RegionScanner {
     };
     this.#stores = options.stores.filter((store) => !isLazy(store)).map(open);
     this.#lazy = new LazyStores(options.stores.filter(isLazy).map(open), this.#row);
-    const isPlain = this.#stores.length === 1 && this.#lazy.isEmpty && !spec.reversed;
-    this.#plain = isPlain && filter === null ? this.#stores[0]! : null;
     if (this.#rowsLeft <= 0 || this.#stores.length === 0) this.#stage = ENDED;
   }
 
@@ -134,9 +146,6 @@ export class RegionScanner {
         const sought = this.#seekStores(batch);
         if (sought === WAIT) return WAIT;
         if (sought === SURVEYING) continue;
-        const taken = this.#plain === null ? END : this.#takePlainRows(this.#plain, batch);
-        if (taken === WAIT) return WAIT;
-        if (taken === READY) continue;
         this.#chooseRow();
         batch.examined += 1 + (this.#filter?.takeWork?.() ?? 0);
       }
@@ -255,33 +264,6 @@ export class RegionScanner {
     }
     for (const store of this.#stores) if (this.#isAtRow(store)) store.startRow();
     this.#stage = IN_ROW;
-  }
-
-  /** Takes rows for as long as they need no matcher. Returns END if the next row does. */
-  #takePlainRows(store: StoreScanner, batch: CellBatch): SourceState {
-    const { source } = store;
-    let count = 0;
-    let state: SourceState = READY;
-    const hasEnd = this.#spec.to.length > 0;
-    while (store.state === READY && !(hasEnd && this.#isPastEnd(source.cell))) {
-      const isSingleCell = store.takeSingleCellRow(batch);
-      if (!isSingleCell && !store.takeRuns(batch)) break;
-      count++;
-      batch.examined++;
-      batch.closeRow(false);
-      this.#countRow();
-      if (this.#stage === ENDED || batch.isFull) break;
-      if (!isSingleCell) continue;
-      state = store.leaveSingleCellRow();
-      if (state === WAIT) this.#waiting = store;
-      if (state !== READY) break;
-    }
-    if (count === 0) return END;
-    if (this.#stage === SEEK_FIRST) this.#stage = SEEK_ROW;
-    this.rowsScanned += count;
-    const row = batch.rowAt(batch.size - 1);
-    this.#row.set(row, 0, row.length);
-    return state === WAIT ? WAIT : READY;
   }
 
   #firstStore(): StoreScanner | null {

@@ -101,7 +101,7 @@ export class RowRuns {
     if (wanted !== null && isWorthTrying) {
       const { openBytes, openCells } = batch;
       if (!merge.copyTo(batch)) return false;
-      if (covers(batch, openBytes, wanted, this.#newestFrom[this.#fileAt]!)) {
+      if (this.#covers(batch, openBytes, wanted)) {
         this.#failures = 0;
         return true;
       }
@@ -111,6 +111,15 @@ export class RowRuns {
       if (!this.#addMemory(merge)) return false;
     }
     return this.#addFiles(window, false) && merge.copyTo(batch);
+  }
+
+  /** Returns whether the row that was just copied makes the remaining files needless. */
+  #covers(batch: CellBatch, from: number, wanted: readonly Uint8Array[]): boolean {
+    const newest = this.#newestFrom[this.#fileAt]!;
+    if (batch.openShape === null) return covers(batch, from, wanted, newest);
+    const { row } = this.merge.plain;
+    row.readTimes();
+    return row.oldest > newest && batch.openShape.hasAll(wanted);
   }
 
   /**
@@ -223,7 +232,7 @@ function covers(
   qualifiers: readonly Uint8Array[],
   newest: number,
 ): boolean {
-  const { openChunk: buf, openAt, openBytes } = batch;
+  const { chunkBytes: buf, openAt, openBytes } = batch;
   let found = 0;
   for (let at = openAt + from; at < openAt + openBytes;) {
     const cellAt = at + PACKED_CELL_HEADER;

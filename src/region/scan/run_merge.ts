@@ -20,16 +20,14 @@ import { BlockCursor } from '../../hfile/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { compareQualifiers, compareVersions } from './keys.ts';
+import { PlainRows } from './plain_rows.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 import { oldestUnexpired } from './time_checks.ts';
-import { WholeRows } from './whole_rows.ts';
 
 /** `#merge` keeps one bit for each run in a V8 small integer. */
 const RUNS_MAX = 30;
 /** A seek is cheaper than stepping over more unwanted columns or invisible cells than these. */
 const SKIPS_MAX = 64;
-/** A wider row takes the slow path, in which a scan can pause. */
-const CELLS_MAX = 4096;
 
 /** The row has something that only `StoreMatcher` can judge, or can pass quickly. */
 const NEEDS_MATCHER = 4;
@@ -52,8 +50,8 @@ export function readsNewest(spec: StoreScanSpec, isGet: boolean = false): boolea
 
 /** Reusable: `begin` a read, then for each row `clear`, `add` its runs and `copyTo` a batch. */
 export class RunMerge {
+  readonly plain: PlainRows = new PlainRows();
   readonly #runs: RowRun[] = [];
-  readonly #whole: WholeRows = new WholeRows();
   #count = 0;
   #qualifiers: readonly Uint8Array[] | null = null;
   /** Index of the first of `#qualifiers` that the row has not passed. */
@@ -70,7 +68,7 @@ export class RunMerge {
     const oldest = oldestUnexpired(spec.settings.ttlSeconds, nowMs);
     this.#qualifiers = spec.qualifiers;
     this.#wantsFirstOnly = spec.storeLimit === 1;
-    this.#whole.begin(spec.qualifiers, readHigh, readLow);
+    this.plain.begin(spec, readHigh, readLow, nowMs);
     this.#readHigh = readHigh;
     this.#readLow = readLow;
     this.#oldestHigh = oldest.high;
@@ -100,9 +98,12 @@ export class RunMerge {
    * false, with the batch as it was, if the row needs the slow path. Throws RowTooBigException.
    */
   copyTo(batch: CellBatch): boolean {
-    const isSingleRun = this.#count === 1 && this.#skips === 0 && this.#oldestHigh < 0;
-    if (isSingleRun && !this.#wantsFirstOnly && this.#whole.copy(this.#runs[0]!, batch))
-      return true;
+    const isSingleRun = this.#count === 1 && this.#skips === 0;
+    return (isSingleRun && this.plain.copy(this.#runs[0]!, batch)) || this.copyColumns(batch);
+  }
+
+  /** As `copyTo`, for a row that is known not to be plain. */
+  copyColumns(batch: CellBatch): boolean {
     const { openBytes, openCells } = batch;
     if (this.#merge(batch) && (this.#count === 0 || this.#copyRest(this.#runs[0]!, batch))) {
       return true;
@@ -162,7 +163,7 @@ export class RunMerge {
       return ++this.#skips <= SKIPS_MAX;
     }
     if (cell.tagsLength > 0 || (this.#oldestHigh >= 0 && this.#isExpired(cell))) return false;
-    if (batch.wouldCut || batch.openCells >= CELLS_MAX) return false;
+    if (batch.refusesCells) return false;
     if (run instanceof BlockCursor && !run.hasValue) batch.appendFromBlock(run);
     else batch.appendUncut(cell, cell.words);
     return true;

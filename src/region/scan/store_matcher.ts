@@ -38,7 +38,6 @@ import {
   HIDDEN_VERSIONS,
 } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
-import { isAmong } from './keys.ts';
 import { NewVersionTracker } from './new_version_tracker.ts';
 import { compareToRange, isCellTtlExpired, oldestUnexpired } from './time_checks.ts';
 
@@ -92,6 +91,8 @@ export interface StoreScanSpec extends MatchSpec {
   readonly storeOffset: number;
   /** No cell is copied, and the reader checks `StoreScanner#hasShownCell`. Needs a `storeLimit`. */
   readonly copiesNothing?: boolean;
+  /** Only the matcher reads rows; see fast_read_check.ts. */
+  readonly isChecker?: boolean;
 }
 
 const UNLIMITED = 0x7fffffff;
@@ -130,9 +131,6 @@ export class StoreMatcher {
   #lastLow = 0;
   #lastType = -1;
 
-  /** Whether the read may use the fast path for rows of one cell, `includesSingleCell`. */
-  isPlain = false;
-
   /** Begins a read, with TTLs evaluated at `nowMs`. The matcher is reusable. */
   begin(spec: MatchSpec, nowMs: number): void {
     const { settings, versions, filter } = spec;
@@ -153,27 +151,7 @@ export class StoreMatcher {
       this.#versionsMax = this.#versionsAfterFilter;
     }
     this.#setNow(spec, nowMs);
-    this.isPlain =
-      filter === null &&
-      this.#tally === null &&
-      !spec.raw &&
-      this.#newVersions === null &&
-      spec.timeRange.isAllTime &&
-      this.#versionsMax > 0;
     this.startRow();
-  }
-
-  /**
-   * Returns true if `match` would include this cell as the only one of its row. Returns false if
-   * `match` must decide, as for markers, tags and expired cells. Requires `isPlain`.
-   */
-  includesSingleCell(cell: CellView): boolean {
-    const { block, timestampAt } = cell;
-    if (cell.tagsLength > 0 || block[timestampAt + TIMESTAMP_SIZE] !== TYPE_PUT) return false;
-    if (this.#qualifiers !== null && !isAmong(this.#qualifiers, cell)) return false;
-    return (
-      this.#oldestHigh < 0 || !this.#isExpired(u32(block, timestampAt), u32(block, timestampAt + 4))
-    );
   }
 
   #setNow(spec: MatchSpec, nowMs: number): void {

@@ -16,7 +16,7 @@ import {
   WAIT,
   compareRanges,
 } from '../../cell/index.ts';
-import type { CellSource, CellView, RowCount, SeekKey, SourceState } from '../../cell/index.ts';
+import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { CHECKED } from '../../io/index.ts';
 import { DeadWalk } from '../dead/dead_walk.ts';
@@ -71,18 +71,15 @@ const STAY = 0;
 const NEXT = 1;
 const TO_TARGET = 2;
 const TO_NEXT_ROW = 3;
-/** The cell is the last of its row: one step leaves the row. */
-const OFF_ROW = 4;
 /** Only in runs: moves to the next column without a seek target. */
-const OFF_COLUMN = 5;
+const OFF_COLUMN = 4;
 /** The row has just begun, and its runs have not been asked for. */
-const OPEN = 6;
+const OPEN = 5;
 type Move =
   | typeof STAY
   | typeof NEXT
   | typeof TO_TARGET
   | typeof TO_NEXT_ROW
-  | typeof OFF_ROW
   | typeof OFF_COLUMN
   | typeof OPEN;
 
@@ -124,8 +121,6 @@ export class StoreScanner {
   readonly #targetRow: KeptBytes = new KeptBytes();
   /** Reversed: the filter's hint names an earlier row, which `#targetRow` holds. */
   #hasEarlierRow = false;
-  /** Rows of one cell may be taken by `takeSingleCellRow`. */
-  #isPlain = false;
   /** Set if the read is plain enough for `#copyRuns`. */
   #copier: RunMerge | null = null;
   /** Attempts of `#copyRuns` since it last took a row. */
@@ -158,10 +153,12 @@ export class StoreScanner {
     this.#inRow = this.#inRuns = false;
     this.#move = STAY;
     this.#hasEarlierRow = false;
-    this.#isPlain = this.#matcher.isPlain && spec.storeOffset === 0;
-    this.#copier = this.#order !== 'point' && readsNewest(spec) ? new RunMerge() : null;
+    this.#copier =
+      this.#order !== 'point' && readsNewest(spec) && spec.isChecker !== true
+        ? new RunMerge()
+        : null;
     this.#copier?.begin(spec, readHigh, readLow, nowMs);
-    if (CHECKED && this.#order !== 'point' && spec.filter === null && this.#tally === null) {
+    if (CHECKED && this.#copier !== null) {
       this.#checker = new StoreScanner(this.source, new KeptBytes(), 'point');
       this.#checker.begin(spec, readHigh, readLow, nowMs);
     }
@@ -177,58 +174,6 @@ export class StoreScanner {
     this.startRuns();
     this.readRow(matched);
     return matched;
-  }
-
-  /**
-   * The fast path for a row that is a single visible put: copies it into `batch`, in place of
-   * `startRow` and `readRow`. The source must be on the row's first cell. Returns false, with
-   * nothing changed, for any other row.
-   */
-  takeSingleCellRow(batch: CellBatch): boolean {
-    if (!this.#isPlain) return false;
-    const { source } = this;
-    const { cell } = source;
-    if (!this.#isVisible(cell) || !this.#matcher.includesSingleCell(cell)) return false;
-    if (source.endsRow?.() !== true) return false;
-    batch.examined++;
-    batch.append(cell);
-    const matched = this.#checker === null ? null : this.#checker.#matchRow(batch);
-    if (matched !== null) checkFastRead(batch, 0, matched);
-    this.#dead.foundAlive();
-    this.#inRow = true;
-    this.#move = OFF_ROW;
-    return true;
-  }
-
-  /**
-   * As `advance`, but only synchronously after `takeSingleCellRow`, so that no write can have
-   * extended the row. After WAIT, continue with `advance`.
-   */
-  leaveSingleCellRow(): SourceState {
-    const state = this.source.next();
-    if (state === WAIT) return WAIT;
-    this.#inRow = false;
-    this.#move = STAY;
-    this.state = state;
-    return state;
-  }
-
-  /**
-   * Instead of `startRow`, `readRow` and `advance`: copies the row into `batch`, whose open row is
-   * empty, and moves to the next one. Returns false, having done nothing, if the row needs the
-   * matcher, gives no cell or would be cut into parts. The source stands on the row's first cell.
-   */
-  takeRuns(batch: CellBatch): boolean {
-    if (!this.#copyRuns(batch) || batch.openCells === 0) return false;
-    this.state = this.source.passRow!();
-    return true;
-  }
-
-  /** Between rows: as `CellSource#countRows`. */
-  countRows(count: RowCount, end: SeekKey | null): void {
-    const { rowsLeft } = count;
-    this.state = this.source.countRows?.(count, end) ?? READY;
-    if (count.rowsLeft < rowsLeft) this.#dead.foundAlive();
   }
 
   /** Whether `readRow` has found a cell of the row to return. */
@@ -247,7 +192,7 @@ export class StoreScanner {
     const matched = this.#checker === null ? null : this.#checker.#matchRow(batch);
     copier.clear();
     if (this.source.openRow?.(copier) !== true || !copier.copyTo(batch)) return false;
-    if (matched !== null) checkFastRead(batch, openBytes, matched);
+    if (matched !== null) checkFastRead(batch, openBytes, matched.openRowView());
     if (batch.wouldCut) {
       batch.setOpenRow(openBytes, openCells);
       return false;
@@ -368,6 +313,11 @@ export class StoreScanner {
   close(): void {
     this.survey?.stopSurveys();
     this.source.close();
+  }
+
+  /** The row's read so far met a put that is neither deleted nor expired. */
+  get metLivePut(): boolean {
+    return this.#matcher.metLivePut;
   }
 
   /** The row's read so far met some delete marker. */
@@ -631,11 +581,6 @@ export class StoreScanner {
 
   /** Moves a forward scan past the rest of the current row. */
   #finishRow(): SourceState {
-    if (this.#move === OFF_ROW) {
-      const state = this.source.next();
-      // A write may have extended the row while the scanner waited for a block.
-      if (state !== READY || !this.#isInRow(this.source.cell)) return state;
-    }
     for (;;) {
       if (this.#move !== TO_NEXT_ROW) this.#leaveRow();
       const state = this.#makeMove();

@@ -1,17 +1,12 @@
 /** Fuzz targets for the decoders of one block. Each is compared with an independent decoder. */
 import assert from 'node:assert/strict';
 import snappyjs from 'snappyjs';
-import { KeptKey, RowRoom, wordsOf } from '../../../src/cell/index.ts';
+import { KeptKey, wordsOf } from '../../../src/cell/index.ts';
 import { decodeSnappy } from '../../../src/codec/chunk_decoders.ts';
-import { FormatFault } from '../../../src/codec/index.ts';
+import { FormatFault, PlainRow, varintSize } from '../../../src/codec/index.ts';
 import { ENCODING_IDS, decodeCells, type CellsShape } from '../../../src/hfile/block_decoding.ts';
 import { BlockCursor } from '../../../src/hfile/rows/block_cursor.ts';
-import {
-  SpareBlocks,
-  memoryOf,
-  varintSize,
-  type RowBlock,
-} from '../../../src/hfile/rows/row_block.ts';
+import { SpareBlocks, memoryOf, type RowBlock } from '../../../src/hfile/rows/row_block.ts';
 import { ROW_BLOCK_HEAD, RowBlockBuilder } from '../../../src/hfile/rows/row_block_builder.ts';
 import { keyOf, plainOf, viewOf } from '../../support/hfile.ts';
 import { decodeInBothWays } from '../../support/snappy.ts';
@@ -74,11 +69,13 @@ function blockOf(flags: number, columns: number): Buffer {
 /** Returns an entry's cells as an unencoded block has them. Asserts that copies and seeks agree. */
 function readEntry(block: RowBlock, entry: number): Buffer[] {
   const [cursor, seeker] = [new BlockCursor(), new BlockCursor()];
-  const room = new RowRoom();
-  Object.assign(room, { bytes: output, words: wordsOf(output), end: output.length });
-  room.readHigh = room.readLow = 0xffff_ffff;
+  let end = 0;
+  const addCell = (length: number): number => (end += 4 + length) - length;
+  const room = { chunkBytes: output, chunkWords: wordsOf(output), addCell };
+  const plain = new PlainRow();
+  const fits = block.readPlain(entry, plain) && plain.keyValueBytes + 256 <= output.length;
+  const isCopied = fits && plain.expand(room, null, null);
   cursor.start(block, entry, null);
-  const isCopied = cursor.copyRow(room);
   const parts: Buffer[] = [];
   for (let copyAt = 4; ; cursor.step()) {
     cursor.fillValue();

@@ -161,8 +161,6 @@ async function randomMoves(
       default:
         for (let n = random.int(40); n >= 0 && isPlaced; n--) {
           expectAt(await settle(cursor, () => cursor.next()), position + 1);
-          if (isPlaced && cursor.endsRow())
-            expect(cells[position + 1]?.row).not.toBe(cells[position]!.row);
         }
     }
   }

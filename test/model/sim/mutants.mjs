@@ -370,15 +370,15 @@ export const MUTANTS = [
   },
   {
     name: 'count in place: a row of two blocks counts twice',
-    file: 'src/hfile/cursor.ts',
-    from: 'if (after === null || after.continues(block)) break;',
-    to: 'if (after === null) break;',
+    file: 'src/region/scan/rows/file_rows.ts',
+    from: 'this.#maySpanBlocks(block) ? null : this.#blocks!.peek();',
+    to: 'this.#blocks!.peek();',
   },
   {
     name: 'count in place: a source counts past the rows of another',
-    file: 'src/region/scan/merge_source.ts',
-    from: 'countRows?.(count, own)',
-    to: 'countRows?.(count, end)',
+    file: 'src/region/scan/rows/store_rows.ts',
+    from: 'front.countRows(count, own)',
+    to: 'front.countRows(count, end)',
   },
   {
     name: 'count in place: a memstore counts above the read point',
@@ -388,8 +388,38 @@ export const MUTANTS = [
   },
   {
     name: 'count in place: a file counts expired rows',
-    file: 'src/region/store_file.ts',
-    from: 'if (!count.showsTimes(info)) return false;',
+    file: 'src/region/scan/rows/file_rows.ts',
+    from: 'if (!count.showsTimes(this.#file.info)) return false;',
     to: '',
+  },
+  {
+    name: 'row cursors: a row of two sources is read from the newer one',
+    file: 'src/region/scan/rows/store_rows.ts',
+    from: 'const isPlain = count === 1 && front.copyPlain(',
+    to: 'const isPlain = front.copyPlain(',
+  },
+  {
+    name: 'row cursors: a row of a file is shown above the read point',
+    file: 'src/region/scan/plain_rows.ts',
+    from: 'if (stamp === null) return !this.row.hasWriteAbove(this.#readHigh, this.#readLow);',
+    to: 'if (stamp === null) return true;',
+  },
+  {
+    name: 'row cursors: a row of a memstore is shown above the read point',
+    file: 'src/region/scan/plain_rows.ts',
+    from: '!this.#isOn || cursor.rowHasWriteAbove(this.#readHigh, this.#readLow)',
+    to: '!this.#isOn',
+  },
+  {
+    name: 'row cursors: a plain row does not expire',
+    file: 'src/region/scan/plain_rows.ts',
+    from: 'return this.#shows(this.row.oldest) && this.#shows(this.row.newest);',
+    to: 'return true;',
+  },
+  {
+    name: 'row cursors: a row takes the columns of the row before',
+    file: 'src/model/row_shape.ts',
+    from: 'row.hasSignature(last.qualifiers.length, last.signature)',
+    to: 'row.cells === last.qualifiers.length',
   },
 ];

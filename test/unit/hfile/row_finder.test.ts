@@ -84,7 +84,9 @@ test.each([
   let absent = 0;
   for (let i = 0; i < ROWS; i++) if ((await find(i)) === ABSENT) absent++;
   expect(absent).toBeGreaterThan(0.49 * ROWS);
-  expect(cache.indexes.hits - before).toBeGreaterThan(absent);
+  // A file that cannot fit the cache gets no row index.
+  if (reader.trailer.plainSize > cacheBytes) expect(cache.indexes.sizeBytes).toBe(0);
+  else expect(cache.indexes.hits - before).toBeGreaterThan(absent);
   expect(cache.sizeBytes + cache.indexes.sizeBytes).toBeLessThanOrEqual(cacheBytes);
   await reader.close();
   expect(cache.indexes.sizeBytes).toBe(0);

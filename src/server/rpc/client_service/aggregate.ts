@@ -9,7 +9,7 @@ import { END, WAIT } from '../../../cell/index.ts';
 import type { RegionService } from '../../../engine/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
 import { CellBatch } from '../../../region/index.ts';
-import type { RegionScanner } from '../../../region/index.ts';
+import type { RegionRows } from '../../../region/index.ts';
 import { ProtoReader, ProtoWriter, readScan } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import { withInterpreter } from './interpreters.ts';
@@ -107,7 +107,7 @@ export class Aggregates {
     const { reads, readPoint, env } = this.#engine;
     const moment = { high: readPoint.high, low: readPoint.low, nowMs: reads.clock.followedMs() };
     for (const { family } of spec.families ?? []) found.table.familyIndex(family);
-    const scanner: RegionScanner | null = reads.openRegion(found.table, found.region, spec, moment);
+    const scanner: RegionRows | null = reads.openRegion(found.table, found.region, spec, moment);
     if (scanner === null) return;
     const hold = reads.hold(moment);
     const batch = new CellBatch();

@@ -154,12 +154,6 @@ export class ArraySource implements CellSource {
     });
   }
 
-  /** Every third cell it does not know. */
-  endsRow(): boolean {
-    const next = this.#cells[this.#at + 1];
-    return this.#at % 3 !== 2 && next?.row !== this.#cells[this.#at]!.row;
-  }
-
   /** With `hasRuns`, of all rows but every fifth. As in a memstore, a run begins at the start of its row. */
   openRow(sink: RunSink): boolean {
     const { row } = this.#cells[this.#at]!;

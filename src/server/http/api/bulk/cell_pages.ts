@@ -10,7 +10,7 @@ import { nextTurn } from '../../../../io/index.ts';
 import { canonicalTableName, normalizeScan } from '../../../../model/index.ts';
 import type { ScanSpec } from '../../../../model/index.ts';
 import { CellBatch } from '../../../../region/index.ts';
-import type { RegionScanner } from '../../../../region/index.ts';
+import type { RegionRows } from '../../../../region/index.ts';
 import { bytesOf } from '../byte_text.ts';
 import { project, projectionOf, refuseTtl } from './cell_blocks.ts';
 import type { ApiDependencies } from '../dependencies.ts';
@@ -106,7 +106,7 @@ async function readPage(
 /** Reads until the page is full. Returns whether the region has no more rows in the range. */
 async function fill(
   { env }: RegionService,
-  scanner: RegionScanner,
+  scanner: RegionRows,
   batch: CellBatch,
   rowsMax: number,
   isAbandoned: () => boolean,

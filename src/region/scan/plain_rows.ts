@@ -1,0 +1,159 @@
+/**
+ * Copies a row that one source has and that nothing can hide, in one pass. HBase's rules then reduce
+ * to returning the wanted columns. A row of a file stays in its encoding if it becomes a `Result`.
+ */
+import { qualifierAtOf, sameBytes, timestampAt, isLess, u32 } from '../../cell/index.ts';
+import type { RowRun } from '../../cell/index.ts';
+import { PlainRow } from '../../codec/index.ts';
+import type { WriteStamp } from '../../codec/index.ts';
+import { BlockCursor } from '../../hfile/index.ts';
+import type { RowBlock } from '../../hfile/index.ts';
+import { RowShapes, STORE_LIMIT_NONE } from '../../model/index.ts';
+import type { FamilySettings } from '../../model/index.ts';
+import { MemstoreCursor } from '../memstore/index.ts';
+import type { CellBatch } from './cell_batch.ts';
+import type { StoreScanSpec } from './store_matcher.ts';
+import { oldestUnexpired } from './time_checks.ts';
+
+/** After a memstore's row with an unwanted column, so many further ones are not tried. */
+const PAUSE_ROWS = 32;
+/** By the family's settings, which outlast flushes and compactions. */
+const SHAPES = new WeakMap<FamilySettings, RowShapes>();
+
+/** Reusable: `begin` a read, then copy its rows. */
+export class PlainRows {
+  /** The row of a file that was copied last. */
+  readonly row: PlainRow = new PlainRow();
+  #spec: StoreScanSpec | null = null;
+  #shapes: RowShapes | null = null;
+  #isOn = false;
+  #readHigh = 0;
+  #readLow = 0;
+  /** Cells are shown if their timestamps are in [#timeMin, #timeEnd). */
+  #timeMin = 0;
+  #timeEnd = Infinity;
+  #pausedRows = 0;
+
+  /** Sets what to read. */
+  begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
+    const { settings, timeRange: range } = spec;
+    if (spec !== this.#spec) this.#select(spec);
+    const oldest = oldestUnexpired(settings.ttlSeconds, nowMs);
+    this.#timeMin = oldest.high < 0 ? 0 : oldest.high * 2 ** 32 + oldest.low;
+    this.#readHigh = readHigh;
+    this.#readLow = readLow;
+    if (range.isAllTime) return;
+    this.#timeMin = Math.max(this.#timeMin, range.minHigh * 2 ** 32 + range.minLow);
+    // Timestamps beyond 2^53 are rounded, so the matcher has to compare them.
+    this.#timeEnd = Math.min(range.maxHigh * 2 ** 32 + range.maxLow, 2 ** 53);
+  }
+
+  #select(spec: StoreScanSpec): void {
+    const { settings } = spec;
+    if (settings !== this.#spec?.settings) {
+      this.#shapes = SHAPES.get(settings) ?? new RowShapes();
+      SHAPES.set(settings, this.#shapes);
+    }
+    this.#spec = spec;
+    this.#timeEnd = Infinity;
+    this.#isOn =
+      spec.filter === null &&
+      !spec.raw &&
+      !settings.newVersionBehavior &&
+      spec.versions > 0 &&
+      spec.storeLimit === STORE_LIMIT_NONE &&
+      spec.storeOffset === 0;
+  }
+
+  /**
+   * Appends the row of a run that stands on its first cell, and does not move it. Returns false,
+   * with the batch as it was, if the row has to be read by columns. Throws RowTooBigException.
+   */
+  copy(run: RowRun, batch: CellBatch): boolean {
+    if (run instanceof BlockCursor) return this.copyEntry(run.block!, run.entry, run.stamp, batch);
+    return run instanceof MemstoreCursor && this.copyMemory(run, batch);
+  }
+
+  /** As `copy`, for the row of an entry. `isVisible`: no write of its file is above the read point. */
+  copyEntry(
+    block: RowBlock,
+    entry: number,
+    stamp: WriteStamp | null,
+    batch: CellBatch,
+    isVisible: boolean = false,
+  ): boolean {
+    const { row } = this;
+    if (!this.#isOn || !block.readPlain(entry, row)) return false;
+    if (!(isVisible || this.#isVisible(stamp)) || !this.#showsTimes()) return false;
+    const { qualifiers } = this.#spec!;
+    const mayKeep = batch.keepsEncoding && stamp === null;
+    const shape = mayKeep || qualifiers !== null ? this.#shapes!.of(row, block.family) : null;
+    const isWhole = qualifiers === null || shape?.isWithin(qualifiers) === true;
+    if (mayKeep && isWhole && shape !== null) {
+      batch.setOpenRowEncoded(row, shape);
+      return true;
+    }
+    const { openBytes, openCells } = batch;
+    if (row.expand(batch, isWhole ? null : qualifiers, stamp)) return true;
+    batch.setOpenRow(openBytes, openCells);
+    return false;
+  }
+
+  #isVisible(stamp: WriteStamp | null): boolean {
+    if (stamp === null) return !this.row.hasWriteAbove(this.#readHigh, this.#readLow);
+    return !isLess(this.#readHigh, this.#readLow, stamp.writeHigh, stamp.writeLow);
+  }
+
+  get #checksTimes(): boolean {
+    return this.#timeMin > 0 || this.#timeEnd < Infinity;
+  }
+
+  #showsTimes(): boolean {
+    if (!this.#checksTimes) return true;
+    this.row.readTimes();
+    return this.#shows(this.row.oldest) && this.#shows(this.row.newest);
+  }
+
+  #shows(time: number): boolean {
+    return time >= this.#timeMin && time < this.#timeEnd;
+  }
+
+  /** As `copy`, for the row that a memstore's cursor stands on. */
+  copyMemory(cursor: MemstoreCursor, batch: CellBatch): boolean {
+    if (!this.#isOn || cursor.rowHasWriteAbove(this.#readHigh, this.#readLow)) return false;
+    const { qualifiers, versions, settings } = this.#spec!;
+    const wantsMany = Math.min(versions, settings.versions) > 1;
+    if ((wantsMany || qualifiers?.length === 1) && !cursor.openRun().endsRow()) return false;
+    if (this.#pausedRows > 0 && this.#pausedRows-- > 0) return false;
+    const { openBytes, openCells } = batch;
+    if (cursor.copyRow(batch)) {
+      if ((qualifiers === null && !this.#checksTimes) || this.#showsAll(batch, openBytes))
+        return true;
+      this.#pausedRows = PAUSE_ROWS;
+    }
+    batch.setOpenRow(openBytes, openCells);
+    return false;
+  }
+
+  /** Returns whether the read shows the column and the timestamp of each cell from `from` on. */
+  #showsAll(batch: CellBatch, from: number): boolean {
+    const { chunkBytes: bytes, chunkWords: words, cellHeaderBytes: header, openAt } = batch;
+    const { qualifiers } = this.#spec!;
+    const checksTimes = this.#checksTimes;
+    const end = openAt + batch.openBytes;
+    const qualifierFrom = qualifierAtOf(bytes, openAt + from + header) - openAt - from;
+    for (let at = openAt + from, next = 0; at < end; at += header + words.getInt32(at)) {
+      const timeAt = timestampAt(bytes, at + header);
+      if (checksTimes && !this.#shows(u32(bytes, timeAt) * 2 ** 32 + u32(bytes, timeAt + 4)))
+        return false;
+      const length = timeAt - at - qualifierFrom;
+      while (qualifiers !== null) {
+        if (next === qualifiers.length) return false;
+        const wanted = qualifiers[next++]!;
+        if (wanted.length === length && sameBytes(bytes, at + qualifierFrom, wanted, 0, length))
+          break;
+      }
+    }
+    return true;
+  }
+}
