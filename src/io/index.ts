@@ -10,6 +10,7 @@ export { InlineExecutor } from './inline_executor.ts';
 export { interruptible } from './interruptible.ts';
 export { measureSync, type SyncMeasure } from './measure_sync.ts';
 export { folderlessEnv, memoryEnv } from './memory_env.ts';
+export { blockingExchange } from './real/blocking_stdio.ts';
 export { realEnv, type RealEnvOptions } from './real/env.ts';
 export { MemoryBuckets } from './sim/buckets.ts';
 export { SimClock, type SimClockOptions, type VirtualTime } from './sim/clock.ts';

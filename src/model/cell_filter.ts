@@ -43,6 +43,8 @@ export interface RowCells {
   remove(index: number): void;
   /** Takes out every cell that `keeps` rejects, in time linear in the row. */
   retain?(keeps: (cell: CellView) => boolean): void;
+  /** @internal Replaces all cells by ones from other memory. This object is stale afterwards. */
+  replace?(cells: readonly CellView[]): void;
 }
 
 /**

@@ -39,6 +39,7 @@
  * `cellarfs:` is a local folder; `access/cluster_files.ts` maps the paths of bulk loads into it and
  * exports snapshots to it.
  */
+export { REPLY_PREFIX, classesOfJvm } from './callbacks/index.ts';
 export { BindException } from './errors.ts';
 export { GATEWAYS } from './gateway/gateways.ts';
 export type { GatewayName } from './gateway/gateways.ts';

@@ -4,6 +4,7 @@ import { i64At } from './numbers.ts';
 import { COMPARE_OPERATORS, DoNotRetryIOException } from '../model/index.ts';
 import type { BitOperator, CompareOperator, ComparatorSpec } from '../model/index.ts';
 import { ProtoReader } from './proto_reader.ts';
+import { classNotFound } from './user_classes.ts';
 
 const PACKAGE = 'org.apache.hadoop.hbase.filter.';
 const EMPTY: Uint8Array = new Uint8Array(0);
@@ -46,33 +47,40 @@ export function readComparator(reader: ProtoReader): ComparatorSpec {
     else if (reader.field === 2) body = reader.bytes();
     else reader.skip();
   }
-  const fields = new ComparatorFields(body);
   const type = simpleName(className);
+  // The body is read only for a known class: that of another may be no protobuf message.
+  const read = (): ComparatorFields => new ComparatorFields(body);
   switch (type) {
     case 'BinaryComparator':
     case 'BinaryPrefixComparator':
     case 'BigDecimalComparator':
-      return { type, value: fields.comparable };
-    case 'BinaryComponentComparator':
-      return { type, value: fields.bytes, offset: fields.number };
-    case 'BitComparator':
-      return { type, value: fields.comparable, bitOperator: bitOperatorOf(fields.number) };
+      return { type, value: read().comparable };
+    case 'BinaryComponentComparator': {
+      const { bytes, number } = read();
+      return { type, value: bytes, offset: number };
+    }
+    case 'BitComparator': {
+      const { comparable, number } = read();
+      return { type, value: comparable, bitOperator: bitOperatorOf(number) };
+    }
     case 'LongComparator':
-      return { type, value: longOf(fields.comparable) };
+      return { type, value: longOf(read().comparable) };
     case 'NullComparator':
       return { type };
     case 'SubstringComparator':
-      return { type, value: fields.text };
-    case 'RegexStringComparator':
+      return { type, value: read().text };
+    case 'RegexStringComparator': {
+      const { text, number, charset, engine } = read();
       return {
         type,
-        pattern: fields.text,
-        flags: fields.number,
-        charset: fields.charset,
-        ...(fields.engine === '' ? {} : { engine: fields.engine === 'JONI' ? 'JONI' : 'JAVA' }),
+        pattern: text,
+        flags: number,
+        charset,
+        ...(engine === '' ? {} : { engine: engine === 'JONI' ? 'JONI' : 'JAVA' }),
       };
+    }
     default:
-      throw new DoNotRetryIOException(`java.lang.ClassNotFoundException: ${className}`);
+      throw classNotFound(className);
   }
 }
 

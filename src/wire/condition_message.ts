@@ -2,6 +2,7 @@
  * Conditions from the wire (Client.proto: Condition).
  *
  *     1 row · 2 family · 3 qualifier · 4 compare_type · 5 comparator · 6 time_range · 7 filter
+ *     8 queryMetricsEnabled
  */
 import { toBytes } from '../cell/index.ts';
 import type { ByteCondition } from '../mutation/index.ts';
@@ -14,21 +15,30 @@ import type {
   TimeRangeSpec,
 } from '../model/index.ts';
 import { compareOperatorOf, readComparator } from './comparator_message.ts';
-import { readFilter } from './filter_message.ts';
+import { readAnyFilter } from './filter_message.ts';
 import type { ProtoReader } from './proto_reader.ts';
 import { latin1, readTimeRange } from './read_message.ts';
+import { readOrDelegate } from './user_classes.ts';
+import type { UserClasses } from './user_classes.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 
+export interface ConditionMessage extends ByteCondition {
+  readonly wantsMetrics: boolean;
+}
+
+type ColumnComparator = ReturnType<UserClasses['comparator']>;
+
 /** Reads the Condition that the reader has begun. Throws DoNotRetryIOException and what filters throw. */
-export function readCondition(reader: ProtoReader): ByteCondition {
+export function readCondition(reader: ProtoReader, classes?: UserClasses): ConditionMessage {
   let row = EMPTY;
   let family: string | null = null;
   let qualifier = EMPTY;
   let operator: CompareOperator = 'EQUAL';
-  let comparator: ComparatorSpec | null = null;
+  let comparatorAt: ProtoReader | null = null;
   let timeRange: TimeRangeSpec = ALL_TIME;
   let filter: FilterMaker | null = null;
+  let wantsMetrics = false;
   while (reader.next()) {
     switch (reader.field) {
       case 1:
@@ -44,38 +54,45 @@ export function readCondition(reader: ProtoReader): ByteCondition {
         operator = compareOperatorOf(reader.uint32());
         break;
       case 5:
-        comparator = readComparator(reader.message());
+        comparatorAt = reader.message();
         break;
       case 6:
         timeRange = readTimeRange(reader.message());
         break;
       case 7:
-        filter = filterMaker(readFilter(reader.message(), 0));
+        filter = filterMaker(readAnyFilter(reader.message(), classes, false));
+        break;
+      case 8:
+        wantsMetrics = reader.bool();
         break;
       default:
         reader.skip();
     }
   }
-  if (filter !== null) return { row, comparison: null, filter, timeRange };
-  if (family === null || comparator === null) {
+  if (filter !== null) return { row, comparison: null, filter, timeRange, wantsMetrics };
+  if (family === null || comparatorAt === null) {
     throw new DoNotRetryIOException('A condition needs a filter, or a family and a comparator');
   }
-  const comparison = {
-    family,
-    qualifier,
-    operator,
-    // A condition does not outlive its request, so the usual one needs no bytes of its own.
-    comparator:
-      comparator.type === 'BinaryComparator'
-        ? new BinaryComparator(toBytes(comparator.value))
-        : comparatorOf(comparator, new Meter()),
-    isEmpty: isEmpty(comparator),
-  };
-  return { row, comparison, filter: null, timeRange };
+  const { comparator, isEmpty } = readOrDelegate(comparatorAt, classes, readKnown, delegate);
+  const comparison = { family, qualifier, operator, comparator, isEmpty };
+  return { row, comparison, filter: null, timeRange, wantsMetrics };
+}
+
+const delegate = (classes: UserClasses, message: Uint8Array): ColumnComparator =>
+  classes.comparator(message);
+
+function readKnown(reader: ProtoReader): ColumnComparator {
+  const spec = readComparator(reader);
+  // A condition does not outlive its request, so the usual one needs no bytes of its own.
+  const comparator =
+    spec.type === 'BinaryComparator'
+      ? new BinaryComparator(toBytes(spec.value))
+      : comparatorOf(spec, new Meter());
+  return { comparator, isEmpty: hasNoValue(spec) };
 }
 
 /** Whether the comparator has no value: then the condition asks for absence. */
-function isEmpty(comparator: ComparatorSpec): boolean {
+function hasNoValue(comparator: ComparatorSpec): boolean {
   switch (comparator.type) {
     case 'NullComparator':
       return true;

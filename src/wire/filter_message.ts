@@ -8,6 +8,8 @@ import type { FilterSpec, FuzzyKey } from '../model/index.ts';
 import { compareOperatorOf, readComparator, simpleName } from './comparator_message.ts';
 import { COUNT_ON_ROW_FILTER, countOnRowFilter } from './count_on_row_filter.ts';
 import { ProtoReader, WIRE_VARINT } from './proto_reader.ts';
+import { classNotFound, readOrDelegate } from './user_classes.ts';
+import type { UserClasses } from './user_classes.ts';
 
 /** Filters within each other: a deeper one is refused. */
 const DEPTH_MAX = 100;
@@ -29,6 +31,20 @@ class ItemCount {
 /** Reads the Filter that the reader has begun. Throws DoNotRetryIOException for a class that is not known. */
 export function readFilter(reader: ProtoReader, depth: number): FilterSpec {
   return readCounted(reader, depth, new ItemCount());
+}
+
+/** As `readFilter`, but leaves a filter with an unknown class to `classes`, if there are any. */
+export function readAnyFilter(
+  reader: ProtoReader,
+  classes: UserClasses | undefined,
+  isScan: boolean,
+): FilterSpec {
+  return readOrDelegate(
+    reader,
+    classes,
+    (own) => readFilter(own, 0),
+    (user, message) => ({ type: 'CustomFilter', make: user.filter(message, isScan) }),
+  );
 }
 
 function readCounted(reader: ProtoReader, depth: number, items: ItemCount): FilterSpec {
@@ -78,7 +94,7 @@ function unknownFilter(className: string): DoNotRetryIOException {
   const remedy = className.endsWith('.SparkSQLPushDownFilter')
     ? '; set the option hbase.spark.pushdown.columnfilter=false, so that Spark filters the rows itself'
     : '';
-  return new DoNotRetryIOException(`java.lang.ClassNotFoundException: ${className}${remedy}`);
+  return classNotFound(className, remedy);
 }
 
 interface Nesting {

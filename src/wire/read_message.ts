@@ -26,8 +26,9 @@ import type {
   ScanSpec,
   TimeRangeSpec,
 } from '../model/index.ts';
-import { readFilter } from './filter_message.ts';
+import { readAnyFilter } from './filter_message.ts';
 import type { ProtoReader } from './proto_reader.ts';
+import type { UserClasses } from './user_classes.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 const NO_RANGES: ReadonlyMap<string, TimeRangeSpec> = new Map();
@@ -37,6 +38,7 @@ export interface GetMessage {
   readonly spec: ReadSpec;
   readonly existenceOnly: boolean;
   readonly closestRowBefore: boolean;
+  readonly wantsMetrics: boolean;
 }
 
 export interface ScanMessage {
@@ -45,6 +47,7 @@ export interface ScanMessage {
   readonly startRow: Uint8Array;
   readonly includeStartRow: boolean;
   readonly needCursor: boolean;
+  readonly wantsMetrics: boolean;
   /** What `spec.filter` makes. */
   readonly filter: FilterSpec | null;
   /** Families that the filter does not decide by may be read later; null: nothing is said of it. */
@@ -64,6 +67,7 @@ class ReadFields {
   filterSpec: FilterSpec | null = null;
   readUncommitted = false;
   raw = false;
+  wantsMetrics = false;
   #columns: Map<string, Uint8Array[] | null> | null = null;
   #ranges: Map<string, TimeRangeSpec> | null = null;
 
@@ -127,8 +131,8 @@ class ReadFields {
     else if (name === '_raw_') this.raw = value.length > 0 && value[0] !== 0;
   }
 
-  setFilter(reader: ProtoReader): void {
-    this.filterSpec = readFilter(reader, 0);
+  setFilter(reader: ProtoReader, classes: UserClasses | undefined, isScan: boolean): void {
+    this.filterSpec = readAnyFilter(reader, classes, isScan);
     this.filter = filterMaker(this.filterSpec);
   }
 
@@ -227,7 +231,7 @@ export function readTimeRange(reader: ProtoReader): TimeRangeSpec {
 }
 
 /** Reads the Get that the reader has begun. Throws DoNotRetryIOException and what filters throw. */
-export function readGet(reader: ProtoReader): GetMessage {
+export function readGet(reader: ProtoReader, classes?: UserClasses): GetMessage {
   const fields = new ReadFields();
   let row = EMPTY;
   let existenceOnly = false;
@@ -244,7 +248,7 @@ export function readGet(reader: ProtoReader): GetMessage {
         fields.attribute(reader.message());
         break;
       case 4:
-        fields.setFilter(reader.message());
+        fields.setFilter(reader.message(), classes, false);
         break;
       case 5:
         fields.timeRange = readTimeRange(reader.message());
@@ -272,12 +276,16 @@ export function readGet(reader: ProtoReader): GetMessage {
       case 13:
         fields.familyTimeRange(reader.message());
         break;
+      case 15:
+        fields.wantsMetrics = reader.bool();
+        break;
       default:
         reader.skip();
     }
   }
   checkRow(row);
-  return { row, spec: fields.spec(), existenceOnly, closestRowBefore };
+  const { wantsMetrics } = fields;
+  return { row, spec: fields.spec(), existenceOnly, closestRowBefore, wantsMetrics };
 }
 
 function checkRow(row: Uint8Array): void {
@@ -310,9 +318,10 @@ class ScanFields {
 export function readScan(
   reader: ProtoReader,
   rowAfter: (row: Uint8Array) => Uint8Array = justAfter,
+  classes?: UserClasses,
 ): ScanMessage {
   const fields = new ScanFields();
-  while (reader.next()) readScanField(fields, reader);
+  while (reader.next()) readScanField(fields, reader, classes);
   const { read, startRow, stopRow, includeStartRow, reversed } = fields;
   // Clients that do not know the flag mean a get by equal rows. HBase: ProtobufUtil#toScan.
   const includeStopRow = fields.includeStopRow ?? equalBytes(startRow, stopRow);
@@ -342,13 +351,14 @@ export function readScan(
     startRow,
     includeStartRow,
     needCursor: fields.needCursor,
+    wantsMetrics: read.wantsMetrics,
     filter: read.filterSpec,
     loadFamiliesOnDemand: fields.loadFamiliesOnDemand,
     readPoint: fields.readPoint,
   };
 }
 
-function readScanField(fields: ScanFields, reader: ProtoReader): void {
+function readScanField(fields: ScanFields, reader: ProtoReader, classes?: UserClasses): void {
   const { read } = fields;
   switch (reader.field) {
     case 1:
@@ -364,7 +374,7 @@ function readScanField(fields: ScanFields, reader: ProtoReader): void {
       fields.stopRow = reader.bytes();
       break;
     case 5:
-      read.setFilter(reader.message());
+      read.setFilter(reader.message(), classes, true);
       break;
     case 6:
       read.timeRange = readTimeRange(reader.message());
@@ -408,6 +418,9 @@ function readScanField(fields: ScanFields, reader: ProtoReader): void {
       break;
     case 24:
       fields.needCursor = reader.bool();
+      break;
+    case 25:
+      read.wantsMetrics = reader.bool();
       break;
     default:
       reader.skip();

@@ -2,7 +2,7 @@
  * Results as the wire carries them (Client.proto: Result): their cells in the cell block, counted in the message, or in the
  * message itself for clients without a codec.
  *
- *     1 cell · 2 associated_cell_count · 3 exists · 4 stale · 5 partial
+ *     1 cell · 2 associated_cell_count · 3 exists · 4 stale · 5 partial · 6 metrics
  *
  * In memory cells are packed (model/result.ts): u32 length · u64 write number · KeyValue. A cell block has them without write
  * numbers, and without tags unless the codec carries them.
@@ -62,6 +62,16 @@ export class ResultWriter {
     this.fields(result);
     this.writer.end(mark);
   }
+}
+
+/**
+ * Writes QueryMetrics { 1 block_bytes_scanned }. Reads do not count their blocks, so it is 0, as in
+ * HBase for rows in a memstore.
+ */
+export function writeQueryMetrics(writer: ProtoWriter, field: number): void {
+  const mark = writer.begin(field);
+  writer.uint32(1, 0);
+  writer.end(mark);
 }
 
 /** Writes packed cells as Cell messages, field 1. */

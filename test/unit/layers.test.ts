@@ -57,6 +57,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'access',
     'metrics',
     'rpc',
+    'callbacks',
     'meta',
     'master',
     'admin',

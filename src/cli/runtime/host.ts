@@ -1,6 +1,7 @@
 /** The process around `cellar serve`, as a parameter, so that tests run the command in process. */
 import { createInterface } from 'node:readline';
 import type { KnobSet, StoreOptions } from '../../embedded/index.ts';
+import { blockingExchange } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import { programName } from './program_name.ts';
@@ -26,6 +27,8 @@ export interface ServeHost {
   onInputEnd(task: () => void): () => void;
   /** Calls `task` with each further line of standard input. Absent: there is no input. */
   onInputLine?(task: (line: string) => void): () => void;
+  /** As `blockingExchange` of `io`. Absent: there is no parent process to call. */
+  readonly blockingExchange?: typeof blockingExchange;
   /** Ends the process at once. */
   exit(status: number): void;
   /** How a user calls this program, e.g. `cellar`. */
@@ -62,6 +65,7 @@ export function processHost(env: Env, open: OpenStore): ServeHost {
       lines.on('error', () => undefined);
       return () => lines.close();
     },
+    blockingExchange,
     exit: (status) => process.exit(status),
     program: programName(process.argv[1] ?? ''),
     variables: process.env,

@@ -24,6 +24,7 @@ import type { Config } from './config_file.ts';
 import { demoProgress } from '../demo/progress.ts';
 import { addGatewayFlags, gatewayPort, gatewaysOf, requestMemoryOf } from './gateway_options.ts';
 import type { GatewayFlags } from './gateway_options.ts';
+import { findIdleFlags } from './idle_flags.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
 import { shellWord } from '../runtime/program_name.ts';
@@ -32,7 +33,7 @@ import type { BackupFlags } from './backup_flags.ts';
 import { describeListeners, describeStore, readyLine } from './banner.ts';
 import type { ServeHost } from '../runtime/host.ts';
 import { createLogger } from './store.ts';
-import { addTestFlags, obeyInput } from './test_options.ts';
+import { addTestFlags, classesOf, obeyInput } from './test_options.ts';
 import type { TestFlags } from './test_options.ts';
 
 export { processHost } from '../runtime/host.ts';
@@ -51,7 +52,8 @@ HBase's clients connect to --rpc-port (hbase.client.bootstrap.servers) or --zook
 (hbase.zookeeper.quorum). The server advertises the address that each client connected to. Behind
 a port mapping, set it with --advertise, or later with the command "advertise".
 
-A protocol whose port is off is off on the shared --port too; Thrift 1 is off there with RPC.
+Beside --port, a protocol's own port adds a listener, which the ready line then names. A protocol
+whose port is off is off on the shared --port too; Thrift 1 is off there with RPC.
 
 Before you listen beyond 127.0.0.1, read docs/security.md: only --tls-client-ca closes every port.
 
@@ -68,12 +70,11 @@ export interface ServeOptions extends BackupFlags, GatewayFlags, ListenerTlsFlag
   /** Data folder; absent: in memory. */
   readonly dir?: string;
   readonly demo: boolean;
-  /** One port for RPC, ZooKeeper and HTTP. Their own ports are then ignored, except `off`. */
+  /** One port for RPC, ZooKeeper and HTTP. Their own ports add listeners, or are `off`. */
   readonly port?: number;
-  readonly httpPort: PortOrOff;
-  /** Absent: off. */
+  /** Absent, like the next two: only on the shared port. */
+  readonly httpPort?: PortOrOff;
   readonly rpcPort?: PortOrOff;
-  /** Absent: off. */
   readonly zookeeperPort?: PortOrOff;
   readonly advertise?: HostPort;
   readonly znodeParent?: string;
@@ -133,6 +134,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     .addHelpText('after', SERVE_HELP)
     .action(async (dir: string | undefined, _options: unknown, command: Command) => {
       const options = command.optsWithGlobals<Omit<ServeOptions, 'dir'> & { data?: string }>();
+      if (options.port !== undefined) dropDefaultPorts(options, command);
       const folder = dir ?? options.data;
       const set = [...(options.set ?? []), ...optionFlagsOf(command.opts())];
       done(
@@ -145,6 +147,13 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
   addTestFlags(serve);
   addOptionFlags(serve);
   return serve;
+}
+
+/** Beside a shared port, only the ports that the user gave add listeners. */
+function dropDefaultPorts(options: object, command: Command): void {
+  for (const name of ['rpcPort', 'zookeeperPort', 'httpPort']) {
+    if (command.getOptionValueSource(name) === 'default') Reflect.deleteProperty(options, name);
+  }
 }
 
 /** Adds a flag for each option of `open` that has none yet. */
@@ -242,6 +251,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     ...(options.set === undefined ? {} : { flags: options.set }),
   });
   for (const warning of misspeltVariables(host.variables ?? {})) logger.warn({}, warning);
+  for (const warning of findIdleFlags(options)) logger.warn({}, warning);
   const listeners = buildListeners(options, config);
   const memory = requestMemoryOf(options, config.gateways, listeners);
   const tls = await listenerTlsOf(options, host, '');
@@ -275,7 +285,12 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       ...(tls === undefined ? {} : { tls }),
       logger,
     };
-    const restartable = new RestartableServer(memory, serverOptions, options);
+    const restartable = new RestartableServer(
+      memory,
+      serverOptions,
+      options,
+      classesOf(options, host),
+    );
     const server = await restartable.start();
     const endCommands = options.inputCommands === true ? obeyInput(restartable, host) : null;
     try {
@@ -362,16 +377,16 @@ function buildListeners(
   options: ServeOptions,
   { gateways: config, rpcLimits: limits }: Config,
 ): Listeners {
-  const { port, rpcPort = 'off', zookeeperPort = 'off', httpPort } = options;
+  const { port, rpcPort = 'off', zookeeperPort = 'off', httpPort = 'off' } = options;
   const gateways = gatewaysOf(options, config);
   if (port !== undefined) {
     const isRpcOff = options.rpcPort === 'off';
     const isThriftOff = isRpcOff || gatewayPort('thrift', options, config) === 'off';
     return {
       port,
-      rpc: !isRpcOff && { limits },
-      ...(options.zookeeperPort === 'off' ? { zookeeper: false } : {}),
-      ...(httpPort === 'off' ? { http: false } : {}),
+      rpc: !isRpcOff && { limits, ...besideShared(options.rpcPort) },
+      zookeeper: besideShared(options.zookeeperPort),
+      http: besideShared(options.httpPort),
       thrift: !isThriftOff && { limits: config.limits },
       ...gateways,
     };
@@ -386,6 +401,11 @@ function buildListeners(
     ...(zookeeperPort === 'off' ? {} : { zookeeper: { port: zookeeperPort } }),
     ...(httpPort === 'off' ? {} : { http: { port: httpPort } }),
   };
+}
+
+function besideShared(port: PortOrOff | undefined): { port?: number } | false {
+  if (port === 'off') return false;
+  return port === undefined ? {} : { port };
 }
 
 async function loadDemoShown(

@@ -3,7 +3,9 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { Mutex, toError } from '../../io/index.ts';
 import { IllegalArgumentException, shown } from '../../model/index.ts';
+import { REPLY_PREFIX, classesOfJvm } from '../../server/index.ts';
 import type { ClusterFolders, MountedFs, RestartableServer } from '../../server/index.ts';
+import type { UserClasses } from '../../wire/index.ts';
 import type { ServeHost } from '../runtime/host.ts';
 
 export interface TestFlags extends ClusterFolders {
@@ -35,6 +37,17 @@ function parseMount(text: string): MountedFs {
 function parseFolder(text: string): string {
   if (text === '') throw new InvalidArgumentError('not a folder');
   return text;
+}
+
+/** Returns the kit that has started this server and holds its standard streams, if any. */
+function kitOf(flags: TestFlags, host: ServeHost): string | undefined {
+  return flags.inputCommands === true ? host.variables?.['CELLAR_KIT'] : undefined;
+}
+
+/** Returns the classes of the Java kit's JVM; undefined for any other server. */
+export function classesOf(flags: TestFlags, host: ServeHost): UserClasses | undefined {
+  if (kitOf(flags, host) !== 'java' || host.blockingExchange === undefined) return undefined;
+  return classesOfJvm(host.blockingExchange(REPLY_PREFIX));
 }
 
 const COMMANDS = new Map<string, (server: RestartableServer) => Promise<unknown>>([

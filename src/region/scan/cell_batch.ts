@@ -487,17 +487,7 @@ export class CellBatch implements RowRoom {
 
   /** Returns a view through which `filterRowCells` edits the open row in place. */
   openRow(): RowCells {
-    const { openCells } = this;
-    return new OpenRow(
-      this.#chunk.bytes,
-      this.#openFrom,
-      openCells,
-      this.cellHeaderBytes,
-      (end, count) => {
-        this.#at = end;
-        this.openCells = count;
-      },
-    );
+    return new OpenRow(this, this.cellHeaderBytes);
   }
 
   /** Puts the open row's cells in the order of their families; within a family they stay as they are. */
@@ -605,21 +595,15 @@ class OpenRow implements RowCells {
   readonly #starts: number[] = [];
   #end: number;
   readonly #header: number;
-  readonly #changed: (end: number, count: number) => void;
+  readonly #batch: CellBatch;
   readonly #view: PackedCell = new PackedCell();
 
-  constructor(
-    buf: Uint8Array,
-    from: number,
-    count: number,
-    header: number,
-    changed: (end: number, count: number) => void,
-  ) {
-    this.#buf = buf;
+  constructor(batch: CellBatch, header: number) {
+    const buf = (this.#buf = batch.chunkBytes);
+    this.#batch = batch;
     this.#header = header;
-    this.#end = from;
-    this.#changed = changed;
-    for (let i = 0; i < count; i++) {
+    this.#end = batch.openAt;
+    for (let i = 0; i < batch.openCells; i++) {
       this.#starts.push(this.#end);
       this.#end += header + u32(buf, this.#end);
     }
@@ -662,5 +646,14 @@ class OpenRow implements RowCells {
     starts.splice(index, 1);
     for (let i = index; i < starts.length; i++) starts[i] = starts[i]! - (cellEnd - from);
     this.#changed(this.#end, starts.length);
+  }
+
+  replace(cells: readonly CellView[]): void {
+    this.#batch.dropRow();
+    for (const cell of cells) this.#batch.appendUncut(cell, null);
+  }
+
+  #changed(end: number, count: number): void {
+    this.#batch.setOpenRow(end - this.#batch.openAt, count);
   }
 }

@@ -10,6 +10,7 @@
  */
 export { MergeSource, mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
+export { compareCellToKey } from './keys.ts';
 export type { BatchLimits, CellLayout } from './cell_batch.ts';
 export { RegionScanner, checkBatch } from './region_scanner.ts';
 export type { RegionRows, RegionScanOptions, ScanStore } from './region_scanner.ts';

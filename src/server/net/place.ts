@@ -15,6 +15,8 @@ export class ServerPlace {
   advertised: HostPort | null;
   /** Where the native RPC listens; 0 as long as it does not. */
   rpcPort = 0;
+  /** The shared port, if it serves RPC. A client that came to it is not sent to `rpcPort`. */
+  sharedRpcPort: number | undefined;
   /** Where HTTP listens; 0: nowhere. */
   httpPort = 0;
   /** The listeners use TLS. */
@@ -33,8 +35,10 @@ export class ServerPlace {
   }
 
   /** Where a client whose connection arrived at `localAddress` finds the native RPC. */
-  addressFor(peer: { readonly localAddress: string }): HostPort {
-    return this.advertised ?? { host: plainAddress(peer.localAddress), port: this.rpcPort };
+  addressFor(peer: { readonly localAddress: string; readonly localPort?: number }): HostPort {
+    const shared = peer.localPort === this.sharedRpcPort ? peer.localPort : undefined;
+    const port = shared ?? this.rpcPort;
+    return this.advertised ?? { host: plainAddress(peer.localAddress), port };
   }
 
   /** Returns where that client finds the HTTP API; null if it is off. */

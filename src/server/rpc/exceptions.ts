@@ -66,6 +66,20 @@ export class RemoteException extends StoreException {
   }
 }
 
+/** What a user's filter or comparator threw in the Java kit. It is sent as that class. */
+export class JavaException extends StoreException {
+  readonly code: string;
+  readonly retryable: boolean;
+
+  /** `stackTrace` begins with the class name and a colon. */
+  constructor(stackTrace: string, retryable: boolean) {
+    const colonAt = stackTrace.indexOf(':');
+    super(stackTrace.slice(colonAt + 2));
+    this.code = stackTrace.slice(0, colonAt);
+    this.retryable = retryable;
+  }
+}
+
 /** What our own classes are sent as, where HBase has none of the name. */
 const TRANSLATED: ReadonlyMap<string, string> = new Map([
   ['StoreClosedException', 'RegionServerStoppedException'],
@@ -75,6 +89,7 @@ const TRANSLATED: ReadonlyMap<string, string> = new Map([
 
 function classOf(error: unknown): RemoteClass {
   if (!(error instanceof StoreException)) return DO_NOT_RETRY;
+  if (error instanceof JavaException) return { name: error.code, doNotRetry: !error.retryable };
   const known = CLASSES.get(TRANSLATED.get(error.code) ?? error.code);
   if (known !== undefined) return known;
   return error.retryable || error.code === 'IOException' ? IO_EXCEPTION : DO_NOT_RETRY;

@@ -9,6 +9,7 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import type { BatchLimits, CellBatch } from '../../region/index.ts';
 import type { SourceState } from '../../cell/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
+import type { UserClasses } from '../../wire/index.ts';
 import type { AllowedPaths } from '../access/allowed_paths.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';
 import type { ServerPlace } from '../net/place.ts';
@@ -93,6 +94,8 @@ export interface ServerDependencies {
   /** Every path that a request names must pass these checks. */
   readonly paths: AllowedPaths;
   readonly files?: ClusterFiles | undefined;
+  /** Only a server that the Java kit started has any. */
+  readonly classes?: UserClasses | undefined;
   readonly requests: RequestLog;
   /** The clients come through a shared folder's socket, and have proved its secret. */
   readonly isLocal?: boolean;

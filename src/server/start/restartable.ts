@@ -6,6 +6,7 @@ import type { RequestMemory } from '../../budget/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
+import type { UserClasses } from '../../wire/index.ts';
 import { ClusterFiles } from '../access/cluster_files.ts';
 import type { ClusterFolders } from '../access/cluster_files.ts';
 import { Fixtures } from '../admin/fixtures.ts';
@@ -24,11 +25,16 @@ export class RestartableServer {
   #server: KillableServer | null = null;
   #zooKeeper: RunningServer | null = null;
 
-  constructor(memory: RequestMemory, options: Options, folders: ClusterFolders = {}) {
+  constructor(
+    memory: RequestMemory,
+    options: Options,
+    folders: ClusterFolders = {},
+    classes?: UserClasses,
+  ) {
     const { connection, env } = options;
     const isOwn = connection instanceof StoreConnection;
     const files = isOwn ? new ClusterFiles(connection, env, folders) : undefined;
-    const lasting = { fixtures: new Fixtures(connection, files), files };
+    const lasting = { fixtures: new Fixtures(connection, files), files, classes };
     this.#launch = (given) => startServerWithin(memory, given, lasting);
     this.#options = options;
   }
@@ -39,7 +45,7 @@ export class RestartableServer {
     await this.stop();
     this.#server = await this.#launch(this.#options);
     this.#addresses = this.#server.addresses;
-    this.#options = withPorts(this.#options, this.#addresses);
+    this.#options = withPorts(this.#options, this.#server);
     return this.#server;
   }
 
@@ -71,13 +77,13 @@ export class RestartableServer {
 const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
 
 /** Returns the options with the ports that the listeners got. */
-function withPorts(options: ServerOptions, addresses: ServerAddresses): ServerOptions {
+function withPorts(options: ServerOptions, server: KillableServer): ServerOptions {
+  const { addresses, sharedPort } = server;
   const fixed: Record<string, unknown> = {};
   for (const name of Object.keys(addresses) as (keyof ServerAddresses)[]) {
     const address = addresses[name] ?? null;
     if (address !== null) fixed[name] = { ...options[name], port: portOf(address) };
   }
-  const shared = addresses.rpc ?? addresses.zookeeper ?? addresses.http ?? addresses.thrift;
-  if (options.port === 0 && shared !== undefined) fixed['port'] = portOf(shared);
+  if (options.port === 0) fixed['port'] = sharedPort;
   return { ...options, ...fixed };
 }

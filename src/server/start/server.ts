@@ -8,6 +8,7 @@ import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Connection } from '../../model/index.ts';
+import type { UserClasses } from '../../wire/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';
 import { checkZnodeParent } from '../zookeeper/index.ts';
@@ -52,11 +53,14 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
 export interface LastingState {
   readonly fixtures?: Fixtures;
   readonly files?: ClusterFiles | undefined;
+  readonly classes?: UserClasses | undefined;
 }
 
 export interface KillableServer extends RunningServer {
   /** As `close`, but cuts the connections first, so that running requests get no response. */
   kill(): Promise<void>;
+  /** The port that the protocols share, if there is one. */
+  readonly sharedPort: number | undefined;
 }
 
 /** As `startServer`, with a request memory that other listeners of the process share. */
@@ -86,12 +90,20 @@ export async function startServerWithin(
 
 type NativeProtocols = Readonly<Record<'rpc' | 'zookeeper', ProtocolServer>>;
 
+type CoreName = 'rpc' | 'zookeeper' | 'http';
+/** Null for a protocol that is off. */
+type CoreProtocols = Readonly<Record<CoreName, ProtocolServer | null>>;
+
+const hasOwnPort = ({ port }: DoorOptions, shared: Listener): boolean =>
+  port !== undefined && port !== shared.port;
+
 /** Returns a protocol's options, or undefined if it is off or not named. */
 const named = <T>(options: T | false | undefined): T | undefined =>
   options === false ? undefined : options;
 
 class Server implements KillableServer {
   addresses: ServerAddresses = { rpc: null, zookeeper: null, http: null };
+  sharedPort: number | undefined;
   readonly exposed: string[] = [];
   readonly connection: Connection;
   readonly #env: Env;
@@ -99,7 +111,7 @@ class Server implements KillableServer {
   readonly #options: ServerOptions;
   readonly #place: ServerPlace;
   readonly #fixtures: Fixtures;
-  readonly #files: ClusterFiles | undefined;
+  readonly #lasting: LastingState;
   readonly #sockets = new Set<Socket>();
   readonly #requests: RequestLog;
   readonly #listeners: Listener[] = [];
@@ -127,7 +139,7 @@ class Server implements KillableServer {
   ) {
     this.connection = connection;
     this.#fixtures = lasting.fixtures ?? new Fixtures(connection);
-    this.#files = lasting.files;
+    this.#lasting = lasting;
     const store = connection instanceof StoreConnection ? connection.service : null;
     const logger = options.logger ?? store?.logger;
     this.#logger = logger;
@@ -161,7 +173,7 @@ class Server implements KillableServer {
       (named(rpc) ?? named(zookeeper) ?? named(http)) === undefined && gateways.size === 0;
     if (port !== undefined || namesNone)
       await this.#startShared(port ?? 0, gateways.get('thrift') ?? null);
-    else await this.#startEach();
+    else await this.#startNamed();
     await this.#startGateways(gateways);
     const { http: httpAddress, rpc: rpcAddress } = this.addresses;
     await announce(this.connection, httpAddress ?? rpcAddress, this.#tls);
@@ -170,10 +182,8 @@ class Server implements KillableServer {
 
   async #startShared(port: number, thrift: ProtocolServer | null): Promise<void> {
     const host = this.#options.host ?? HTTP_HOST;
-    const isOn = (name: keyof ServerAddresses): boolean => this.#options[name] !== false;
-    const rpc = isOn('rpc') ? (await this.#nativeProtocols()).rpc : null;
-    const zookeeper = isOn('zookeeper') ? (await this.#nativeProtocols()).zookeeper : null;
-    const http = isOn('http') ? this.#httpServer(rpc !== null) : null;
+    const protocols = await this.#coreProtocols((name) => this.#options[name] !== false);
+    const { rpc, zookeeper, http } = protocols;
     const isOnlyHttp = (rpc ?? zookeeper ?? thrift) === null;
     if (isOnlyHttp && http === null) {
       throw new IllegalArgumentException('every protocol of the shared port is off');
@@ -184,47 +194,43 @@ class Server implements KillableServer {
       { host, port, accept: (socket) => sharing.accept(socket) },
       isOnlyHttp,
     );
-    if (rpc !== null) this.#place.rpcPort = listener.port;
-    if (http !== null) this.#place.httpPort = listener.port;
-    this.addresses = {
-      rpc: rpc === null ? null : listener.address,
-      zookeeper: zookeeper === null ? null : listener.address,
-      http: http === null ? null : listener.url,
+    this.sharedPort = listener.port;
+    if (rpc !== null) this.#place.sharedRpcPort = listener.port;
+    await this.#startEach(protocols, listener);
+  }
+
+  async #startNamed(): Promise<void> {
+    const isNamed = (name: CoreName): boolean => named(this.#options[name]) !== undefined;
+    await this.#startEach(await this.#coreProtocols(isNamed), null);
+  }
+
+  async #coreProtocols(isOn: (name: CoreName) => boolean): Promise<CoreProtocols> {
+    return {
+      rpc: isOn('rpc') ? (await this.#nativeProtocols()).rpc : null,
+      zookeeper: isOn('zookeeper') ? (await this.#nativeProtocols()).zookeeper : null,
+      http: isOn('http') ? this.#httpServer(isOn('rpc')) : null,
     };
   }
 
-  async #startEach(): Promise<void> {
-    const rpc = named(this.#options.rpc);
-    const zookeeper = named(this.#options.zookeeper);
-    const http = named(this.#options.http);
-    const addresses: { -readonly [name in keyof ServerAddresses]: ServerAddresses[name] } = {
-      rpc: null,
-      zookeeper: null,
-      http: null,
+  /** A protocol's address is that of its own listener, or else the shared one. */
+  async #startEach(protocols: CoreProtocols, shared: Listener | null): Promise<void> {
+    const listen = async (name: CoreName, defaultPort: number): Promise<Listener | null> => {
+      const protocol = protocols[name];
+      if (protocol === null) return null;
+      const options = { ...this.#options[name] };
+      if (shared !== null && !hasOwnPort(options, shared)) return shared;
+      return this.#listenFor(protocol, options, defaultPort, name === 'http');
     };
-    if (http !== undefined) {
-      const listener = await this.#listenFor(
-        this.#httpServer(rpc !== undefined),
-        http,
-        HTTP_PORT,
-        true,
-      );
-      addresses.http = listener.url;
-      this.#place.httpPort = listener.port;
-    }
-    if (rpc !== undefined || zookeeper !== undefined) {
-      const native = await this.#nativeProtocols();
-      if (rpc !== undefined) {
-        const listener = await this.#listenFor(native.rpc, rpc, RPC_PORT);
-        this.#place.rpcPort = listener.port;
-        addresses.rpc = listener.address;
-      }
-      if (zookeeper !== undefined) {
-        const listener = await this.#listenFor(native.zookeeper, zookeeper, ZOOKEEPER_PORT);
-        addresses.zookeeper = listener.address;
-      }
-    }
-    this.addresses = addresses;
+    const http = await listen('http', HTTP_PORT);
+    if (http !== null) this.#place.httpPort = http.port;
+    const rpc = await listen('rpc', RPC_PORT);
+    if (rpc !== null) this.#place.rpcPort = rpc.port;
+    const zookeeper = await listen('zookeeper', ZOOKEEPER_PORT);
+    this.addresses = {
+      rpc: rpc?.address ?? null,
+      zookeeper: zookeeper?.address ?? null,
+      http: http?.url ?? null,
+    };
   }
 
   /** Returns the handler of each gateway that is on. Throws IllegalArgumentException. */
@@ -259,9 +265,8 @@ class Server implements KillableServer {
       const protocol = gateways.get(name);
       if (protocol === undefined) continue;
       const options = { ...this.#options[name] };
-      const hasOwnPort = options.port !== undefined && (options.port !== shared || shared === 0);
       const { address, url } =
-        name === 'thrift' && shared !== undefined && !hasOwnPort
+        name === 'thrift' && shared !== undefined && !hasOwnPort(options, this.#listeners[0]!)
           ? this.#listeners[0]!
           : await this.#listenFor(protocol, options, defaultPort, isHttp);
       this.addresses = { ...this.addresses, [name]: isHttp ? url : address };
@@ -331,7 +336,8 @@ class Server implements KillableServer {
         logger: this.#options.logger ?? connection.service.logger,
         limits: this.#rpcLimits(),
         paths: this.#paths,
-        files: this.#files,
+        files: this.#lasting.files,
+        classes: this.#lasting.classes,
         memory: this.#memory,
         requests: this.#requests,
       },

@@ -33,6 +33,7 @@ export interface ServerOptions {
    * One port for RPC, ZooKeeper, HTTP and Thrift 1, which are recognized by a client's first bytes;
    * 0 takes any free port. Without it, only the protocols named below listen. If none is named, RPC,
    * ZooKeeper and HTTP share a free port. A protocol that is `false` is off, on the shared port too.
+   * A protocol with another port of its own listens there as well, and `addresses` has that one.
    */
   readonly port?: number;
   readonly rpc?: (DoorOptions & { readonly limits?: Partial<RpcLimits> }) | false;

@@ -54,6 +54,7 @@ export interface ZkResponse {
 
 interface Peer {
   readonly localAddress: string;
+  readonly localPort?: number;
 }
 
 const success = (body: JuteWriter): ZkResponse => ({ error: ZK_OK, body: body.finish() });

@@ -144,8 +144,8 @@ export class ZooKeeperSession {
       this.#socket.end(zkReply({ xid, zxid: ZXID, error: ZK_OK }, new Uint8Array(0)));
       return;
     }
-    const { localAddress = '' } = this.#socket;
-    const { error, body } = respond(this.#cluster, request, { localAddress });
+    const { localAddress = '', localPort = 0 } = this.#socket;
+    const { error, body } = respond(this.#cluster, request, { localAddress, localPort });
     this.#socket.write(zkReply({ xid, zxid: ZXID, error }, body));
   }
 }

@@ -229,7 +229,7 @@ async function exchange(url: string, request: string): Promise<string> {
 }
 
 test('a protocol that is off is off on the shared port', async () => {
-  const run = new Run({ port: 0, rpcPort: 'off', zookeeperPort: 'off' });
+  const run = new Run({ port: 0, rpcPort: 'off', zookeeperPort: 'off', httpPort: undefined });
   const ready = await run.ready();
   expect(ready).toMatchObject({ rpc: null, zookeeper: null });
   expect(ready).not.toHaveProperty('thrift');

@@ -11,6 +11,7 @@ import type { ScanSpec } from '../../../model/index.ts';
 import { CellBatch } from '../../../region/index.ts';
 import type { RegionRows } from '../../../region/index.ts';
 import { ProtoReader, ProtoWriter, readScan } from '../../../wire/index.ts';
+import type { UserClasses } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import { withInterpreter } from './interpreters.ts';
 import type { Interpreter } from './interpreters.ts';
@@ -24,8 +25,10 @@ type Visit<T> = (values: (T | null)[], weights: (T | null)[]) => void;
 
 export class Aggregates {
   readonly #engine: RegionService;
+  readonly #classes: UserClasses | undefined;
 
-  constructor(engine: RegionService) {
+  constructor(engine: RegionService, classes?: UserClasses) {
+    this.#classes = classes;
     this.#engine = engine;
   }
 
@@ -36,7 +39,8 @@ export class Aggregates {
     while (reader.next()) {
       if (reader.field === 1) className = reader.string();
       else if (reader.field === 2) {
-        spec = readScan(new ProtoReader(Uint8Array.from(reader.bytes()))).spec;
+        const scan = new ProtoReader(Uint8Array.from(reader.bytes()));
+        spec = readScan(scan, undefined, this.#classes).spec;
       } else reader.skip();
     }
     // HBase: AggregationHelper#validateParameters.

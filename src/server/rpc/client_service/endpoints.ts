@@ -53,7 +53,7 @@ export class Endpoints {
   constructor(engine: RegionService, regions: RegionFinder, mutates: Mutates) {
     this.#regions = regions;
     this.#mutates = mutates;
-    this.#aggregates = new Aggregates(engine);
+    this.#aggregates = new Aggregates(engine, mutates.classes);
   }
 
   async exec(call: RpcCall): Promise<RpcAnswer> {
@@ -99,7 +99,7 @@ export class Endpoints {
     const message = new ProtoReader(request);
     const name = service.startsWith(PACKAGE) ? service.slice(PACKAGE.length) : service;
     if (name === 'MultiRowMutationService' && method === 'MutateRows') {
-      const processed = await mutateRowsOf(found, this.#mutates.rows, message);
+      const processed = await mutateRowsOf(found, this.#mutates, message);
       return new EndpointAnswer(
         'org.apache.hadoop.hbase.protobuf.generated.MultiRowMutationProtos$MutateRowsResponse',
         Uint8Array.of(0x08, processed ? 1 : 0),

@@ -5,8 +5,14 @@ import type { RegionService } from '../../../engine/index.ts';
 import { forExistence } from '../../../model/index.ts';
 import type { Result } from '../../../model/index.ts';
 import { CellBatch } from '../../../region/index.ts';
-import { ProtoReader, ProtoWriter, ResultWriter, readGet } from '../../../wire/index.ts';
-import type { CellsOut, GetMessage } from '../../../wire/index.ts';
+import {
+  ProtoReader,
+  ProtoWriter,
+  ResultWriter,
+  readGet,
+  writeQueryMetrics,
+} from '../../../wire/index.ts';
+import type { CellsOut, GetMessage, UserClasses } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, RpcPeer, SystemRegion } from '../service.ts';
 import { checkRowInRegion, isStoreRegion } from './regions.ts';
@@ -16,10 +22,12 @@ import type { FoundRegion, RegionFinder } from './regions.ts';
 const ONE_ROW = { resultsMax: 1, bytesMax: Infinity };
 
 export class Gets {
+  readonly classes: UserClasses | undefined;
   readonly #engine: RegionService;
   readonly #regions: RegionFinder;
 
-  constructor(engine: RegionService, regions: RegionFinder) {
+  constructor(engine: RegionService, regions: RegionFinder, classes?: UserClasses) {
+    this.classes = classes;
     this.#engine = engine;
     this.#regions = regions;
   }
@@ -31,18 +39,17 @@ export class Gets {
     let get: GetMessage | null = null;
     while (reader.next()) {
       if (reader.field === 1) found = this.#regions.find(reader.message());
-      else if (reader.field === 2) get = readGet(reader.message());
+      else if (reader.field === 2) get = readGet(reader.message(), this.classes);
       else reader.skip();
     }
     if (found === null || get === null) {
       throw new RemoteException('DoNotRetryIOException', 'A get needs a region and what to get');
     }
-    const { existenceOnly } = get;
     const out = { cellBlocks: call.peer.cellBlocksForGets, cellTags: call.peer.cellTags };
     const result = this.read(found, get, call.peer);
     return result instanceof Promise
-      ? result.then((value) => getAnswer(value, existenceOnly, out))
-      : getAnswer(result, existenceOnly, out);
+      ? result.then((value) => getAnswer(value, get, out))
+      : getAnswer(result, get, out);
   }
 
   /** The row's cells; null for none. At once if they are in memory. */
@@ -69,22 +76,24 @@ export class Gets {
 export function writeGetResult(
   results: ResultWriter,
   result: Result | null,
-  existenceOnly: boolean,
+  { existenceOnly, wantsMetrics }: Pick<GetMessage, 'existenceOnly' | 'wantsMetrics'>,
 ): void {
   if (!existenceOnly) {
     results.fields(result);
+    // HBase sends none with an empty result, for which its client has one shared object.
+    if (wantsMetrics && result !== null) writeQueryMetrics(results.writer, 6);
     return;
   }
   results.fields(null);
   results.writer.bool(3, result !== null);
 }
 
-function getAnswer(result: Result | null, existenceOnly: boolean, out: CellsOut): RpcAnswer {
+function getAnswer(result: Result | null, get: GetMessage, out: CellsOut): RpcAnswer {
   const size = out.cellBlocks || result === null ? 16 : 64 + result.packed.length * 2;
   const writer = new ProtoWriter(size);
   const results = new ResultWriter(writer, out);
   const mark = writer.begin(1);
-  writeGetResult(results, result, existenceOnly);
+  writeGetResult(results, result, get);
   writer.end(mark);
   return { message: writer.take(), cells: results.cells };
 }

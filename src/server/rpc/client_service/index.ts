@@ -12,15 +12,15 @@ import { Scanners } from './scanners.ts';
 
 /** The service of a running server; `close` ends its scanners. */
 export function clientService(deps: ServerDependencies): RpcService {
-  const { engine, env, limits, memory, systemRegions } = deps;
+  const { engine, env, limits, memory, systemRegions, classes } = deps;
   const regions = new RegionFinder(engine, systemRegions);
   const scanners = new Scanners(env, memory, limits);
-  const gets = new Gets(engine, regions);
-  const mutates = new Mutates(engine, regions);
+  const gets = new Gets(engine, regions, classes);
+  const mutates = new Mutates(engine, regions, classes);
   const endpoints = new Endpoints(engine, regions, mutates);
   const answerBytesMax = limits.scanBytesMax;
   const multi = new Multi({ engine, regions, gets, mutates, endpoints, answerBytesMax });
-  const scans = new Scans({ engine, env, regions, scanners, limits, memory });
+  const scans = new Scans({ engine, env, regions, scanners, limits, memory, classes });
   const bulkLoads = new BulkLoads(engine, regions, env.fs, deps);
   const methods: [string, RpcMethod][] = [
     ['Get', (call) => gets.get(call)],

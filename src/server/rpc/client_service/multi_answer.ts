@@ -1,6 +1,6 @@
 /** What became of a batch's actions, and its answer (messages: multi.ts). */
 import type { Result } from '../../../model/index.ts';
-import { ProtoWriter, ResultWriter } from '../../../wire/index.ts';
+import { ProtoWriter, ResultWriter, writeQueryMetrics } from '../../../wire/index.ts';
 import { exceptionOf } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import { ACTIONS_PER_TURN } from '../turns.ts';
@@ -13,6 +13,8 @@ export interface Outcome {
   /** Of a get, increment or append; undefined for a put or delete, whose result is empty. */
   result: Result | null | undefined;
   existenceOnly: boolean;
+  wantsMetrics: boolean;
+  hasConditionMetrics: boolean;
   /** Answer of a service call: a CoprocessorServiceResult. */
   serviceResult: Uint8Array | null;
 }
@@ -32,6 +34,8 @@ export const newOutcome = (index: number): Outcome => ({
   error: null,
   result: undefined,
   existenceOnly: false,
+  wantsMetrics: false,
+  hasConditionMetrics: false,
   serviceResult: null,
 });
 
@@ -114,9 +118,10 @@ function writeOutcome(
   else if (action.serviceResult !== null) writer.bytes(4, action.serviceResult);
   else if (action.result !== undefined) {
     const result = writer.begin(2);
-    writeGetResult(results, action.result, action.existenceOnly);
+    writeGetResult(results, action.result, action);
     writer.end(result);
   } else if (processed !== false) writer.empty(2);
+  if (typeof action !== 'number' && action.hasConditionMetrics) writeQueryMetrics(writer, 6);
   writer.end(mark);
 }
 

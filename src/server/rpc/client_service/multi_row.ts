@@ -5,11 +5,11 @@
  *     MutateRowsResponse  1 processed
  */
 import { MUTATE_PUT } from '../../../mutation/index.ts';
-import type { RegionService } from '../../../engine/index.ts';
 import type { ByteCondition, ByteMutation } from '../../../mutation/index.ts';
 import { CellBlock, readCondition, readMutation } from '../../../wire/index.ts';
 import type { ProtoReader } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
+import type { Mutates } from './mutate.ts';
 import { checkRowInRegion } from './regions.ts';
 import type { FoundRegion } from './regions.ts';
 
@@ -18,7 +18,7 @@ const NO_GROUP = { high: 0, low: 0 };
 /** Runs the MutateRowsRequest that the reader has begun; whether its conditions held. */
 export async function mutateRowsOf(
   found: FoundRegion,
-  rows: RegionService['mutations'],
+  { rows, classes }: Mutates,
   reader: ProtoReader,
 ): Promise<boolean> {
   const mutations: ByteMutation[] = [];
@@ -28,7 +28,7 @@ export async function mutateRowsOf(
   while (reader.next()) {
     if (reader.field === 1) {
       mutations.push(readMutation(reader.message(), block, NO_GROUP));
-    } else if (reader.field === 5) conditions.push(readCondition(reader.message()));
+    } else if (reader.field === 5) conditions.push(readCondition(reader.message(), classes));
     else if (reader.field === 2) nonce.writeBigUInt64BE(reader.bigUint64(), 0);
     else if (reader.field === 3) nonce.writeBigUInt64BE(reader.bigUint64(), 8);
     else reader.skip();

@@ -11,7 +11,9 @@ import {
   ResultWriter,
   readCondition,
   readMutation,
+  writeQueryMetrics,
 } from '../../../wire/index.ts';
+import type { ConditionMessage, UserClasses } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import { checkRowInRegion, checkRowOfBatch } from './regions.ts';
@@ -27,11 +29,13 @@ export interface NonceGroup {
 const PROCESSED: Uint8Array = Uint8Array.of(0x10, 1);
 
 export class Mutates {
+  readonly classes: UserClasses | undefined;
   readonly rows: RegionService['mutations'];
   readonly #engine: RegionService;
   readonly #regions: RegionFinder;
 
-  constructor(engine: RegionService, regions: RegionFinder) {
+  constructor(engine: RegionService, regions: RegionFinder, classes?: UserClasses) {
+    this.classes = classes;
     this.#engine = engine;
     this.#regions = regions;
     this.rows = engine.mutations;
@@ -42,7 +46,7 @@ export class Mutates {
     const reader = new ProtoReader(call.param);
     let found: FoundRegion | null = null;
     let mutationAt: ProtoReader | null = null;
-    let condition: ByteCondition | null = null;
+    let condition: ConditionMessage | null = null;
     const group = { high: 0, low: 0 };
     while (reader.next()) {
       switch (reader.field) {
@@ -53,7 +57,7 @@ export class Mutates {
           mutationAt = reader.message();
           break;
         case 3:
-          condition = readCondition(reader.message());
+          condition = readCondition(reader.message(), this.classes);
           break;
         case 4:
           reader.uint64();
@@ -84,7 +88,7 @@ export class Mutates {
       const isDelete = mutation.type === MUTATE_DELETE;
       return this.rows
         .mutateRow(found.table.name, [mutation], null)
-        .then((answer) => (isDelete ? { message: PROCESSED } : mutateAnswer(call, answer, false)));
+        .then((answer) => (isDelete ? { message: PROCESSED } : mutateAnswer(call, answer, null)));
     }
     if (!this.rows.writeNow(found.table.name, mutation)) {
       return this.rows.write(found.table.name, mutation).then(() => ({ message: PROCESSED }));
@@ -96,13 +100,13 @@ export class Mutates {
     call: RpcCall,
     found: FoundRegion,
     mutation: ByteMutation,
-    condition: ByteCondition,
+    condition: ConditionMessage,
   ): Promise<RpcAnswer> {
     checkRowInRegion(mutation.row, found, 'checkAndMutate');
     checkSameRow(condition, mutation);
     return this.rows
       .mutateRow(found.table.name, [mutation], condition)
-      .then((answer) => mutateAnswer(call, answer, true));
+      .then((answer) => mutateAnswer(call, answer, condition));
   }
 }
 
@@ -128,11 +132,12 @@ export function checkSameRow(condition: ByteCondition, mutation: ByteMutation): 
 function mutateAnswer(
   call: RpcCall,
   answer: CheckAndMutateResult,
-  hasCondition: boolean,
+  condition: ConditionMessage | null,
 ): RpcAnswer {
   const writer = new ProtoWriter(64);
   const results = new ResultWriter(writer, call.peer);
-  if (!hasCondition || answer.result !== null) results.message(1, answer.result);
-  if (hasCondition) writer.bool(2, answer.processed);
+  if (condition === null || answer.result !== null) results.message(1, answer.result);
+  if (condition !== null) writer.bool(2, answer.processed);
+  if (condition?.wantsMetrics === true) writeQueryMetrics(writer, 3);
   return { message: writer.take(), cells: results.cells };
 }

@@ -13,7 +13,7 @@ import type { Env } from '../../../io/index.ts';
 import { SnapshotTooOld } from '../../../model/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
 import { readScan, ProtoReader } from '../../../wire/index.ts';
-import type { ScanMessage } from '../../../wire/index.ts';
+import type { ScanMessage, UserClasses } from '../../../wire/index.ts';
 import { SMALL_BUFFER_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';
@@ -59,6 +59,7 @@ export class Scans {
   readonly #regions: RegionFinder;
   readonly #scanners: Scanners;
   readonly #limits: RpcLimits;
+  readonly #classes: UserClasses | undefined;
   readonly #aheadRoom: AheadRoom;
   readonly #spares: SpareBatches = new SpareBatches();
 
@@ -69,7 +70,9 @@ export class Scans {
     readonly scanners: Scanners;
     readonly limits: RpcLimits;
     readonly memory: RequestMemory;
+    readonly classes?: UserClasses | undefined;
   }) {
+    this.#classes = deps.classes;
     this.#engine = deps.engine;
     this.#env = deps.env;
     this.#regions = deps.regions;
@@ -97,7 +100,11 @@ export class Scans {
     const found = this.#regions.find(request.region);
     // The scanner keeps what the message says: rows, columns, the filter.
     const own = new ProtoReader(new Uint8Array(buf.subarray(at, end)));
-    const message = readScan(own, isStoreRegion(found) ? undefined : found.justAfter);
+    const message = readScan(
+      own,
+      isStoreRegion(found) ? undefined : found.justAfter,
+      this.#classes,
+    );
     const { client, moment } = this.#open(call, found, message, end - at);
     if (request.nextCallSeq !== null) client.nextCallSeq++;
     const rows = request.numberOfRows ?? (request.closeScanner ? 0 : 1);
@@ -142,6 +149,7 @@ export class Scans {
       maxResultSizeBytes: Math.min(spec.maxResultSizeBytes, this.#limits.scanBytesMax),
       requestBytes,
       needCursor: message.needCursor,
+      wantsMetrics: message.wantsMetrics,
       nextCallSeq: 0,
       isBusy: false,
       unsent: 0,
@@ -337,6 +345,7 @@ export class Scans {
         ttlMs: opened === null ? null : this.#limits.scannerLeaseMs,
         isHeartbeat: fetched.isHeartbeat,
         figures: request.tracksMetrics ? figuresOf(client) : null,
+        hasQueryMetrics: client.wantsMetrics,
         readPoint: opened,
         cursor: fetched.isHeartbeat && client.needCursor ? (scanner.currentRow?.() ?? null) : null,
       },

@@ -1,6 +1,6 @@
 /** ScanRequest and ScanResponse (Client.proto). */
 import type { CellBatch } from '../../../region/index.ts';
-import { ProtoReader, ProtoWriter, writeCells } from '../../../wire/index.ts';
+import { ProtoReader, ProtoWriter, writeCells, writeQueryMetrics } from '../../../wire/index.ts';
 
 export interface ScanRequest {
   /** Null where the request has none. */
@@ -89,6 +89,7 @@ export interface ScanResponse {
   readonly ttlMs: number | null;
   readonly isHeartbeat: boolean;
   readonly figures: ScanFigures | null;
+  readonly hasQueryMetrics: boolean;
   /** In halves; null but for the answer to an opening. */
   readonly readPoint: { readonly high: number; readonly low: number } | null;
   /** The row that a heartbeat has come to. */
@@ -128,6 +129,7 @@ export function writeScanResponse(
     writer.bytes(1, response.cursor);
     writer.end(mark);
   }
+  if (response.hasQueryMetrics) for (let i = 0; i < size; i++) writeQueryMetrics(writer, 13);
   return writer.take();
 }
 

@@ -22,6 +22,7 @@ export interface ClientScanner extends Lease {
   readonly hold: PastHold | null;
   readonly maxResultSizeBytes: number;
   readonly needCursor: boolean;
+  readonly wantsMetrics: boolean;
   /** What the next call must carry as its `next_call_seq`. */
   nextCallSeq: number;
   isBusy: boolean;

@@ -5,6 +5,7 @@ import io.cellardb.testing.internal.ServerSettings;
 import io.cellardb.testing.internal.TestFolders;
 import java.io.File;
 import java.io.IOException;
+import java.lang.reflect.Method;
 import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.util.Collections;
@@ -107,7 +108,23 @@ public final class Cellar implements AutoCloseable {
     server.post("/api/admin/reset?fixture=" + URLEncoder.encode(fixture, "UTF-8"));
     // Tables come back in new regions, and a stale location would cost a retry and a pause.
     if (connection != null && !connection.isClosed()) {
-      connection.clearRegionLocationCache();
+      forgetRegions();
+    }
+  }
+
+  /** Clients before 2.2 have the method under another name, and not in the interface. */
+  private void forgetRegions() throws IOException {
+    for (String name : new String[] {"clearRegionLocationCache", "clearRegionCache"}) {
+      try {
+        Method clear = connection.getClass().getMethod(name);
+        clear.setAccessible(true);
+        clear.invoke(connection);
+        return;
+      } catch (NoSuchMethodException e) {
+        continue;
+      } catch (ReflectiveOperationException e) {
+        throw new IOException("cannot clear the connection's region cache", e);
+      }
     }
   }
 

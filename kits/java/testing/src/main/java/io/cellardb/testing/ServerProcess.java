@@ -1,13 +1,17 @@
 package io.cellardb.testing;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.cellardb.testing.callbacks.Callbacks;
 import io.cellardb.testing.internal.TestLog;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.InterruptedIOException;
+import java.io.OutputStream;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,6 +30,7 @@ final class ServerProcess {
   private static final int START_SECONDS_MAX = 120;
   private static final int STOP_SECONDS_MAX = 10;
   private static final int OUTPUT_LINES_MAX = 200;
+  private static final int CLOCK_CHECK_MS = 100;
 
   /** Starts the line with which Cellar refuses to start. Any other source would refuse too. */
   private static final String OWN_ERROR = "\n{\"error\":";
@@ -35,6 +40,8 @@ final class ServerProcess {
       Pattern.compile("^\\{\"level\":[456]0,(?!.*\"msg\":\"slow request\")");
 
   private final Process process;
+  private final Thread logReader;
+  private final InjectedClockWatch clockWatch = new InjectedClockWatch();
   private final Deque<String> output = new ArrayDeque<>();
   private final CountDownLatch readyOrEnded = new CountDownLatch(1);
   private final BlockingQueue<String> outcomes = new LinkedBlockingQueue<>();
@@ -72,17 +79,36 @@ final class ServerProcess {
   }
 
   private ServerProcess(List<String> command) throws IOException {
-    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+    ProcessBuilder builder = new ProcessBuilder(command);
+    builder.environment().put("CELLAR_KIT", "java");
     // These describe the developer's own store, which tests must not open or reset.
     builder.environment().remove("CELLAR_DATA");
     builder.environment().remove("CELLAR_CONFIG");
     // This is a variable so that both --accept-coprocessors and --set override it.
     builder.environment().putIfAbsent("CELLAR_ACCEPT_COPROCESSORS", "false");
     process = builder.start();
-    Thread reader = new Thread(this::readOutput, "cellar-output");
-    reader.setDaemon(true);
-    reader.start();
+    // The log has a pipe of its own, so that no part of it can land within a call.
+    logReader = startThread("cellar-log", this::readLog);
+    startThread("cellar-output", this::readOutput);
     awaitReady(String.join(" ", command));
+    startThread("cellar-clock-watch", this::watchClock);
+  }
+
+  private static Thread startThread(String name, Runnable work) {
+    Thread thread = new Thread(work, name);
+    thread.setDaemon(true);
+    thread.start();
+    return thread;
+  }
+
+  private void watchClock() {
+    try {
+      do {
+        clockWatch.check();
+      } while (!process.waitFor(CLOCK_CHECK_MS, MILLISECONDS));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   private void awaitReady(String command) throws IOException {
@@ -92,6 +118,7 @@ final class ServerProcess {
         return;
       }
       stop();
+      logReader.join(SECONDS.toMillis(STOP_SECONDS_MAX));
       String outcome =
           isInTime
               ? " ended with status " + process.waitFor()
@@ -105,24 +132,51 @@ final class ServerProcess {
   }
 
   /** Reads to the end, because a full pipe would block the server. */
+  private void readLog() {
+    try (BufferedReader lines = linesOf(process.getErrorStream())) {
+      for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+        record(line);
+      }
+    } catch (IOException e) {
+      record("cannot read the rest of the log: " + e);
+    }
+  }
+
   private void readOutput() {
-    try (BufferedReader lines =
-        new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8))) {
+    try (BufferedReader lines = linesOf(process.getInputStream());
+        Callbacks callbacks = new Callbacks()) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         if (readyLine == null && line.startsWith("{\"ready\":true")) {
           readyLine = line;
           readyOrEnded.countDown();
         } else if (line.startsWith("{\"command\":")) {
           outcomes.add(line);
+        } else if (line.startsWith(Callbacks.CALL_PREFIX)) {
+          send(callbacks.answer(line));
         } else {
           record(line);
         }
       }
     } catch (IOException e) {
       record("cannot read the rest of the output: " + e);
+    } catch (InterruptedException e) {
+      // Nothing would answer the server's next call, and it would block for ever.
+      process.destroyForcibly();
     } finally {
       outcomes.add("it has ended");
       readyOrEnded.countDown();
+    }
+  }
+
+  private static BufferedReader linesOf(InputStream stream) {
+    return new BufferedReader(new InputStreamReader(stream, UTF_8));
+  }
+
+  private void send(String line) throws IOException {
+    OutputStream input = process.getOutputStream();
+    synchronized (input) {
+      input.write((line + "\n").getBytes(UTF_8));
+      input.flush();
     }
   }
 
@@ -142,8 +196,7 @@ final class ServerProcess {
   synchronized void command(String command) throws IOException {
     String outcome = "it has ended";
     if (isRunning()) {
-      process.getOutputStream().write((command + "\n").getBytes(UTF_8));
-      process.getOutputStream().flush();
+      send(command);
       for (outcomesDue++; outcomesDue > 0; outcomesDue--) {
         outcome = awaitOutcome(command);
       }
@@ -186,6 +239,7 @@ final class ServerProcess {
 
   /** Stops the server and waits until its ports are free. Kills one that does not stop. */
   void stop() {
+    clockWatch.check();
     try {
       process.getOutputStream().close();
       if (!process.waitFor(STOP_SECONDS_MAX, SECONDS)) {

@@ -4,9 +4,11 @@ import java.io.File;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.RandomAccessFile;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.file.NoSuchFileException;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -29,7 +31,6 @@ import org.apache.hadoop.fs.PathIsNotEmptyDirectoryException;
 import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.io.MD5Hash;
 import org.apache.hadoop.security.UserGroupInformation;
-import org.apache.hadoop.util.LimitInputStream;
 import org.apache.hadoop.util.Progressable;
 
 /**
@@ -149,9 +150,18 @@ public final class PrivateFileSystem extends FileSystem {
     return local.append(toLocal(file), bufferSize, progress);
   }
 
+  /** Does not delegate, because Hadoop has the method only from 2.7 on. */
   @Override
   public boolean truncate(Path file, long length) throws IOException {
-    return local.truncate(toLocal(file), length);
+    long size = getFileStatus(file).getLen();
+    if (length < 0 || length > size) {
+      throw new IllegalArgumentException(
+          "cannot truncate " + file + " of " + size + " bytes to " + length);
+    }
+    try (RandomAccessFile content = new RandomAccessFile(toFile(file), "rw")) {
+      content.setLength(length);
+    }
+    return true;
   }
 
   /** Moves into a target that is a directory. Returns false rather than replace anything. */
@@ -217,8 +227,18 @@ public final class PrivateFileSystem extends FileSystem {
   /** ExportSnapshot and DistCp refuse to copy between file systems that have no checksums. */
   @Override
   public FileChecksum getFileChecksum(Path file, long length) throws IOException {
-    try (InputStream content = new LimitInputStream(open(file), length)) {
-      return new MD5MD5CRC32GzipFileChecksum(0, 0, MD5Hash.digest(content));
+    try (InputStream content = open(file)) {
+      MessageDigest digest = MD5Hash.getDigester();
+      byte[] chunk = new byte[8192];
+      for (long left = length; left > 0; ) {
+        int count = content.read(chunk, 0, (int) Math.min(left, chunk.length));
+        if (count < 0) {
+          break;
+        }
+        digest.update(chunk, 0, count);
+        left -= count;
+      }
+      return new MD5MD5CRC32GzipFileChecksum(0, 0, new MD5Hash(digest.digest()));
     }
   }
 
