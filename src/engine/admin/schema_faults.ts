@@ -11,14 +11,13 @@ import {
   withBypassHint,
 } from '../../model/index.ts';
 import type { FamilySchema, TableDefaults, TableSchema } from '../../model/index.ts';
-import { isSplitPolicy } from './split_policy.ts';
+import { SPLIT_POLICY_KEY, isSplitPolicy } from './split_policy.ts';
 
 const COMPACTION_POLICY = 'hbase.hstore.defaultengine.compactionpolicy.class';
 const FIFO_POLICY = 'org.apache.hadoop.hbase.regionserver.compactions.FIFOCompactionPolicy';
 const BLOCKING_FILES = 'hbase.hstore.blockingStoreFiles';
 const BLOCKING_FILES_DEFAULT = '16';
 const FIFO_BLOCKING_FILES_MIN = 1000;
-const SPLIT_POLICY_KEY = 'hbase.regionserver.region.split.policy';
 
 const fitsBits = (bits: number) => (text: string) =>
   /^(?:[+-]?\d+|0x[\da-f]+)$/i.test(text) && BigInt.asIntN(bits, BigInt(text)) === BigInt(text);

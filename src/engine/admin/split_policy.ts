@@ -1,6 +1,7 @@
 /**
- * HBase's split policies, chosen by a table's SPLIT_POLICY. They decide when and where a region
- * splits. The prefix policies also truncate manual split keys, to keep groups of rows together.
+ * HBase's split policies, chosen by a table's SPLIT_POLICY or else by its CONFIGURATION. They decide
+ * when and where a region splits. The prefix policies also truncate manual split keys, to keep groups
+ * of rows together.
  */
 import { DoNotRetryIOException } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
@@ -11,6 +12,8 @@ const PREFIX_LENGTH_NAMES: readonly string[] = [
   'KeyPrefixRegionSplitPolicy.prefix_length',
   'prefix_split_key_policy.prefix_length',
 ];
+export const SPLIT_POLICY_KEY = 'hbase.regionserver.region.split.policy';
+const DEFAULT_POLICY = 'SteppingSplitPolicy';
 const DELIMITER_NAME = 'DelimitedKeyPrefixRegionSplitPolicy.delimiter';
 
 export interface SplitPolicy {
@@ -46,9 +49,33 @@ const policyNamed = (given: string): (typeof POLICY_NAMES)[number] | undefined =
 /** Returns whether this is one of HBase's policies, with or without its package. */
 export const isSplitPolicy = (given: string): boolean => policyNamed(given) !== undefined;
 
-/** The policy of a table. Throws DoNotRetryIOException for one that is unknown or lacks its setting. */
-export function splitPolicyOf(schema: TableSchema, sizes: SplitSizes): SplitPolicy {
-  const given = schema.attributes['SPLIT_POLICY'] ?? 'SteppingSplitPolicy';
+/**
+ * Returns the policy of a table. Throws DoNotRetryIOException if its SPLIT_POLICY is unknown or lacks
+ * its setting. Stored tables may have any policy in CONFIGURATION, and must stay splittable: one that
+ * is unusable is reported to `onIgnored`, and one that is disabled stops only automatic splits.
+ */
+export function splitPolicyOf(
+  schema: TableSchema,
+  sizes: SplitSizes,
+  onIgnored?: (reason: string) => void,
+): SplitPolicy {
+  const attribute = schema.attributes['SPLIT_POLICY'];
+  if (attribute !== undefined) return buildPolicy(attribute, schema, sizes);
+  try {
+    const policy = buildPolicy(
+      settingOf(schema, SPLIT_POLICY_KEY) ?? DEFAULT_POLICY,
+      schema,
+      sizes,
+    );
+    return { ...policy, isDisabled: false };
+  } catch (error) {
+    if (!(error instanceof DoNotRetryIOException)) throw error;
+    onIgnored?.(error.message);
+    return buildPolicy(DEFAULT_POLICY, schema, sizes);
+  }
+}
+
+function buildPolicy(given: string, schema: TableSchema, sizes: SplitSizes): SplitPolicy {
   const name = policyNamed(given);
   const { maxFileSizeBytes } = sizes;
   const initial = 2 * sizes.memstoreFlushSizeBytes;
@@ -68,7 +95,7 @@ export function splitPolicyOf(schema: TableSchema, sizes: SplitSizes): SplitPoli
     case 'BusyRegionSplitPolicy':
       return { name, isDisabled: false, sizeMax: increasing, splitRow: sameRow };
     case 'DisabledRegionSplitPolicy':
-      return { name, isDisabled: true, sizeMax: constant, splitRow: sameRow };
+      return { name, isDisabled: true, sizeMax: () => Infinity, splitRow: sameRow };
     case 'KeyPrefixRegionSplitPolicy': {
       const length = prefixLengthOf(schema);
       const splitRow = (row: Uint8Array): Uint8Array => row.slice(0, length);

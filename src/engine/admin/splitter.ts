@@ -6,16 +6,17 @@
 import { toStringBinary } from '../../cell/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
 import { DoNotRetryIOException, UnknownRegionException } from '../../model/index.ts';
-import type { NormalizeResult, RegionSwitch } from '../../model/index.ts';
+import type { NormalizeResult, RegionSwitch, TableSchema } from '../../model/index.ts';
 import type { Region } from '../../region/index.ts';
 import type { Background } from '../background/scheduler.ts';
 import type { Catalog } from '../state/catalog.ts';
+import { warnOwner } from '../logger.ts';
 import type { Logger } from '../logger.ts';
 import { normalizationOf } from './normalizer.ts';
 import { checkSplitRow, staleRegionError } from './region_changes.ts';
 import type { RegionChanges } from './region_changes.ts';
 import { middleRow } from './split_point.ts';
-import { splitPolicyOf } from './split_policy.ts';
+import { SPLIT_POLICY_KEY, splitPolicyOf } from './split_policy.ts';
 import type { SplitPolicy } from './split_policy.ts';
 import type { TableState } from '../state/table_state.ts';
 
@@ -40,6 +41,8 @@ export class Splitter {
   readonly #deps: SplitterDependencies;
   /** Regions that could not be split, and their size then. */
   readonly #refused = new WeakMap<Region, number>();
+  /** The descriptors whose policy in CONFIGURATION was reported as unusable. */
+  readonly #warned = new WeakSet<TableSchema>();
   #running: Promise<void> | null = null;
   #isStopped = false;
   failures = 0;
@@ -63,10 +66,20 @@ export class Splitter {
     return was;
   }
 
+  /** Returns the table's policy, and warns once if it ignores one. Throws as `splitPolicyOf` does. */
+  #policyOf(table: TableState): SplitPolicy {
+    return splitPolicyOf(table.current.configured, table.settings, (reason) => {
+      if (this.#warned.has(table.schema)) return;
+      this.#warned.add(table.schema);
+      const message = `${SPLIT_POLICY_KEY} in CONFIGURATION is ignored: ${reason}`;
+      warnOwner(this.#deps.logger, 'CellarSplitPolicyWarning', message, { table: table.name });
+    });
+  }
+
   /** Splits a region at `row`, or for null in the middle. Throws DoNotRetryIOException. */
   async split(table: TableState, region: Region, row: Uint8Array | null): Promise<void> {
     this.#checkAllowed('split', table);
-    const policy = policyOf(table);
+    const policy = this.#policyOf(table);
     if (policy.isDisabled) {
       throw new DoNotRetryIOException(
         `${region.encodedName} NOT splittable: the SPLIT_POLICY of table ${table.name} is ${policy.name}`,
@@ -178,8 +191,8 @@ export class Splitter {
     // No policy splits below this size, so skip parsing the policy.
     if (size <= Math.min(2 * memstoreFlushSizeBytes, maxFileSizeBytes)) return false;
     try {
-      const policy = policyOf(table);
-      return !policy.isDisabled && size > policy.sizeMax(table.regions.length);
+      const policy = this.#policyOf(table);
+      return size > policy.sizeMax(table.regions.length);
     } catch (error) {
       // An unusable policy must not fail the flush, or another table's split, that led here.
       this.#noteFailure(table, region, error);
@@ -189,7 +202,7 @@ export class Splitter {
 
   async #splitLarge(table: TableState, region: Region): Promise<void> {
     const middle = await middleRow(region);
-    const row = middle === null ? null : policyOf(table).splitRow(middle);
+    const row = middle === null ? null : this.#policyOf(table).splitRow(middle);
     if (row === null || Buffer.compare(row, region.startKey) === 0 || !region.contains(row)) {
       this.#refused.set(region, sizeOf(region));
       this.unsplittable++;
@@ -253,9 +266,6 @@ export class Splitter {
 }
 
 const settingName = (name: RegionSwitch): string => `switch.${name}`;
-
-const policyOf = (table: TableState): SplitPolicy =>
-  splitPolicyOf(table.current.configured, table.settings);
 
 const isAllowed = (what: 'split' | 'merge', { schema }: TableState): boolean =>
   schema.attributes[what === 'split' ? 'SPLIT_ENABLED' : 'MERGE_ENABLED']?.toLowerCase() !==

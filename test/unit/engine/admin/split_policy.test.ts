@@ -1,6 +1,7 @@
 /** When regions are split by themselves, and where; what the normalizer makes of sizes. */
 import { describe, expect, test } from 'vitest';
-import { openEngine } from '../../../../src/engine/index.ts';
+import { open } from '../../../../src/embedded/index.ts';
+import { SILENT, openEngine } from '../../../../src/engine/index.ts';
 import { normalizationOf } from '../../../../src/engine/admin/normalizer.ts';
 import { splitPolicyOf } from '../../../../src/engine/admin/split_policy.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
@@ -10,6 +11,8 @@ import type { TableSpec } from '../../../../src/model/index.ts';
 const MIB = 1024 * 1024;
 const SIZES = { maxFileSizeBytes: 10 * 1024 * MIB, memstoreFlushSizeBytes: 128 * MIB };
 const bytes = (text: string): Uint8Array => Buffer.from(text);
+
+const KEY = 'hbase.regionserver.region.split.policy';
 
 const policyOf = (spec: Partial<TableSpec>): ReturnType<typeof splitPolicyOf> =>
   splitPolicyOf(parseTable({ name: 't', families: ['f'], ...spec }), SIZES);
@@ -158,5 +161,33 @@ describe('splits by themselves', () => {
         await connection.close();
       })(),
     );
+  });
+});
+
+describe('a policy in CONFIGURATION', () => {
+  const LENGTH = { 'KeyPrefixRegionSplitPolicy.prefix_length': '5' };
+
+  test.each([
+    ['applies', 'KeyPrefixRegionSplitPolicy', LENGTH, 'acme/', 0],
+    ['is ignored without its setting', 'KeyPrefixRegionSplitPolicy', {}, 'acme/7', 1],
+    ['is ignored if unknown', 'a.B', { 'hbase.table.sanity.checks': 'false' }, 'acme/7', 1],
+    ['allows a manual split if disabled', 'DisabledRegionSplitPolicy', {}, 'acme/7', 0],
+  ])('%s', async (_name, policy, more, splitKey, warningCount) => {
+    const warnings: string[] = [];
+    const logger = { ...SILENT, warn: (_fields, message) => void warnings.push(message) };
+    await using db = await open(undefined, { logger });
+    const CONFIGURATION = { [KEY]: policy, ...more };
+    await db.admin.createTable({ name: 't', families: ['f'], CONFIGURATION });
+    await db.admin.split('t', 'acme/7');
+    await db.admin.split('t', 'zebra');
+    expect(Buffer.from((await db.regions('t'))[1]!.startKey).toString()).toBe(splitKey);
+    expect(warnings.filter((text) => text.includes(KEY))).toHaveLength(warningCount);
+  });
+
+  test('stops automatic splits if disabled, and yields to SPLIT_POLICY', () => {
+    const CONFIGURATION = { [KEY]: 'DisabledRegionSplitPolicy' };
+    expect(policyOf({ CONFIGURATION }).sizeMax(1)).toBe(Infinity);
+    const SPLIT_POLICY = 'ConstantSizeRegionSplitPolicy';
+    expect(policyOf({ CONFIGURATION, SPLIT_POLICY }).sizeMax(1)).toBe(SIZES.maxFileSizeBytes);
   });
 });
