@@ -249,7 +249,8 @@ async function recover(opened: Opened): Promise<RegionServer> {
   const replay = new LogReplay(catalog, manifest, nonces);
   const logOptions = {
     ...logOptionsOf(settings, manifest),
-    isDiskBusy: () => engine.current?.background.isBusy === true,
+    isDiskBusy: () =>
+      engine.current?.background.isBusy === true || engine.current?.turns.starts.isBusy === true,
     archiveDir: layout.archivedWal,
   };
   const recovered = await replayLog(opened, logOptions, replay);

@@ -2,9 +2,10 @@
  * Runs an interactive transaction, over one region (`table.transact`) or over all tables
  * (`connection.transact`), attempt after attempt until it commits.
  *
- * The first attempt is optimistic and holds nothing. After a conflict the transaction waits for its
- * turn on the contended rows (commit/turns.ts). The turn ends when the commit is applied, not when
- * it is durable, so the transactions of a hot row share syncs.
+ * The first attempt is optimistic and holds nothing, but starts in a line (commit/start_line.ts).
+ * After a conflict the transaction waits for its turn on the contended rows (commit/turns.ts). The
+ * turn ends when the commit is applied, not when it is durable, so the transactions of a hot row
+ * share syncs.
  */
 import { tooManyConflicts } from '../../front/index.ts';
 import type { TransactRequest, WorkOutcome } from '../../front/index.ts';
@@ -61,6 +62,9 @@ class Transaction {
 
   async run<T>(work: Work<T>): Promise<TransactResult<T>> {
     const { env, turns } = this.#engine;
+    // A client's work always waits for its socket.
+    const start = this.#caller.client === null ? turns.starts.enter(this) : null;
+    if (start !== null) await start;
     try {
       for (let attempts = 1; ; attempts++) {
         const attempt = new Attempt(this.#engine, this.#request, this.#caller.durability);
@@ -69,6 +73,7 @@ class Transaction {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
           const workMs = env.clock.monotonicMs() - startMs;
           let end = 'error' in outcome ? attempt.checkReads() : this.#commit(attempt);
+          turns.starts.leave(this);
           if (end instanceof Promise) end = await end;
           if (end.state === 'done') {
             this.#endTurn();
@@ -91,6 +96,7 @@ class Transaction {
         await turns.take(this.#contend());
       }
     } finally {
+      turns.starts.leave(this);
       this.#endTurn();
     }
   }

@@ -11,7 +11,10 @@ const add = (tx) => tx.table('t').increment('hot', ONE);
 test('the transactions of a hot row commit oldest first, and share syncs', async () => {
   await onStore(1, async (db, env) => {
     const times = new Set();
-    const run = () => db.transact(add).finally(() => times.add(env.clock.monotonicMs()));
+    // Work that waits overlaps, and so conflicts.
+    const pause = env.timers.sleep(1);
+    const work = (tx) => pause.then(() => add(tx));
+    const run = () => db.transact(work).finally(() => times.add(env.clock.monotonicMs()));
     const all = await Promise.all(Array.from({ length: 200 }, run));
     expect(all.map(({ value }) => Number(value['f:n']))).toEqual(all.map((_, i) => i + 1));
     expect(all.map(({ attempts }) => attempts)).toEqual(all.map((_, i) => (i === 0 ? 1 : 2)));

@@ -1,0 +1,69 @@
+/** Transactions start one after another, unless their work waits. */
+import { expect, test, vi } from 'vitest';
+import { open } from '../../../../src/embedded/index.ts';
+import { onStore } from '../../../support/transactions.ts';
+
+const add = async (tx, row = 'hot') => {
+  const before = (await tx.table('t').get(row))?.int64('f:n') ?? 0n;
+  tx.table('t').put(row, { 'f:n': before + 1n });
+  return Number(before);
+};
+const many = (count, run) => Promise.all(Array.from({ length: count }, (_, i) => run(i)));
+
+test('work without I/O does not conflict, commits in call order, and shares syncs', () =>
+  onStore(1, async (db, { clock }) => {
+    const times = new Set();
+    const all = await many(200, () =>
+      db.transact(add).finally(() => times.add(clock.monotonicMs())),
+    );
+    expect(all.map(({ value, attempts }) => [value, attempts])).toEqual(all.map((_, i) => [i, 1]));
+    expect(times.size).toBeLessThan(5);
+  }));
+
+test('work that waits for I/O overlaps', () =>
+  onStore(2, async (db, { clock, timers }) => {
+    const startMs = clock.monotonicMs();
+    await many(50, (i) => db.transact((tx) => timers.sleep(100).then(() => add(tx, `r${i}`))));
+    expect(clock.monotonicMs() - startMs).toBeLessThan(200);
+  }));
+
+test('work may wait for a transaction that stands behind it', () =>
+  onStore(3, async (db) => {
+    const first = db.transact(async () => {
+      await Promise.resolve();
+      return (await second).value;
+    });
+    const second = db.transact(add);
+    expect((await first).value).toBe(0);
+  }));
+
+test('nested transactions, and work that throws, leave the line free', () =>
+  onStore(4, async (db) => {
+    const fail = () => {
+      throw new Error('no');
+    };
+    await many(20, (i) =>
+      db.transact(async (tx) => {
+        await expect(db.transact(fail)).rejects.toThrow('no');
+        await db.transact(add);
+        await add(tx, `r${i}`);
+      }),
+    );
+    expect((await db.table('t').get('hot')).int64('f:n')).toBe(20n);
+    expect(db.server.turns.starts.isBusy).toBe(false);
+  }));
+
+test('the line moves under fake timers, past work that waits for one', async () => {
+  await using db = await open();
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'setImmediate', 'queueMicrotask'] });
+  try {
+    const slow = db.transact(() => new Promise((resolve) => setTimeout(resolve, 1000, 'late')));
+    await many(100, () => db.transact(add));
+    vi.advanceTimersByTime(1000);
+    expect((await slow).value).toBe('late');
+  } finally {
+    vi.useRealTimers();
+  }
+  expect((await db.table('t').get('hot')).int64('f:n')).toBe(100n);
+});
