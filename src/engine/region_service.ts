@@ -17,7 +17,7 @@ type Part<C extends keyof RegionServer, M extends keyof RegionServer[C]> = Reado
 interface DataService {
   readonly mutations: Pick<
     ByteRows,
-    'writeNow' | 'write' | 'putGroup' | 'mutateRow' | 'mutateRows'
+    'parked' | 'writeNow' | 'write' | 'putGroup' | 'mutateRow' | 'mutateRows'
   >;
   readonly reads: Part<
     'reads',

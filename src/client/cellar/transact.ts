@@ -9,16 +9,12 @@ import { durabilityWord } from '../../mutation/index.ts';
 import type { TableShapes, TransactStep } from '../../wire/extension/index.ts';
 import { ConnectionException } from '../errors.ts';
 import { nonceOf } from './arguments.ts';
+import { Contenders } from './contenders.ts';
 import type { Invoker } from './invoker.ts';
 import { RemoteAttempt } from './transact_attempt.ts';
 
 /** Work that makes its holder or server die must not do so for ever. */
 const LOSSES_MAX = 10;
-/**
- * Transactions of a connection that may be waiting for a turn. Each has an unanswered call, and a
- * server that has 1,000 of those would not read the calls of the transaction whose turn it is.
- */
-const CONTENDERS_MAX = 500;
 
 type Work<T> = (tx: never) => Promise<T>;
 
@@ -26,8 +22,7 @@ type Work<T> = (tx: never) => Promise<T>;
 export class RemoteTransactor {
   /** Fetched once for each version. Without them, the server alone checks the writes. */
   #shapes: { version: string; tables: Promise<TableShapes | null> } | null = null;
-  #contenders = 0;
-  readonly #waiting: (() => void)[] = [];
+  readonly #contenders = new Contenders();
 
   /**
    * Runs `work` until the server commits it, and `close` waits for that. With `retryWrites`, work whose
@@ -72,7 +67,7 @@ export class RemoteTransactor {
     let step = await invoker.read<TransactStep>(['session'], 'transactBegin', ...begin);
     let attempt!: RemoteAttempt;
     let outcome!: WorkOutcome<T>;
-    let isContender = false;
+    let leave: (() => void) | null = null;
     try {
       for (let isRetry = false; step.state === 'work'; isRetry = true) {
         const shapes = await this.#shapesOf(invoker, step.shapesVersion);
@@ -82,15 +77,13 @@ export class RemoteTransactor {
         const { timers } = invoker.session.env;
         outcome = await (isRetry ? runInScope([...scope, step.id], timers, run) : run());
         // A nested transaction must not wait: the contenders may all be waiting for its caller.
-        if (!isContender && scope.length === 0 && (attempt.hasWrites || 'error' in outcome)) {
-          isContender = true;
-          if (++this.#contenders > CONTENDERS_MAX)
-            await new Promise<void>((go) => this.#waiting.push(go));
+        if (scope.length === 0 && (attempt.written.size > 0 || 'error' in outcome)) {
+          leave ??= await this.#contenders.enter([...attempt.written]);
         }
         step = await attempt.finish(outcome);
       }
     } finally {
-      if (isContender && --this.#contenders >= CONTENDERS_MAX) this.#waiting.shift()!();
+      leave?.();
     }
     if (step.state === 'lost') return null;
     if ('error' in outcome) throw outcome.error;

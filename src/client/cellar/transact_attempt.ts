@@ -2,6 +2,7 @@
  * One attempt of a transaction on a Cellar server. Puts and deletes are checked here, against the
  * shapes of the server's tables, and are sent before the next read or with the commit.
  */
+import { mapKeyOf } from '../../cell/index.ts';
 import { OperationList, transactionTable } from '../../front/index.ts';
 import type { TransactRequest, TransactionBackend, WorkOutcome } from '../../front/index.ts';
 import { isError } from '../../io/index.ts';
@@ -34,7 +35,8 @@ const isUnsent = (error: unknown, signal: AbortSignal | undefined): boolean =>
   error === signal?.reason || /^(Connection|Timeout|StoreClosed)Exception$/.test(codeOf(error));
 
 export class RemoteAttempt {
-  hasWrites = false;
+  /** A name for each row that the work has written. */
+  readonly written: Set<string> = new Set();
   readonly #invoker: Invoker;
   readonly #request: TransactRequest;
   readonly #step: WorkStep;
@@ -82,7 +84,7 @@ export class RemoteAttempt {
     const shape = this.#shapeOf(name, table);
     const { region, shapesVersion } = this.#step;
     const write = (mutation: CallerMutation): void =>
-      void this.#writes.push([table, ...this.#note(mutation)] as QueuedWrite);
+      void this.#writes.push([table, ...this.#note(name, mutation)] as QueuedWrite);
     return {
       name,
       keepsOrder: shape !== null,
@@ -98,7 +100,10 @@ export class RemoteAttempt {
       write,
       replace: write,
       change: async (mutation) => {
-        const values = this.#call<Record<string, Uint8Array | bigint>>(table, this.#note(mutation));
+        const values = this.#call<Record<string, Uint8Array | bigint>>(
+          table,
+          this.#note(name, mutation),
+        );
         // The server may have applied a change whose response did not come.
         const ifLost = (error: unknown): unknown =>
           error instanceof TimeoutException ? values : null;
@@ -118,9 +123,9 @@ export class RemoteAttempt {
     throw shape ?? new TableNotFoundException(`Table '${name}' was not found`);
   }
 
-  #note(mutation: CallerMutation): MethodCall {
+  #note(tableName: string, mutation: CallerMutation): MethodCall {
     if (mutation.nonce !== null) this.#nonces?.push(nonceOf(mutation.nonce));
-    this.hasWrites = true;
+    this.written.add(`${tableName}/${mapKeyOf(mutation.row)}`);
     this.#needsDefault ||= mutation.durability === 0 && this.#request.durability === 0;
     return this.#arguments.mutation(mutation);
   }

@@ -69,13 +69,21 @@ export class Admission {
   /**
    * Returns null if the commit may be made in this synchronous step, else what to wait for before
    * asking again. Throws as `checkTakesWrites`. The wait rejects if the store is too busy, the disk
-   * is full, or the commit is larger than the memstores' limit.
+   * is full, or the commit is larger than the memstores' limit. `onClockWait` is called if the wait is
+   * for the time of the commit's rows.
    */
-  admit(parts: readonly RegionCells[], options: AdmitOptions): Promise<void> | null {
+  admit(
+    parts: readonly RegionCells[],
+    options: AdmitOptions,
+    onClockWait?: () => void,
+  ): Promise<void> | null {
     const { clock, memory, log, pacer, rowTimes } = this.#deps;
     const { isThrottledAfter = false, sinceMs, control, timing = NATIVE_TIMING } = options;
     const wait = rowTimes.admit(parts, timing);
-    if (wait !== null) return wait;
+    if (wait !== null) {
+      onClockWait?.();
+      return wait;
+    }
     switch (this.#obstacle(parts, isThrottledAfter, control)) {
       case null:
         return null;

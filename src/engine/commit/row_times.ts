@@ -113,6 +113,12 @@ export class RowTimes {
     return this.#oracle.reach(Math.ceil(this.#lastTick / 2));
   }
 
+  /** Returns a wait for the clock to reach a row's time; null if it has, or if waiting cannot help. */
+  untilClockAt(ms: number): Promise<void> | null {
+    const { physicalMs, pace } = this.#oracle;
+    return ms > physicalMs && pace.isWithClock ? pace.sleepUntil(ms) : null;
+  }
+
   /**
    * Returns null if the commit keeps its rows within `ROW_LEAD_MS_MAX` of the oracle. Otherwise
    * returns a promise to await before retrying.

@@ -17,7 +17,7 @@ import type { PastHold } from '../state/pins.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { reportHidden } from '../write/hidden_puts.ts';
-import { lockedCommit, seeTable } from '../write/locked_commit.ts';
+import { seeTable } from '../write/locked_commit.ts';
 import type { WritePlan } from '../write/locked_commit.ts';
 import { TransactMemory } from './memory.ts';
 import type { Snapshot } from './own_writes.ts';
@@ -46,6 +46,8 @@ export class Attempt {
   /** The encoded writes, and their durability. */
   readonly #parts: CommitPart[] = [];
   #durability = 0;
+  /** The earliest time that its replaces allow. */
+  #leastMs = 0;
   #throttle: Promise<void> | null = null;
 
   constructor(engine: RegionServer, request: TransactRequest, defaultDurability: number) {
@@ -142,13 +144,7 @@ export class Attempt {
         return this.#apply();
       }
     }
-    // Plain writes that were called before the commit must not come after it.
-    const earlier = this.#views.map(({ table, writes }) =>
-      writes.isEmpty ? null : rows.afterWaiting(table),
-    );
-    return Promise.all([wait, ...earlier].filter((one) => one !== null)).then(() =>
-      lockedCommit(this.#engine, () => this.#plan(test, mayCommit)),
-    );
+    return rows.commitInOrder(this.written, wait, () => this.#plan(test, mayCommit));
   }
 
   #isFree(): boolean {
@@ -200,6 +196,8 @@ export class Attempt {
   #apply(): CommitOutcome {
     const { queue, readPoint } = this.#engine;
     const { label } = this.#request;
+    for (const { mutation } of this.#parts)
+      this.#leastMs = Math.max(this.#leastMs, mutation.leastMs);
     queue.commitParts(this.#parts, {
       durability: this.#durability,
       nonce: this.nonce,
@@ -219,7 +217,8 @@ export class Attempt {
     const engine = this.#engine;
     const { high, low } = this.#snapshot.moment;
     if (tso === null) return engine.readPoint.whenPassed(high, low, undefined);
-    let done = engine.rows.acknowledged(tso, this.#durability);
+    const { rows } = engine;
+    let done = rows.afterClock(this.#leastMs, rows.acknowledged(tso, this.#durability));
     for (const {
       name,
       writes: { watched },

@@ -39,7 +39,7 @@ export const hasSameVersion = ({ table, version }: SeenTable): boolean => table.
 export const isIntended = (table: TableState, row: Uint8Array): boolean =>
   table.intents !== null && table.intents.of(row) !== null;
 
-interface CommitDependencies {
+export interface CommitDependencies {
   readonly queue: CommitQueue;
   readonly reads: Pick<Reads, 'readers'>;
 }
@@ -73,6 +73,14 @@ export interface WritePlan<T> extends Omit<AdmitOptions, 'control'> {
   commit(parts: readonly CommitPart[]): T | Promise<T>;
 }
 
+/** A write that has others queued behind it, and reports the waits that concern only its rows. */
+interface Waiter {
+  /** `RecentPuts#ms` when the write was called. The puts of a later millisecond are concurrent. */
+  readonly recentMs: number;
+  readonly onClockWait?: () => void;
+  readonly onIntentWait?: () => void;
+}
+
 /**
  * Runs a write to its commit and returns the result of `WritePlan#commit`. Calls `makePlan` once
  * per attempt. If nothing blocks the first attempt, its rows are locked and its `prepare` is
@@ -81,15 +89,15 @@ export interface WritePlan<T> extends Omit<AdmitOptions, 'control'> {
 export async function lockedCommit<T>(
   deps: CommitDependencies,
   makePlan: () => WritePlan<T>,
+  { recentMs, onClockWait, onIntentWait }: Waiter = { recentMs: deps.queue.recentPuts.ms },
 ): Promise<T> {
   const { queue } = deps;
   const { admission, pacer, recentPuts } = queue;
-  // Wait for recent puts at most once: those of a later millisecond are concurrent with this write.
-  const recentMs = recentPuts.ms;
   for (;;) {
     const plan = makePlan();
     const barrier = barrierOf(plan) ?? intentOf(plan);
     if (barrier !== null) {
+      if (intendedRow(plan) !== undefined) onIntentWait?.();
       await barrier;
       continue;
     }
@@ -102,10 +110,14 @@ export async function lockedCommit<T>(
       if (parts === null) continue;
       if (recentPuts.ms === recentMs) {
         const wait = recentPuts.waitFor(parts, plan.timing ?? NATIVE_TIMING);
-        if (wait !== null) await wait;
+        if (wait !== null) {
+          onClockWait?.();
+          await wait;
+        }
       }
       while (parts.length > 0 && plan.tables.every(hasSameVersion)) {
-        const wait = barrierOf(plan) ?? admission.admit(parts, plan) ?? plan.obstacle?.() ?? null;
+        const wait =
+          barrierOf(plan) ?? admission.admit(parts, plan, onClockWait) ?? plan.obstacle?.() ?? null;
         if (wait === null) break;
         await wait;
       }

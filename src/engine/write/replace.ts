@@ -1,10 +1,12 @@
 /** The engine's part of `replace`, alone or in a transaction. The rules are in `mutation`. */
-import { END, WAIT } from '../../cell/index.ts';
-import type { Cell, Result } from '../../model/index.ts';
-import { markerScan, planReplace } from '../../mutation/index.ts';
+import { END, NO_BYTES, WAIT } from '../../cell/index.ts';
+import { normalizeRead } from '../../model/index.ts';
+import type { Cell, Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
+import { cellKeysOf, markerScan, planReplace } from '../../mutation/index.ts';
 import type { ReplacePlan, Replacement } from '../../mutation/index.ts';
 import type { ReadMoment } from '../../region/index.ts';
 import { CellBatch } from '../../region/index.ts';
+import { ROW_LEAD_MS_MAX } from '../commit/row_times.ts';
 import { COUNT_STEP } from '../read/count.ts';
 import type { Steps } from '../read/steps.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -20,30 +22,43 @@ export function* prepareReplace(
 ): Steps<ReplacePlan> {
   const settingsOf = (family: string): TableState['families'][number]['settings'] =>
     table.families[table.familyIndex(family)]!.settings;
-  const raw = yield* readMarkers(engine, table, replacement.row, moment);
-  const plan = planReplace(replacement, {
-    stored: stored?.cells ?? [],
+  const cells = stored?.cells ?? [];
+  // The put is no older than any stored cell, so no older marker can hide it.
+  const newestMs = cells.reduce((ms, { ts }) => Math.max(ms, Number(ts)), moment.nowMs);
+  const scan = markerScan(replacement.row, Math.min(newestMs, moment.nowMs + ROW_LEAD_MS_MAX));
+  const families = columnsToSurvey(replacement)
     // With NEW_VERSION_BEHAVIOR, markers hide older writes only.
-    raw: raw.filter(({ family }) => !settingsOf(family).newVersionBehavior),
+    .filter(({ family }) => !settingsOf(family).newVersionBehavior)
+    .map((selected) => ({ ...selected, timeRange: scan.timeRange }));
+  const raw =
+    families.length === 0 ? [] : yield* readMarkers(engine, table, { ...scan, families }, moment);
+  return planReplace(replacement, {
+    stored: cells,
+    raw,
     nowMs: engine.reads.clock.followedMs(),
     keepsOneVersion: (family) => settingsOf(family).versions === 1,
   });
-  // Write order does not need this wait. But a program may follow a replace with a write that has a
-  // timestamp from its own clock, and that would lose to cells ahead of the clock.
-  const { oracle } = engine;
-  const leastMs = Number(plan.leastTs);
-  if (leastMs > oracle.physicalMs && oracle.pace.isWithClock) yield oracle.pace.sleepUntil(leastMs);
-  return plan;
+}
+
+/**
+ * Returns the columns whose markers can hide the put: its own, and the empty one of the family
+ * markers. The row's other columns may be very many, if each renewal has written new ones.
+ */
+function columnsToSurvey(replacement: Replacement): NonNullable<ReadSpec['families']> {
+  const columns = cellKeysOf(replacement).flatMap(({ family, qualifier }): Column[] => [
+    [family, NO_BYTES],
+    [family, qualifier],
+  ]);
+  return normalizeRead({ columns }).families ?? [];
 }
 
 function* readMarkers(
   { reads }: WriteDependencies,
   table: TableState,
-  row: Uint8Array,
+  spec: ScanSpec,
   moment: ReadMoment,
 ): Steps<readonly Cell[]> {
-  const spec = markerScan(row, moment.nowMs);
-  const scanner = reads.openRegion(table, table.regionOf(row), spec, moment)!;
+  const scanner = reads.openRegion(table, table.regionOf(spec.from), spec, moment)!;
   const batch = new CellBatch();
   try {
     for (;;) {

@@ -59,6 +59,10 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
     return (this.mutations[0] ?? this.conditions[0]!).row;
   }
 
+  get bytes(): number {
+    return this.mutations.reduce((sum, { from, to }) => sum + to - from, 0);
+  }
+
   get omitsTso(): boolean {
     return !this.#context.returnsTso;
   }

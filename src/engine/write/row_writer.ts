@@ -5,8 +5,9 @@
  * to wait, for a lock, a block or admission, goes through `lockedCommit`.
  *
  * At most 128 row writes of a table are in that loop. Later ones queue in the table's `WriteLine`,
- * which holds only their byte form, and start in call order. A write of a row that a prepared
- * transaction holds is set aside, so that it blocks no other row.
+ * which holds only their byte form, and start in call order. A write does not count among the 128
+ * while it waits for an earlier write of its row (`RowQueues`), for the clock, or for a prepared
+ * transaction, so these waits block no other row.
  */
 import type { Turns } from '../commit/turns.ts';
 import { HeldWrites } from './held_writes.ts';
@@ -24,7 +25,11 @@ import { drive } from '../read/steps.ts';
 import type { Steps } from '../read/steps.ts';
 import type { TableState } from '../state/table_state.ts';
 import { isIntended, lockedCommit, seeTable } from './locked_commit.ts';
-import type { WritePlan } from './locked_commit.ts';
+import type { CommitDependencies, WritePlan } from './locked_commit.ts';
+import type { ParkedWrites } from './parked_writes.ts';
+import { RowQueues, queueKey } from './row_queues.ts';
+import type { Place } from './row_queues.ts';
+import type { TableRows } from '../state/row_set.ts';
 import { WriteLine } from './write_line.ts';
 import type { Timing } from '../commit/row_times.ts';
 
@@ -48,6 +53,8 @@ export interface RowOperation<T> {
   /** All rows to lock, or null if that is `row` alone. `prepare` throws for rows of other regions. */
   readonly rows: readonly Uint8Array[] | null;
   readonly timing: Timing;
+  /** The size of the cells that it holds while it waits. */
+  readonly bytes: number;
   /** Runs synchronously on a free row. Returns null, with nothing written, if it cannot. */
   runFast(table: TableState, region: Region): Promise<T> | null;
   prepare(table: TableState, region: Region, mutation: MutationBuffer): Steps<Prepared<T>>;
@@ -62,8 +69,16 @@ interface PendingPrepare<T> {
   readonly wait: Promise<void>;
 }
 
-/** A null entry holds a transaction's position in the queue (see `afterWaiting`). */
+/** A null entry holds a transaction's position in the queue (see `commitInOrder`). */
 type Line = WriteLine<RowOperation<unknown> | null>;
+
+/** Where a write has waited, and since when. `recentMs` is that of `Waiter`. */
+interface Queued {
+  readonly line: Line;
+  readonly place: Place;
+  readonly sinceMs: number;
+  readonly recentMs: number;
+}
 
 const POOL_MAX = 64;
 
@@ -71,10 +86,11 @@ export class RowWriter {
   readonly #env: Env;
   readonly #catalog: Catalog;
   readonly #queue: CommitQueue;
-  readonly #reads: Reads;
+  readonly #commitDeps: CommitDependencies;
   readonly #readPoint: ReadPoint;
   readonly #publish: ((tso: bigint) => Promise<void>) | null;
   readonly #held: HeldWrites;
+  readonly #queues: RowQueues;
   readonly #pool: MutationBuffer[] = [];
   readonly #lines = new WeakMap<TableState, Line>();
   readonly sharedOptions: SharedOptions = new SharedOptions();
@@ -95,10 +111,15 @@ export class RowWriter {
     this.#env = deps.env;
     this.#catalog = deps.catalog;
     this.#queue = deps.queue;
-    this.#reads = deps.reads;
+    this.#commitDeps = { queue: deps.queue, reads: deps.reads };
     this.#readPoint = deps.readPoint;
     this.#held = new HeldWrites(deps.turns);
+    this.#queues = new RowQueues(deps.env);
     this.#publish = deps.publish;
+  }
+
+  get parked(): ParkedWrites {
+    return this.#queues.parked;
   }
 
   /** Returns an empty buffer from the pool. The caller must `release` it. */
@@ -118,6 +139,7 @@ export class RowWriter {
     // With CHANGE_BEFORE, the old values have to be read first.
     if (table.gate !== null || table.settings.changeBefore) return null;
     if (this.#lines.get(table)?.isOpen === false || !this.#held.isFree(table, row)) return null;
+    if (!this.#queues.isFree(table.name, row)) return null;
     const region = table.regionOf(row);
     return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
   }
@@ -156,7 +178,7 @@ export class RowWriter {
     } finally {
       if (begun === null) this.release(mutation);
     }
-    return this.#locked(this.#lineOf(table), operation, begun, sinceMs);
+    return this.#enqueue(this.#lineOf(table), operation, begun, sinceMs);
   }
 
   /**
@@ -173,23 +195,45 @@ export class RowWriter {
     const line = this.#lineOf(table);
     if (!line.isOpen) return line.join(operation, this.#nowMs());
     const intended = intendedRowOf(table, operation);
-    if (intended === undefined) return this.#locked(line, operation, null, sinceMs);
+    if (intended === undefined) return this.#enqueue(line, operation, null, sinceMs);
     const wait = (): Promise<void> => table.intents!.free(intended);
     return line.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
   }
 
   /**
-   * Resolves when the table's currently queued writes have started. Returns null if there is no
-   * queue.
+   * Runs a transaction's commit as `lockedCommit` does, after `wait` and after the writes of its rows
+   * that were called before it.
    */
-  afterWaiting(table: TableState): Promise<void> | null {
-    const line = this.#lines.get(table);
-    return line === undefined || line.isOpen ? null : line.join(null, 0);
+  async commitInOrder<T>(
+    written: TableRows,
+    wait: Promise<void> | null,
+    makePlan: () => WritePlan<T>,
+  ): Promise<T> {
+    const waits = [wait];
+    for (const [table, { rows }] of written) {
+      const line = this.#lines.get(table);
+      if (rows.size > 0 && line?.isOpen === false) waits.push(line.join(null, 0));
+    }
+    await Promise.all(waits.filter((one) => one !== null));
+    const queues = this.#queues;
+    const all = [...written].flatMap(([{ name }, { rows }]) =>
+      Array.from(rows.values(), (row) => ({ name, row })),
+    );
+    // While it waits for some of its rows, the others stay free: it takes effect only at its commit.
+    const busy = all.filter(({ name, row }) => !queues.isFree(name, row));
+    const keys = (busy.length > 0 ? busy : all).map(({ name, row }) => queueKey(name, row));
+    const recentMs = this.#queue.recentPuts.ms;
+    return queues.run(keys, 0, (place) => {
+      const leave = (): void => queues.leave(place);
+      const waiter = { recentMs, onClockWait: () => queues.park(place), onIntentWait: leave };
+      return lockedCommit(this.#commitDeps, makePlan, waiter).finally(leave);
+    });
   }
 
   /** Resolves when every write was applied or has failed, unless it waits for a write intent. */
   async settled(): Promise<void> {
     for (const table of this.#catalog.tables()) await this.#lines.get(table)?.idle();
+    await this.#queues.idle();
   }
 
   /** Rounds down, so that V8 need not box the number in each waiting write. */
@@ -209,32 +253,56 @@ export class RowWriter {
     return line;
   }
 
-  /** `begun` was started in this turn on a free row, so the first attempt can continue it. */
-  async #locked<T>(
+  /**
+   * Runs an operation under its row locks, after the earlier writes of its rows. `begun` was started
+   * in this turn on a free row, so the first attempt can continue it.
+   */
+  #enqueue<T>(
     line: Line,
     operation: RowOperation<T>,
     begun: PendingPrepare<T> | null,
-    sinceMs: number | undefined,
+    sinceMs: number = this.#nowMs(),
   ): Promise<T> {
+    const keys = (operation.rows ?? [operation.row]).map((row) =>
+      queueKey(operation.tableName, row),
+    );
+    const recentMs = this.#queue.recentPuts.ms;
+    return this.#queues.run(keys, operation.bytes, (place) =>
+      this.#locked(operation, begun, { line, place, sinceMs, recentMs }),
+    );
+  }
+
+  async #locked<T>(
+    operation: RowOperation<T>,
+    begun: PendingPrepare<T> | null,
+    { line, place, sinceMs, recentMs }: Queued,
+  ): Promise<T> {
+    const queues = this.#queues;
     const rows = operation.rows ?? [operation.row];
     const mutation = begun?.mutation ?? this.take();
     let isRunning = true;
-    const leave = (): void => {
+    const leaveLine = (): void => {
       if (isRunning) line.leave();
       isRunning = false;
+    };
+    const leave = (): void => {
+      queues.leave(place);
+      leaveLine();
+    };
+    const onClockWait = (): void => {
+      queues.park(place);
+      leaveLine();
     };
     line.enter();
     const makePlan = (): WritePlan<{ readonly answer: Promise<T> }> => {
       const table = this.#catalog.writable(operation.tableName);
-      // A wait for another transaction must not hold up the writes of other rows.
-      if (intendedRowOf(table, operation) !== undefined) leave();
       const region = table.regionOf(operation.row);
       let prepared: Prepared<T>;
       return {
         tables: [seeTable(table)],
         rows: rows.map((row) => ({ table, region, row })),
         ownsIntents: false,
-        sinceMs,
+        sinceMs: queues.stalledSince(place, sinceMs),
         timing: operation.timing,
         prepare: async () => {
           const resumed = begun;
@@ -249,7 +317,8 @@ export class RowWriter {
       };
     };
     try {
-      return (await lockedCommit({ queue: this.#queue, reads: this.#reads }, makePlan)).answer;
+      const waiter = { recentMs, onClockWait, onIntentWait: leave };
+      return (await lockedCommit(this.#commitDeps, makePlan, waiter)).answer;
     } catch (error) {
       return this.#rethrowWhenVisible(error);
     } finally {
@@ -273,9 +342,23 @@ export class RowWriter {
   ): Promise<T> {
     if (!prepared.writes) return this.whenReadsVisible(prepared.answer);
     const options = prepared.options();
+    const { leastMs } = mutation;
     this.#queue.commit(table, region, mutation, options, prepared.distinct);
     const answer = prepared.answer(this.#readPoint.appliedHigh, this.#readPoint.appliedLow);
-    return operation.omitsTso ? this.whenReadsVisible(answer) : this.whenCommitted(options, answer);
+    const { omitsTso } = operation;
+    const done = omitsTso ? this.whenReadsVisible(answer) : this.whenCommitted(options, answer);
+    return this.afterClock(leastMs, done);
+  }
+
+  /**
+   * Settles as `done` does, but not before the clock has reached `leastMs`, the time that a replace
+   * needed. Write order does not need this wait. But a program may follow a replace with a write that
+   * has a timestamp from its own clock, and that would lose to cells ahead of the clock.
+   */
+  afterClock<T>(leastMs: number, done: Promise<T>): Promise<T> {
+    const wait = this.#queue.rowTimes.untilClockAt(leastMs);
+    if (wait === null) return done;
+    return Promise.all([done, this.#queues.linger(wait)]).then(([answer]) => answer);
   }
 
   /** Resolves to `answer` once everything applied so far, and so everything read, is visible. */

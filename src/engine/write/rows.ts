@@ -15,6 +15,7 @@ import type { WriteDependencies } from './dependencies.ts';
 import type { TableState } from '../state/table_state.ts';
 import { NO_FLOOR, columnAt, encodeCells } from './encode_cells.ts';
 import { FastChange } from './fast_change.ts';
+import type { ParkedWrites } from './parked_writes.ts';
 import { PutGroup } from './put_group.ts';
 import { RowRequest, returnsCells } from './row_request.ts';
 import type { RequestContext } from './row_request.ts';
@@ -53,6 +54,11 @@ export class ByteRows {
       defaultDurability: options.durability ?? engine.durability,
       fast: new FastChange(engine.reads, engine.queue.rowTimes),
     };
+  }
+
+  /** The store's writes that wait for the clock. */
+  get parked(): ParkedWrites {
+    return this.#engine.rows.parked;
   }
 
   /** Returns the options of a commit whose buffer holds mutations that requested one durability. */
@@ -112,6 +118,7 @@ export class ByteRows {
       row,
       rows: null,
       timing: NATIVE_TIMING,
+      bytes: 0,
       omitsTso: true,
       runFast: () => null,
       *prepare(table, region) {

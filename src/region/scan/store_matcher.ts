@@ -74,7 +74,7 @@ export type Match =
 /** What is read of one store. */
 export interface MatchSpec {
   readonly settings: FamilySettings;
-  /** In byte order, each once; null for all. Never empty, and null for raw reads. */
+  /** In byte order, each once; null for all. Never empty, and null for a user's raw reads. */
   readonly qualifiers: readonly Uint8Array[] | null;
   readonly timeRange: TimeRangeSpec;
   /** Versions asked for. */
@@ -205,7 +205,7 @@ export class StoreMatcher {
     }
     if (cell.tagsLength > 0 && isCellTtlExpired(cell, high, low, this.#nowMs)) {
       this.#tally?.hide(HIDDEN_TTL);
-      return MATCH_SKIP;
+      return this.#endsColumn(high, low) ? this.#leaveColumn(cell) : MATCH_SKIP;
     }
     if (!this.#raw) {
       if (type !== TYPE_PUT) {
@@ -234,12 +234,20 @@ export class StoreMatcher {
       const order = compareToRange(this.#range, high, low);
       if (order !== 0) {
         this.#tally?.hide(HIDDEN_TIME_RANGE);
-        if (order < 0) return this.#leaveColumn(cell);
+        const isAmongMarkers = cell.qualifierLength === 0 && this.#raw && this.#tally === null;
+        if (order < 0) return isAmongMarkers ? MATCH_PAST_MARKERS : this.#leaveColumn(cell);
         // With NEW_VERSION_BEHAVIOR, versions outside the time range count towards VERSIONS too.
         return this.#newVersions === null ? MATCH_TOO_NEW : MATCH_SKIP;
       }
     }
     return this.#matchVersions(cell, type, high, low);
+  }
+
+  /** Returns whether a marker or the time range rules out this timestamp and all older ones. */
+  #endsColumn(high: number, low: number): boolean {
+    if (this.#tally !== null) return false;
+    if (this.#raw) return compareToRange(this.#range, high, low) < 0;
+    return this.#deletes.hides(high, low) === COLUMN_DELETED;
   }
 
   /**

@@ -14,6 +14,7 @@ import type {
   Result,
   Table,
 } from '../../model/index.ts';
+import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
 import { PART_WAIT_MS } from './batch_memory.ts';
 import type { BatchMemory } from './batch_memory.ts';
@@ -29,6 +30,7 @@ export interface LongCallContext {
   readonly caller: Caller;
   readonly timers: Timers;
   readonly batches: BatchMemory;
+  readonly parked: ParkedWrites;
   readonly order: Pick<CallOrder, 'holdLaterCalls'>;
 }
 
@@ -53,7 +55,7 @@ export function callTable(
 }
 
 async function runBatch(
-  { timers, order, batches }: LongCallContext,
+  { timers, order, batches, parked }: LongCallContext,
   table: Table,
   operations: readonly Operation[],
 ): Promise<OperationOutcome[]> {
@@ -72,7 +74,7 @@ async function runBatch(
     for (let at = 0; at < operations.length; at += ACTIONS_PER_TURN) {
       const part = operations.slice(at, at + ACTIONS_PER_TURN);
       if (running.length > 0) {
-        await within(timers, PART_WAIT_MS, running.at(-1)!, undefined);
+        await within(timers, PART_WAIT_MS, parked.unlessParked(running.at(-1)!), false);
         await nextTurn(timers);
       }
       const turn = batches.admit(part.length);

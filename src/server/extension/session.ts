@@ -27,6 +27,7 @@ import type {
   TransactStep,
 } from '../../wire/extension/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
+import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { BatchMemory } from './batch_memory.ts';
 import { CallOrder } from './call_order.ts';
 import { listenForHidden } from './hidden_puts.ts';
@@ -86,6 +87,7 @@ export class ClientSession {
   readonly order: CallOrder = new CallOrder();
   readonly timers: Timers;
   readonly batches: BatchMemory;
+  readonly parked: ParkedWrites;
   readonly #deps: SessionDependencies;
   readonly #ended: AbortSignal;
   readonly #resources = new Map<string, KeptResource>();
@@ -111,6 +113,7 @@ export class ClientSession {
     this.timers = deps.env.timers;
     this.#all = all.leases;
     this.batches = all.batches;
+    this.parked = deps.connection.service.mutations.parked;
     this.#deps = deps;
     this.#ended = ended;
     this.#prefix = Buffer.from(deps.env.random.bytes(8)).toString('hex');

@@ -4,7 +4,8 @@
  * Requests: large and pipelined ones wait in line while `requestBytesMax` is unanswered, or the
  * current turn of the event loop has had `TURN_MS` of them. A connection that waits is not read, so
  * TCP slows its client. A small request on an idle connection is always read, so reads go on. If it
- * is a batch of many writes, these wait for `WaitingActions`.
+ * is a batch of many writes, these wait for `WaitingActions`. Writes that wait for the clock do not
+ * count (`ParkedCalls`).
  *
  * Buffers (parts of requests, and responses that were not taken): above `bufferBytesMax`, no call
  * begins for a client that has a response to take, and clients that make no progress are dropped.
@@ -13,6 +14,8 @@
 import type { Pool, RequestMemory } from '../../budget/index.ts';
 import type { Env, Timer } from '../../io/index.ts';
 import type { RpcLimits } from './limits.ts';
+import { ParkedCalls } from './parked_calls.ts';
+import type { ParkedWrites } from './parked_calls.ts';
 import { WaitingActions } from './waiting_actions.ts';
 
 /** A connection, as the budget sees it. */
@@ -56,6 +59,10 @@ export class TrafficBudget {
   readonly #arrived = new Set<BudgetUser>();
   readonly #reserved = new Map<BudgetUser, { readonly bytes: number; readonly lapse: Timer }>();
   readonly #stalls = new WeakMap<BudgetUser, { progress: number; sweeps: number }>();
+  readonly #parked: ParkedCalls;
+  /** How to resume each connection that was paused for the number of its calls. */
+  readonly #atCallsMax = new Set<() => void>();
+  #hasNewParked = false;
   #reservedBytes = 0;
   #turnEndMs: number | null = null;
   #isWaking = false;
@@ -67,10 +74,13 @@ export class TrafficBudget {
     limits: RpcLimits,
     users: ReadonlySet<BudgetUser>,
     memory: RequestMemory,
+    parked: Pick<ParkedWrites, 'count' | 'bytes'> = { count: 0, bytes: 0 },
   ) {
     this.frames = memory.pool('rpcFrames');
     this.#calls = memory.pool('rpcCalls');
-    this.actions = new WaitingActions(limits.requestBytesMax / CALL_OVERHEAD_BYTES, env.timers);
+    this.#parked = new ParkedCalls(parked, this.#calls, CALL_OVERHEAD_BYTES);
+    const actionsMax = limits.requestBytesMax / CALL_OVERHEAD_BYTES;
+    this.actions = new WaitingActions(() => actionsMax + this.#allowance().count, env.timers);
     this.#env = env;
     this.#limits = limits;
     this.#users = users;
@@ -82,6 +92,40 @@ export class TrafficBudget {
       this.#calls.ceilingFreeBytes < 0 ||
       this.frames.ceilingFreeBytes < 0
     );
+  }
+
+  /**
+   * Returns whether a connection with so many unanswered calls may begin another. If not, `resume`
+   * is called when more writes have been parked, unless `forget` comes first.
+   */
+  mayCall(calls: number, resume: () => void): boolean {
+    const { callsMax } = this.#limits;
+    if (calls < callsMax || calls < callsMax + this.#allowance().count) return true;
+    this.#atCallsMax.add(resume);
+    return false;
+  }
+
+  forget(resume: () => void): void {
+    this.#atCallsMax.delete(resume);
+  }
+
+  /** Lets the requests go on that waited for a write that is now parked. */
+  readonly onParked = (): void => {
+    if (this.#hasNewParked) return;
+    this.#hasNewParked = true;
+    this.#env.timers.soon(() => {
+      this.#hasNewParked = false;
+      const paused = [...this.#atCallsMax];
+      this.#atCallsMax.clear();
+      for (const resume of paused) resume();
+      this.actions.wake();
+      this.wake();
+    });
+  };
+
+  #allowance(): ParkedCalls {
+    this.#parked.update(this.callCount + this.actions.count, this.callBytes);
+    return this.#parked;
   }
 
   /** Returns whether a request may be read now. If not, `takeTurn` is called when it may. */
@@ -138,6 +182,7 @@ export class TrafficBudget {
 
   /** Updates the request memory, and starts to look for stalled clients if the buffers are full. */
   checkBuffers(): void {
+    this.#allowance();
     const added = this.callBytes + this.outputBytes - this.#countedBytes;
     this.#countedBytes += added;
     if (added !== 0) this.#calls.add(added);
@@ -166,8 +211,9 @@ export class TrafficBudget {
   }
 
   #isFull(): boolean {
-    const count = this.callCount + this.actions.count;
-    const bytes = this.callBytes + count * CALL_OVERHEAD_BYTES + this.#reservedBytes;
+    const parked = this.#allowance();
+    const count = this.callCount + this.actions.count - parked.count;
+    const bytes = this.callBytes - parked.bytes + count * CALL_OVERHEAD_BYTES + this.#reservedBytes;
     return bytes >= this.#limits.requestBytesMax;
   }
 

@@ -139,6 +139,7 @@ export class RpcConnection implements BudgetUser {
     this.#countOutput();
     this.#stopTimer();
     this.#dropInput();
+    this.#context.budget.forget(this.#resumeLater);
     this.#ended.abort();
   }
 
@@ -334,11 +335,10 @@ export class RpcConnection implements BudgetUser {
   }
 
   #pauseIfFull(): boolean {
-    const { callsMax } = this.#context.limits;
     const outputBytesMax = this.#outputBytesMax();
     if (this.#output.pendingBytes > outputBytesMax) this.#flush();
     const isFull = this.#output.pendingBytes > outputBytesMax;
-    if (!isFull && this.#calls < callsMax) return false;
+    if (!isFull && this.#mayCall()) return false;
     this.#pause();
     if (isFull) this.#watchStall();
     return true;
@@ -370,9 +370,14 @@ export class RpcConnection implements BudgetUser {
     });
   }
 
+  #mayCall(): boolean {
+    return this.#context.budget.mayCall(this.#calls, this.#resumeLater);
+  }
+
+  readonly #resumeLater = (): void => this.#resume();
+
   #resume(): void {
-    const { callsMax } = this.#context.limits;
-    if (!this.#isPaused || this.#isClosing || this.#calls >= callsMax) return;
+    if (!this.#isPaused || this.#isClosing || !this.#mayCall()) return;
     if (this.#isQueued) return;
     if (this.#output.pendingBytes > this.#outputBytesMax() / 2) {
       if (this.#timer === null) this.#watchStall();

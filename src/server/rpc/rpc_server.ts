@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { RequestMemory } from '../../budget/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Logger } from '../../engine/index.ts';
+import type { Logger, RegionService } from '../../engine/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
 import { TrafficBudget } from './budget.ts';
@@ -17,6 +17,7 @@ export class RpcServer implements ProtocolServer {
   readonly #context: ConnectionContext;
   readonly #connections = new Set<RpcConnection>();
   readonly #connectionsMax: number;
+  readonly #stopWatching: (() => void) | undefined;
   #closing: Promise<void> | null = null;
   #whenEmpty: (() => void) | null = null;
 
@@ -29,10 +30,15 @@ export class RpcServer implements ProtocolServer {
     readonly logger: Logger;
     readonly requests?: RequestLog;
     readonly isLocal?: boolean;
+    /** The store that the services write to. */
+    readonly engine?: Pick<RegionService, 'mutations'> | undefined;
   }) {
     const { env, limits, clusterId, logger } = deps;
     const services = new Map(deps.services.map((service) => [service.name, service]));
     const scratch = new Uint8Array(READ_SIZE);
+    const parked = deps.engine?.mutations.parked;
+    const budget = new TrafficBudget(env, limits, this.#connections, deps.memory, parked);
+    this.#stopWatching = parked?.watch(budget.onParked);
     this.#context = {
       services,
       env,
@@ -43,7 +49,7 @@ export class RpcServer implements ProtocolServer {
       scratch,
       spares: [],
       isLocal: deps.isLocal === true,
-      budget: new TrafficBudget(env, limits, this.#connections, deps.memory),
+      budget,
     };
     this.#connectionsMax = connectionsAllowed(limits.connectionsMax, 'rpc');
   }
@@ -80,6 +86,7 @@ export class RpcServer implements ProtocolServer {
   }
 
   async #close(): Promise<void> {
+    this.#stopWatching?.();
     for (const connection of this.#connections) connection.close();
     if (this.#connections.size === 0) return;
     const { env, limits } = this.#context;

@@ -7,14 +7,14 @@ import type { Timers } from '../../io/index.ts';
 
 export class WaitingActions {
   count = 0;
-  readonly #countMax: number;
+  readonly #countMax: () => number;
   readonly #timers: Timers;
   readonly #line = new Mutex();
   #lineLength = 0;
   /** Wakes the first batch in line. */
   #wake: (() => void) | null = null;
 
-  constructor(countMax: number, timers: Timers) {
+  constructor(countMax: () => number, timers: Timers) {
     this.#countMax = countMax;
     this.#timers = timers;
   }
@@ -24,12 +24,12 @@ export class WaitingActions {
    * pass the actions that wait to `waitFor` in the same turn of the event loop.
    */
   admit(): Promise<void> | null {
-    if (this.#lineLength === 0 && this.count < this.#countMax) return null;
+    if (this.#lineLength === 0 && this.count < this.#countMax()) return null;
     this.#lineLength++;
     return this.#line.run(async () => {
       // By the next turn, the batch before this one has counted its actions.
       await nextTurn(this.#timers);
-      while (this.count >= this.#countMax) {
+      while (this.count >= this.#countMax()) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
       }
       this.#lineLength--;
@@ -43,8 +43,13 @@ export class WaitingActions {
       await Promise.all(actions);
     } finally {
       this.count -= actions.length;
-      this.#wake?.();
-      this.#wake = null;
+      this.wake();
     }
+  }
+
+  /** Makes the first batch in line look at the limit again. */
+  wake(): void {
+    this.#wake?.();
+    this.#wake = null;
   }
 }

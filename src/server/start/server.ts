@@ -356,6 +356,7 @@ class Server implements KillableServer {
     const { connection } = this;
     const protocol = new RpcServer({
       services,
+      engine: (connection as StoreConnection | null)?.service,
       env: this.#env,
       limits: this.#rpcLimits(),
       clusterId: this.#place.clusterId,

@@ -93,6 +93,7 @@ export class Multi {
       group,
       timing: undefined,
       pending: [],
+      parked: [],
       hasCommitted: false,
       room: new BatchRoom(this.#answerBytesMax),
       outcomes: [],
@@ -116,7 +117,7 @@ export class Multi {
         begun = 0;
       }
       begun += size;
-      const isBusy = batch.hasCommitted || batch.pending.length > 0;
+      const isBusy = batch.hasCommitted || batch.pending.length + batch.parked.length > 0;
       if (isRead !== wasRead && isBusy) await this.#settle(batch);
       wasRead = isRead;
       // With actions pending, the batch was admitted in this turn.
@@ -135,9 +136,14 @@ export class Multi {
     }
   }
 
-  /** Waiting actions cost far more than their bytes, so no more are begun while some wait. */
+  /**
+   * Waiting actions cost far more than their bytes, so no more are begun while some wait, unless
+   * for the clock.
+   */
   async #yield(batch: Batch): Promise<void> {
-    await counted(batch.call, batch.pending.splice(0));
+    const waited = counted(batch.call, batch.pending.splice(0));
+    const hasEnded = await this.#engine.mutations.parked.unlessParked(waited);
+    if (!hasEnded) batch.parked.push(waited);
     await nextTurn(this.#engine.env.timers);
   }
 
@@ -155,6 +161,7 @@ export class Multi {
       }
     }
     await waited;
+    if (batch.parked.length > 0) await Promise.all(batch.parked.splice(0));
   }
 
   /** Reads a RegionAction. Its mutations take their cells from the cell block when they run. */

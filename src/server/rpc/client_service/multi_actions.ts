@@ -40,6 +40,8 @@ export interface Batch {
   timing: Timing | undefined;
   /** The actions that have begun and not ended. */
   pending: Promise<void>[];
+  /** The actions of earlier turns that may be waiting for the clock. */
+  readonly parked: Promise<unknown>[];
   /** Something was committed whose read point is still to be waited for. */
   hasCommitted: boolean;
   readonly room: BatchRoom;

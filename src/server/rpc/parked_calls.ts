@@ -1,0 +1,50 @@
+/**
+ * The allowance for writes that wait for the clock. Their calls stay unanswered for seconds while the
+ * server is idle, so they count against no limit but a share of the request memory. Otherwise one hot
+ * row would stop the reading of its connection, and then of all.
+ *
+ * The engine does not know which call a write came from. Every connection therefore gets the whole
+ * allowance, and `requestBytesMax` bounds the calls that are not parked.
+ */
+import type { Pool } from '../../budget/index.ts';
+import type { RegionService } from '../../engine/index.ts';
+
+export type ParkedWrites = RegionService['mutations']['parked'];
+
+/** Parked writes get this part of the memory that other requests leave. */
+const SHARE = 1 / 4;
+/** About the bytes of a request beside its cells: its header, region, row and nonce. */
+const FRAMING_BYTES = 256;
+
+export class ParkedCalls {
+  /** The allowance, as of the last `update`. */
+  count = 0;
+  bytes = 0;
+  readonly #writes: Pick<ParkedWrites, 'count' | 'bytes'>;
+  readonly #pool: Pool;
+  readonly #overheadBytes: number;
+  /** The heap of the parked calls, which the pool counts beside their requests. */
+  #chargedBytes = 0;
+
+  /** `overheadBytes` is the heap that a call takes beside its bytes. */
+  constructor(writes: Pick<ParkedWrites, 'count' | 'bytes'>, pool: Pool, overheadBytes: number) {
+    this.#writes = writes;
+    this.#pool = pool;
+    this.#overheadBytes = overheadBytes;
+  }
+
+  /** Sets the allowance. `held` is all that the listener holds, of which the parked writes are a part. */
+  update(heldCount: number, heldBytes: number): void {
+    const writes = this.#writes;
+    if (writes.count + this.count === 0) return;
+    const count = Math.min(writes.count, heldCount);
+    const bytes = Math.min(writes.bytes + count * FRAMING_BYTES, heldBytes);
+    const shareBytes = SHARE * Math.max(0, this.#pool.freeBytes + this.#chargedBytes + bytes);
+    const part = Math.min(1, shareBytes / (bytes + count * this.#overheadBytes || 1));
+    this.count = Math.floor(part * count);
+    this.bytes = this.count === 0 ? 0 : Math.floor(part * bytes);
+    const added = this.count * this.#overheadBytes - this.#chargedBytes;
+    this.#chargedBytes += added;
+    this.#pool.add(added);
+  }
+}

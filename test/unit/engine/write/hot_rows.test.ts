@@ -1,0 +1,112 @@
+/** Rows that wait for the clock, on a simulated one: they keep their order and delay no other row. */
+import { expect, test, vi } from 'vitest';
+import { StoreMatcher } from '../../../../src/region/scan/store_matcher.ts';
+import { onStore } from '../../../support/transactions.ts';
+
+const COUNT = 400;
+const times = <T>(count: number, make: (i: number) => T): T[] =>
+  Array.from({ length: count }, (_, i) => make(i));
+const ONE = { 'f:n': 1 };
+
+async function versioned(db) {
+  await db.admin.createTable({ name: 'v', families: [{ name: 'f', VERSIONS: 1000 }] });
+  return db.table('v');
+}
+
+const BURSTS = {
+  increments: (_db, t) => times(COUNT, () => t.increment('hot', ONE)),
+  replaces: (_db, t) => times(COUNT, (i) => t.replace('hot', { 'f:q': `${i}` })),
+  'deletes and puts': (_db, t) =>
+    times(2 * COUNT, (i) => (i % 2 === 0 ? t.delete('hot') : t.put('hot', { 'f:q': 'x' }))),
+  'a batch': (_db, t) => [t.batch(times(COUNT, () => ({ increment: 'hot', amounts: ONE })))],
+  transactions: (db) =>
+    times(COUNT, () => db.transact((tx) => tx.table('v').increment('hot', ONE))),
+  '130 rows': (_db, t) => times(130 * 80, (i) => t.increment(`hot${i % 130}`, ONE)),
+};
+
+test.each(Object.keys(BURSTS))('a hot row delays no other: %s', (kind) =>
+  onStore(
+    1,
+    async (db, { clock }) => {
+      const table = await versioned(db);
+      const startMs = clock.monotonicMs();
+      const burst = Promise.all(BURSTS[kind](db, table));
+      await table.put('cold', { 'f:q': 'x' });
+      await db.transact(async (tx) => tx.table('v').put('cold', { 'f:q': 'y' }));
+      const coldMs = clock.monotonicMs() - startMs;
+      await burst;
+      expect(coldMs).toBeLessThan((clock.monotonicMs() - startMs) / 2);
+      expect(db.server.rows.parked).toMatchObject({ count: 0, bytes: 0 });
+    },
+    { logSegmentBytes: 4 * 1024 * 1024 },
+  ),
+);
+
+test('parked writes keep their versions and order, across a split and with other rows', () =>
+  onStore(2, async (db) => {
+    const table = await versioned(db);
+    const writes = times(COUNT, (i) => [
+      table.append('hot', { 'f:q': `${i},` }),
+      i % 150 === 0 &&
+        table.mutateRows([{ put: 'hot', values: { 'f:x': '' } }, { delete: 'near' }]),
+      table.append('near', { 'f:q': `${i},` }),
+    ]);
+    await db.admin.split('v', 'x');
+    await Promise.all(writes.flat());
+    const hot = await table.get('hot', { columns: ['f:q'], versions: 1000 });
+    expect(hot.cells).toHaveLength(COUNT);
+    expect(hot.text('f:q')).toBe(times(COUNT, (i) => `${i},`).join(''));
+    const near = times(COUNT, (i) => `${i},`).slice(300);
+    expect((await table.get('near')).text('f:q')).toBe(near.join(''));
+  }));
+
+test('close waits for parked writes', () =>
+  onStore(3, async (db) => {
+    const table = await versioned(db);
+    const writes = Promise.all(times(COUNT, () => table.increment('hot', ONE)));
+    await db.close();
+    expect((await writes).at(-1).result.int64('f:n')).toBe(BigInt(COUNT));
+  }));
+
+test('a transaction that waits for a hot row leaves its other rows free', () =>
+  onStore(4, async (db, { timers }) => {
+    const table = await versioned(db);
+    const burst = Promise.all(BURSTS.increments(db, table));
+    const both = db.transact(async (tx) => {
+      for (const row of ['hot', 'cold']) tx.table('v').put(row, { 'f:q': 'last' });
+    });
+    await timers.sleep(5);
+    const coldTso = await table.put('cold', { 'f:q': 'first' });
+    const lastTso = (await burst).at(-1).tso;
+    expect(coldTso).toBeLessThan(lastTso);
+    expect((await both).tso).toBeGreaterThan(lastTso);
+  }));
+
+test.each([
+  ['the same columns', () => ({ 'f:a': 'x', 'f:b': 'y' }), 3_600_000],
+  ['new columns', (i) => ({ [`f:token${i}`]: 'x' }), 3_600_000],
+  ['a column that has expired', (i) => ({ [i < 350 ? 'f:a' : 'f:b']: 'x' }), 100],
+])('a replace does not walk the past of %s', (_name, valuesOf, ttl) =>
+  onStore(5, async (db, { timers }) => {
+    const renew = async (from, count) => {
+      for (let i = from; i < from + count; i++) {
+        await db.table('t').replace('session', valuesOf(i), { ttl });
+        await timers.sleep(3);
+      }
+    };
+    await renew(0, 400);
+    const match = vi.spyOn(StoreMatcher.prototype, 'match');
+    await renew(400, 100);
+    const cellsPerReplace = match.mock.calls.length / 100;
+    match.mockRestore();
+    expect(cellsPerReplace).toBeLessThan(100);
+  }),
+);
+
+test('a put with a timestamp from the clock wins over the replaces that were acknowledged', () =>
+  onStore(6, async (db, { clock }) => {
+    const table = db.table('t');
+    await Promise.all(times(100, (i) => table.replace('r', { 'f:q': `${i}` }, { ttl: 60_000 })));
+    await table.put('r', { 'f:q': 'own' }, { ts: Math.floor(clock.nowMs()) });
+    expect((await table.get('r')).text('f:q')).toBe('own');
+  }));
