@@ -16,6 +16,7 @@ import type { LogArchive } from './install/log_archive.ts';
 import type { Logger } from './logger.ts';
 import type { Maintenance } from './maintenance/maintenance.ts';
 import type { Settings } from './options.ts';
+import type { RowWriter } from './write/row_writer.ts';
 import type { Reads } from './read/reads.ts';
 import type { Catalog } from './state/catalog.ts';
 import type { Followers } from './state/followers.ts';
@@ -46,8 +47,8 @@ export interface TransactionHost extends Host {
   readonly settings: Pick<Settings, 'memstoreBytes'>;
   /** Why the store takes no more writes; null while it does. */
   readonly fatal: StoreException | null;
-  /** For `lockedCommit`. */
   readonly queue: CommitQueue;
+  readonly rows: Pick<RowWriter, 'commitAfterQueued'>;
   readonly reads: Pick<Reads, 'clock' | 'renewHold' | 'readers' | 'retirementListeners'>;
   readonly files: Pick<StoreFiles, 'place' | 'syncFolderOf' | 'hold'>;
   readonly installer: Pick<Installer, 'install' | 'installVisible'>;

@@ -25,7 +25,7 @@ export { CellEncoder, RowScratch } from './write/encode_values.ts';
 export type { EmbeddedScanner } from './api/scanner.ts';
 export { EmbeddedTable } from './api/table.ts';
 export type { CommitPart } from './commit/commit_queue.ts';
-export { hasSameVersion, isIntended, lockedCommit, seeTable } from './write/locked_commit.ts';
+export { hasSameVersion, isIntended, seeTable } from './write/locked_commit.ts';
 export type { LockedRow, SeenTable, WritePlan } from './write/locked_commit.ts';
 export { RowIntents } from './state/row_intents.ts';
 export { SortedRows } from './state/sorted_rows.ts';

@@ -3,7 +3,7 @@
  * over any tables and regions. Cells go to the regions that hold their rows at the commit.
  */
 import { equalBytes, highOf, lowOf, putU32, rowIn } from '../cell/index.ts';
-import { NATIVE_TIMING, lockedCommit, seeTable } from '../engine/index.ts';
+import { NATIVE_TIMING, seeTable } from '../engine/index.ts';
 import type {
   CommitPart,
   LockedRow,
@@ -50,7 +50,9 @@ export async function commitTransaction(
 ): Promise<bigint> {
   invariant(commit.puts.length > 0, 'a transaction commit writes to the ledger');
   const ledgerTable = await ledger.ensure();
-  const tso = await lockedCommit(engine, () => planCommit(engine, ledger, ledgerTable, commit));
+  const tso = await engine.rows.commitAfterQueued(() =>
+    planCommit(engine, ledger, ledgerTable, commit),
+  );
   return engine.readPoint.whenPassed(highOf(tso), lowOf(tso), tso);
 }
 

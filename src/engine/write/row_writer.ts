@@ -222,6 +222,21 @@ export class RowWriter {
     // While it waits for some of its rows, the others stay free: it takes effect only at its commit.
     const busy = all.filter(({ name, row }) => !queues.isFree(name, row));
     const keys = (busy.length > 0 ? busy : all).map(({ name, row }) => queueKey(name, row));
+    return this.#commitAfter(keys, makePlan);
+  }
+
+  /** Runs a two-phase commit as `lockedCommit` does, after the writes that its rows have queued. */
+  async commitAfterQueued<T>(makePlan: () => WritePlan<T>): Promise<T> {
+    const plans = [makePlan()];
+    const busy = plans[0]!.rows.filter(({ table, row }) => !this.#queues.isFree(table.name, row));
+    // The plan is current only if nothing waits.
+    if (busy.length === 0) return lockedCommit(this.#commitDeps, () => plans.pop() ?? makePlan());
+    const keys = busy.map(({ table, row }) => queueKey(table.name, row));
+    return this.#commitAfter(keys, makePlan);
+  }
+
+  #commitAfter<T>(keys: readonly string[], makePlan: () => WritePlan<T>): Promise<T> {
+    const queues = this.#queues;
     const recentMs = this.#queue.recentPuts.ms;
     return queues.run(keys, 0, (place) => {
       const leave = (): void => queues.leave(place);
