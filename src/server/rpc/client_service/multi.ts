@@ -19,8 +19,8 @@
 import { SMALL_REQUEST_BYTES } from '../../../budget/index.ts';
 import { nextTurn } from '../../../io/index.ts';
 import type { RegionService } from '../../../engine/index.ts';
-import type { ByteCondition } from '../../../mutation/index.ts';
 import { CellBlock, ProtoReader, readCondition } from '../../../wire/index.ts';
+import type { ConditionMessage, UserClasses } from '../../../wire/index.ts';
 import { CALL_OVERHEAD_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
@@ -53,6 +53,7 @@ export class Multi {
   readonly #regions: RegionFinder;
   readonly #actions: ActionRunner;
   readonly #answerBytesMax: number;
+  readonly #classes: UserClasses | undefined;
 
   constructor(
     deps: ActionDependencies & { readonly regions: RegionFinder; readonly answerBytesMax: number },
@@ -61,6 +62,7 @@ export class Multi {
     this.#regions = deps.regions;
     this.#actions = new ActionRunner(deps);
     this.#answerBytesMax = deps.answerBytesMax;
+    this.#classes = deps.mutates.classes;
   }
 
   multi(call: RpcCall): Promise<RpcAnswer> | RpcAnswer {
@@ -68,7 +70,7 @@ export class Multi {
     const reader = new ProtoReader(call.param);
     const regionActions: ProtoReader[] = [];
     const group = { high: 0, low: 0 };
-    let condition: ByteCondition | null = null;
+    let condition: ConditionMessage | null = null;
     while (reader.next()) {
       switch (reader.field) {
         case 1:
@@ -80,7 +82,7 @@ export class Multi {
           group.low = reader.low;
           break;
         case 3:
-          condition = readCondition(reader.message());
+          condition = readCondition(reader.message(), this.#classes);
           break;
         default:
           reader.skip();
@@ -165,7 +167,7 @@ export class Multi {
   }
 
   /** Reads a RegionAction. Its mutations take their cells from the cell block when they run. */
-  #phasesOf(batch: Batch, reader: ProtoReader, batchCondition: ByteCondition | null): Phase[] {
+  #phasesOf(batch: Batch, reader: ProtoReader, batchCondition: ConditionMessage | null): Phase[] {
     const actions = new ActionList(reader.buf);
     let region: ProtoReader | null = null;
     let ownCondition: ProtoReader | null = null;
@@ -193,7 +195,7 @@ export class Multi {
     try {
       if (region === null) throw new RemoteException('DoNotRetryIOException', 'no region is named');
       found = this.#regions.find(region);
-      if (ownCondition !== null) condition = readCondition(ownCondition);
+      if (ownCondition !== null) condition = readCondition(ownCondition, this.#classes);
     } catch (error) {
       const run = (): void => {
         skipActions(batch, actions);

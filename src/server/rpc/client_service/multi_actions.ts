@@ -15,6 +15,7 @@ import {
   readMutation,
   skipMutation,
 } from '../../../wire/index.ts';
+import type { ConditionMessage } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcCall, SystemRegion } from '../service.ts';
 import { readAction } from './action_list.ts';
@@ -269,7 +270,8 @@ export class ActionRunner {
       if (isStoreRegion(found) && !isServed(found)) {
         throw notServing(Buffer.from(found.region.encodedName));
       }
-      const get = readGet(reader);
+      const get = readGet(reader, this.#gets.classes);
+      outcome.wantsMetrics = get.wantsMetrics;
       outcome.existenceOnly = get.existenceOnly;
       const result = this.#gets.read(found, get, call.peer);
       if (result instanceof Promise) return result.then(done, failed);
@@ -292,7 +294,7 @@ export class ActionRunner {
     batch: Batch,
     found: FoundRegion | SystemRegion,
     readers: ActionList,
-    condition: ByteCondition | null,
+    condition: ConditionMessage | null,
   ): RegionOutcome {
     const actions: Outcome[] = [];
     const outcome: RegionOutcome = { actions, error: null, processed: null };
@@ -317,6 +319,8 @@ export class ActionRunner {
       ({ processed, result }) => {
         outcome.processed = processed;
         const first = actions[0];
+        // As in HBase, a condition on several mutations has no metrics.
+        if (actions.length === 1) first!.hasConditionMetrics = condition?.wantsMetrics === true;
         // The new cells of all increments and appends are the first action's; clients merge what they get.
         if (first !== undefined && result !== null) first.result = result;
       },
