@@ -77,7 +77,12 @@ export class Splitter {
   }
 
   /** Splits a region at `row`, or for null in the middle. Throws DoNotRetryIOException. */
-  async split(table: TableState, region: Region, row: Uint8Array | null): Promise<void> {
+  async split(
+    table: TableState,
+    region: Region,
+    row: Uint8Array | null,
+    isManual: boolean = true,
+  ): Promise<void> {
     this.#checkAllowed('split', table);
     const policy = this.#policyOf(table);
     if (policy.isDisabled) {
@@ -90,7 +95,10 @@ export class Splitter {
     if (!table.holdsRegion(region)) throw staleRegionError(table, region);
     const middle = row ?? (await middleRow(region));
     if (middle === null) throw noSplitPoint(region);
-    const at = policy.splitRow(middle);
+    // Only a SPLIT_POLICY may refuse a manual split; one in CONFIGURATION yields to it.
+    const yields = isManual && table.current.configured.attributes['SPLIT_POLICY'] === undefined;
+    const cut = policy.splitRow(middle);
+    const at = yields && !isInside(region, cut) ? middle : cut;
     checkSplitRow(region, at);
     await this.#deps.regionChanges.split(table, region, at);
   }
@@ -203,7 +211,7 @@ export class Splitter {
   async #splitLarge(table: TableState, region: Region): Promise<void> {
     const middle = await middleRow(region);
     const row = middle === null ? null : this.#policyOf(table).splitRow(middle);
-    if (row === null || Buffer.compare(row, region.startKey) === 0 || !region.contains(row)) {
+    if (row === null || !isInside(region, row)) {
       this.#refused.set(region, sizeOf(region));
       this.unsplittable++;
       const group = row === null ? 'one row' : `the group ${toStringBinary(row)}`;
@@ -245,7 +253,7 @@ export class Splitter {
 
   async #splitIfCan(table: TableState, region: Region): Promise<boolean> {
     try {
-      await this.split(table, region, null);
+      await this.split(table, region, null, false);
       return true;
     } catch (error) {
       if (!(error instanceof DoNotRetryIOException)) throw error;
@@ -266,6 +274,9 @@ export class Splitter {
 }
 
 const settingName = (name: RegionSwitch): string => `switch.${name}`;
+
+const isInside = (region: Region, row: Uint8Array): boolean =>
+  Buffer.compare(row, region.startKey) !== 0 && region.contains(row);
 
 const isAllowed = (what: 'split' | 'merge', { schema }: TableState): boolean =>
   schema.attributes[what === 'split' ? 'SPLIT_ENABLED' : 'MERGE_ENABLED']?.toLowerCase() !==

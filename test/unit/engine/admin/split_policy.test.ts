@@ -184,6 +184,15 @@ describe('a policy in CONFIGURATION', () => {
     expect(warnings.filter((text) => text.includes(KEY))).toHaveLength(warningCount);
   });
 
+  test('refuses no manual split within a group of rows', async () => {
+    await using db = await open();
+    const CONFIGURATION = { [KEY]: 'KeyPrefixRegionSplitPolicy', ...LENGTH };
+    await db.admin.createTable({ name: 't', families: ['f'], CONFIGURATION });
+    for (const row of ['acme/3', 'acme/5', 'acme/7']) await db.admin.split('t', row);
+    const starts = (await db.regions('t')).map(({ startKey }) => Buffer.from(startKey).toString());
+    expect(starts).toEqual(['', 'acme/', 'acme/5', 'acme/7']);
+  });
+
   test('stops automatic splits if disabled, and yields to SPLIT_POLICY', () => {
     const CONFIGURATION = { [KEY]: 'DisabledRegionSplitPolicy' };
     expect(policyOf({ CONFIGURATION }).sizeMax(1)).toBe(Infinity);
