@@ -95,9 +95,11 @@ export async function lockedCommit<T>(
   const { admission, pacer, recentPuts } = queue;
   for (;;) {
     const plan = makePlan();
-    const barrier = barrierOf(plan) ?? intentOf(plan);
+    const gate = barrierOf(plan);
+    const barrier = gate ?? intentOf(plan);
     if (barrier !== null) {
-      if (intendedRow(plan) !== undefined) onIntentWait?.();
+      // This starts the next write. At a gate, that write would begin to wait first, and overtake.
+      if (gate === null) onIntentWait?.();
       await barrier;
       continue;
     }

@@ -1,5 +1,6 @@
 /** Rows that wait for the clock, on a simulated one: they keep their order and delay no other row. */
 import { expect, test, vi } from 'vitest';
+import { RowIntents } from '../../../../src/engine/index.ts';
 import { StoreMatcher } from '../../../../src/region/scan/store_matcher.ts';
 import { onStore } from '../../../support/transactions.ts';
 
@@ -58,6 +59,24 @@ test('parked writes keep their versions and order, across a split and with other
     expect(hot.text('f:q')).toBe(times(COUNT, (i) => `${i},`).join(''));
     const near = times(COUNT, (i) => `${i},`).slice(300);
     expect((await table.get('near')).text('f:q')).toBe(near.join(''));
+  }));
+
+test('queued writes keep their order when they meet a write intent and a barrier together', () =>
+  onStore(7, async (db, { timers }) => {
+    const state = db.server.catalog.get('t');
+    const row = Buffer.from('r');
+    const openFirst = state.closeGate();
+    const writes = times(5, (i) => db.table('t').append(row, { 'f:q': `${i}` }));
+    state.intents = new RowIntents({ timers, waitMs: () => 1000 });
+    state.intents.put(row, { label: 'prepared', txnId: 1n });
+    openFirst();
+    const openSecond = state.closeGate();
+    await timers.sleep(1);
+    openSecond();
+    await timers.sleep(1);
+    state.intents.remove(row, 1n);
+    await Promise.all(writes);
+    expect((await db.table('t').get(row)).text('f:q')).toBe('01234');
   }));
 
 test('close waits for parked writes', () =>
