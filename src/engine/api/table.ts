@@ -98,6 +98,8 @@ export class EmbeddedTable implements Table {
     this.#fastIncrement = new FastIncrement(engine);
     this.#byteRows = new ByteRows(engine, { isHBase: false, durability });
     RECORD_WRITERS.set(this, (row, record) => {
+      // A program that has replaced `put`, as a spy or a tracer does, expects every put there.
+      if (this.put !== BUILT_IN_PUT) return null;
       engine.checkOpen();
       const commit = this.#writeNow(true, row, record, undefined, false);
       return commit && this.#acknowledge(commit);
@@ -399,6 +401,8 @@ const isPlainPut = (options: PutOptions | undefined): boolean =>
 
 const isPlainDelete = (spec: DeleteSpec | undefined): boolean =>
   spec?.nonce === undefined && !needsNewest(spec);
+
+const BUILT_IN_PUT: unknown = Reflect.get(EmbeddedTable.prototype, 'put');
 
 const tsoOf = ({ tso }: CheckAndMutateResult): bigint => tso!;
 
