@@ -251,7 +251,7 @@ export class RowWriter {
     await this.#queues.idle();
   }
 
-  /** Rounds down, so that V8 need not box the number in each waiting write. */
+  /** Rounds up, so that V8 need not box the number in each waiting write. */
   #nowMs(): number {
     return Math.ceil(this.#env.clock.monotonicMs());
   }
