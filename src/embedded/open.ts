@@ -199,12 +199,12 @@ export function open(dir?: string, options: StoreOptions = {}): Promise<StoreCon
 /**
  * As `open`. A `tool` may lack the settings of the program that owns the store, and may only be
  * looking at it, so it starts no maintenance unless it writes. A `holder` is a program that calls
- * `inheritBackups` next.
+ * `inheritBackups` next. The `server` is such a holder, of a folder that a program may own.
  */
 export async function openStore(
   dir: string | undefined,
   options: StoreOptions,
-  user: 'program' | 'holder' | 'tool',
+  user: 'program' | 'holder' | 'server' | 'tool',
 ): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
   const { transactions, backup, ...engineOptions } = options;
@@ -212,7 +212,8 @@ export async function openStore(
   if (backup?.restoreIfMissing === true) {
     await restoreMissing(dir!, schedule!.to, engineOptions).catch(adviseSharing);
   }
-  const engine = await openRegionServer(dir, engineOptions, user === 'tool').catch(adviseSharing);
+  const opener = user === 'holder' ? 'program' : user;
+  const engine = await openRegionServer(dir, engineOptions, opener).catch(adviseSharing);
   try {
     const kept = keptKnobs(engine);
     for (const [name, value] of Object.entries(kept.oracle)) {
@@ -231,7 +232,7 @@ export async function openStore(
     if (schedule !== null) store.backupSchedule = new BackupSchedule(engine, schedule);
     else if (user === 'program' && hasHadSchedule(engine.manifest)) warnOfNoSchedule(engine);
     if (user !== 'tool') {
-      await saveProgramOptions(engine.settings, engine.manifest, engine.logger);
+      await saveProgramOptions(engine.settings, opener, engine.manifest, engine.logger);
       await engine.maintenance.start();
     }
     await store.backupSchedule?.start();

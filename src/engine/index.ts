@@ -59,3 +59,4 @@ export { TransactMemory } from './transact/memory.ts';
 export { recordCopies } from './admin/lineage.ts';
 export type { VacuumPlan } from './admin/vacuum_plan.ts';
 export { NATIVE_TIMING, ROW_LEAD_MS_MAX, lastRowMs } from './commit/row_times.ts';
+export { asAutomatic } from './install/installer.ts';

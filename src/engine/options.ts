@@ -49,6 +49,11 @@ export interface OpenOptions {
   /** Whether compactions start automatically. Default true. */
   readonly autoCompact?: boolean;
   /**
+   * How long a close waits for automatic compactions. It also bounds those that a program begins in
+   * its first ten minutes for maintenance. Default 5000.
+   */
+  readonly closeCompactionMs?: number;
+  /**
    * Settings of hbase-site.xml for the tables that do not have their own, such as
    * `hbase.server.keyvalue.maxsize`; see docs/settings.md.
    */
@@ -115,6 +120,7 @@ const OPTION_NAMES: ReadonlySet<string> = new Set([
   'compactionBytesPerSecond',
   'offPeakHours',
   'autoCompact',
+  'closeCompactionMs',
   'tableDefaults',
   'acceptCoprocessors',
   'historyRetentionMs',
@@ -159,6 +165,9 @@ export interface Settings {
   readonly compactionBytesPerSecond: number;
   readonly offPeakHours: OffPeakHours | null;
   readonly autoCompact: boolean;
+  readonly closeCompactionMs: number;
+  /** No automatic compaction purges a delete marker; see `open/program_options.ts`. */
+  readonly keepsMarkers: boolean;
   readonly tableDefaults: TableDefaults;
   readonly acceptCoprocessors: boolean;
   readonly historyRetentionMs: number;
@@ -218,6 +227,8 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     ),
     offPeakHours: hoursOf(options.offPeakHours),
     autoCompact: flagOf('autoCompact', options.autoCompact, true),
+    closeCompactionMs: countOf('closeCompactionMs', options.closeCompactionMs, 5000, 0),
+    keepsMarkers: false,
     tableDefaults: defaultsOf(options.tableDefaults),
     acceptCoprocessors: flagOf('acceptCoprocessors', options.acceptCoprocessors, true),
     historyRetentionMs: countOf('historyRetentionMs', options.historyRetentionMs, HOUR_MS, 0),

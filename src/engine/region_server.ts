@@ -6,7 +6,7 @@ import type { DataLayout, Edit, FolderClaim, Manifest } from '../manifest/index.
 import { StoreClosedException } from '../model/index.ts';
 import type { FileDescription, RegionDescription, StoreStatus } from '../model/index.ts';
 import { toDurability } from '../mutation/index.ts';
-import { type Oracle, physicalMsOf } from '../tso/index.ts';
+import type { Oracle } from '../tso/index.ts';
 import type { LogWriter } from '../wal/index.ts';
 import { buildFlushedEdits } from './background/close_policy.ts';
 import { Background } from './background/scheduler.ts';
@@ -140,8 +140,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.isInMemory = deps.lock === null;
     this.#lock = deps.lock;
     this.#claim = deps.claim;
-    const lastTso = this.isInMemory ? 0n : this.readPoint.appliedTso;
-    this.confirmedClock = new ConfirmedClock(this, lastTso === 0n ? null : physicalMsOf(lastTso));
+    this.confirmedClock = new ConfirmedClock(this);
     this.queue = this.#createQueue();
     this.turns = new Turns(this.env);
     this.durability = toDurability(this.settings.durability);
@@ -203,6 +202,10 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       settings: this.settings,
       isDiskFull: async () => !this.isInMemory && isDiskFull(this.env.fs, this.layout),
       flush: (table) => this.background.flushTable(table),
+      forget: async (table) => {
+        await this.background.compactor.endTable(table);
+        await this.background.history.forget(table);
+      },
       freeLogIfFull: () => this.background.freeLogIfFull(),
     });
   }

@@ -66,7 +66,10 @@ interface MasterService {
   readonly regionChanges: Part<'regionChanges', 'truncate'>;
   readonly snapshots: Part<'snapshots', 'create' | 'list' | 'clone' | 'restore' | 'delete'>;
   readonly bulkLoad: Part<'bulkLoad', 'loadFiles'>;
-  readonly background: Part<'background', 'flushTable' | 'flushTableOnly' | 'compactTable'> & {
+  readonly background: Part<
+    'background',
+    'flushRegion' | 'flushTable' | 'flushTableOnly' | 'compactTable' | 'turnCompactions'
+  > & {
     readonly flusher: Pick<RegionServer['background']['flusher'], 'flush'>;
     readonly compactor: Pick<RegionServer['background']['compactor'], 'compact'>;
   };

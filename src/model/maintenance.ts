@@ -7,12 +7,21 @@ export interface Chore {
    * - `flush` writes old memstore cells to store files.
    * - `compact` rewrites all files of a family in a region, without their dead cells.
    * - `merge` is a minor compaction that an earlier process left undone.
+   * - `expire` removes the store files whose cells have all outlived their family's TTL.
    * - `history` deletes expired history, dropped tables and families, and expired pins.
    * - `wal` deletes spare and flushed WAL segments.
    * - `archive` deletes archived WAL segments that no backup, push or feed needs any more.
    * - `labels` forgets expired labels of two-phase transactions.
    */
-  readonly kind: 'flush' | 'compact' | 'merge' | 'history' | 'wal' | 'archive' | 'labels';
+  readonly kind:
+    | 'flush'
+    | 'compact'
+    | 'merge'
+    | 'expire'
+    | 'history'
+    | 'wal'
+    | 'archive'
+    | 'labels';
   /** `TABLE`, `TABLE/REGION` or `TABLE/REGION/FAMILY`; empty for the whole store. */
   readonly target: string;
   /** The size of the data that it rewrites or deletes. */
@@ -22,6 +31,9 @@ export interface Chore {
   /** Completes "waits for"; null if nothing holds the chore back. */
   readonly waitsFor: string | null;
 }
+
+/** @internal Ends the `waitsFor` of a chore that lacks disk space. */
+export const FOR_SPACE = 'bytes of spare disk space';
 
 /** The options of {@link Admin.maintain}. */
 export interface MaintainOptions {

@@ -9,6 +9,7 @@ import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../hfil
 import type { FileStamp, HFileSummary } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
 import { CellCopy, dropHighOf, dropLowOf, isDroppedAfter } from './drop_tag.ts';
+import { RewriteControl } from './rewrite_control.ts';
 import { rowRangeOf } from './row_range_source.ts';
 import { mergeOf } from './scan/index.ts';
 
@@ -35,6 +36,8 @@ export interface HistoryMergeInput {
   readonly oldestHigh: number;
   readonly oldestLow: number;
   readonly nowMs: number;
+  /** The words of a `RewriteControl`, which may cancel the merge. */
+  readonly control?: Int32Array;
 }
 
 export interface HistoryMergeOutput {
@@ -94,6 +97,7 @@ class Merge {
 
   async copy(source: CellSource): Promise<void> {
     const { oldestHigh, oldestLow } = this.#input;
+    const control = new RewriteControl(this.#input.control);
     let state = source.seekToFirst();
     for (; state === WAIT; state = source.seekToFirst()) await source.load();
     while (state === READY) {
@@ -106,7 +110,10 @@ class Merge {
         this.#goneLow = dropLowOf(cell);
       }
       state = source.next();
-      for (; state === WAIT; state = source.next()) await source.load();
+      for (; state === WAIT; state = source.next()) {
+        await source.load();
+        control.report(0, 0);
+      }
     }
   }
 

@@ -5,6 +5,7 @@
  */
 import { READY, WAIT, highOf, lowOf } from '../cell/index.ts';
 import type { CellSource, RowRun, RunSink } from '../cell/index.ts';
+import { DiskFullException, parentOf } from '../io/index.ts';
 import type { Env, Job } from '../io/index.ts';
 import {
   BlockCache,
@@ -64,6 +65,8 @@ export interface RewriteInput {
   readonly bytesPerSecondMax: number;
   /** See `CompactionSpec`. */
   readonly keptMarkersHigh?: number;
+  /** The rewrite fails with DiskFullException rather than leave less free disk space. */
+  readonly spareBytes?: number;
   /** The words of a `RewriteControl`. */
   readonly control?: Int32Array;
 }
@@ -192,13 +195,13 @@ interface Copy {
 async function copyCells(copy: Copy): Promise<number> {
   const { env, input, matcher, source, output, history } = copy;
   const limiter = new RateLimiter(env, input);
+  let cellsRead = 0;
   const drain = async (target: Output): Promise<void> => {
     await target.drain();
-    await limiter.throttle(target.drainedBytes);
+    await limiter.throttle(target.drainedBytes, cellsRead);
   };
   const row = input.memstores.length === 0 && matcher.keepsPlainRows ? new SoleRun() : null;
   const image = source instanceof ImageCursor && matcher.keepsPlainRows ? source : null;
-  let cellsRead = 0;
   let state = source.seekToFirst();
   for (; state === WAIT; state = source.seekToFirst()) await source.load();
   while (state === READY) {
@@ -228,7 +231,11 @@ async function copyCells(copy: Copy): Promise<number> {
       if (target.writer!.append(cell)) await drain(target);
     }
     state = source.next();
-    for (; state === WAIT; state = source.next()) await source.load();
+    for (; state === WAIT; state = source.next()) {
+      await source.load();
+      // A rewrite that drops all it reads never drains.
+      await limiter.throttle(0, cellsRead);
+    }
   }
   return cellsRead;
 }
@@ -265,6 +272,8 @@ class Output {
   /** Bytes that the last drain wrote. */
   drainedBytes = 0;
   #sizeBefore = 0;
+  /** The size at which the free disk space is measured again. */
+  #checkAtBytes = 0;
 
   constructor(deps: OutputDependencies, path: string, isMajor: boolean) {
     this.#deps = deps;
@@ -287,13 +296,30 @@ class Output {
 
   async drain(): Promise<void> {
     const writer = this.writer!;
+    await this.#checkSpace(writer);
     await writer.drain();
     this.drainedBytes = writer.sizeBytes - this.#sizeBefore;
     this.#sizeBefore = writer.sizeBytes;
   }
 
   async finish(): Promise<HFileSummary | null> {
-    return this.writer === null ? null : this.writer.finish();
+    if (this.writer === null) return null;
+    await this.#checkSpace(this.writer);
+    return this.writer.finish();
+  }
+
+  async #checkSpace({ sizeBytes }: HFileWriter): Promise<void> {
+    const { env, input } = this.#deps;
+    const { spareBytes = 0 } = input;
+    if (spareBytes === 0 || sizeBytes < this.#checkAtBytes) return;
+    const freeBytes = await env.fs.freeBytes?.(parentOf(this.#path)).catch(() => null);
+    const leftBytes = (freeBytes ?? Infinity) - spareBytes - (sizeBytes - this.#sizeBefore);
+    if (leftBytes < 0) {
+      const message = `stopped writing ${this.#path} before the disk was full`;
+      throw new DiskFullException(message, this.#path);
+    }
+    // The other output and the store's writers use the disk too.
+    this.#checkAtBytes = sizeBytes + leftBytes / 8;
   }
 
   async abort(): Promise<void> {
@@ -319,14 +345,16 @@ class RateLimiter {
     this.#startMs = env.clock.monotonicMs();
   }
 
-  async throttle(bytes: number): Promise<void> {
+  async throttle(bytes: number, cellsRead: number): Promise<void> {
     this.#bytes += bytes;
-    this.#control?.report(this.#bytes);
+    // On the main thread, the timer that cancels the rewrite needs a turn of the event loop.
+    if (this.#control !== null) await this.#env.timers.overdueTurn?.();
+    this.#control?.report(this.#bytes, cellsRead);
     if (this.#bytesPerSecondMax === 0) return;
     const dueMs = this.#startMs + (this.#bytes / this.#bytesPerSecondMax) * 1000;
     for (let aheadMs; (aheadMs = dueMs - this.#env.clock.monotonicMs()) > 1;) {
       await this.#env.timers.sleep(Math.min(aheadMs, SLEEP_MS_MAX));
-      this.#control?.report(this.#bytes);
+      this.#control?.report(this.#bytes, cellsRead);
     }
   }
 }

@@ -33,11 +33,11 @@ import {
   physicalMsOf,
   tsoAsOf,
 } from './layout.ts';
-import { LeapGuard } from './leap_guard.ts';
 import { TsoMetrics } from './metrics.ts';
 import { AWAITED_LEAD_MS_MAX, Pace } from './pace.ts';
 import type { OraclePersistence } from './persistence.ts';
 import { loadState, type SavedStateOptions } from './saved_state.ts';
+import { STEADY_MS, SteadyClock } from './steady_clock.ts';
 
 export interface OracleOptions extends SavedStateOptions {
   readonly env: Env;
@@ -89,7 +89,7 @@ export class Oracle {
   #lastMs: number;
   /** The latest millisecond in which a TSO was issued, or that a read has closed. */
   #promisedMs: number;
-  readonly #leapGuard: LeapGuard;
+  readonly #clock: SteadyClock;
   #physicalMs: number;
   #logical: number;
   /** The error that a request for a TSO gets; null while the oracle is serving. */
@@ -128,7 +128,7 @@ export class Oracle {
     this.#record = record;
     this.#lastMs = lastUsedMs(record, options.largestTso);
     this.#promisedMs = this.#lastMs;
-    this.#leapGuard = new LeapGuard(options.env.clock, (text) => options.warn?.(text));
+    this.#clock = new SteadyClock(options.env.clock, (text) => options.warn?.(text));
     this.#physicalMs = physicalMsOf(options.largestTso);
     this.#logical = logicalOf(options.largestTso);
     this.#refusal = new TsoNotCalibrated('the timestamp oracle is starting');
@@ -293,11 +293,21 @@ export class Oracle {
   }
 
   /**
-   * Returns the guarded clock: wall time without a leap that is on probation (leap_guard.ts).
+   * Returns the guarded clock: wall time without a leap that is on probation (steady_clock.ts).
    * Everything that expires goes by it.
    */
   nowMs(): number {
-    const now = this.#leapGuard.nowMs(this.#leapLimitMs()) + this.#knobs.tso_time_offset_debug_mode;
+    return this.#withOffset(this.#clock.nowMs(this.#leapLimitMs()));
+  }
+
+  /** As `nowMs`, without any jump of the last ten minutes, or of the last `waitMs` if that is less. */
+  steadyMs(waitMs: number = STEADY_MS): number {
+    const steadyMs = this.#withOffset(this.#clock.steadyMs(this.#leapLimitMs(), waitMs));
+    return Math.min(steadyMs, this.nowMs());
+  }
+
+  #withOffset(ms: number): number {
+    const now = ms + this.#knobs.tso_time_offset_debug_mode;
     return Math.min(Math.max(now, 0), PHYSICAL_LIMIT_MS - 2);
   }
 
@@ -319,13 +329,14 @@ export class Oracle {
   /** As `runAt`, for one synchronous step, which no read can observe. Returns its result. */
   stepAt<T>(ms: number, step: () => T): T {
     const wasHeld = this.#isHeld;
+    const readMs = this.#physicalMs;
     this.#setBack(ms);
     this.#isHeld = true;
     try {
       return step();
     } finally {
       this.#isHeld = wasHeld;
-      this.follow();
+      if (readMs > this.#physicalMs) this.#moveTo(readMs);
     }
   }
 

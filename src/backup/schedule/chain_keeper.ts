@@ -17,7 +17,7 @@ import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { listReaders } from '../manage/readers.ts';
 import { deleteRetired, graceOf } from '../manage/removal.ts';
-import { type JobContext, atSafeTime } from './job.ts';
+import { type JobContext, forAutomaticBackup } from './job.ts';
 import type { Lineage } from './lineage.ts';
 import { findForks, needsNewChain, chooseMerged } from './policy.ts';
 import type { Chain, Increment } from './policy.ts';
@@ -187,7 +187,7 @@ export class ChainKeeper {
     const options = { incremental: true, isStopped };
     this.#parentId = parentId;
     try {
-      await createBackup(atSafeTime(engine), path, options, {
+      await createBackup(forAutomaticBackup(engine), path, options, {
         key: remembered!.key,
         keepMs,
         parentId,
@@ -210,7 +210,11 @@ export class ChainKeeper {
     try {
       const { keepMs } = this.#settings;
       const options = { isStopped, parallel: 1 };
-      return await createBackup(engine, path, options, { key: remembered!.key, keepMs, afterCopy });
+      return await createBackup(forAutomaticBackup(engine), path, options, {
+        key: remembered!.key,
+        keepMs,
+        afterCopy,
+      });
     } catch (error) {
       const restMs = Math.min(RETRY_FACTOR * (clock.monotonicMs() - startMs), RETRY_MS_MAX);
       this.#fullFailure = { error, retryAtMs: startMs + restMs };

@@ -1,5 +1,5 @@
 /** One recurring job of a schedule. Its runs never overlap, and never throw. */
-import { warnOwner } from '../../engine/index.ts';
+import { asAutomatic, warnOwner } from '../../engine/index.ts';
 import type { RegionServer } from '../../engine/index.ts';
 import { overriding, toError } from '../../io/index.ts';
 import type { TargetAccess, TargetIo } from './target_io.ts';
@@ -13,13 +13,16 @@ export interface JobContext {
 
 export const BACKUP_WARNING = 'CellarBackupWarning';
 
-/** Returns the engine for a backup that must not commit a reader's wrong clock. */
-export function atSafeTime(engine: RegionServer): RegionServer {
-  const { installer, maintenance } = engine;
+/** Returns the engine for a scheduled backup, which must not commit a wrong clock. */
+export function forAutomaticBackup(engine: RegionServer): RegionServer {
+  const { installer, background } = engine;
+  const flusher = overriding(background.flusher, {
+    flushTogether: (...given) => background.flushAutomatically(...given),
+  });
   return overriding(engine, {
+    background: overriding(background, { flusher }),
     installer: overriding(installer, {
-      commitControl: (control, editsAt) =>
-        installer.commitControl(control, editsAt, (takeTso) => maintenance.takeSafeTso(takeTso)),
+      commitControl: (control, editsAt) => installer.commitControl(asAutomatic(control), editsAt),
     }),
   });
 }

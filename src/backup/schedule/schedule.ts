@@ -227,20 +227,14 @@ export class BackupSchedule {
       await this.#jobs.prune.settled();
       await this.#keeper.merge(next);
     });
-    // A full backup commits, so a quiet store takes none by a clock that is in doubt.
-    const nowMs = this.#engine.oracle.nowMs();
-    this.#renew(this.#confirmedMs() >= nowMs ? nowMs : 0);
-  }
-
-  #renew(nowMs: number): void {
-    this.#start(this.#jobs.renew, (context) => this.#keeper.renew(context, nowMs));
+    this.#start(this.#jobs.renew, (next) => this.#keeper.renew(next, this.#confirmedMs()));
   }
 
   /** The backups tell which times earlier processes saw, also those whose data folder is gone. */
   #confirmedMs(): number {
     const seenMs = this.#lineage.line.map(({ createdMs }) => createdMs);
     const waitMs = CONFIRM_SHARE * this.settings.keepMs;
-    return this.#engine.confirmedClock.confirmedWithin(waitMs, seenMs);
+    return this.#engine.confirmedClock.confirmedMs(waitMs, seenMs);
   }
 
   async #pruneIfDue(): Promise<void> {
@@ -336,9 +330,9 @@ export class BackupSchedule {
 
   /** The other jobs get the time too, or a short-lived program would never do them. */
   async #close(): Promise<void> {
-    const { env, readPoint, maintenance } = this.#engine;
+    const { env, readPoint } = this.#engine;
     const { closeTimeoutMs } = this.settings;
-    const { backup, check, renew } = this.#jobs;
+    const { backup, check } = this.#jobs;
     this.#closedTso = readPoint.appliedTso;
     this.#timer?.cancel();
     if (!this.#mayWaitForCheck()) check.end(null);
@@ -348,11 +342,6 @@ export class BackupSchedule {
       this.#keeper.retryNow();
       this.#lineage.markSoon();
       if (!isOver) await backup.run((context) => this.#backUp(context));
-      await renew.settled();
-      // No read runs any more, so a program that has only read can commit at the confirmed time.
-      if (!isOver && (backup.warning ?? renew.warning) === null) {
-        await maintenance.atSafeTime(() => (this.#renew(this.#confirmedMs()), renew.settled()));
-      }
       await this.#settled();
     };
     await within(env.timers, closeTimeoutMs, finish(), undefined);

@@ -52,6 +52,8 @@ export interface SchemaDependencies extends TableEditSources {
   readonly catalog: Catalog;
   readonly installer: Installer;
   readonly logger: Logger;
+  /** Removes what is left of a table that was dropped without its history. */
+  readonly forget: (table: TableState) => Promise<void>;
   readonly settings: Pick<Settings, 'tableDefaults' | 'acceptCoprocessors'>;
   readonly isDiskFull: () => Promise<boolean>;
   readonly flush: (table: TableState) => Promise<void>;
@@ -229,7 +231,15 @@ export class SchemaChanges {
         return { edits: [...drops, ...creations, ...further] };
       },
     });
-    if (dropped.some((table) => !kept.has(table))) await deps.freeLogIfFull();
+    const forgotten = dropped.filter((table) => !kept.has(table));
+    if (forgotten.length > 0) await deps.freeLogIfFull();
+    for (const table of forgotten) {
+      await deps
+        .forget(table)
+        .catch((err: unknown) =>
+          deps.logger.warn({ err }, 'failed to clean up after a dropped table'),
+        );
+    }
   }
 
   /**

@@ -11,6 +11,7 @@ import type { FileRecord } from '../../manifest/index.ts';
 import { TableNotFoundException, canonicalTableName, isHiddenTable } from '../../model/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../model/index.ts';
 import { LogReader } from '../../wal/index.ts';
+import { createWaiver, measureFreeBytes, waitForReaders } from '../background/disk_space.ts';
 import type { Background } from '../background/scheduler.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
 import type { Installer } from '../install/installer.ts';
@@ -24,10 +25,6 @@ import { findCopies, findHolders } from './vacuum_holders.ts';
 import type { HolderDependencies } from './vacuum_holders.ts';
 import { planVacuum } from './vacuum_plan.ts';
 import type { VacuumPlan } from './vacuum_plan.ts';
-
-/** A busy store always has scans under way. They get a second to end before they are reported. */
-const READER_WAITS_MAX = 50;
-const READER_WAIT_MS = 20;
 
 export interface VacuumDependencies extends HolderDependencies {
   readonly catalog: Catalog;
@@ -75,7 +72,7 @@ export class Vacuum {
   }
 
   async #plan(tables: readonly TableState[]): Promise<Omit<VacuumPlan, 'holders'>> {
-    const { env, layout, log } = this.#deps;
+    const { log } = this.#deps;
     const { name, settings } = tables[0]!;
     return planVacuum({
       table: name,
@@ -83,7 +80,7 @@ export class Vacuum {
       dropped: this.#filesOf(tables.filter(({ current }) => current.droppedTso !== null)),
       isCompactionEnabled: settings.compactionEnabled,
       walSegments: log?.segments.length ?? 0,
-      freeBytes: (await env.fs.freeBytes?.(layout.dir).catch(() => null)) ?? Infinity,
+      freeBytes: await measureFreeBytes(this.#deps),
     });
   }
 
@@ -162,22 +159,15 @@ export class Vacuum {
    * compaction is being installed finds its snapshot too old.
    */
   async #saveSpace(tables: readonly TableState[]): Promise<void> {
-    const { background, archive, pins, past, log } = this.#deps;
-    const skippedCount = log?.skippedCount;
+    const { background, archive } = this.#deps;
     await this.#giveUpHistory(tables);
+    // The WAL also shows the SKIP_WAL commits that an earlier release flushed without a record.
     const hasSkipped = (await this.#firstSkippedOfChains()) !== null;
-    const chainsNeedFiles = (): boolean =>
-      archive.chainsNeedAbove() !== null && (hasSkipped || log?.skippedCount !== skippedCount);
-    const hasOnlyReaders = (): boolean => pins.oldest() !== null && pins.findPinFrom(0n) === null;
     for (const table of tables) {
-      background.compactor.waivers.set(table, {
-        holds: () =>
-          pins.oldest() === null &&
-          archive.historyNeededFrom(table.id) === null &&
-          !chainsNeedFiles(),
-        settle: () => this.#waitForReaders(hasOnlyReaders),
-        raiseHorizon: (tso) => past.floors.raise(table.id, tso),
-      });
+      const waiver = createWaiver(this.#deps, table);
+      const holds = (): boolean =>
+        waiver.holds() && !(hasSkipped && archive.chainsNeedAbove() !== null);
+      background.compactor.waivers.set(table, { ...waiver, holds });
     }
   }
 
@@ -225,7 +215,7 @@ export class Vacuum {
   async #giveUpHistory(tables: readonly TableState[]): Promise<bigint> {
     const { background, pins } = this.#deps;
     const tso = await this.#mark(tables[0]!);
-    await this.#waitForReaders(() => pins.olderThan(tso).some(({ isPin }) => !isPin));
+    await waitForReaders(this.#deps.env, () => pins.olderThan(tso).some(({ isPin }) => !isPin));
     const skipped = await this.#firstSkippedOfChains();
     await background.history.giveUp(tables, skipped !== null && skipped < tso ? skipped : tso);
     return tso;
@@ -257,12 +247,6 @@ export class Vacuum {
     }
   }
 
-  async #waitForReaders(isBusy: () => boolean): Promise<void> {
-    for (let waits = 0; waits < READER_WAITS_MAX && isBusy(); waits++) {
-      await this.#deps.env.timers.sleep(READER_WAIT_MS);
-    }
-  }
-
   /** Returns the files in the tables' folders, and those that the tables have in other folders. */
   async #listFiles(tables: readonly TableState[]): Promise<string[]> {
     const { env, layout } = this.#deps;
@@ -287,7 +271,7 @@ export class Vacuum {
     // A newer file that is neither named nor in use is being written by a flush or compaction.
     const used = (await this.#listFiles(tables)).filter((path) => files.isInUse(path));
     const paths = [...new Set([...oldPaths, ...used])];
-    await this.#waitForReaders(() => files.unnamed(paths).some((path) => files.isInUse(path)));
+    await waitForReaders(env, () => files.unnamed(paths).some((path) => files.isInUse(path)));
     await files.removalsSettled();
     const unremoved: string[] = [];
     for (const path of files.unnamed(paths)) {

@@ -3,37 +3,23 @@
  * compaction takes all of them. A few run at a time, the store with the most files first, so that
  * one hot region does not starve the others. A worker rewrites the files of a pinned version.
  */
-import { NEWEST, highOf, isLess } from '../../cell/index.ts';
 import { familyFileOptions } from '../../hfile/index.ts';
-import { isDamage, within } from '../../io/index.ts';
-import type { Env, Timer } from '../../io/index.ts';
-import {
-  COMPACTION_RULES,
-  LOAD_RULES,
-  OFF_PEAK_RATIO,
-  RewriteControl,
-  identityOf,
-  isOffPeak,
-  rewriteJob,
-  selectCompaction,
-} from '../../region/index.ts';
-import type {
-  CompactionRules,
-  OffPeakHours,
-  Region,
-  RewriteInput,
-  RewriteOutput,
-  Store,
-  StoreFile,
-} from '../../region/index.ts';
-import { tsoFrom } from '../../tso/index.ts';
-import { compactionRulesOf } from './compaction_rules.ts';
-import { switchFiles } from '../install/file_switch.ts';
-import type { FileSwitchDependencies, HistoryWaiver } from '../install/file_switch.ts';
+import { isDamage } from '../../io/index.ts';
+import type { Timer } from '../../io/index.ts';
+import type { Manifest } from '../../manifest/index.ts';
+import { LOAD_RULES, OFF_PEAK_RATIO, isOffPeak, selectCompaction } from '../../region/index.ts';
+import type { CompactionRules, Region, Store, StoreFile } from '../../region/index.ts';
+import type { HistoryWaiver } from '../install/file_switch.ts';
 import type { Logger } from '../logger.ts';
-import { DUE_FLAG, PLANNED_FLAG } from '../state/store_files.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
+import { Compaction } from './compaction.ts';
+import type { CompactionDependencies, CompactionOrder } from './compaction.ts';
+import { CompactionRests, isResting, storeKeyOf as keyOf } from './compaction_rests.ts';
+import { compactionRulesOf } from './compaction_rules.ts';
+import { estimateWorkMs, sumBytes } from './compaction_work.ts';
+import { createWaiver, measureFreeBytes, spaceToRewrite } from './disk_space.ts';
+import { expiryOf, removeExpiredFiles } from './expired_files.ts';
 
 /**
  * A store with this many files is compacted even if no selection meets the size ratio (HBase:
@@ -47,38 +33,15 @@ const FILES_FORCED_IN_LOAD = 24;
  * Otherwise those would never get LOAD_RULES, and would stay slow.
  */
 const LOAD_MS = 5000;
-const POLL_MS = 100;
+const CONCURRENCY_MAX = 1;
 
-/** A compaction that maintenance has planned. */
-export interface PlannedCompaction {
-  /** False: the files of `chooseMerge`, up to `bytesMax`. */
-  readonly isMajor: boolean;
-  readonly bytesMax: number;
-  /** Only cells that have expired by this time are dropped; null: by the store's time. */
-  readonly confirmedMs: number | null;
-  /** A major compaction keeps the delete markers that were written within this time. */
-  readonly keepsMarkersMs: number;
-  readonly onProgress: (bytes: number) => void;
-  readonly isStopped: () => boolean;
-}
-
-export interface CompactorDependencies extends FileSwitchDependencies {
-  readonly env: Env;
+export interface CompactorDependencies extends Omit<CompactionDependencies, 'rests' | 'waivers'> {
+  readonly manifest: Manifest;
   readonly logger: Logger;
-  readonly nowMs: () => number;
-  /** If false, only requested compactions run. */
-  readonly isAutomatic: boolean;
-  readonly concurrencyMax: number;
-  /** 0 means unlimited. */
-  readonly bytesPerSecondMax: number;
+  readonly rules: CompactionRules;
   /** Called when a compaction has given a region new files, and perhaps new history. */
-  readonly compacted?: (table: TableState, region: Region) => void;
-  readonly rules?: CompactionRules;
-  readonly offPeakHours: OffPeakHours | null;
+  readonly compacted: (table: TableState, region: Region) => void;
 }
-
-/** Identifies a store across the versions of its region. */
-const keyOf = ({ region, family }: FilePlace): string => `${region.id}/${family.id}`;
 
 /** Returns the current version of the place's store, or null if the store is gone. */
 const storeAt = ({ table, region, family }: FilePlace): Store | null =>
@@ -90,11 +53,13 @@ const placesOf = (table: TableState, region: Region): FilePlace[] =>
   table.families.map((family) => ({ table, region, family }));
 
 export class Compactor {
-  readonly #deps: CompactorDependencies;
+  readonly rests: CompactionRests;
+  readonly #deps: CompactorDependencies & CompactionDependencies;
   readonly #rules: CompactionRules;
   /** Stores queued for compaction. */
   readonly #waiting = new Map<string, FilePlace>();
-  readonly #running = new Map<string, Promise<void>>();
+  readonly #running = new Map<string, Promise<unknown>>();
+  readonly #compactions = new Set<Compaction>();
   /** Runs out LOAD_MS after memory was last full. */
   #loadTimer: Timer | null = null;
   /** Regions to check again under the normal rules when the write load ends. */
@@ -103,15 +68,31 @@ export class Compactor {
   readonly #damaged = new WeakSet<StoreFile>();
   /** The tables that a vacuum is working on while the disk is short of space. */
   readonly waivers: Map<TableState, HistoryWaiver> = new Map();
-  /** Planned compactions may take hours, so they run beside those that writers need. */
-  #plannedCount = 0;
-  #isStopped = false;
+  /**
+   * The tables whose files were last touched by a chore or a read. No write has caused what follows
+   * from that, such as the compactions after a split, so they keep markers as chores do.
+   */
+  readonly unwritten: WeakSet<TableState> = new WeakSet();
+  #isOn = true;
+  #isClosing = false;
   compactions = 0;
   failures = 0;
 
   constructor(deps: CompactorDependencies) {
-    this.#deps = deps;
-    this.#rules = deps.rules ?? COMPACTION_RULES;
+    this.rests = new CompactionRests(deps.manifest);
+    this.#deps = { ...deps, rests: this.rests, waivers: this.waivers };
+    this.#rules = deps.rules;
+  }
+
+  /** False while `compaction_switch` is off. */
+  get isOn(): boolean {
+    return this.#isOn;
+  }
+
+  /** Sets `compaction_switch` until the store closes. As in HBase, off cancels the running ones. */
+  turn(isOn: boolean): void {
+    this.#isOn = isOn;
+    if (!isOn) for (const compaction of this.#compactions) compaction.cancel({ rests: false });
   }
 
   get runningCount(): number {
@@ -141,43 +122,63 @@ export class Compactor {
   }
 
   #chooseAutomatic(place: FilePlace): readonly StoreFile[] | null {
-    if (!place.table.settings.compactionEnabled) return null;
+    if (!place.table.settings.compactionEnabled || !this.#isOn) return null;
     const isLoading = this.#loadTimer !== null;
     if (isLoading) this.#deferred.set(place.region, place.table);
-    const store = storeAt(place);
-    return store === null
-      ? null
-      : this.#choose(place.table, store, isLoading ? LOAD_RULES : undefined);
+    const rules = isLoading ? LOAD_RULES : this.#rulesNow(place.table);
+    const chosen = this.#choose(place, rules, this.#restingAboveMs(place));
+    return chosen ?? (fileCountAt(place) >= FILES_FORCED ? this.#choose(place, rules) : null);
+  }
+
+  #restingAboveMs(place: FilePlace): number {
+    const rest = this.rests.of(place);
+    return rest !== null && isResting(rest, this.#deps.oracle.nowMs()) ? rest.workMsMax : Infinity;
   }
 
   /**
-   * Returns the files that maintenance would merge, or null. It prefers a choice within `bytesMax`.
+   * Returns the files that maintenance would merge, or null. It prefers a choice within `workMsMax`.
    * Only files of like size are merged, or each short program would rewrite the whole store.
    */
-  chooseMerge(place: FilePlace, bytesMax: number): readonly StoreFile[] | null {
-    const store = storeAt(place);
-    if (store === null || store.files.length < 2) return null;
+  chooseMerge(place: FilePlace, workMsMax: number): readonly StoreFile[] | null {
+    if (fileCountAt(place) < 2) return null;
     const rules = { ...this.#rules, sizeMin: 0 };
-    const chosen = this.#choose(place.table, store, rules);
-    let bytes = 0;
-    const newest = chosen?.filter(({ info }) => (bytes += info.sizeBytes) <= bytesMax) ?? [];
-    if (bytes <= bytesMax || newest.length < 2) return chosen;
-    return this.#chooseAmong(place.table, store, newest, rules) ?? chosen;
+    const limitMs = Math.min(workMsMax, this.rests.of(place)?.workMsMax ?? Infinity);
+    return (
+      this.#choose(place, rules, workMsMax === Infinity ? Infinity : limitMs) ??
+      this.#choose(place, rules, workMsMax) ??
+      this.#choose(place, rules)
+    );
   }
 
+  /** Returns the estimated milliseconds of a compaction of these files. */
+  estimateMs({ family }: FilePlace, files: readonly StoreFile[]): number {
+    return estimateWorkMs(files, family.settings, this.#deps.settings.compactionBytesPerSecond);
+  }
+
+  /** If the choice among all files exceeds `workMsMax`, it chooses among the newest that fit. */
   #choose(
-    table: TableState,
-    store: Store,
-    rules: CompactionRules = this.#rulesNow(table),
+    place: FilePlace,
+    rules: CompactionRules,
+    workMsMax: number = Infinity,
   ): readonly StoreFile[] | null {
-    // Only neighbours may be merged, so each run of files between damaged ones stands alone.
-    const runs: StoreFile[][] = [[]];
-    for (const file of store.files) {
-      if (this.#damaged.has(file)) runs.push([]);
-      else runs.at(-1)!.push(file);
-    }
-    const choices = runs.map((files) => this.#chooseAmong(table, store, files, rules));
-    return choices.find((choice) => choice !== null) ?? null;
+    const store = storeAt(place);
+    if (store === null) return null;
+    const chooseFrom = (candidates: readonly StoreFile[]): readonly StoreFile[] | null => {
+      // Only neighbours may be merged, so each run of files between damaged ones stands alone.
+      const runs: StoreFile[][] = [[]];
+      for (const file of candidates) {
+        if (this.#damaged.has(file)) runs.push([]);
+        else runs.at(-1)!.push(file);
+      }
+      const choices = runs.map((files) => this.#chooseAmong(place.table, store, files, rules));
+      return choices.find((choice) => choice !== null) ?? null;
+    };
+    const chosen = chooseFrom(store.files);
+    if (chosen === null || this.estimateMs(place, chosen) <= workMsMax) return chosen;
+    let workMs = 0;
+    return chooseFrom(
+      store.files.filter((file) => (workMs += this.estimateMs(place, [file])) <= workMsMax),
+    );
   }
 
   #chooseAmong(
@@ -205,26 +206,28 @@ export class Compactor {
   }
 
   #rulesNow({ regions }: TableState): CompactionRules {
-    const { offPeakHours, nowMs } = this.#deps;
+    const { offPeakHours } = this.#deps.settings;
     // Regions share the memstore budget, so more regions mean smaller flushed files.
     const rules = { ...this.#rules, sizeMin: this.#rules.sizeMin / regions.length };
     if (offPeakHours === null) return rules;
-    const hour = new Date(nowMs()).getHours();
+    const hour = new Date(this.#deps.oracle.nowMs()).getHours();
     return isOffPeak(offPeakHours, hour) ? { ...rules, ratio: OFF_PEAK_RATIO } : rules;
   }
 
   #startWaiting(): void {
-    while (
-      !this.#isStopped &&
-      this.#running.size - this.#plannedCount < this.#deps.concurrencyMax &&
-      this.#waiting.size > 0
-    ) {
+    // Chores may take hours, so they run beside the compactions that writers need.
+    const countRunning = (): number =>
+      [...this.#compactions].filter(({ order }) => order.cause !== 'chore').length;
+    while (!this.#isClosing && this.#waiting.size > 0 && countRunning() < CONCURRENCY_MAX) {
       const place = this.#next();
       if (place === null) return;
       this.#waiting.delete(keyOf(place));
       const files = this.#chooseAutomatic(place);
       if (files === null) continue;
-      void this.#start(place, files, false).catch((error: unknown) => {
+      const keptMarkers = this.unwritten.has(place.table) ? 'recent' : 'none';
+      const workMsMax = fileCountAt(place) >= FILES_FORCED ? Infinity : this.#restingAboveMs(place);
+      const order = { cause: 'writes', isMajor: false, keptMarkers, workMsMax } as const;
+      void this.#start(place, files, order).catch((error: unknown) => {
         this.failures++;
         const fields = { err: error, table: place.table.name, region: place.region.encodedName };
         this.#deps.logger.error(fields, 'a compaction failed');
@@ -246,189 +249,120 @@ export class Compactor {
    * Compacts the region's stores now and waits. `isMajor`: all files of each store. As in HBase,
    * COMPACTION_ENABLED false stops requested compactions too.
    */
-  compact(table: TableState, region: Region, isMajor: boolean): Promise<void> {
+  compact(
+    table: TableState,
+    region: Region,
+    isMajor: boolean,
+    cause: 'client' | 'user' = 'user',
+  ): Promise<void> {
     if (!table.settings.compactionEnabled) return Promise.resolve();
-    return this.#compactEach(placesOf(table, region), isMajor, (store) =>
-      isMajor ? store.files : this.#choose(table, store),
+    return this.#compactEach(placesOf(table, region), cause, isMajor, (place) =>
+      isMajor ? storeAt(place)?.files : this.#choose(place, this.#rulesNow(table)),
     );
   }
 
   /** Rewrites the stores that share files with other regions, so that each has files of its own. */
   compactReferences(table: TableState, region: Region): Promise<void> {
-    return this.#compactEach(placesOf(table, region), false, ({ files }) =>
-      files.some(({ info }) => info.isReference) ? files : null,
-    );
+    return this.#compactEach(placesOf(table, region), 'user', false, (place) => {
+      const files = storeAt(place)?.files;
+      return files?.some(({ info }) => info.isReference) === true ? files : null;
+    });
   }
 
   /**
-   * Runs a compaction of maintenance, after the store's running one. Returns false if it was
-   * stopped or found nothing to do. Throws what failed.
+   * Runs a compaction of maintenance, after the store's running one: of all files, or of those of
+   * `chooseMerge`. Returns false if it was stopped or found nothing to do. Throws what failed.
    */
-  async compactPlanned(place: FilePlace, planned: PlannedCompaction): Promise<boolean> {
+  async compactPlanned(
+    place: FilePlace,
+    order: CompactionOrder & { workMsMax: number },
+  ): Promise<boolean> {
     const key = keyOf(place);
     while (this.#running.has(key)) await this.#running.get(key)?.catch(() => undefined);
-    const { isMajor, bytesMax } = planned;
-    const files = (isMajor ? storeAt(place)?.files : this.chooseMerge(place, bytesMax)) ?? [];
-    if (files.length === 0 || !place.table.settings.compactionEnabled) return false;
-    await this.#start(place, files, isMajor, planned);
-    return storeAt(place)?.files.includes(files[0]!) === false;
+    const files = order.isMajor ? storeAt(place)?.files : this.chooseMerge(place, order.workMsMax);
+    if (!files?.length || !place.table.settings.compactionEnabled || !this.#isOn) return false;
+    this.unwritten.add(place.table);
+    return order.isStopped?.() !== true && this.#start(place, files, order);
+  }
+
+  /**
+   * Removes the store's files whose cells have all expired. Returns false if there are none, or if
+   * a compaction is reading the store. Throws as an install does.
+   */
+  async removeExpired(place: FilePlace): Promise<boolean> {
+    const { confirmedClock, settings, files, giveUpHistory } = this.#deps;
+    if (this.#running.has(keyOf(place))) return false;
+    const nowMs = confirmedClock.workMs();
+    const isExpired = (file: StoreFile): boolean => expiryOf(file, place.family.settings) <= nowMs;
+    const bytes = sumBytes(storeAt(place)?.files.filter(isExpired) ?? []);
+    const work = async (): Promise<boolean> => {
+      const freeBytes = await measureFreeBytes(this.#deps);
+      const isShort = freeBytes - settings.logSegmentBytes < spaceToRewrite(bytes);
+      const waiver = isShort
+        ? createWaiver(this.#deps, place.table, confirmedClock.confirmedMs())
+        : null;
+      await waiver?.settle();
+      const isDone = await removeExpiredFiles(this.#deps, place, waiver);
+      await files.removalsSettled();
+      if (waiver?.holds() === true) await giveUpHistory(place.table);
+      return isDone;
+    };
+    return this.#occupy(place, work());
   }
 
   async #compactEach(
     places: readonly FilePlace[],
+    cause: 'client' | 'user',
     isMajor: boolean,
-    choose: (store: Store) => readonly StoreFile[] | null,
+    choose: (place: FilePlace) => readonly StoreFile[] | null | undefined,
   ): Promise<void> {
-    const filesAt = (place: FilePlace): readonly StoreFile[] => {
-      const store = storeAt(place);
-      return (store === null ? null : choose(store)) ?? [];
-    };
     for (const place of places) {
       const key = keyOf(place);
       // Checked after each wait: only one of several waiters may start the next compaction.
       // A failure is reported to the caller that started it.
       while (this.#running.has(key)) await this.#running.get(key)?.catch(() => undefined);
-      const files = filesAt(place);
-      if (files.length > 0) await this.#start(place, files, isMajor);
+      this.unwritten.delete(place.table);
+      if (cause === 'client' && (this.#isClosing || !this.#isOn)) return;
+      const files = choose(place) ?? [];
+      if (files.length === 0) continue;
+      this.#deps.confirmedClock.trust();
+      await this.#start(place, files, { cause, isMajor, keptMarkers: 'none' });
     }
   }
 
-  #start(
-    place: FilePlace,
-    files: readonly StoreFile[],
-    isMajor: boolean,
-    planned?: PlannedCompaction,
-  ): Promise<void> {
-    if (planned !== undefined) this.#plannedCount++;
-    const work = (): Promise<void> =>
-      this.#compact(place, files, isMajor, planned, this.waivers.get(place.table));
-    const compaction = this.#deps.files.withPinned(place.region.current, work).finally(() => {
+  #start(place: FilePlace, chosen: readonly StoreFile[], order: CompactionOrder): Promise<boolean> {
+    const { table, region } = place;
+    const compaction = new Compaction(this.#deps, place, chosen, order);
+    this.#compactions.add(compaction);
+    const work = async (): Promise<boolean> => {
+      const isDone = await compaction.run().catch((error: unknown) => {
+        this.#noteDamage(place, chosen, error);
+        throw error;
+      });
+      if (!isDone) return false;
+      this.compactions++;
+      // A write load may have left more files than one compaction takes.
+      const mayHaveMore = !order.isMajor && chosen.length >= this.#rules.filesMax;
+      if (mayHaveMore && order.cause !== 'chore' && this.#deps.settings.autoCompact) {
+        this.consider(table, region);
+      }
+      this.#deps.compacted(table, region);
+      return true;
+    };
+    return this.#occupy(
+      place,
+      work().finally(() => this.#compactions.delete(compaction)),
+    );
+  }
+
+  /** Keeps other compactions off the store until `work` has ended. */
+  #occupy<T>(place: FilePlace, work: Promise<T>): Promise<T> {
+    const running = work.finally(() => {
       this.#running.delete(keyOf(place));
-      if (planned !== undefined) this.#plannedCount--;
       this.#startWaiting();
     });
-    this.#running.set(keyOf(place), compaction);
-    return compaction;
-  }
-
-  /** Returns the job that merges the chosen files, or null if their store is gone. */
-  #inputOf(
-    place: FilePlace,
-    chosen: readonly StoreFile[],
-    { path, historyPath }: { readonly path: string; readonly historyPath: string | null },
-  ): RewriteInput | null {
-    const { files, nowMs, bytesPerSecondMax } = this.#deps;
-    const store = storeAt(place);
-    if (store === null) return null;
-    const isAll = chosen.length === store.files.length;
-    return {
-      // Delete markers go whenever all files are merged (HBase: ScanType of a request of all
-      // files), unless one from a loaded or staged file still has to hide older cells in memory.
-      kind: isAll && !isMemoryOlder(store, chosen) ? 'major' : 'minor',
-      settings: store.settings,
-      memstores: [],
-      files: chosen.map(({ info }) => ({
-        path: info.path,
-        stamp: info.stamp,
-        identity: identityOf(info),
-        fromRow: info.fromRow,
-        toRow: info.toRow,
-      })),
-      outputPath: path,
-      historyPath,
-      readHigh: NEWEST,
-      readLow: NEWEST,
-      nowMs: nowMs(),
-      purgeDeletesAfterMs: 0,
-      hasTags: chosen.some(({ info }) => info.hasTags),
-      isSynced: true,
-      nativeChecksums: files.nativeChecksums,
-      bytesPerSecondMax,
-    };
-  }
-
-  async #compact(
-    place: FilePlace,
-    chosen: readonly StoreFile[],
-    isMajor: boolean,
-    planned?: PlannedCompaction,
-    offered?: HistoryWaiver,
-  ): Promise<void> {
-    const { env, files } = this.#deps;
-    const { table, region, family } = place;
-    const paths = await files.place(place);
-    if (offered !== undefined) await offered.settle();
-    const waiver = offered?.holds() === true ? offered : undefined;
-    const input = this.#inputOf(place, chosen, waiver ? { ...paths, historyPath: null } : paths);
-    if (input === null) return;
-    const flags = isMajor && chosen.length === fileCountAt(place) ? ['major'] : [];
-    const rewriting =
-      planned === undefined
-        ? env.executor.run(rewriteJob(input))
-        : this.#rewritePlanned(input, planned);
-    const output = await rewriting.catch((error: unknown) => {
-      this.#noteDamage(place, chosen, error);
-      throw error;
-    });
-    if (output === null) return;
-    if (planned?.isMajor === true) flags.push(DUE_FLAG + findDueMs(input, output, planned));
-    const historyFlags = planned === undefined ? [] : [PLANNED_FLAG];
-    await files.syncFolderOf(input.outputPath);
-    const names = { table: table.name, region: region.encodedName, family: family.settings.name };
-    const level = 1 + Math.max(0, ...chosen.map((file) => file.info.level));
-    const change = { place, output, flush: null, inputs: chosen, isSynced: true, flags, level };
-    if (waiver !== undefined) await waiver.settle();
-    const control = { kind: 'compact', ...names } as const;
-    if ((await switchFiles(this.#deps, control, [{ ...change, historyFlags, waiver }])) === 0) {
-      // A reader that came meanwhile needs the history after all.
-      if (waiver !== undefined) await this.#compact(place, chosen, isMajor, planned);
-      return;
-    }
-    this.compactions++;
-    // A write load may have left more files than one compaction takes.
-    if (
-      !isMajor &&
-      planned === undefined &&
-      this.#deps.isAutomatic &&
-      chosen.length >= this.#rules.filesMax
-    )
-      this.consider(table, region);
-    this.#deps.compacted?.(table, region);
-  }
-
-  /** Returns null if the rewrite was stopped. Its output is then removed. */
-  async #rewritePlanned(
-    input: RewriteInput,
-    planned: PlannedCompaction,
-  ): Promise<RewriteOutput | null> {
-    const { env, files } = this.#deps;
-    const { isMajor, confirmedMs, keepsMarkersMs } = planned;
-    const control = new RewriteControl();
-    const nowMs = Math.min(input.nowMs, confirmedMs ?? Infinity);
-    const keptFromTso = tsoFrom(Math.max(0, nowMs - keepsMarkersMs));
-    const job = rewriteJob({
-      ...input,
-      nowMs,
-      keptMarkersHigh: isMajor ? highOf(keptFromTso) : Infinity,
-      control: control.words,
-    });
-    const running = env.executor.run(job);
-    const abandon = async (): Promise<null> => {
-      control.cancel();
-      const unused = await running.catch(() => null);
-      await files.discard([unused?.file, unused?.history].flatMap((file) => file?.path ?? []));
-      return null;
-    };
-    try {
-      for (let output = null; !planned.isStopped(); planned.onProgress(control.bytes)) {
-        if (output !== null) return output;
-        output = await within(env.timers, POLL_MS, running, null);
-      }
-    } catch (error) {
-      await abandon();
-      throw error;
-    }
-    return abandon();
+    this.#running.set(keyOf(place), running);
+    return running;
   }
 
   #noteDamage(place: FilePlace, chosen: readonly StoreFile[], error: unknown): void {
@@ -437,41 +371,30 @@ export class Compactor {
     if (file === undefined || this.#damaged.has(file)) return;
     this.#damaged.add(file);
     file.noteFailure(error);
-    if (this.#deps.isAutomatic) this.consider(place.table, place.region);
+    if (this.#deps.settings.autoCompact) this.consider(place.table, place.region);
   }
 
-  /** Stops scheduling compactions and waits for the running ones. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
+  /** Starts no more compactions after writes, and cancels those that need longer than `ms`. */
+  endWithin(ms: number): void {
+    this.#isClosing = true;
     this.#loadTimer?.cancel();
     this.#waiting.clear();
-    await Promise.allSettled(this.#running.values());
+    for (const compaction of this.#compactions) {
+      if (ms <= 0 || compaction.remainingMs > ms) compaction.cancel({ rests: true });
+    }
   }
-}
 
-/** Returns when another compaction of the output would drop a marker, or a cell by its own TTL. */
-function findDueMs(
-  input: RewriteInput,
-  { outlook }: RewriteOutput,
-  planned: PlannedCompaction,
-): number {
-  if (outlook === undefined || input.kind !== 'major') return 0;
-  const markersMs = outlook.hasMarkers ? input.nowMs + planned.keepsMarkersMs : Infinity;
-  return Math.min(outlook.expiryMs + 1, markersMs);
-}
+  /** Cancels the compactions of a table that is gone, and waits until they have released its files. */
+  async endTable(table: TableState): Promise<void> {
+    const own = [...this.#compactions].filter(
+      ({ place, order }) => place.table === table && order.cause !== 'user',
+    );
+    for (const compaction of own) compaction.cancel({ rests: false });
+    await Promise.allSettled(own.flatMap(({ place }) => this.#running.get(keyOf(place)) ?? []));
+  }
 
-/** Whether memory holds cells that were written before some cell of these files. */
-function isMemoryOlder(store: Store, files: readonly StoreFile[]): boolean {
-  return store.memstores.some(
-    ({ cellCount, stats }) =>
-      cellCount > 0 &&
-      files.some(({ info }) =>
-        isLess(
-          stats.minWriteHigh,
-          stats.minWriteLow,
-          info.maxWriteHigh ?? 0,
-          info.maxWriteLow ?? 0,
-        ),
-      ),
-  );
+  /** Waits for the running compactions, whatever their outcome. */
+  async settled(): Promise<void> {
+    while (this.#running.size > 0) await Promise.allSettled(this.#running.values());
+  }
 }

@@ -11,7 +11,7 @@ import type { Env } from '../../io/index.ts';
 import { droppedIdKey, flushedKey, remove, put } from '../../manifest/index.ts';
 import type { Edit, TableRecord } from '../../manifest/index.ts';
 import type { HistoryStatus, TableHistory } from '../../model/index.ts';
-import { historyMergeJob, selectCompaction } from '../../region/index.ts';
+import { RewriteControl, historyMergeJob, selectCompaction } from '../../region/index.ts';
 import type {
   CompactionRules,
   HistoryFile,
@@ -30,6 +30,7 @@ import { greater, highOf, joinHalves, lowOf } from '../../cell/index.ts';
 import { MERGED_FLAG, PLANNED_FLAG } from '../state/store_files.ts';
 import type { FilePlace, StoreFiles } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
+import { estimateWorkMs, measureWork } from './compaction_work.ts';
 import {
   HistoryRetention,
   compare,
@@ -66,6 +67,7 @@ export class History {
   readonly #deps: HistoryDependencies;
   #pass: Promise<void> | null = null;
   #isStopped = false;
+  readonly #control = new RewriteControl();
   merges = 0;
   failures = 0;
 
@@ -94,13 +96,13 @@ export class History {
 
   /**
    * Runs one pass, after the one under way. It judges retentions and leases as of `nowMs`, and
-   * merges files of at most `mergedBytesMax` in all. Throws as `Installer#install` does.
+   * merges files for about `mergeMsMax` at most. Throws as `Installer#install` does.
    */
   run(
     nowMs: number = this.#deps.reads.clock.followedMs(),
-    mergedBytesMax: number = Infinity,
+    mergeMsMax: number = Infinity,
   ): Promise<void> {
-    return this.#runExclusive(() => this.#run(nowMs, { bytes: mergedBytesMax }));
+    return this.#runExclusive(() => this.#run(nowMs, { ms: mergeMsMax }));
   }
 
   /**
@@ -113,6 +115,24 @@ export class History {
     });
   }
 
+  /** Deletes the table's history files that nobody needs, whatever the retention. Throws as `run`. */
+  giveUpFiles(table: TableState): Promise<void> {
+    const retention = new HistoryRetention(this.#deps, this.#deps.confirmedClock.confirmedMs());
+    return this.#runExclusive(async () => {
+      await this.#deleteOld(table, retention, 0);
+      await this.#deps.files.removalsSettled();
+    });
+  }
+
+  /**
+   * Removes the folders of a table that was dropped without its history, and the ids of earlier
+   * ones, for which no pass becomes due. Throws IoException.
+   */
+  async forget(table: TableState): Promise<void> {
+    await this.#deps.files.removeFolders(table);
+    await this.#runExclusive(() => this.#forgetDroppedIds());
+  }
+
   async #runExclusive(work: () => Promise<void>): Promise<void> {
     while (this.#pass !== null) await this.#pass.catch(() => undefined); // Its caller gets it.
     const pass = work().finally(() => (this.#pass = null));
@@ -120,7 +140,7 @@ export class History {
     await pass;
   }
 
-  async #run(nowMs: number, budget: { bytes: number }): Promise<void> {
+  async #run(nowMs: number, budget: { ms: number }): Promise<void> {
     const { catalog, past, manifest, pins, files } = this.#deps;
     const retention = new HistoryRetention(this.#deps, nowMs);
     const expired = pins.expired(nowMs);
@@ -224,11 +244,11 @@ export class History {
   }
 
   /** Deletes history files below the oldest readable TSO, and the oldest beyond the size limit. */
-  #deleteOld(table: TableState, retention: HistoryRetention): Promise<void> {
+  #deleteOld(table: TableState, retention: HistoryRetention, bytesMax?: number): Promise<void> {
     const { past } = this.#deps;
     return this.#install(
       table,
-      () => (this.#isGone(table) ? [] : retention.chooseOld(table)),
+      () => (this.#isGone(table) ? [] : retention.chooseOld(table, bytesMax)),
       (chosen) => {
         const newest = greatest(chosen.map(dropOf));
         const edits: Edit[] = chosen.map(({ file }) => remove('file', file.info.id));
@@ -283,7 +303,7 @@ export class History {
   async #mergeTable(
     table: TableState,
     retention: HistoryRetention,
-    budget: { bytes: number },
+    budget: { ms: number },
   ): Promise<void> {
     const { files } = this.#deps;
     const filesMax = this.#deps.settings.historyFilesMax;
@@ -295,14 +315,20 @@ export class History {
       })),
     );
     for (const place of places) {
-      while (!this.#isStopped) {
+      while (!this.#isStopped && !this.#control.isCancelled) {
         const history = this.#historyAt(place);
         const chosen = history.length > filesMax ? chooseMerge(history, filesMax) : null;
-        if (chosen === null || sizeOf(chosen) > budget.bytes) break;
-        budget.bytes -= sizeOf(chosen);
+        if (chosen === null) break;
+        const inputs = chosen.map(({ file }) => file);
+        if (budget.ms < Infinity) await measureWork(inputs, place.family.settings);
+        const workMs = estimateWorkMs(inputs, place.family.settings);
+        if (workMs > budget.ms) break;
+        if (this.#historyAt(place) !== history && budget.ms < Infinity) continue;
+        budget.ms -= workMs;
         try {
           await files.withPinned(place.region.current, () => this.#merge(place, chosen, retention));
         } catch (error) {
+          if (this.#control.isCancelled) return;
           if (!isDamage(error)) throw error;
           // Continue with the other stores. The damaged file is deleted when it expires.
           this.failures++;
@@ -344,6 +370,7 @@ export class History {
         oldestHigh: highOf(oldest),
         oldestLow: lowOf(oldest),
         nowMs: reads.clock.followedMs(),
+        control: this.#control.words,
       }),
     );
     await files.syncFolderOf(outputPath);
@@ -422,6 +449,11 @@ export class History {
       oldestReader: need?.owner ?? null,
       tables,
     };
+  }
+
+  /** Cancels the running merge, and starts no other. */
+  endMerges(): void {
+    this.#control.cancel();
   }
 
   /** Stops automatic passes and waits for the running one. */

@@ -71,8 +71,8 @@ export class HistoryRetention {
     return [...this.#feedNeeds(table), ...this.#deps.archive.chainsBehindSkipped()];
   }
 
-  /** Returns the history files that have expired, and the oldest beyond the size limit. */
-  chooseOld(table: TableState): HistoryFile[] {
+  /** Returns the history files that have expired, and the oldest beyond `bytesMax`. */
+  chooseOld(table: TableState, bytesMax?: number): HistoryFile[] {
     const { past, manifest } = this.#deps;
     const historyFiles = historyOf(table).sort((a, b) => compare(dropOf(a), dropOf(b)));
     if (historyFiles.length === 0) return [];
@@ -81,8 +81,8 @@ export class HistoryRetention {
     const disposableForSpace = this.capForFeed(table, past.floors.disposableForSpace(this.#nowMs));
     // Exempt the history of maintenance, or one of its compactions would evict all earlier history.
     const counts = (entry: HistoryFile): boolean =>
-      dropOf(entry) <= expired || !isPlanned(manifest, entry);
-    let excess = sizeOf(historyFiles.filter(counts)) - this.#bytesMaxOf(table);
+      bytesMax !== undefined || dropOf(entry) <= expired || !isPlanned(manifest, entry);
+    let excess = sizeOf(historyFiles.filter(counts)) - (bytesMax ?? this.#bytesMaxOf(table));
     return historyFiles.filter((entry) => {
       const drop = dropOf(entry);
       const isEvicted = drop <= disposable || (excess > 0 && drop <= disposableForSpace);

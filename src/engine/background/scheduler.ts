@@ -6,6 +6,7 @@ import { DiskFullException, type Env } from '../../io/index.ts';
 import type { DataLayout, Manifest } from '../../manifest/index.ts';
 import { COMPACTION_RULES } from '../../region/index.ts';
 import type { CompactionRules, Region, Store } from '../../region/index.ts';
+import type { Oracle } from '../../tso/index.ts';
 import type { LogWriter } from '../../wal/index.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { ConfirmedClock } from '../state/confirmed_clock.ts';
@@ -13,6 +14,7 @@ import type { CommitQueue } from '../commit/commit_queue.ts';
 import { flushSizeOf } from '../commit/memstore_budget.ts';
 import { planCloseFlush } from './close_policy.ts';
 import { Compactor } from './compactor.ts';
+import { asAutomatic } from '../install/installer.ts';
 import type { Installer } from '../install/installer.ts';
 import { Flusher } from './flusher.ts';
 import { History } from './history.ts';
@@ -32,7 +34,6 @@ import type { StoreFiles } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 
 const FLUSHES_MAX = 2;
-const COMPACTIONS_MAX = 1;
 /** HBase: hbase.server.compactchecker.interval is 10 s. */
 const COMPACTION_CHECK_MS = 10_000;
 /** A region below this share of the memstore budget is too small to flush alone. */
@@ -71,6 +72,7 @@ export interface BackgroundDependencies {
   readonly archive: LogArchive;
   readonly lateSyncs: LateSyncs;
   readonly confirmedClock: ConfirmedClock;
+  readonly oracle: Oracle;
 }
 
 export class Background {
@@ -79,6 +81,7 @@ export class Background {
   readonly history: History;
   readonly #deps: BackgroundDependencies;
   #releasing: Promise<void> | null = null;
+  #automaticFlushes = 0;
   #isClosing = false;
   #isStopped = false;
   /** Regions whose compaction check is delayed after their flush. See `flushTableOnly`. */
@@ -91,26 +94,32 @@ export class Background {
   constructor(deps: BackgroundDependencies) {
     this.#deps = deps;
     const { env, queue, readPoint, files, logger, reads, settings, log } = deps;
-    const { installer, lateSyncs } = deps;
-    const nowMs = (): number => reads.clock.followedMs();
+    const { installer, lateSyncs, confirmedClock } = deps;
+    const { layout, manifest, oracle, archive, pins, past } = deps;
     this.compactor = new Compactor({
       env,
+      layout,
+      settings,
+      logger,
+      manifest,
+      oracle,
+      confirmedClock,
+      clock: reads.clock,
       files,
       installer,
       lateSyncs,
-      logger,
-      nowMs,
-      isAutomatic: settings.autoCompact,
-      concurrencyMax: COMPACTIONS_MAX,
+      log,
+      archive,
+      pins,
+      past,
       rules: rulesOf(settings),
-      bytesPerSecondMax: settings.compactionBytesPerSecond,
-      offPeakHours: settings.offPeakHours,
+      giveUpHistory: (table) => this.history.giveUpFiles(table),
       compacted: (table, region) => {
         this.history.consider(region);
         this.onNewFiles?.(table, region);
       },
     });
-    files.onRewriteWanted = () => env.timers.soon(() => this.#considerAll());
+    files.onRewriteWanted = () => env.timers.soon(() => this.#considerAll(true));
     this.flusher = new Flusher({
       env,
       queue,
@@ -119,7 +128,10 @@ export class Background {
       installer,
       lateSyncs,
       logger,
-      nowMs,
+      nowMs: () =>
+        this.#automaticFlushes > 0 || confirmedClock.isUnattended
+          ? confirmedClock.workMs()
+          : reads.clock.followedMs(),
       syncLog: async () => {
         await log?.sync();
         await deps.archive.recordSkipped();
@@ -127,7 +139,10 @@ export class Background {
       flushed: (table, region) => this.#flushed(table, region),
     });
     this.history = new History(deps);
-    installer.onLoaded = (table, region) => this.consider(table, region);
+    installer.onLoaded = (table, region) => {
+      this.compactor.unwritten.delete(table);
+      this.consider(table, region);
+    };
   }
 
   get isStopped(): boolean {
@@ -151,8 +166,13 @@ export class Background {
       if (share < (isUrgent ? SHARE_MIN : CONCURRENT_SHARE_MIN)) return;
     }
     this.compactor.memoryFilled();
-    if (share >= SHARE_MIN) this.flusher.request(largest.table, largest.region);
+    if (share >= SHARE_MIN) this.#requestForWrites(largest);
     else this.#flushSmall();
+  }
+
+  #requestForWrites({ table, region }: RegionPlace): void {
+    this.compactor.unwritten.delete(table);
+    this.flusher.request(table, region);
   }
 
   /** Flushes the largest of many small regions in one batch. */
@@ -167,6 +187,7 @@ export class Background {
     for (const { place, bytes } of fullest) {
       if (sum >= wanted) break;
       places.push(place);
+      this.compactor.unwritten.delete(place.table);
       sum += bytes;
     }
     this.flusher.requestTogether(places);
@@ -200,14 +221,24 @@ export class Background {
     if (this.#deps.settings.autoCompact) this.compactor.consider(table, region);
   }
 
-  #considerAll(): void {
+  /** Sets `compaction_switch`, and returns its previous value. */
+  turnCompactions(isOn: boolean): boolean {
+    const wasOn = this.compactor.isOn;
+    this.compactor.turn(isOn);
+    if (isOn && !wasOn) this.#considerAll(false);
+    return wasOn;
+  }
+
+  #considerAll(isForReads: boolean): void {
     if (this.#isClosing) return;
     for (const table of this.#deps.catalog.userTables()) {
+      if (isForReads) this.compactor.unwritten.add(table);
       for (const region of table.regions) this.consider(table, region);
     }
   }
 
   #flushed(table: TableState, region: Region): void {
+    if (this.#maintained.has(region)) this.compactor.unwritten.add(table);
     if (this.#compactionDelayed.has(region)) this.#considerLater(table, region);
     else if (!this.#isClosing && !this.#maintained.has(region)) this.consider(table, region);
     this.history.consider(region);
@@ -261,7 +292,7 @@ export class Background {
     await archive.release(high, low);
     await archive.prune();
     if (oldest !== null && log.sizeBytes > settings.logBytesMax) {
-      this.flusher.request(oldest.place.table, oldest.place.region);
+      this.#requestForWrites(oldest.place);
     }
   }
 
@@ -304,11 +335,19 @@ export class Background {
     return oldest;
   }
 
+  /** As `Flusher#flushTogether`, at the time of automatic work. */
+  flushAutomatically(...[control, ...rest]: Parameters<Flusher['flushTogether']>): Promise<void> {
+    this.#automaticFlushes++;
+    return this.flusher
+      .flushTogether(asAutomatic(control), ...rest)
+      .finally(() => this.#automaticFlushes--);
+  }
+
   /** Flushes the regions and releases their WAL, but starts no compaction. Throws what failed. */
   async flushOnly(places: readonly RegionPlace[]): Promise<void> {
     for (const { region } of places) this.#maintained.add(region);
     try {
-      await this.flusher.flushTogether({ kind: 'flushRegions', count: `${places.length}` }, places);
+      await this.flushAutomatically({ kind: 'flushRegions', count: `${places.length}` }, places);
     } catch (error) {
       // Frozen memstores hold memory that writers need, so the flusher goes on trying.
       for (const { table, region } of places) this.flusher.request(table, region);
@@ -319,8 +358,15 @@ export class Background {
     await this.releaseLogAgain();
   }
 
+  /** Flushes a region at a user's request. Throws what failed. */
+  flushRegion(table: TableState, region: Region): Promise<void> {
+    this.#deps.confirmedClock.trust();
+    this.compactor.unwritten.delete(table);
+    return this.flusher.flush(table, region);
+  }
+
   flushTable(table: TableState): Promise<void> {
-    return this.#eachRegion(table, (region) => this.flusher.flush(table, region)).then(() =>
+    return this.#eachRegion(table, (region) => this.flushRegion(table, region)).then(() =>
       this.#deps.lateSyncs.settled(table),
     );
   }
@@ -345,8 +391,9 @@ export class Background {
     });
   }
 
-  compactTable(table: TableState, isMajor: boolean): Promise<void> {
-    return this.#eachRegion(table, (region) => this.compactor.compact(table, region, isMajor));
+  compactTable(table: TableState, isMajor: boolean, cause?: 'client' | 'user'): Promise<void> {
+    const { compactor } = this;
+    return this.#eachRegion(table, (region) => compactor.compact(table, region, isMajor, cause));
   }
 
   /** Runs `work` on each region, including those that splits and merges create meanwhile. */
@@ -389,7 +436,8 @@ export class Background {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.flusher.stop();
-    await this.compactor.stop();
+    this.compactor.endWithin(0);
+    await this.compactor.settled();
     await this.history.stop();
     await this.#deps.lateSyncs.stop();
   }

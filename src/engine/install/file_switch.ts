@@ -71,6 +71,7 @@ export async function switchFiles(
     changes: 'files',
     regions: places.map(({ region }) => region),
     control,
+    freesSpace: switches.some(({ waiver }) => waiver !== undefined),
     syncsLate: switches.length > 0 && switches.every(({ isSynced }) => !isSynced),
     plan: (takeTso) => {
       live = switches.filter(hasItsInputs).filter(({ waiver }) => waiver?.holds() ?? true);

@@ -22,6 +22,7 @@ import type { Region } from '../../region/index.ts';
 import { encodeControl } from '../../wal/index.ts';
 import type { Control } from '../../wal/index.ts';
 import type { ControlStamp } from '../commit/commit_queue.ts';
+import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import { withReserve } from '../state/reserve.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { LateSyncs } from './late_sync.ts';
@@ -31,6 +32,10 @@ import type { SwapDependencies, VersionEdit } from './version_swap.ts';
 
 /** The result of a plan whose input is no longer current. Nothing is changed. */
 export const STALE: unique symbol = Symbol('stale');
+
+/** Returns the control of work that no user has requested. It commits at `ConfirmedClock#workMs`. */
+export const asAutomatic = (control: Control): Control =>
+  Object.assign({ isAutomatic: true }, control);
 
 /** One change of versions. */
 export interface Install {
@@ -78,6 +83,7 @@ export interface InstallerDependencies extends SwapDependencies {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly lateSyncs: LateSyncs;
+  readonly confirmedClock: ConfirmedClock;
 }
 
 export class Installer {
@@ -124,21 +130,17 @@ export class Installer {
     }
   }
 
-  /**
-   * Commits a control record and these edits, which touch no open table. Returns its TSO. `around`
-   * runs the step that takes the TSO.
-   */
+  /** Commits a control record and these edits, which touch no open table. Returns its TSO. */
   async commitControl(
     control: Control,
     editsAt: (tso: bigint) => readonly Edit[],
-    around: (takeTso: () => bigint) => bigint = (takeTso) => takeTso(),
   ): Promise<bigint> {
     let tso = 0n;
     await this.install({
       tables: [],
       changes: 'table',
       control,
-      plan: (takeTso) => ({ edits: editsAt((tso = around(takeTso))) }),
+      plan: (takeTso) => ({ edits: editsAt((tso = takeTso())) }),
     });
     return tso;
   }
@@ -197,17 +199,23 @@ export class Installer {
   }
 
   async #commit(install: Install): Promise<boolean> {
-    const { manifest, queue } = this.#deps;
+    const { manifest, queue, confirmedClock } = this.#deps;
     const body = install.control === undefined ? null : encodeControl(install.control);
     for (let wait; (wait = this.#obstacle(install, body)) !== null;) await wait;
     const stamps: ControlStamp[] = [];
     try {
-      const edit = install.plan(() => {
+      const takeTso = (): bigint => {
         invariant(body !== null && stamps.length === 0, 'a named install takes one TSO');
         const stamp = queue.commitControl(body);
         stamps.push(stamp);
         return joinHalves(stamp.high, stamp.low);
-      });
+      };
+      const { control = null } = install;
+      const isRewrite = control?.kind === 'flush' || control?.kind === 'compact';
+      const isAutomatic =
+        (control !== null && 'isAutomatic' in control) ||
+        (isRewrite && confirmedClock.isUnattended);
+      const edit = install.plan(isAutomatic ? () => confirmedClock.takeTso(takeTso) : takeTso);
       if (edit === STALE) return false;
       const applied = (): void => this.#apply(install, edit);
       if (edit.edits.length === 0) applied();

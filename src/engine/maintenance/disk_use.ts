@@ -11,7 +11,7 @@ type Share = DiskUse['kind'];
 
 /** The chores that free each share, in the order of the report. */
 const CHORES: ReadonlyMap<Share, readonly Chore['kind'][]> = new Map([
-  ['store files', ['compact', 'merge']],
+  ['store files', ['compact', 'merge', 'expire']],
   ['history', ['history']],
   ['WAL', ['wal', 'flush']],
   ['archive', ['archive']],

@@ -3,20 +3,23 @@
  * does the cleanups and flushes first, and then the compactions, one at a time. The two halves have
  * a queue each, so that a compaction of hours delays no flush.
  */
-import { Mutex, toError } from '../../io/index.ts';
+import { DiskFullException, Mutex, toError, within } from '../../io/index.ts';
 import type { Timer } from '../../io/index.ts';
 import { LEDGER_TABLE } from '../../manifest/index.ts';
 import { InterruptedIOException } from '../../model/index.ts';
 import type { Chore, DiskUse, MaintainOptions, MaintainResult } from '../../model/index.ts';
 import { isOffPeak } from '../../region/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
+import { measureWork } from '../background/compaction_work.ts';
+import { measureFreeBytes, spaceToRewrite, spareOf } from '../background/disk_space.ts';
+import { asAutomatic } from '../install/installer.ts';
 import { warnOwner } from '../logger.ts';
 import { hiddenName } from '../state/catalog.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import { ChoreLog } from './chore_log.ts';
 import { describeDisk } from './disk_use.ts';
-import { DAY_MS, FOR_LONG_RUN, OVERDUE_MS, WEEK_MS } from './plan.ts';
-import { findObstacle, isCompaction, keyOf, planMaintenance, spaceFor } from './plan.ts';
+import { DAY_MS, FOR_LONG_RUN, OVERDUE_MS } from './plan.ts';
+import { describeSpace, isCompaction, keyOf, planMaintenance } from './plan.ts';
 import type { MaintenancePlan, PassContext } from './plan.ts';
 import { surveyStore } from './survey.ts';
 import type { Survey, SurveySources } from './survey.ts';
@@ -24,9 +27,13 @@ import type { Survey, SurveySources } from './survey.ts';
 const PASS_EVERY_MS = 60_000;
 /** A process that has run this long is expected to stay for a large compaction. */
 const LONG_RUN_MS = 600_000;
-/** Any other pass compacts at most these bytes, or what the rate limit allows in these seconds. */
-const SHORT_BYTES_MAX: number = 128 * 1024 * 1024;
-const SHORT_SECONDS_MAX = 2;
+/** How long an open waits for its compactions, and how much history it merges: under 0.5 s in all. */
+const OPEN_WAIT_MS = 350;
+const OPEN_HISTORY_MS = 100;
+/** A close cancels compactions after this share of its time. They need the rest to end. */
+const CLOSE_SHARE = 0.95;
+/** A longer timer would fire at once. */
+const TIMER_MS_MAX: number = 2 ** 31 - 1;
 
 export interface MaintenanceDependencies extends SurveySources {
   readonly isInMemory: boolean;
@@ -44,8 +51,6 @@ interface Planned extends MaintenancePlan {
 
 interface Pass extends MaintainOptions {
   readonly trigger: Trigger;
-  /** The pass of a close after commits. */
-  readonly endsWrites?: boolean;
   readonly done: Chore[];
   readonly errors: unknown[];
 }
@@ -59,8 +64,8 @@ export class Maintenance {
   readonly #cleanups = new Mutex();
   readonly #compactions = new Mutex();
   readonly #openedMs: number;
-  /** A commit above this TSO means that the process has written. Null during `atSafeTime`. */
-  #quietTso: bigint | null;
+  /** The monotonic time by which a close ends the compactions. */
+  #deadlineMs = Infinity;
   #timer: Timer | null = null;
   #isCompacting = false;
   #isStarted = false;
@@ -74,7 +79,6 @@ export class Maintenance {
     this.#deps = deps;
     this.#log = new ChoreLog(deps.manifest);
     this.#openedMs = deps.env.clock.monotonicMs();
-    this.#quietTso = deps.readPoint.appliedTso;
     this.#schedule();
   }
 
@@ -95,42 +99,15 @@ export class Maintenance {
     if (!this.#hasWork(planned)) return;
     const pass: Pass = { trigger: 'open', done: [], errors: [] };
     const isOverdue = ({ dueMs }: Chore): boolean => dueMs + OVERDUE_MS < planned.now.confirmedMs;
-    this.#warnOfLarge(planned.waiting.filter(isOverdue));
-    await this.atSafeTime(async () => {
-      await this.#cleanUp(pass);
-      if (!this.#deps.recovery.cleanClose || planned.ready.some(isOverdue))
-        await this.#compactAll(pass);
-    });
-    this.#deps.oracle.follow();
-  }
-
-  /**
-   * Runs the pass of an open or a close. Unless the process has written, the pass commits at the
-   * confirmed time, so that a reader under a wrong clock leaves no TSO from the future.
-   */
-  async atSafeTime(work: () => Promise<void>): Promise<void> {
-    const { oracle, confirmedClock, readPoint } = this.#deps;
-    if (this.#commitsByClock()) return work();
-    this.#quietTso = null;
-    try {
-      await oracle.runAt(confirmedClock.confirmedMs(), work);
-    } finally {
-      this.#quietTso = readPoint.appliedTso;
-    }
-  }
-
-  /**
-   * Returns a TSO from `takeTso` by the rule of `atSafeTime`, for other automatic work. A chore is
-   * a commit, so an automatic backup follows it even in a program that only reads.
-   */
-  takeSafeTso(takeTso: () => bigint): bigint {
-    const { oracle, confirmedClock } = this.#deps;
-    if (this.#commitsByClock() || this.#quietTso === null) return takeTso();
-    return (this.#quietTso = oracle.stepAt(confirmedClock.confirmedMs(), takeTso));
-  }
-
-  #commitsByClock(): boolean {
-    return this.#hasCommitted() || this.#deps.confirmedClock.doubt() === null;
+    await this.#cleanUp(pass);
+    const compact = async (): Promise<void> => {
+      const measured = await this.#measureAndPlan('open');
+      this.#warnOfLarge(findTooLarge(measured, true).filter(isOverdue));
+      const isWanted = !this.#deps.recovery.cleanClose || measured.ready.some(isOverdue);
+      if (isWanted) await this.#compactAll(pass);
+    };
+    // What takes longer goes on beside the program.
+    await within(this.#deps.env.timers, OPEN_WAIT_MS, this.#runCompactions(compact), undefined);
   }
 
   /** Runs the timer's pass now, after the passes under way. Failures are logged, not thrown. */
@@ -147,15 +124,17 @@ export class Maintenance {
     const pass: Pass = { ...options, trigger: 'request', done: [], errors: [] };
     if (options.dryRun !== true) {
       this.#deps.queue.admission.checkTakesWrites();
+      // A request trusts the clock, as a manual prune does, unless it was seen to jump.
+      this.#deps.confirmedClock.trust(this.#deps.oracle.steadyMs());
       await this.#cleanUp(pass);
-      await this.#compactAll(pass);
+      await this.#runCompactions(() => this.#compactAll(pass));
       // The flushes have freed WAL segments, and the new history may have no retention.
       await this.#cleanUp(pass);
       if (this.#isStopped(pass)) throw new InterruptedIOException('maintenance was interrupted');
       if (pass.errors.length > 0) throw pass.errors[0];
     }
     await this.#measureSpace();
-    const planned = this.#plan('request');
+    const planned = withShortages(await this.#measureAndPlan('request'));
     const done = options.dryRun === true ? planned.ready : pass.done;
     const disk = describeDisk(this.#deps, planned.survey, planned);
     return { done, waiting: planned.waiting, disk };
@@ -163,7 +142,7 @@ export class Maintenance {
 
   /** Returns the use of the disk and the chores that are due, without any I/O. */
   status(): { disk: DiskUse[]; chores: Chore[] } {
-    const planned = this.#plan('timer');
+    const planned = withShortages(this.#plan('timer'));
     const due = [...planned.ready, ...planned.waiting];
     // The timer sweeps labels in every pass, so they are always due.
     const chores = due.filter(({ kind, waitsFor }) => kind !== 'labels' || waitsFor !== null);
@@ -175,36 +154,50 @@ export class Maintenance {
     this.#isDisabled = true;
   }
 
-  /** Stops the timer, and cancels the passes that have no bound. */
+  /** Stops the timer and the passes, and cancels the compactions that a close has no time for. */
   beginClose(): void {
+    const { background, settings, isInMemory } = this.#deps;
     this.#isClosing = true;
     this.#timer?.cancel();
+    // A store in memory ends here.
+    background.compactor.endWithin(isInMemory ? 0 : settings.closeCompactionMs);
   }
 
-  /** Waits for the passes under way, and runs the last one. Failures are logged, not thrown. */
+  /** Waits for the work under way, and runs the last pass. Failures are logged, not thrown. */
   async close(): Promise<void> {
-    await this.#cleanups.settled();
-    await this.#compactions.settled();
-    // A store in memory ends here.
-    if (!this.#deps.isInMemory) await this.#runAutomatic('close');
+    const { env, background, settings, isInMemory } = this.#deps;
+    const waitMs = Math.min(CLOSE_SHARE * settings.closeCompactionMs, TIMER_MS_MAX);
+    this.#deadlineMs = env.clock.monotonicMs() + waitMs;
+    const timer = env.timers.after(waitMs, () => {
+      this.#deadlineMs = -Infinity;
+      background.compactor.endWithin(0);
+      background.history.endMerges();
+    });
+    try {
+      await this.#cleanups.settled();
+      await this.#compactions.settled();
+      await background.compactor.settled();
+      if (!isInMemory) await this.#runAutomatic('close');
+      await background.history.stop();
+    } finally {
+      timer.cancel();
+    }
   }
 
   async #runAutomatic(trigger: Trigger): Promise<void> {
     if (this.#isDisabled || (trigger === 'close' && !this.#isActive())) return;
     const planned = this.#plan(trigger);
     if (!this.#hasWork(planned)) return;
-    const endsWrites = trigger === 'close' && planned.now.hasCommitted;
-    const pass: Pass = { trigger, endsWrites, done: [], errors: [] };
+    const pass: Pass = { trigger, done: [], errors: [] };
     if (!this.#isActive()) {
       const history = planned.ready.filter(({ kind }) => kind === 'history');
       return this.#cleanups.run(() => this.#cleanUpAll(pass, history, planned));
     }
-    const work = async (): Promise<void> => {
-      await this.#cleanUp(pass);
-      if (!this.#isCompacting) await this.#compactAll(pass);
-    };
-    await (trigger === 'close' ? this.atSafeTime(work) : work());
-    if (trigger === 'close' && !this.#isLongRun()) this.#warnOfLarge(planned.waiting);
+    await this.#cleanUp(pass);
+    if (!this.#isCompacting) await this.#runCompactions(() => this.#compactAll(pass));
+    if (trigger !== 'close' || this.#isLongRun()) return;
+    const { hasInterrupted } = this.#deps.background.compactor.rests;
+    this.#warnOfLarge(findTooLarge(this.#plan(trigger), hasInterrupted));
   }
 
   #hasWork({ ready, waiting }: Planned): boolean {
@@ -212,11 +205,7 @@ export class Maintenance {
   }
 
   #isActive(): boolean {
-    return this.#isStarted || this.#hasCommitted();
-  }
-
-  #hasCommitted(): boolean {
-    return this.#quietTso !== null && this.#deps.readPoint.appliedTso > this.#quietTso;
+    return this.#isStarted || this.#deps.confirmedClock.hasWritten;
   }
 
   #isLongRun(): boolean {
@@ -224,32 +213,30 @@ export class Maintenance {
   }
 
   #isStopped({ trigger, isStopped }: Pass): boolean {
-    const isUnbounded = trigger === 'timer' || trigger === 'request';
-    return (this.#isClosing && isUnbounded) || !this.#deps.mayWrite() || isStopped?.() === true;
+    return (
+      (this.#isClosing && trigger !== 'close') || !this.#deps.mayWrite() || isStopped?.() === true
+    );
   }
 
   #buildContext(trigger: Trigger): PassContext {
     const { oracle, confirmedClock, settings, readPoint } = this.#deps;
-    const { offPeakHours: hours, compactionBytesPerSecond: rate } = settings;
+    const { offPeakHours: hours, closeCompactionMs } = settings;
     const wallMs = oracle.nowMs();
-    const doubt = confirmedClock.doubt();
-    // A manual request trusts the clock, as a manual prune does, unless it was seen to jump.
-    const trustsClock = trigger === 'request' && doubt !== 'jump';
-    const confirmedMs = trustsClock ? wallMs : Math.min(wallMs, confirmedClock.confirmedMs());
-    const isHarmless = this.#hasCommitted() || (doubt === 'start' && trigger !== 'timer');
-    const isSafe = doubt === null || trustsClock || (doubt !== 'jump' && isHarmless);
+    const knownMs = trigger === 'request' ? oracle.steadyMs() : confirmedClock.confirmedMs();
+    const confirmedMs = Math.min(wallMs, knownMs);
     const hasHours = hours !== null && hours.start !== hours.end;
     const isUnbounded = trigger === 'request' || (trigger === 'timer' && this.#isLongRun());
-    const shortBytes = Math.min(SHORT_BYTES_MAX, rate * SHORT_SECONDS_MAX || Infinity);
+    // A program that does not close the store ends only after the compactions under way.
+    const shortMs = Math.max(closeCompactionMs, trigger === 'close' ? 0 : OPEN_WAIT_MS);
     return {
       trigger,
       wallMs,
       confirmedMs,
-      historyMs: Math.max(confirmedMs, physicalMsOf(readPoint.appliedTso)),
-      mayCommit: isSafe && oracle.refusal() === null,
-      hasCommitted: this.#hasCommitted(),
+      storeMs: Math.max(confirmedMs, physicalMsOf(readPoint.appliedTso)),
+      mayCommit: oracle.refusal() === null && oracle.steadyMs() >= wallMs,
+      hasCommitted: confirmedClock.hasWritten,
       isPeak: hasHours && !isOffPeak(hours, new Date(wallMs).getHours()),
-      bytesMax: isUnbounded ? Infinity : shortBytes,
+      workMsMax: isUnbounded ? Infinity : shortMs,
     };
   }
 
@@ -267,25 +254,36 @@ export class Maintenance {
     return { ...planMaintenance(state, now), now, survey };
   }
 
-  async #planWithSpace(trigger: Trigger): Promise<Planned> {
+  /** Plans after measuring the work of the due compactions, and the space for them. */
+  async #measureAndPlan(trigger: Trigger): Promise<Planned> {
     const planned = this.#plan(trigger);
-    if (![...planned.ready, ...planned.waiting].some((one) => spaceFor(one) > 0)) return planned;
+    const due = [...planned.ready, ...planned.waiting].filter(isCompaction);
+    if (due.length === 0) return planned;
     await this.#measureSpace();
+    const targets = new Set(due.map(({ target }) => target));
+    for (const { target, place } of planned.survey.stores) {
+      const store = targets.has(target)
+        ? place.table.liveStore(place.region, place.family.id)
+        : null;
+      if (store !== null) await measureWork(store.files, store.settings);
+    }
     return this.#plan(trigger);
   }
 
-  /** Measures the free disk space, less a reserve for the WAL's next segment. */
   async #measureSpace(): Promise<void> {
-    const { env, layout, settings } = this.#deps;
-    const bytes = (await env.fs.freeBytes?.(layout.dir).catch(() => null)) ?? Infinity;
-    this.#freeBytes = Math.max(0, bytes - settings.logSegmentBytes);
+    const bytes = await measureFreeBytes(this.#deps);
+    this.#freeBytes = bytes - spareOf(bytes, this.#deps.settings.logSegmentBytes);
   }
 
   #cleanUp(pass: Pass): Promise<void> {
     const { confirmedClock } = this.#deps;
     return this.#cleanups.run(async () => {
       if (this.#isStopped(pass)) return;
-      const planned = await this.#planWithSpace(pass.trigger);
+      let planned = this.#plan(pass.trigger);
+      if ([...planned.ready, ...planned.waiting].some(({ kind }) => kind === 'flush')) {
+        await this.#measureSpace();
+        planned = this.#plan(pass.trigger);
+      }
       // An open may defer a compaction, which becomes overdue only if the confirmed time advances.
       const mayLeave = pass.trigger === 'open' && planned.ready.some(isCompaction);
       if (planned.waiting.length > 0 || mayLeave || confirmedClock.isSavedAhead) {
@@ -302,53 +300,62 @@ export class Maintenance {
       const group = chores.filter((chore) => chore.kind === kind);
       await this.#attempt(pass, group, async () => {
         pass.onProgress?.({ what: kind, bytes: 0, bytesTotal: 0, rows: 0, cells: 0 });
-        await this.#cleanUpKind(group, planned);
-        return true;
+        return this.#cleanUpKind(group, planned);
       });
     }
   }
 
-  async #cleanUpKind(chores: readonly Chore[], { now, survey }: Planned): Promise<void> {
-    const { background, archive, log } = this.#deps;
+  /** Returns false if the chores could not be done now. */
+  async #cleanUpKind(chores: readonly Chore[], { now, survey }: Planned): Promise<boolean> {
+    const { background, archive, log, confirmedClock } = this.#deps;
     const { kind } = chores[0]!;
-    if (kind === 'history') await background.history.run(now.confirmedMs, now.bytesMax);
-    else if (kind === 'archive') await archive.prune(now.confirmedMs);
+    const targets = new Set(chores.map(({ target }) => target));
+    if (kind === 'history') {
+      const mergeMs = now.trigger === 'open' ? OPEN_HISTORY_MS : now.workMsMax;
+      await background.history.run(now.confirmedMs, mergeMs);
+    } else if (kind === 'archive') await archive.prune(now.confirmedMs);
     else if (kind === 'wal') {
       if (background.releasableLogBytes() > 0) await background.releaseLogAgain();
       await log?.trim();
     } else if (kind === 'labels') {
-      await this.sweepLabels?.(now.confirmedMs);
+      const sweep = async (): Promise<void> => this.sweepLabels?.(now.confirmedMs);
+      await (now.trigger === 'open' ? confirmedClock.runAtWorkTime(sweep) : sweep());
       if (now.trigger !== 'timer') await this.#log.saveLabels(now.confirmedMs);
+    } else if (kind === 'expire') {
+      const stores = survey.stores.filter(({ target }) => targets.has(target));
+      const removals = stores.map(({ place }) => background.compactor.removeExpired(place));
+      return (await Promise.all(removals)).includes(true);
     } else {
-      const targets = new Set(chores.map(({ target }) => target));
       const memstores = survey.memstores.filter(({ target }) => targets.has(target));
       await this.#markLog();
       await background.flushOnly(memstores.map(({ place }) => place));
     }
+    return true;
   }
 
-  #compactAll(pass: Pass): Promise<void> {
-    const work = async (): Promise<void> => {
-      if (this.#isStopped(pass)) return;
-      const { ready, survey } = await this.#planWithSpace(pass.trigger);
-      const chores = ready.filter(isCompaction);
-      const places = new Map(survey.stores.map(({ target, place }) => [target, place]));
-      const bytesTotal = chores.reduce((sum, { bytes }) => sum + bytes, 0);
-      let bytesDone = 0;
-      for (const chore of chores) {
-        const report = (written: number): void => {
-          const bytes = bytesDone + Math.min(written, chore.bytes);
-          pass.onProgress?.({ what: keyOf(chore), bytes, bytesTotal, rows: 0, cells: 0 });
-        };
-        const place = places.get(chore.target)!;
-        await this.#attempt(pass, [chore], () => this.#compact(pass, chore, place, report));
-        bytesDone += chore.bytes;
-      }
-    };
+  #runCompactions(work: () => Promise<void>): Promise<void> {
     return this.#compactions.run(() => {
       this.#isCompacting = true;
       return work().finally(() => (this.#isCompacting = false));
     });
+  }
+
+  async #compactAll(pass: Pass): Promise<void> {
+    if (this.#isStopped(pass)) return;
+    const { ready, survey } = await this.#measureAndPlan(pass.trigger);
+    const chores = ready.filter(isCompaction);
+    const places = new Map(survey.stores.map(({ target, place }) => [target, place]));
+    const bytesTotal = chores.reduce((sum, { bytes }) => sum + bytes, 0);
+    let bytesDone = 0;
+    for (const chore of chores) {
+      const report = (written: number): void => {
+        const bytes = bytesDone + Math.min(written, chore.bytes);
+        pass.onProgress?.({ what: keyOf(chore), bytes, bytesTotal, rows: 0, cells: 0 });
+      };
+      const place = places.get(chore.target)!;
+      await this.#attempt(pass, [chore], () => this.#compact(pass, chore, place, report));
+      bytesDone += chore.bytes;
+    }
   }
 
   /** Returns false if the compaction was cancelled, or has to wait after all. */
@@ -358,29 +365,50 @@ export class Maintenance {
     place: FilePlace,
     report: (bytes: number) => void,
   ): Promise<boolean> {
-    const { background, confirmedClock } = this.#deps;
-    // The compactions before this one may have taken hours, and have used space.
-    await this.#measureSpace();
+    const { env, background } = this.#deps;
     const now = this.#buildContext(pass.trigger);
-    const state = { failures: this.#log.failures, freeBytes: this.#freeBytes };
-    if (findObstacle(chore, state, now, now.bytesMax) !== null) return false;
+    const msLeft = (): number => this.#deadlineMs - env.clock.monotonicMs();
+    if (msLeft() <= 0) return false;
     const isMajor = chore.kind === 'compact';
-    // A merge at close after writes expires cells by the store's time, as the flushes did.
-    const followsWrites = !isMajor && pass.endsWrites === true;
     report(0);
     await this.#markLog();
     // A put in memory would appear once the marker that hides it is purged.
-    if (isMajor && place.region.memstoreCells > 0) await background.flushOnly([place]);
-    const isDone = await background.compactor.compactPlanned(place, {
-      isMajor,
-      bytesMax: now.bytesMax,
-      confirmedMs: followsWrites ? null : now.confirmedMs,
-      keepsMarkersMs: WEEK_MS,
-      onProgress: report,
-      isStopped: () => this.#isStopped(pass) || confirmedClock.doubt() === 'jump',
-    });
-    if (isDone) report(chore.bytes);
-    return isDone;
+    const isFlushed = isMajor ? await this.#flushIfItFits(place) : place.region.memstoreCells === 0;
+    try {
+      const isDone = await background.compactor.compactPlanned(place, {
+        cause: 'chore',
+        isMajor,
+        keptMarkers: isFlushed ? 'recent' : 'all',
+        confirmedMs: now.confirmedMs,
+        workMsMax: now.workMsMax,
+        onProgress: report,
+        // A close ends the compaction of an open or of the timer only if it takes too long.
+        isStopped: () =>
+          pass.trigger === 'request'
+            ? this.#isStopped(pass)
+            : !this.#deps.mayWrite() || msLeft() <= 0,
+      });
+      if (isDone) report(chore.bytes);
+      return isDone;
+    } catch (error) {
+      if (!(error instanceof DiskFullException)) throw error;
+      this.#deps.logger.warn(
+        { err: error, chore: keyOf(chore) },
+        'a compaction waits for disk space',
+      );
+      await this.#measureSpace();
+      return false;
+    }
+  }
+
+  /** Flushes the region. Returns false if the disk has no space for that. */
+  async #flushIfItFits(place: FilePlace): Promise<boolean> {
+    if (place.region.memstoreCells === 0) return true;
+    await this.#measureSpace();
+    const bytes = place.region.stores.reduce((sum, store) => sum + store.memstoreCellBytes, 0);
+    if (spaceToRewrite(bytes) > this.#freeBytes) return false;
+    await this.#deps.background.flushOnly([place]);
+    return true;
   }
 
   /**
@@ -390,7 +418,13 @@ export class Maintenance {
   async #markLog(): Promise<void> {
     const { log, installer } = this.#deps;
     if (log === null || log.metrics.records > 0) return;
-    await installer.commitControl({ kind: 'mark' }, () => []);
+    await installer.install({
+      tables: [],
+      changes: 'table',
+      control: asAutomatic({ kind: 'mark' }),
+      freesSpace: true,
+      plan: (takeTso) => (takeTso(), { edits: [] }),
+    });
     await log.sync();
   }
 
@@ -413,9 +447,8 @@ export class Maintenance {
     }
   }
 
-  #warnOfLarge(waiting: readonly Chore[]): void {
+  #warnOfLarge(large: readonly Chore[]): void {
     const { logger, layout } = this.#deps;
-    const large = waiting.filter(({ waitsFor }) => waitsFor === FOR_LONG_RUN);
     if (large.length === 0 || this.#hasWarned) return;
     this.#hasWarned = true;
     const bytes = large.reduce((sum, chore) => sum + chore.bytes, 0);
@@ -425,4 +458,26 @@ export class Maintenance {
       `${bytes} bytes of store files in ${layout.dir} are due for compaction, which is too much for a short run: run 'cellar maintain' or admin.maintain(), or keep the store open for more than ten minutes`,
     );
   }
+}
+
+/**
+ * Returns the compactions that do not fit a short run: by their estimate, or with `countsInterrupted`
+ * because their last attempt did not end.
+ */
+const findTooLarge = (
+  { ready, waiting, unfinished }: Planned,
+  countsInterrupted: boolean,
+): Chore[] =>
+  [...ready, ...waiting].filter(
+    (chore) =>
+      chore.waitsFor === FOR_LONG_RUN ||
+      (countsInterrupted && unfinished.get(chore) === 'interrupted'),
+  );
+
+/** For reports: a compaction that has lacked space still waits for it, although it is tried again. */
+function withShortages(planned: Planned): Planned {
+  const short = planned.ready.filter((chore) => planned.unfinished.get(chore) === 'space');
+  const ready = planned.ready.filter((chore) => !short.includes(chore));
+  const waiting = short.map((chore) => ({ ...chore, waitsFor: describeSpace(chore) }));
+  return { ...planned, ready, waiting: [...planned.waiting, ...waiting] };
 }

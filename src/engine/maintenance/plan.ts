@@ -2,7 +2,11 @@
  * Decides which chores are due, from the stored state and the time alone. Nothing here does I/O or
  * depends on how long the process has run, so short programs do the same work as a server.
  */
+import { FOR_SPACE } from '../../model/index.ts';
 import type { Chore } from '../../model/index.ts';
+import { isResting } from '../background/compaction_rests.ts';
+import type { Rest } from '../background/compaction_rests.ts';
+import { spaceToRewrite } from '../background/disk_space.ts';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS: number = 24 * HOUR_MS;
@@ -33,6 +37,8 @@ export interface MemstoreState {
 export interface StoreState {
   readonly target: string;
   readonly bytes: number;
+  /** The estimated time of a compaction of all files. */
+  readonly workMs: number;
   readonly fileCount: number;
   /** When the oldest file was written. */
   readonly oldestMs: number;
@@ -43,7 +49,10 @@ export interface StoreState {
   /** HBase: hbase.hregion.majorcompaction, with the region's jitter. 0: never. */
   readonly periodMs: number;
   /** The files that the ratio rules would merge. */
-  readonly merge: { readonly bytes: number; readonly oldestMs: number } | null;
+  readonly merge: Readonly<Record<'bytes' | 'oldestMs' | 'workMs', number>> | null;
+  /** The files that expire as a whole. */
+  readonly expiry: Readonly<Record<'bytes' | 'dueMs', number>> | null;
+  readonly rest: Rest | null;
   /** The setting that turns its automatic compactions off. */
   readonly disabledBy: string | null;
   readonly heldBy: string | null;
@@ -74,15 +83,15 @@ export interface PassContext {
   readonly wallMs: number;
   readonly confirmedMs: number;
   /** The confirmed time or, if later, the last commit's: the read clock is never before that. */
-  readonly historyMs: number;
-  /** False while a commit could take its TSO from a wrong clock. */
+  readonly storeMs: number;
+  /** False while the oracle refuses TSOs, and for ten minutes after a jump of the clock. */
   readonly mayCommit: boolean;
   /** This process has written to the store. */
   readonly hasCommitted: boolean;
   /** Off-peak hours are set, and this hour is not one of them. */
   readonly isPeak: boolean;
-  /** The bytes that the pass may compact. */
-  readonly bytesMax: number;
+  /** The estimated time that the compactions of the pass may take. */
+  readonly workMsMax: number;
 }
 
 export interface MaintenancePlan {
@@ -91,21 +100,32 @@ export interface MaintenancePlan {
   /** Due by the wall clock, and held back. */
   readonly waiting: readonly Chore[];
   readonly later: readonly Chore[];
+  /** The due compactions whose last attempt did not end, whether they are ready or waiting. */
+  readonly unfinished: ReadonlyMap<Chore, Rest['reason']>;
 }
 
 export const keyOf = ({ kind, target }: Chore): string => `${kind} ${target}`.trimEnd();
 
 export const isCompaction = ({ kind }: Chore): boolean => kind === 'compact' || kind === 'merge';
 
-/** Returns the disk space that a chore needs. A compaction copies the dead cells to history. */
-export const spaceFor = (chore: Chore): number =>
-  isCompaction(chore) || chore.kind === 'flush' ? 2 * chore.bytes : 0;
+/** Completes "waits for" for a rewrite that lacks disk space. */
+export const describeSpace = ({ bytes }: Chore): string => `${spaceToRewrite(bytes)} ${FOR_SPACE}`;
+
+/** A chore, with what the plan knows of a compaction besides. */
+interface Candidate {
+  readonly chore: Chore;
+  readonly workMs?: number;
+  /** The store's rest, if it applies to this much work. */
+  readonly rest?: Rest | undefined;
+}
 
 /** Returns all chores that the state calls for, now or later. */
 export function planMaintenance(state: MaintenanceState, now: PassContext): MaintenancePlan {
-  // A chore that keeps failing must not use up the budget of every short program.
-  const failedMs = (chore: Chore): number => state.failures.get(keyOf(chore))?.atMs ?? 0;
-  const chores: Chore[] = [
+  // A chore that keeps failing, or never ends, must not use up the budget of every short program.
+  const failedMs = ({ chore, rest }: Candidate): number =>
+    Math.max(state.failures.get(keyOf(chore))?.atMs ?? 0, rest?.atMs ?? 0);
+  const cleanups: Chore[] = [
+    ...state.stores.flatMap(planExpiry),
     ...state.retained.map(({ kind, target, bytes, untilMs, heldBy }) => ({
       kind,
       target,
@@ -114,21 +134,40 @@ export function planMaintenance(state: MaintenanceState, now: PassContext): Main
       waitsFor: heldBy,
     })),
     ...state.memstores.map((memory) => planFlush(memory, now)),
+  ];
+  const candidates: Candidate[] = [
+    ...cleanups.map((chore) => ({ chore })),
     ...state.stores
       .flatMap((store) => planCompactions(store, now))
-      .sort((a, b) => failedMs(a) - failedMs(b) || a.dueMs - b.dueMs),
+      .sort((a, b) => failedMs(a) - failedMs(b) || a.chore.dueMs - b.chore.dueMs),
   ];
   const ready: Chore[] = [];
   const waiting: Chore[] = [];
-  let bytesLeft = now.bytesMax;
-  for (const chore of chores.filter(({ dueMs }) => dueMs <= now.wallMs)) {
-    const waitsFor = chore.waitsFor ?? findObstacle(chore, state, now, bytesLeft);
-    if (waitsFor !== null) waiting.push({ ...chore, waitsFor });
-    else ready.push(chore);
-    if (waitsFor === null && isCompaction(chore)) bytesLeft -= chore.bytes;
+  const later: Chore[] = [];
+  const unfinished = new Map<Chore, Rest['reason']>();
+  let msLeft = now.workMsMax;
+  for (const candidate of candidates) {
+    const { chore, workMs = 0, rest } = candidate;
+    if (chore.dueMs > now.wallMs) {
+      if (chore.dueMs <= DATE_MS_MAX) later.push(chore);
+      continue;
+    }
+    const waitsFor = chore.waitsFor ?? findObstacle(candidate, state, now, msLeft);
+    const due = { ...chore, waitsFor };
+    (waitsFor === null ? ready : waiting).push(due);
+    if (waitsFor === null) msLeft -= workMs;
+    const hasSpaceAgain = rest?.reason === 'space' && hasSpace(chore, state);
+    if (rest !== undefined && !hasSpaceAgain) unfinished.set(due, rest.reason);
   }
-  const later = chores.filter(({ dueMs }) => now.wallMs < dueMs && dueMs <= DATE_MS_MAX);
-  return { ready, waiting, later };
+  return { ready, waiting, later, unfinished };
+}
+
+const hasSpace = ({ bytes }: Chore, { freeBytes }: MaintenanceState): boolean =>
+  spaceToRewrite(bytes) <= freeBytes;
+
+function planExpiry({ target, expiry, disabledBy, heldBy }: StoreState): Chore[] {
+  if (expiry === null || disabledBy !== null) return [];
+  return [{ kind: 'expire', target, ...expiry, waitsFor: heldBy }];
 }
 
 /**
@@ -143,46 +182,70 @@ function planFlush(memory: MemstoreState, { trigger }: PassContext): Chore {
   return { kind: 'flush', target, bytes, dueMs, waitsFor: null };
 }
 
-function planCompactions(store: StoreState, now: PassContext): Chore[] {
-  const { target, bytes, memory, merge, periodMs } = store;
+function planCompactions(store: StoreState, now: PassContext): Candidate[] {
+  const { target, bytes, memory, merge, periodMs, rest } = store;
   if (store.disabledBy !== null) return [];
+  const weigh = (chore: Chore, workMs: number): Candidate => ({
+    chore,
+    workMs,
+    rest: rest !== null && workMs > rest.workMsMax ? rest : undefined,
+  });
   const changedMs = memory === null ? Infinity : memory.oldestMs + periodMs;
   const flushedMs = memory === null ? Infinity : planFlush(memory, now).dueMs;
   const deadFromMs = Math.min(store.deadFromMs, changedMs, flushedMs);
   const dueMs = periodMs === 0 ? Infinity : Math.max(store.oldestMs + periodMs, deadFromMs);
-  const major: Chore = { kind: 'compact', target, bytes, dueMs, waitsFor: store.heldBy };
+  const major = weigh(
+    { kind: 'compact', target, bytes, dueMs, waitsFor: store.heldBy },
+    store.workMs,
+  );
   const majors = dueMs === Infinity ? [] : [major];
-  const isMajorNext = dueMs <= now.confirmedMs && bytes <= now.bytesMax && store.heldBy === null;
+  const isFree = store.heldBy === null && major.rest === undefined;
+  const isMajorNext = dueMs <= now.confirmedMs && store.workMs <= now.workMsMax && isFree;
   if (merge === null || isMajorNext) return majors;
   const isPiledUp =
     now.trigger === 'close' &&
     now.hasCommitted &&
-    merge.bytes <= now.bytesMax &&
+    merge.workMs <= now.workMsMax &&
     store.fileCount >= FILES_AT_CLOSE_MAX;
   const mergeMs = isPiledUp ? now.confirmedMs : merge.oldestMs + HOUR_MS;
-  return [...majors, { kind: 'merge', target, bytes: merge.bytes, dueMs: mergeMs, waitsFor: null }];
+  const minor: Chore = {
+    kind: 'merge',
+    target,
+    bytes: merge.bytes,
+    dueMs: mergeMs,
+    waitsFor: null,
+  };
+  return [...majors, weigh(minor, merge.workMs)];
 }
 
 /** Returns what a due chore has to wait for, or null. */
-export function findObstacle(
-  chore: Chore,
-  { failures, freeBytes }: Pick<MaintenanceState, 'failures' | 'freeBytes'>,
+function findObstacle(
+  { chore, workMs = 0, rest }: Candidate,
+  state: MaintenanceState,
   now: PassContext,
-  bytesLeft: number,
+  msLeft: number,
 ): string | null {
   const { kind, dueMs } = chore;
-  const commits = isCompaction(chore) || kind === 'flush' || kind === 'labels';
-  if (dueMs > (kind === 'history' ? now.historyMs : now.confirmedMs)) return FOR_CLOCK;
-  if (commits && !now.mayCommit) return FOR_CLOCK;
-  if (spaceFor(chore) > freeBytes) return `${spaceFor(chore)} bytes of spare disk space`;
+  const writes = isCompaction(chore) || kind === 'flush' || kind === 'labels';
+  const isByStoreTime = kind === 'history' || kind === 'expire';
+  if (dueMs > (isByStoreTime ? now.storeMs : now.confirmedMs)) return FOR_CLOCK;
+  if ((writes || kind === 'expire') && !now.mayCommit) return FOR_CLOCK;
+  // The sweep of labels writes rows, which only an open can do at another time than the clock's.
+  if (kind === 'labels' && now.trigger !== 'open' && now.confirmedMs < now.wallMs) return FOR_CLOCK;
+  if (kind === 'flush' && !hasSpace(chore, state)) return describeSpace(chore);
   if (now.trigger === 'request') return null;
-  const failure = failures.get(keyOf(chore));
+  // Only an attempt shows how much of a store survives, so a compaction tries again every hour.
+  if (rest !== undefined && isResting(rest, now.wallMs)) {
+    if (rest.reason === 'interrupted') return 'an hour after its interruption';
+    if (!hasSpace(chore, state)) return describeSpace(chore);
+  }
+  const failure = state.failures.get(keyOf(chore));
   // A cleanup is retried in every pass, because it may be what frees the disk.
-  if (commits && failure !== undefined && Math.abs(now.wallMs - failure.atMs) < HOUR_MS) {
+  if (writes && failure !== undefined && isResting(failure, now.wallMs)) {
     return `an hour after its failure: ${failure.message}`;
   }
   if (kind === 'compact' && now.isPeak && now.confirmedMs < dueMs + OVERDUE_MS) {
     return 'off-peak hours';
   }
-  return isCompaction(chore) && chore.bytes > bytesLeft ? FOR_LONG_RUN : null;
+  return workMs > msLeft ? FOR_LONG_RUN : null;
 }

@@ -6,6 +6,8 @@ import type { Region, Store, StoreFile } from '../../region/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import { MAJOR_PERIOD, configuredNumber } from '../background/compaction_rules.ts';
+import { sumBytes } from '../background/compaction_work.ts';
+import { expiryOf } from '../background/expired_files.ts';
 import type { RegionPlace } from '../background/flusher.ts';
 import type { Background, BackgroundDependencies } from '../background/scheduler.ts';
 import { DUE_FLAG, PART_FLAG } from '../state/store_files.ts';
@@ -84,18 +86,25 @@ function surveyFiles(
   const store = table.liveStore(region, family.id);
   const records = recordsOf(store?.files ?? []);
   if (store === null || records.length === 0) return null;
-  const merged = recordsOf(background.compactor.chooseMerge(place, now.bytesMax) ?? []);
+  const { compactor } = background;
+  const merged = compactor.chooseMerge(place, now.workMsMax) ?? [];
   const periodMs = periodOf(place);
   const isAutomatic = settings.autoCompact || now.trigger === 'request';
-  const switchedOff = isAutomatic ? null : 'autoCompact';
+  const switchedOff = compactor.isOn ? (isAutomatic ? null : 'autoCompact') : 'compaction_switch';
   return {
     target: `${table.name}/${region.encodedName}/${family.settings.name}`,
     ...measure(records),
+    workMs: compactor.estimateMs(place, store.files),
     fileCount: records.length,
     deadFromMs: records.length > 1 ? 0 : findDeadFromMs(records[0]!, place, periodMs),
     memory: store.memstoreCells > 0 ? memory : null,
     periodMs,
-    merge: merged.length === 0 ? null : measure(merged),
+    merge:
+      merged.length === 0
+        ? null
+        : { ...measure(recordsOf(merged)), workMs: compactor.estimateMs(place, merged) },
+    expiry: surveyExpiry(store, now),
+    rest: compactor.rests.of(place),
     disabledBy: table.settings.compactionEnabled
       ? switchedOff
       : `COMPACTION_ENABLED of ${table.name}`,
@@ -107,6 +116,14 @@ const measure = (records: readonly FileRecord[]): { bytes: number; oldestMs: num
   bytes: records.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
   oldestMs: records.reduce((ms, { addedTso }) => Math.min(ms, physicalMsOf(addedTso)), Infinity),
 });
+
+/** Describes the files that have expired, or else the first that will. */
+function surveyExpiry({ files, settings }: Store, now: PassContext): StoreState['expiry'] {
+  const dueMs = files.reduce((ms, file) => Math.min(ms, expiryOf(file, settings)), Infinity);
+  if (dueMs === Infinity) return null;
+  const expired = files.filter((file) => expiryOf(file, settings) <= Math.max(dueMs, now.storeMs));
+  return { bytes: sumBytes(expired), dueMs };
+}
 
 /** HBase: SortedCompactionPolicy#getNextMajorCompactTime. The region's name is a hash. */
 function periodOf({ table, region, family }: FilePlace): number {

@@ -49,10 +49,11 @@ import { IllegalArgumentException, shown } from '../../model/index.ts';
 import { FRESH_ORACLE, Oracle, inManifest } from '../../tso/index.ts';
 import { LogWriter, SEGMENT_HEADER_SIZE, recoverLog } from '../../wal/index.ts';
 import type { LogListener, LogOptions, RecoveredLog } from '../../wal/index.ts';
+import { listKilledFiles } from '../background/compaction_rests.ts';
 import { Catalog } from '../state/catalog.ts';
 import { prepareFolder } from './data_folder.ts';
 import { keepSettings, withKeptSettings } from './kept_settings.ts';
-import { withProgramOptions } from './program_options.ts';
+import { type Opener, withProgramOptions } from './program_options.ts';
 import { logRepair } from './repair_record.ts';
 import { recordedNames, sweepStoreFiles, sweepTmp } from './sweep.ts';
 import { fillReserve, probePath } from '../state/reserve.ts';
@@ -85,7 +86,7 @@ const MEMORY_ARCHIVE_BYTES = 32 * MEMORY_SEGMENT_BYTES;
 export async function openRegionServer(
   dir: string | undefined,
   options: OpenOptions = {},
-  isTool = false,
+  opener: Opener = 'program',
 ): Promise<RegionServer> {
   const checked = settingsOf(options);
   const logger = options.logger ?? SILENT;
@@ -96,8 +97,13 @@ export async function openRegionServer(
   const env = options.env ?? realEnv();
   const settings = settingsOf(options, env.memoryBytes);
   const work = (): Promise<RegionServer> =>
-    lockAndOpen(env, dir, settings, logger, isTool ? options : null);
+    lockAndOpen(env, dir, settings, logger, { opener, options });
   return settings.blockingSync ? quickly(env.fs, env.fs.absolute?.(dir) ?? dir, work) : work();
+}
+
+interface Caller {
+  readonly opener: Opener;
+  readonly options: OpenOptions;
 }
 
 async function lockAndOpen(
@@ -105,7 +111,7 @@ async function lockAndOpen(
   dir: string,
   settings: Settings,
   logger: Logger,
-  toolOptions: OpenOptions | null,
+  caller: Caller,
 ): Promise<RegionServer> {
   // Resolved once, so that a later chdir cannot move the store.
   const folder = env.fs.absolute?.(dir) ?? dir;
@@ -120,7 +126,7 @@ async function lockAndOpen(
       logger.warn({ err: takeover }, 'failed to copy the files of a displaced holder');
     }
     const locked = { env, dir: folder, settings, logger, lock, claim, takeover };
-    return await openFolder(locked, toolOptions);
+    return await openFolder(locked, caller);
   } catch (error) {
     await Promise.all([claim?.release(), lock.release()]);
     if (error instanceof CorruptionException || isUnreadable(error)) {
@@ -203,14 +209,14 @@ const logListener = (
 
 async function openFolder(
   locked: Omit<Opened, 'manifest' | 'startMs'>,
-  toolOptions: OpenOptions | null,
+  caller: Caller,
 ): Promise<RegionServer> {
   const startMs = locked.env.clock.monotonicMs();
   const firstEdits = [put('oracle', FRESH_ORACLE), ...locked.claim.firstEdits()];
   const manifest = await Manifest.open(locked.env, locked.dir, { firstEdits });
   try {
     const kept = withKeptSettings(locked.settings, manifest);
-    const settings = toolOptions === null ? kept : withProgramOptions(kept, toolOptions, manifest);
+    const settings = withProgramOptions(kept, caller.opener, caller.options, manifest);
     return await recover({ ...locked, settings, manifest, startMs });
   } catch (error) {
     await manifest.close();
@@ -237,6 +243,8 @@ async function recover(opened: Opened): Promise<RegionServer> {
   const engine: { current: RegionServer | null } = { current: null };
   if (!settings.salvage) await requireNamedFiles(env.fs, layout, manifest);
   const recordedBefore = recordedNames(manifest);
+  // A killed compaction leaves inputs or outputs behind. They are copies if no named file is missing.
+  if (!settings.salvage) for (const name of listKilledFiles(manifest)) recordedBefore.add(name);
   const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
   const catalog = new Catalog();
   await forgetUnsynced(manifest, logger);

@@ -33,8 +33,8 @@ export function recordedNames(manifest: Manifest): Set<string> {
 
 /**
  * Deals with the store files that the manifest does not name. One is deleted if it has no trailer,
- * so that it was never finished, or if it is in `recordedBefore`, so that this recovery gave it up
- * in favour of the log. Any other is set aside. Call it only before the first flush.
+ * so that it was never finished, or if it is in `recordedBefore`, so that the log or the other files
+ * of a compaction have its cells. Any other is set aside. Call it only before the first flush.
  */
 export async function sweepStoreFiles(
   { fs, layout, manifest, logger }: SweepDependencies,

@@ -1,141 +1,142 @@
 /**
- * The time by which automatic work deletes. A deletion cannot be taken back, so this time lags
- * behind a wall clock that may be briefly ahead. A wall time is confirmed in one of two ways:
- *
- * - The clock has kept pace with the monotonic clock for ten minutes.
- * - An earlier process saved it or committed at it, and this process was opened an hour later.
+ * The time of automatic work. Neither a deletion nor a TSO can be taken back, so this time lags
+ * behind a wall clock that may be briefly ahead. A time is confirmed once the clock has kept to it:
+ * for ten minutes in an open store, or for an hour since an earlier process saw it.
  *
  *     setting       value
- *     clock.seen    "SEEN CONFIRMED PAUSE" in milliseconds: the wall time and the confirmed time
- *                   at the save, and how long the store had been unused before that process
+ *     clock.seen    "SEEN CONFIRMED" in milliseconds: the wall time and the confirmed time at the
+ *                   save. Further numbers are ignored.
  */
 import type { Clock, Env } from '../../io/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
+import { JUMP_MS_MIN, STEADY_MS, physicalMsOf } from '../../tso/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import type { Logger } from '../logger.ts';
+import type { ReadPoint } from './read_point.ts';
 
 const SETTING = 'clock.seen';
-const STEADY_MS = 600_000;
 const HOUR_MS = 3_600_000;
-/** A smaller step counts as drift. */
-const JUMP_MS_MIN = 5000;
-const USUAL_PAUSE_MS: number = 36 * HOUR_MS;
-/** A pause up to this long is usual if the last one was similar, as for a monthly program. */
-const HABIT_MS_MAX: number = 32 * 24 * HOUR_MS;
-const PAUSE_GROWTH_MAX = 1.5;
 
 interface ClockDependencies {
   readonly env: Env;
   readonly oracle: Oracle;
   readonly manifest: Manifest;
+  readonly readPoint: ReadPoint;
   readonly logger: Logger;
+  readonly isInMemory: boolean;
 }
 
 export class ConfirmedClock {
-  readonly #oracle: Oracle;
+  readonly #deps: ClockDependencies;
   readonly #clock: Clock;
-  readonly #manifest: Manifest;
-  readonly #logger: Logger;
-  /** Offsets are a time minus the monotonic time. */
-  #lastOffsetMs: number;
-  #confirmedOffsetMs: number;
-  #steadySinceMs: number;
+  /** The wall time, the monotonic time and the confirmed time at open. */
+  readonly #opened: Readonly<Record<'wallMs' | 'monotonicMs' | 'confirmedMs', number>>;
   #seenMs: number;
-  readonly #openedMs: number;
-  readonly #pauseMs: number;
-  /** The offset at open, or when the clock was last steady. */
-  #baseOffsetMs: number;
-  readonly #isPauseUsual: boolean;
+  #workMs = 0;
+  /** The last commit, if only automatic work has committed since the open. */
+  #quietTso: bigint;
+  #hasWorked = false;
+  #isRequested = false;
 
-  /** `lastCommitMs` is null for a new store, which has nothing to lose by a wrong clock. */
-  constructor(deps: ClockDependencies, lastCommitMs: number | null) {
-    const { oracle, manifest } = deps;
-    const { clock } = deps.env;
-    this.#oracle = oracle;
-    this.#clock = clock;
-    this.#manifest = manifest;
-    this.#logger = deps.logger;
-    const nowMs = oracle.nowMs();
-    const saved = manifest.get('setting', SETTING)?.value.split(' ').map(Number) ?? [];
-    const [seenMs = 0, savedMs = 0, lastPauseMs = 0] = saved.every(Number.isFinite) ? saved : [];
-    const ifOld = (ms: number): number => (ms + HOUR_MS <= nowMs ? ms : 0);
-    const confirmedMs =
-      lastCommitMs === null
-        ? nowMs
-        : Math.max(savedMs <= nowMs ? savedMs : 0, ifOld(seenMs), ifOld(lastCommitMs));
+  constructor(deps: ClockDependencies) {
+    this.#deps = deps;
+    this.#clock = deps.env.clock;
+    this.#quietTso = deps.readPoint.appliedTso;
+    const wallMs = deps.oracle.nowMs();
+    const saved = deps.manifest.get('setting', SETTING)?.value.split(' ').map(Number) ?? [];
+    const [seenMs = 0, savedMs = 0] = saved.every(Number.isFinite) ? saved : [];
+    const earlierMs = latestUpTo([seenMs, physicalMsOf(this.#quietTso)], wallMs - HOUR_MS);
+    // A new store has nothing to lose by a wrong clock.
+    const isNew = deps.isInMemory || this.#quietTso === 0n;
+    const confirmedMs = isNew ? wallMs : latestUpTo([savedMs, earlierMs], wallMs);
+    this.#opened = { wallMs, monotonicMs: this.#clock.monotonicMs(), confirmedMs };
     this.#seenMs = seenMs;
-    this.#openedMs = nowMs;
-    this.#steadySinceMs = clock.monotonicMs();
-    this.#baseOffsetMs = this.#lastOffsetMs = nowMs - this.#steadySinceMs;
-    this.#confirmedOffsetMs = confirmedMs - this.#steadySinceMs;
-    this.#pauseMs = nowMs - Math.max(confirmedMs, lastCommitMs ?? 0);
-    const habitMs =
-      ifOld(seenMs) === 0 ? 0 : Math.min(PAUSE_GROWTH_MAX * lastPauseMs, HABIT_MS_MAX);
-    this.#isPauseUsual = this.#pauseMs <= Math.max(USUAL_PAUSE_MS, habitMs);
-  }
-
-  /** Returns the latest confirmed time. It is never after the wall clock. */
-  confirmedMs(): number {
-    const wallMs = this.#oracle.nowMs();
-    const monotonicMs = this.#clock.monotonicMs();
-    const offsetMs = wallMs - monotonicMs;
-    if (offsetMs > this.#lastOffsetMs + JUMP_MS_MIN) this.#steadySinceMs = monotonicMs;
-    this.#lastOffsetMs = offsetMs;
-    if (monotonicMs - this.#steadySinceMs >= STEADY_MS) {
-      this.#confirmedOffsetMs = offsetMs;
-      this.#baseOffsetMs = offsetMs;
-    }
-    return this.#isConfirmed() ? wallMs : Math.floor(monotonicMs + this.#confirmedOffsetMs);
   }
 
   /**
-   * As `confirmedMs`, for a short retention: the ten minutes and the hour that confirm a time are
-   * each capped at `waitMs`. `seenMs` are further wall times that earlier processes saw.
+   * Returns the latest confirmed time, by which automatic work deletes. It is never after the wall
+   * clock. `waitMs` shortens both waits for a short retention, and `seenMs` are further times that
+   * earlier processes saw.
    */
-  confirmedWithin(waitMs: number, seenMs: readonly number[]): number {
-    const confirmedMs = this.confirmedMs();
-    const wallMs = this.#oracle.nowMs();
-    if (this.#clock.monotonicMs() - this.#steadySinceMs >= waitMs) return wallMs;
-    const latestMs = Math.min(this.#openedMs, wallMs) - Math.min(waitMs, HOUR_MS);
-    return seenMs.reduce((a, b) => (b <= latestMs ? Math.max(a, b) : a), confirmedMs);
+  confirmedMs(waitMs: number = HOUR_MS, seenMs: readonly number[] = []): number {
+    const { wallMs, monotonicMs, confirmedMs } = this.#opened;
+    const steadyMs = this.#deps.oracle.steadyMs(waitMs);
+    const uptimeMs = Math.floor(this.#clock.monotonicMs() - monotonicMs);
+    const isSteady = uptimeMs >= Math.min(waitMs, STEADY_MS);
+    if (isSteady || steadyMs <= confirmedMs + uptimeMs + JUMP_MS_MIN) return steadyMs;
+    const latestMs = Math.min(wallMs, steadyMs) - Math.min(waitMs, HOUR_MS);
+    return Math.max(confirmedMs + uptimeMs, latestUpTo(seenMs, latestMs));
   }
 
   /**
-   * Returns why the wall clock may be ahead, or null: a recent `start` of the process, one after
-   * an unusually long `pause` of the store, or a `jump` while it is open. A commit could then take
-   * a TSO from the future, and the store would refuse writes once the clock is corrected.
+   * Returns the time at which automatic work expires cells and commits. It is the confirmed time, or
+   * that of the last commit or request, and never after the read clock.
    */
-  doubt(): 'start' | 'pause' | 'jump' | null {
-    this.confirmedMs();
-    if (this.#isConfirmed()) return null;
-    if (this.#lastOffsetMs > this.#baseOffsetMs + JUMP_MS_MIN) return 'jump';
-    return this.#isPauseUsual ? 'start' : 'pause';
+  workMs(): number {
+    const { oracle, readPoint } = this.#deps;
+    // A process that has written has already committed its clock, apart from a later jump.
+    const confirmedMs = this.hasWritten ? oracle.steadyMs() : this.confirmedMs();
+    const isConfirmed = confirmedMs + JUMP_MS_MIN >= oracle.nowMs();
+    const knownMs = Math.max(this.#workMs, confirmedMs, physicalMsOf(readPoint.appliedTso));
+    oracle.follow();
+    return (this.#workMs = Math.min(oracle.physicalMs, isConfirmed ? Infinity : knownMs));
+  }
+
+  /** Advances `workMs` to `ms`, by default to the clock, for work that a user has requested. */
+  trust(ms: number = Infinity): void {
+    const { oracle } = this.#deps;
+    this.#isRequested = true;
+    oracle.follow();
+    this.#workMs = Math.max(this.#workMs, Math.min(ms, oracle.physicalMs));
+  }
+
+  /** Takes the TSO of automatic work with `takeTso`, at `workMs`, and returns it. */
+  takeTso(takeTso: () => bigint): bigint {
+    const { hasWritten } = this;
+    const tso = this.#deps.oracle.stepAt(this.workMs(), takeTso);
+    if (!hasWritten) this.#quietTso = tso;
+    this.#hasWorked = true;
+    return tso;
+  }
+
+  /** As `takeTso`, for the ordinary commits of `work`. No other call may run meanwhile. */
+  async runAtWorkTime(work: () => Promise<void>): Promise<void> {
+    await this.#deps.oracle.runAt(this.workMs(), work);
+    this.#quietTso = this.#deps.readPoint.appliedTso;
+  }
+
+  /** Whether anything but automatic work has committed since the open. */
+  get hasWritten(): boolean {
+    return this.#deps.readPoint.appliedTso > this.#quietTso;
+  }
+
+  /** Whether only automatic work has run, so that any flush or compaction follows from it. */
+  get isUnattended(): boolean {
+    return this.#hasWorked && !this.#isRequested && !this.hasWritten;
   }
 
   /** Whether the saved time is from a clock that has been set back since. */
   get isSavedAhead(): boolean {
-    return this.#seenMs > this.#oracle.nowMs();
+    return this.#seenMs > this.#deps.oracle.nowMs();
   }
 
   /**
-   * Saves the wall time for a later process to confirm, at most once an hour. Call it when work
-   * waits for a confirmed time. A failure is logged, not thrown.
+   * Saves the time for a later process to confirm, at most once an hour. Call it when work waits
+   * for a confirmed time. A failure is logged, not thrown.
    */
   async save(): Promise<void> {
-    const wallMs = this.#oracle.nowMs();
-    const isNeeded = wallMs >= this.#seenMs + HOUR_MS && this.confirmedMs() < wallMs;
-    if (!(isNeeded || this.isSavedAhead) || this.doubt() === 'jump') return;
+    const { oracle, manifest, logger } = this.#deps;
+    const steadyMs = oracle.steadyMs();
+    const isNeeded = steadyMs >= this.#seenMs + HOUR_MS && this.confirmedMs() < steadyMs;
+    if (!isNeeded && !this.isSavedAhead) return;
     // The last saved time may have become an hour old since the open.
     const confirmedMs = Math.max(this.confirmedMs(), isNeeded ? this.#seenMs : 0);
-    this.#seenMs = wallMs;
-    await this.#manifest
-      .saveSetting(SETTING, `${wallMs} ${confirmedMs} ${this.#pauseMs}`)
-      .catch((err: unknown) =>
-        this.#logger.warn({ err }, 'failed to save the time for maintenance'),
-      );
-  }
-
-  #isConfirmed(): boolean {
-    return this.#lastOffsetMs <= this.#confirmedOffsetMs + JUMP_MS_MIN;
+    this.#seenMs = steadyMs;
+    await manifest
+      .saveSetting(SETTING, `${steadyMs} ${confirmedMs}`)
+      .catch((err: unknown) => logger.warn({ err }, 'failed to save the time for maintenance'));
   }
 }
+
+const latestUpTo = (times: readonly number[], limitMs: number): number =>
+  times.reduce((latest, ms) => (ms <= limitMs ? Math.max(latest, ms) : latest), 0);

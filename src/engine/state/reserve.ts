@@ -24,6 +24,9 @@ export async function fillReserve(fs: FileSystem, layout: DataLayout): Promise<v
 
 /** Returns whether the disk, or the quota, has next to no space left. */
 export async function isDiskFull(fs: FileSystem, layout: DataLayout): Promise<boolean> {
+  // With so little space, the probe itself would make the writes beside it fail.
+  const freeBytes = (await fs.freeBytes?.(layout.dir).catch(() => null)) ?? Infinity;
+  if (freeBytes > 0 && freeBytes < 2 * PROBE_BYTES) return freeBytes < PROBE_BYTES;
   const probe = probePath(layout);
   const failure = await extend(fs, layout, probe, PROBE_BYTES);
   await fs.remove(probe);

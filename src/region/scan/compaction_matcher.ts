@@ -92,6 +92,7 @@ export class CompactionMatcher {
     if (this.#newVersions !== null && this.#spec.kind !== 'major') return true;
     this.#enter(cell);
     if (this.#dropsColumn) {
+      if (this.#sparesMarker(cell)) return true;
       // NEW_VERSION_BEHAVIOR counts versions in write order, so a cell above the read point may be
       // live although earlier writes have filled VERSIONS.
       return this.#newVersions !== null && this.#isAboveReadPoint(cell);
@@ -125,10 +126,7 @@ export class CompactionMatcher {
       // With KEEP_DELETED_CELLS, only VERSIONS and TTL drop cells, so the marker is not tracked.
       if (!this.#keepsDeleted(isExpired)) this.#remember(cell, type, high, low);
       if (this.#spec.kind !== 'major' || this.#isTooYoung(high, low)) return true;
-      if (cell.writeHigh >= (this.#spec.keptMarkersHigh ?? Infinity)) {
-        this.outlook.hasMarkers = true;
-        return true;
-      }
+      if (this.#sparesMarker(cell)) return true;
       if (!this.#keepsDeleted(isExpired)) return false;
       if (this.#isBeforePuts(high, low)) return this.#dropColumn(cell);
     }
@@ -136,6 +134,15 @@ export class CompactionMatcher {
     return this.#newVersions === null
       ? this.#counts(cell, type, high, low, isExpired)
       : this.#countsNew(cell, type, isExpired);
+  }
+
+  /** Returns whether the cell is a marker that `keptMarkersHigh` spares, and that has not expired. */
+  #sparesMarker({ block, timestampAt, writeHigh }: CellView): boolean {
+    if (writeHigh < (this.#spec.keptMarkersHigh ?? Infinity)) return false;
+    if (block[timestampAt + TIMESTAMP_SIZE] === TYPE_PUT) return false;
+    const isExpired = this.#isExpired(u32(block, timestampAt), u32(block, timestampAt + 4));
+    if (isExpired && this.#minVersions <= 0) return false;
+    return (this.outlook.hasMarkers = true);
   }
 
   #enter(cell: CellView): void {

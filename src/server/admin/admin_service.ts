@@ -106,7 +106,7 @@ function regionHandlers(cluster: Cluster): AdminHandlers {
       const { table, region } = place;
       if (family !== undefined) table.familyIndex(family);
       const flushed = region.memstoreCells > 0;
-      await engine.track(() => engine.background.flusher.flush(table, region));
+      await engine.track(() => engine.background.flushRegion(table, region));
       return { lastFlushMs, flushed, wroteMarker: false };
     },
     CompactRegion: ({ region, major: isMajor = false, family = '' }) => {
@@ -115,18 +115,18 @@ function regionHandlers(cluster: Cluster): AdminHandlers {
       if (table === undefined) return {};
       if (family !== '') table.familyIndex(family);
       const { background } = engine;
-      const compaction = engine.track(() =>
+      engine.checkOpen();
+      const compaction =
         place === null
-          ? background.compactTable(table, isMajor)
-          : background.compactor.compact(table, place.region, isMajor),
-      );
+          ? background.compactTable(table, isMajor, 'client')
+          : background.compactor.compact(table, place.region, isMajor, 'client');
       const work = shown(engine, compaction);
       states.begin(place?.region ?? table, isMajor, work, (error) =>
         engine.logger.warn({ err: error, table: table.name }, 'a requested compaction failed'),
       );
       return {};
     },
-    CompactionSwitch: ({ value = true }) => ({ value: cluster.switches.turn('compaction', value) }),
+    CompactionSwitch: ({ value = true }) => ({ value: engine.background.turnCompactions(value) }),
     ClearRegionBlockCache: () => ({
       stats: { evictedBlocks: 0, evictedBytes: 0, maxBytes: engine.settings.blockCacheBytes },
     }),

@@ -6,8 +6,7 @@ export type SwitchName =
   | 'snapshotCleanup'
   | 'rpcThrottle'
   | 'exceedThrottle'
-  | 'replicationPeerModification'
-  | 'compaction';
+  | 'replicationPeerModification';
 
 const OFF_AT_FIRST: ReadonlySet<SwitchName> = new Set(['exceedThrottle']);
 

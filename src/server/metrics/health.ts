@@ -1,7 +1,8 @@
 /** Judges a store's health. `/health`, `/api/status` and the metrics all report this one judgement. */
 import { StoreConnection } from '../../embedded/index.ts';
 import { listStalls } from '../../migration/index.ts';
-import type { Connection, StoreStatus } from '../../model/index.ts';
+import { FOR_SPACE } from '../../model/index.ts';
+import type { Chore, Connection, StoreStatus } from '../../model/index.ts';
 
 export interface Health {
   /** `read-only`: writes are refused until an operator acts. `degraded`: it serves, with problems. */
@@ -26,6 +27,7 @@ export function judgeHealth(connection: Connection, status: StoreStatus): Health
     isTemporary ? refusal : null,
     logFailure === undefined ? null : `the WAL cannot grow: ${logFailure}`,
     flushFailure === undefined ? null : `flushes fail: ${flushFailure}`,
+    describeShortage(status.chores ?? []),
     transactions?.damage,
     ...(store === null ? [] : listStalls(store).map(({ message }) => message)),
     ...damagedFiles.slice(0, DAMAGED_FILES_SHOWN_MAX).map((text) => `damaged store file: ${text}`),
@@ -35,4 +37,11 @@ export function judgeHealth(connection: Connection, status: StoreStatus): Health
   ].filter((problem) => typeof problem === 'string');
   if (stopped !== null) return { status: 'read-only', problems };
   return { status: problems.length === 0 ? 'ok' : 'degraded', problems };
+}
+
+function describeShortage(chores: readonly Chore[]): string | null {
+  const [first, ...others] = chores.filter(({ waitsFor }) => waitsFor?.endsWith(FOR_SPACE));
+  if (first === undefined) return null;
+  const more = others.length === 0 ? '' : `, and ${others.length} more chores wait for space`;
+  return `the chore ${first.kind} ${first.target} waits for ${first.waitsFor}${more}`;
 }

@@ -86,8 +86,8 @@ export class Ledger {
     for (const { tableId, tso } of floorsPut(event.edits)) this.#playFloor(event, tableId, tso);
     for (const record of filesPut(event.edits))
       this.files.set(record.id, this.#fileOf(record, event, turn));
-    for (const [key, held] of before) this.#playGroup(key, held, turn);
-    for (const facts of event.rewrites) this.#checkRewrite(facts);
+    const waived = [...before].flatMap(([key, held]) => this.#playGroup(key, held, event, turn));
+    for (const facts of event.rewrites) this.#checkRewrite(facts, waived);
     this.#checkFlushed(event);
     this.#playSnapshots(event);
   }
@@ -263,7 +263,8 @@ export class Ledger {
     return { live, history, merged };
   }
 
-  #playGroup(key: string, before: Held, turn: number): void {
+  /** Returns the cells that were dropped without history. */
+  #playGroup(key: string, before: Held, event: FileEvent, turn: number): ModelCell[] {
     const after = this.#heldOf(key);
     const [tableId, familyId] = key.split('/').map(Number) as [number, number];
     const table = this.model.tables.get(tableId)!;
@@ -289,10 +290,18 @@ export class Ledger {
       cell.dropTurn = turn;
       this.counts.dropped++;
     }
+    // A faulty disk may be short of space. The commit that gives up cells must raise the floor.
+    const raised = floorsPut(event.edits).find((floor) => floor.tableId === tableId);
+    const waived: ModelCell[] = [];
     for (const cell of before.live) {
       if (after.live.has(cell) || after.history.has(cell)) continue;
       if (isGone) continue;
-      this.fail(`${cellText(cell)} of ${table.name} is in no file any more, nor in the history`);
+      if (raised === undefined || event.floorMax !== null) {
+        this.fail(`${cellText(cell)} of ${table.name} is in no file any more, nor in the history`);
+      }
+      cell.dropTso = raised.tso;
+      cell.dropTurn = turn;
+      waived.push(cell);
     }
     const floor = this.floorOf(tableId);
     for (const [cell, drop] of before.history) {
@@ -304,11 +313,12 @@ export class Ledger {
         );
       }
     }
+    return waived;
   }
 
   // ---- Rules -------------------------------------------------------------------------------------------------------
 
-  #checkRewrite(facts: RewriteFacts): void {
+  #checkRewrite(facts: RewriteFacts, waived: readonly ModelCell[]): void {
     const { input, path, historyPath } = facts;
     const cellsAt = (wanted: string | null): readonly ModelCell[] => {
       for (const { record, cells } of this.files.values()) {
@@ -324,10 +334,11 @@ export class Ledger {
     const fault = faultOf({
       settings: input.settings,
       isMajor,
-      isAsked: input.kind === 'major',
+      // A chore keeps the markers of the last week, and no run is that old.
+      isAsked: input.kind === 'major' && (input.keptMarkersHigh ?? Infinity) === Infinity,
       nowMs: input.nowMs,
       kept: cellsAt(path),
-      dropped: cellsAt(historyPath),
+      dropped: historyPath === null ? waived : cellsAt(historyPath),
     });
     if (fault !== null) this.fail(`${input.kind} of ${path}: ${fault}`);
   }

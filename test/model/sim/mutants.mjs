@@ -147,7 +147,7 @@ export const MUTANTS = [
   },
   {
     name: 'every compaction drops markers',
-    file: 'src/engine/background/compactor.ts',
+    file: 'src/engine/background/compaction.ts',
     from: "kind: isAll && !isMemoryOlder(store, chosen) ? 'major' : 'minor',",
     to: "kind: 'major',",
   },
@@ -159,9 +159,9 @@ export const MUTANTS = [
   },
   {
     name: 'a compaction judges TTL by a time to come',
-    file: 'src/engine/background/compactor.ts',
-    from: 'readLow: NEWEST, nowMs: nowMs(),',
-    to: 'readLow: NEWEST, nowMs: nowMs() + 5000,',
+    file: 'src/engine/background/compaction.ts',
+    from: 'readLow: NEWEST, nowMs,',
+    to: 'readLow: NEWEST, nowMs: nowMs + 5000,',
   },
   {
     name: 'a drop is dated too late',

@@ -135,12 +135,14 @@ describe('a periodic compaction', () => {
     expect(db.status().counters['compactions']).toBe(1);
   });
 
-  test('waits for disk space', async () => {
+  test('waits for disk space if a pin needs its history', async () => {
     const { machine, db } = await setUp(daily);
+    const pin = await db.snapshot({ name: 'audit' });
     machine.disk.capacityBytes = machine.disk.usedBytes + 20_000;
     await machine.elapse(2 * DAY);
     expect(waitsOf(db)).toMatch(/disk space/);
     machine.disk.capacityBytes = Infinity;
+    await pin.release();
     await machine.elapse(3 * HOUR);
     expect(await cellsOf(db)).toBe(10);
   });
