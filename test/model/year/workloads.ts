@@ -1,10 +1,13 @@
 /** Applications whose live data stays the same size, each with a model of its rows. */
+import { createHash } from 'node:crypto';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { SeededRandom } from '../../../src/io/index.ts';
 
 export const DAY = 86_400_000;
 const ROWS = 8;
 const VALUE_BYTES = 2000;
+/** The larger workloads have several regions. */
+const REGION_BYTES = 96 * 1024;
 /** No TTL ends near a daily check, because the store's time may lead the clock after a kill. */
 const lasting = (days: number) => days * DAY + DAY / 2;
 
@@ -14,17 +17,27 @@ export type Model = Map<string, Map<string, { value: string; untilMs: number }>>
 export interface Day {
   readonly db: StoreConnection;
   readonly model: Model;
+  /** The rows of `t` that were deleted, with the times, since the last compaction that writes caused. */
+  readonly deleted: Map<string, number>;
   readonly random: SeededRandom;
   /** Counts the days with work. */
   readonly n: number;
   readonly nowMs: number;
 }
 
-const keys = (prefix: unknown) => Array.from({ length: ROWS }, (_, i) => `${String(prefix)}-${i}`);
+/** Keys are spread evenly, because regions that have become empty are not merged. */
+const keys = (prefix: unknown) =>
+  Array.from({ length: ROWS }, (_, i) =>
+    createHash('md5')
+      .update(`${String(prefix)}-${i}`)
+      .digest('hex'),
+  );
 
 async function create({ db, model }: Day, name: string, family: object = {}) {
   if (model.has(name)) return;
-  await db.admin.createTable({ name, families: [{ name: 'f', ...family }] });
+  const configuration = { 'hbase.table.sanity.checks': 'false' };
+  const families = [{ name: 'f', ...family }];
+  await db.admin.createTable({ name, families, MAX_FILESIZE: REGION_BYTES, configuration });
   model.set(name, new Map());
 }
 
@@ -39,6 +52,18 @@ const putAll = (day: Day, table: string, rows: string[], ttl?: number, options =
     rows.map((row) => day.db.table(table).put(row, newValues(day, table, row, ttl), options)),
   );
 
+/** The most days of rows that each workload has alive. Labels add a week of copies of theirs. */
+const LIVE_DAYS: Record<string, number> = {
+  sessions: 5,
+  queue: 11,
+  series: 10,
+  rewrites: 3,
+  rotation: 7,
+  labels: 8,
+  silence: 5,
+};
+export const liveBytesOf = (workload: string) => LIVE_DAYS[workload]! * ROWS * VALUE_BYTES;
+
 export const WORKLOADS: Record<string, (day: Day) => Promise<unknown>> = {
   async sessions(day) {
     await create(day, 't');
@@ -50,6 +75,13 @@ export const WORKLOADS: Record<string, (day: Day) => Promise<unknown>> = {
     await putAll(day, 't', keys(day.n));
     const done = keys(day.n - 10).filter((row) => day.model.get('t')!.delete(row));
     await Promise.all(done.map((row) => day.db.table('t').delete(row)));
+    for (const row of done) day.deleted.set(row, day.nowMs);
+    // A retry delivers a put again, days after its row's delete.
+    for (const [row, deletedMs] of day.deleted) {
+      if (day.nowMs - deletedMs >= 7 * DAY) day.deleted.delete(row);
+      else if (day.random.int(20) === 0)
+        await day.db.table('t').put(row, { 'f:q': 'late' }, { ts: deletedMs - DAY });
+    }
   },
   async series(day) {
     await create(day, 't', { ttl: lasting(9) / 1000 });

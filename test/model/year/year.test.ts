@@ -2,7 +2,8 @@
  * A year of a store that nobody looks after, and four quiet weeks. A seed picks the workload and the
  * life of the process. `CELLAR_YEARS=N` runs N fresh seeds, or those from `CELLAR_SEED` on.
  *
- * The data is small, so WAL segments and the allowance for them are scaled down with it.
+ * The data is small, so the WAL segments, the regions, the speed of compactions and the disk are
+ * scaled down with it. The owner runs `maintain` after a warning, at most once a week.
  */
 import { randomInt } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
@@ -14,13 +15,20 @@ import { SILENT } from '../../../src/engine/index.ts';
 import { SeededRandom } from '../../../src/io/index.ts';
 import type { FileSystem } from '../../../src/io/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import { DAY, WORKLOADS } from './workloads.ts';
+import { SlowCore } from './slow_core.ts';
+import { DAY, WORKLOADS, liveBytesOf } from './workloads.ts';
 import type { Model } from './workloads.ts';
 
 const LIVES = ['one process', 'short runs', 'kills'];
 const SEGMENT_BYTES = 64 * 1024;
 /** One segment, and the manifest with its copy, which are rewritten after 64 KiB of edits. */
 const ALLOWANCE_BYTES = SEGMENT_BYTES + 2 * 72 * 1024;
+/** The store expects this speed of compactions. The machine has between half and twice of it. */
+const BYTES_PER_SECOND = 32 * 1024;
+const OPEN_MS_MAX = 500;
+const CLOSE_MS_MAX = 5000;
+/** A run is killed when its compactions have had this long. */
+const KILLED_AFTER_MS = 1500;
 const HEAP_GROWTH_MAX = 2 * 2 ** 20;
 
 setFlagsFromString('--expose-gc');
@@ -31,46 +39,121 @@ class Year {
   readonly model: Model = new Map();
   readonly random: SeededRandom;
   readonly problems: string[] = [];
+  readonly deleted = new Map<string, number>();
+  /** The rows of `t` as its daily raw exports give them, by the newest cell. */
+  readonly exported = new Map<string, { ts: bigint; isDeleted: boolean }>();
   readonly life: string;
+  readonly liveBytes: number;
+  readonly speed: number;
   db!: StoreConnection;
+  core!: SlowCore;
   /** Stands for the time of the last open. */
   openOperations = 0;
+  exportedMs = 0;
+  maintainedMs = 0;
+  isWarned = false;
 
-  constructor(seed: number, life: string) {
+  constructor(seed: number, workload: string, life: string) {
     this.machine = new TestMachine({ seed, now: Date.UTC(2030, 0, 1) });
     this.random = new SeededRandom(seed);
     this.life = life;
+    this.liveBytes = liveBytesOf(workload);
+    this.speed = BYTES_PER_SECOND * 2 ** (2 * this.random.float() - 1);
   }
 
   async open() {
     const { env, disk } = this.machine;
+    const core = (this.core = new SlowCore(env, this.speed));
     const note = ({ err }: { err?: Error }, text: string) => {
+      if (text.includes("run 'cellar maintain'")) this.isWarned = true;
       if (env === this.machine.env && err !== undefined)
         this.problems.push(`${text}: ${err.stack}`);
     };
-    this.openOperations = 0;
-    disk.failWhen = () => (this.openOperations++, null);
+    disk.failWhen = () => (core.operations++, null);
     this.db = await open('/data', {
-      env: { ...env, random: this.random.fork() },
+      env: { ...core.env, random: this.random.fork() },
       logSegmentBytes: SEGMENT_BYTES,
+      compactionBytesPerSecond: BYTES_PER_SECOND,
+      tableDefaults: { 'hbase.regionserver.optionalcacheflushinterval': `${2 * DAY}` },
       logger: { ...SILENT, warn: note, error: note },
     });
-    disk.failWhen = null;
+    this.openOperations = core.operations;
+    if (core.busyMs > OPEN_MS_MAX) this.problems.push(`an open took ${core.busyMs} ms`);
+  }
+
+  async close() {
+    const before = this.core.busyMs;
+    await this.db.close();
+    const tookMs = this.core.busyMs - before;
+    if (tookMs > CLOSE_MS_MAX) this.problems.push(`a close took ${tookMs} ms`);
+  }
+
+  /** Gives the store files three times the live data, and the WAL and the manifest space to grow. */
+  async sizeDisk() {
+    const { disk, env } = this.machine;
+    const { bytes } = await measureFolder(env.fs, '/data/data');
+    disk.capacityBytes =
+      3 * this.liveBytes + (disk.usedBytes - bytes) + SEGMENT_BYTES + ALLOWANCE_BYTES;
+  }
+
+  /** A flush by the program may cause a compaction, which purges markers as in HBase. */
+  async flush() {
+    await this.exportRaw();
+    this.deleted.clear();
+    await this.db.admin.flush();
+  }
+
+  /** Reads the cells since the last export, with their markers, as a raw export does. */
+  async exportRaw() {
+    if (this.deleted.size + this.exported.size === 0) return;
+    const timeRange = { min: this.exportedMs };
+    this.exportedMs = this.machine.clock.nowMs();
+    for await (const { row, cells } of this.db.table('t').scan({ raw: true, timeRange })) {
+      const key = Buffer.from(row).toString();
+      for (const { ts, type } of cells) {
+        if (BigInt(ts) <= (this.exported.get(key)?.ts ?? 0n)) continue;
+        this.exported.set(key, { ts: BigInt(ts), isDeleted: type !== 'Put' });
+      }
+    }
+    const rows = this.model.get('t')!;
+    const stale: string[] = [];
+    for (const [key, { ts, isDeleted }] of this.exported) {
+      if (!isDeleted && !rows.has(key)) stale.push(key);
+      if (isDeleted && ts < this.exportedMs - 8 * DAY) this.exported.delete(key);
+    }
+    if (stale.length > 0) this.problems.push(`the raw exports lack the deletes of ${stale.join()}`);
   }
 
   async nextDay() {
-    const { machine, life } = this;
+    await this.passNight();
+    await this.sizeDisk();
+    const nowMs = this.machine.clock.nowMs();
+    if (this.isWarned && nowMs >= this.maintainedMs + 7 * DAY) {
+      await this.db.admin.maintain();
+      this.maintainedMs = nowMs;
+      this.isWarned = false;
+    }
+    await this.exportRaw();
+    const short = this.db.status().chores!.filter(({ waitsFor }) => waitsFor?.includes('space'));
+    if (short.length > 0) this.problems.push(`${short[0]!.kind} waits for disk space`);
+  }
+
+  async passNight() {
+    const { machine, life, core } = this;
     if (life === 'one process') {
       for (let part = 0; part < 4; part++) {
+        await core.runFor(Infinity);
         machine.clock.advance(DAY / 4);
         await machine.elapse(0);
       }
-      return;
+      return core.runFor(Infinity);
     }
     if (life === 'kills' && this.random.int(8) > 0) {
+      await core.runFor(KILLED_AFTER_MS);
+      core.kill();
       await (this.random.int(4) === 0 ? machine.crash({ keepUnsynced: 0.5 }) : machine.kill());
       await this.db.close().catch(() => undefined); // It only stops the dead store's timers.
-    } else await this.db.close();
+    } else await this.close();
     machine.clock.advance(DAY);
     await this.open();
   }
@@ -102,7 +185,7 @@ class Year {
     ] as const;
     return {
       bytes: this.machine.disk.usedBytes,
-      entries: await countEntries(this.machine.env.fs, '/data'),
+      entries: (await measureFolder(this.machine.env.fs, '/data')).entries,
       records: kinds.reduce((sum, kind) => sum + manifest.size(kind), 0),
       labels: (await this.db.transactions.list()).length,
       replayed: recovery.commits,
@@ -111,11 +194,16 @@ class Year {
   }
 }
 
-async function countEntries(fs: FileSystem, path: string): Promise<number> {
-  if ((await fs.stat(path))?.isDirectory !== true) return 1;
-  let count = 1;
-  for (const name of await fs.list(path)) count += await countEntries(fs, `${path}/${name}`);
-  return count;
+async function measureFolder(fs: FileSystem, path: string) {
+  const stat = await fs.stat(path);
+  if (stat?.isDirectory !== true) return { entries: 1, bytes: stat?.sizeBytes ?? 0 };
+  const sum = { entries: 1, bytes: 0 };
+  for (const name of await fs.list(path)) {
+    const { entries, bytes } = await measureFolder(fs, `${path}/${name}`);
+    sum.entries += entries;
+    sum.bytes += bytes;
+  }
+  return sum;
 }
 
 /** Returns the size of a new store's folder with the model's rows. */
@@ -147,7 +235,7 @@ const cases = Array.from({ length: Number(years ?? names.length) }, (_, i) => fi
 );
 
 test.each(cases)('seed %i: a year of %s, with %s', async (seed, workload, life) => {
-  const year = new Year(seed, life);
+  const year = new Year(seed, workload, life);
   const { machine, model, random } = year;
   const samples: Record<string, number>[] = [];
   let heapBytes = 0;
@@ -157,11 +245,12 @@ test.each(cases)('seed %i: a year of %s, with %s', async (seed, workload, life) 
       await WORKLOADS[workload]!({
         db: year.db,
         model,
+        deleted: year.deleted,
         random,
         n: n++,
         nowMs: machine.clock.nowMs(),
       });
-      if (workload !== 'silence' && random.int(10) === 0) await year.db.admin.flush();
+      if (workload !== 'silence' && random.int(10) === 0) await year.flush();
     }
     await year.nextDay();
     await year.checkRows();
