@@ -87,6 +87,13 @@ export class OperationList {
     return new WatchedPromise(reported, this.#onRejection);
   }
 
+  /** Runs `first` after `wait`, and the operations after that. Neither may fail. Call it on an empty list. */
+  delayUntil(wait: Promise<void>, first: () => void): void {
+    const running = wait.then(first);
+    this.#allRun = this.#writesRun = running;
+    this.#count(running);
+  }
+
   /** Adds a write that has no promise. If it must wait and then throws, the attempt fails. */
   addBlind(write: () => void): void {
     if (this.#allRun === null) return write();

@@ -51,15 +51,24 @@ export class Attempt {
   #throttle: Promise<void> | null = null;
 
   constructor(engine: RegionServer, request: TransactRequest, defaultDurability: number) {
-    const { readPoint, reads, pins } = engine;
     this.#engine = engine;
     this.#request = request;
     this.#defaultDurability = defaultDurability;
-    const nowMs = reads.clock.followedMs();
-    const { appliedHigh: high, appliedLow: low, appliedTso: tso } = readPoint;
-    const memory = new TransactMemory(engine);
-    this.#snapshot = { engine, tso, moment: { high, low, nowMs }, memory };
-    this.#hold = pins.hold(tso, 'a transaction');
+    const { tso, moment } = presentOf(engine);
+    this.#snapshot = { engine, tso, moment, memory: new TransactMemory(engine) };
+    this.#hold = engine.pins.hold(tso, 'a transaction');
+  }
+
+  /**
+   * Delays the snapshot and the operations until `start`. The work still begins within its call,
+   * since it may use variables that its caller changes next. Call this before `run`.
+   */
+  startAfter(start: Promise<void>): void {
+    this.#operations.delayUntil(start, () => {
+      // The hold on the earlier snapshot covers this one too.
+      Object.assign(this.#snapshot, presentOf(this.#engine));
+      for (const { writes } of this.#views) writes.followSnapshot();
+    });
   }
 
   /** The rows and ranges in which another's write is a conflict. */
@@ -242,6 +251,13 @@ export class Attempt {
   #isCurrent(): boolean {
     return this.#views.every((view) => view.isCurrent && view.hasReadSnapshot);
   }
+}
+
+/** Returns a snapshot of everything that has been applied. */
+function presentOf({ readPoint, reads }: RegionServer): Pick<Snapshot, 'tso' | 'moment'> {
+  const nowMs = reads.clock.followedMs();
+  const { appliedHigh: high, appliedLow: low, appliedTso: tso } = readPoint;
+  return { tso, moment: { high, low, nowMs } };
 }
 
 const lossOf = ({ found }: ConflictTest): CommitOutcome | null =>

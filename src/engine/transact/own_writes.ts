@@ -93,7 +93,7 @@ export class OwnWrites {
   #orders: Map<string, RowOrder<Write>> | null = null;
   #leastMs = 0;
   /** No row of the snapshot has a later time. */
-  readonly #latestMs: number;
+  #latestMs = 0;
   /** The rows' times at their first use, because a provisional timestamp must not change. */
   #rowMs: Map<string, number> | null = null;
 
@@ -105,7 +105,12 @@ export class OwnWrites {
     this.#snapshot = snapshot;
     this.#table = table;
     this.#loaded = loaded;
-    this.#latestMs = snapshot.engine.queue.rowTimes.latestMs;
+    this.followSnapshot();
+  }
+
+  /** Notes the time of the snapshot's rows. The snapshot may move only before the first operation. */
+  followSnapshot(): void {
+    this.#latestMs = this.#snapshot.engine.queue.rowTimes.latestMs;
   }
 
   get isEmpty(): boolean {

@@ -64,10 +64,10 @@ class Transaction {
     const { env, turns } = this.#engine;
     // A client's work always waits for its socket.
     const start = this.#caller.client === null ? turns.starts.enter(this) : null;
-    if (start !== null) await start;
     try {
       for (let attempts = 1; ; attempts++) {
         const attempt = new Attempt(this.#engine, this.#request, this.#caller.durability);
+        if (attempts === 1 && start !== null) attempt.startAfter(start);
         const startMs = env.clock.monotonicMs();
         try {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));

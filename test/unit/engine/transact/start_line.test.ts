@@ -1,7 +1,7 @@
 /** Transactions start one after another, unless their work waits. */
 import { expect, test, vi } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
-import { onStore } from '../../../support/transactions.ts';
+import { contentOf, onStore } from '../../../support/transactions.ts';
 
 const add = async (tx, row = 'hot') => {
   const before = (await tx.table('t').get(row))?.int64('f:n') ?? 0n;
@@ -18,6 +18,34 @@ test('work without I/O does not conflict, commits in call order, and shares sync
     );
     expect(all.map(({ value, attempts }) => [value, attempts])).toEqual(all.map((_, i) => [i, 1]));
     expect(times.size).toBeLessThan(5);
+  }));
+
+test('work begins within its call, so the caller may reuse what it reads', () =>
+  onStore(5, async (db) => {
+    const row = Buffer.alloc(1);
+    const values = {};
+    await many(5, (i) => {
+      row.write(`${i}`);
+      values['f:q'] = `v${i}`;
+      return db.transact(async (tx) => tx.table('t').put(row, values));
+    });
+    expect(await contentOf(db)).toEqual([0, 1, 2, 3, 4].map((i) => `${i} f:q=v${i}`));
+  }));
+
+test('work that waits in line sees its own writes above the deletes before it', () =>
+  onStore(6, async (db) => {
+    const all = await many(20, (i) =>
+      db.transact(async (tx) => {
+        const table = tx.table('t');
+        table.put('r', { 'f:q': `${i}` });
+        const seen = (await table.get('r'))?.text('f:q');
+        if (i % 2 === 1) table.delete('r');
+        return seen;
+      }),
+    );
+    expect(all.map(({ value, attempts }) => [value, attempts])).toEqual(
+      all.map((_, i) => [`${i}`, 1]),
+    );
   }));
 
 test('work that waits for I/O overlaps', () =>
