@@ -25,16 +25,13 @@ export class PagedScanner implements Scanner {
   readonly #bytesMax: number;
   #page = NO_RESULTS;
   #at = 0;
-  #pageRows: number;
   /** The last call that has not ended. Overlapping calls get their rows in the order of the calls. */
   #last: Promise<unknown> | null = null;
   #isClosed = false;
   /** Thrown by every later call, because an empty batch would look like the end of the scan. */
   #failure: { readonly error: unknown } | null = null;
 
-  /** The iterator's pages double from `firstRows` on, so that a loop that ends early wastes little. */
-  constructor(source: PageSource, spec: ScanSpec, firstRows: number = BATCH_ROWS) {
-    this.#pageRows = spec.limit <= BATCH_ROWS ? BATCH_ROWS : firstRows;
+  constructor(source: PageSource, spec: ScanSpec) {
     this.#source = source;
     this.#bytesMax = spec.maxResultSizeBytes;
   }
@@ -83,9 +80,7 @@ export class PagedScanner implements Scanner {
   }
 
   async #next(): Promise<IteratorResult<Result>> {
-    const count = this.#pageRows;
-    this.#pageRows = Math.min(2 * count, BATCH_ROWS);
-    if (!(await this.#fill(count))) return { done: true, value: undefined };
+    if (!(await this.#fill(BATCH_ROWS))) return { done: true, value: undefined };
     const value = this.#page[this.#at++];
     return value === undefined ? { done: true, value } : { done: false, value };
   }

@@ -77,8 +77,6 @@ import type { BatchTarget } from './batch.ts';
 import { explainRead } from './explain.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
-const FIRST_PAGE_ROWS = 32;
-
 export class EmbeddedTable implements Table {
   readonly name: string;
   readonly #engine: RegionServer;
@@ -374,7 +372,6 @@ export class EmbeddedTable implements Table {
     return new PagedScanner(
       new EmbeddedScanner(this.#engine, this.name, request, check).encoded(),
       request.spec,
-      FIRST_PAGE_ROWS,
     );
   }
 

@@ -78,3 +78,16 @@ test.each([
   expect(refusals).toBe(mayGenerate ? 0 : 1);
   await db.close();
 });
+
+test('a loop over a hundred rows gets them all, although it closes the store', async () => {
+  const db = await openEngine('/data', { env: memoryEnv() });
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const rows = Array.from({ length: 100 }, (_, i) => `r${100 + i}`);
+  await db.table('t').batch(rows.map((put) => ({ put, values: { 'f:q': put } })));
+  const seen = [];
+  for await (const { rowText } of db.table('t').scan()) {
+    seen.push(rowText);
+    await db.close();
+  }
+  expect(seen).toEqual(rows);
+});
