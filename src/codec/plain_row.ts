@@ -116,8 +116,7 @@ export class PlainRow {
       SIGNATURE[signed++] = length;
       SIGNATURE[signed++] = shared;
       for (let i = shared; i < length; i++) SIGNATURE[signed++] = bytes[at++]!;
-      at +=
-        TIMESTAMP_SIZE - (flags & FAST_SHARED_TIMESTAMP) + typeSize(flags);
+      at += TIMESTAMP_SIZE - (flags & FAST_SHARED_TIMESTAMP) + typeSize(flags);
       FLAGS[cells] = flags;
       SPANS[++cells] = ((at - from) << 16) | valueLength;
       size += KEY_AT + keyLength + valueLength;
