@@ -82,7 +82,7 @@ test.each([
     for (let i = 0; i < ${rows}; i++) await other.table('t').put('r' + i, { 'f:q': value });
     await other.close();
     const reopened = await cellar.open('other');
-    const { length } = await reopened.admin.files('t');
+    const { length } = await reopened.files('t');
     return [workers, length, await reopened.table('t').count()]`;
   expect(run(scratchFolder(), body, { from: ROOT }).result).toEqual([workers, 1, rows]);
 });
