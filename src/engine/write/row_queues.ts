@@ -81,7 +81,7 @@ export class RowQueues {
 
   /** Parks a write that waits for the clock, and every write that waits for it. */
   park(waiting: Place): void {
-    const nowMs = Math.floor(this.#env.clock.monotonicMs());
+    const nowMs = Math.ceil(this.#env.clock.monotonicMs());
     const places = waiting.queues.length === 0 ? [] : [waiting];
     for (const place of places) {
       if (!place.isParked) this.parked.add(place.bytes);

@@ -253,7 +253,7 @@ export class RowWriter {
 
   /** Rounds up, so that V8 need not box the number in each waiting write. */
   #nowMs(): number {
-    return Math.floor(this.#env.clock.monotonicMs());
+    return Math.ceil(this.#env.clock.monotonicMs());
   }
 
   #lineOf(table: TableState): Line {

@@ -63,7 +63,8 @@ export const records: FuzzTarget = {
       if (parts === undefined || parts.some(Number.isNaN)) continue;
       assert(input.equals(key.encode(parts as never)), 'the parts name another row');
     }
-    const reader = new InPlaceReader(input, wordsOf(input), 0, input.length);
+    const held = { heldIn: input, heldWords: wordsOf(input), rowAt: 0, heldTo: input.length };
+    const reader = new InPlaceReader(held as never);
     for (const form of ['text', 'int', 'long', 'double', 'boolean'] as const) {
       const value = reader.read(form, 0, input.length);
       if (value !== undefined) assert.equal(value, codecs[form].decode(input));

@@ -2,18 +2,19 @@
 import { describe, expect, test, vi } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
-import { CellBatch, PackedCell } from '../../../../src/region/index.ts';
+import { CellBatch } from '../../../../src/region/index.ts';
 import { resultsOf } from '../../../support/store.ts';
 
 const GIB = 1024 * 1024 * 1024;
 
 /** The second cell that is collected from now on claims a gibibyte. */
 function swellSecondCell(): void {
-  const spy = vi.spyOn(CellBatch.prototype, 'appendUncut');
-  spy.mockImplementationOnce(() => undefined);
+  const { addCell } = CellBatch.prototype;
+  const spy = vi.spyOn(CellBatch.prototype, 'addCell');
+  spy.mockImplementationOnce(addCell);
   spy.mockImplementationOnce(function (this: CellBatch) {
     spy.mockRestore();
-    this.appendUncut(Object.assign(new PackedCell(), { length: GIB }), null);
+    return this.addCell(GIB, 0, 0);
   });
 }
 
@@ -21,7 +22,6 @@ test.each(['get', 'getSync', 'scan'] as const)('%s refuses one, and reads others
   await using store = await open();
   await store.admin.createTable({ name: 't', families: ['f'] });
   const table = store.table('t');
-  // Like a real giant, the row fits no chunk, and so is collected cell by cell.
   await table.put('giant', { 'f:a': '1', 'f:b': '2', 'f:c': '3'.repeat(100_000) });
   await table.put('small', { 'f:q': 'v' });
   const read = async (row: string): Promise<string | undefined> => {
