@@ -9,7 +9,7 @@ const GIB = 1024 * 1024 * 1024;
 
 /** The second cell that is collected from now on claims a gibibyte. */
 function swellSecondCell(): void {
-  const { addCell } = CellBatch.prototype;
+  const addCell = Reflect.get(CellBatch.prototype, 'addCell');
   const spy = vi.spyOn(CellBatch.prototype, 'addCell');
   spy.mockImplementationOnce(addCell);
   spy.mockImplementationOnce(function (this: CellBatch) {
