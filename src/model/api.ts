@@ -190,7 +190,10 @@ export interface Connection extends PortableConnection {
    */
   table(name: string): Table;
   readonly admin: Admin;
-  /** Returns a new TSO, greater than all earlier ones. No commit has this TSO. */
+  /**
+   * Returns a new TSO, greater than all earlier ones. No commit has this TSO. It resolves once every
+   * commit below it is visible, so a read that begins afterwards sees them all.
+   */
   tso(): Promise<bigint>;
   /** Returns the store files of a table, or of all tables, newest first within each family. */
   files(table?: string): Promise<FileDescription[]>;

@@ -545,7 +545,12 @@ export class TransactionManager implements Transactions {
 
   async list(filter: TransactionFilter = {}): Promise<TransactionStatus[]> {
     this.#damage.check();
-    return this.engine.track(() => this.registry.list(filter));
+    return this.engine.track(async () => {
+      const found = await this.registry.list(filter);
+      // A decision is in memory before it is visible. After a WAL failure the list stays available.
+      await this.engine.readPoint.whenAllApplied()?.catch(() => undefined);
+      return found;
+    });
   }
 
   /** Returns the heuristically completed XA branches, possibly with repeats. */

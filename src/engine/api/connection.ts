@@ -46,8 +46,10 @@ export class EmbeddedConnection implements Connection {
     return this.server.recovery;
   }
 
-  tso(): Promise<bigint> {
-    return this.server.tso();
+  async tso(): Promise<bigint> {
+    const tso = await this.server.tso();
+    await this.server.readPoint.whenAllApplied();
+    return tso;
   }
 
   files(table?: string): Promise<FileDescription[]> {
