@@ -6,7 +6,7 @@ import {
   warnOfNoSchedule,
 } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
-import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
+import { LeasedPins, changesOf, followRows, touchedRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
 import {
   EmbeddedConnection,
@@ -19,6 +19,7 @@ import {
 } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { toTransact } from '../front/index.ts';
+import type { WatchedRows } from '../front/index.ts';
 import { FolderLockedException, RealFs, realEnv } from '../io/index.ts';
 import { settingsUnder } from '../manifest/index.ts';
 import { IllegalArgumentException, requireObject } from '../model/index.ts';
@@ -134,6 +135,11 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   /** @internal Follows the rows of one table, for the HTTP API. */
   followRows(options: RowFeedOptions): AsyncGenerator<RowChanges, void, void> {
     return followRows(this.server, options);
+  }
+
+  /** @internal See `WatchSource`. */
+  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void> {
+    return touchedRows(this.server, rows, signal);
   }
 
   /** Returns the settings of the oracle and of transactions, with their current values. */

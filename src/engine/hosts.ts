@@ -11,6 +11,7 @@ import type { CaptureDependencies } from './admin/checkpoint.ts';
 import type { SchemaChanges } from './admin/schema_changes.ts';
 import type { Background } from './background/scheduler.ts';
 import type { CommitQueue } from './commit/commit_queue.ts';
+import type { MemoryLog } from './commit/memory_log.ts';
 import type { Installer } from './install/installer.ts';
 import type { LogArchive } from './install/log_archive.ts';
 import type { Logger } from './logger.ts';
@@ -86,6 +87,7 @@ export interface BackupHost extends Host {
 export interface FeedHost extends Host {
   /** Null for a store in memory that has no change feed. */
   readonly log: Readonly<Pick<LogWriter, 'syncedPlace' | 'skippedCount'>> | null;
+  readonly memoryLog: Pick<MemoryLog, 'queues'>;
   readonly pins: Pick<Pins, 'hold' | 'list' | 'checkFree' | 'plan' | 'release'>;
   readonly past: Readonly<Pick<PastTables, 'dropped' | 'asOf'>> & {
     readonly floors: Pick<HistoryFloor, 'of' | 'highest' | 'disposableForSpace'>;

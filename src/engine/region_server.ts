@@ -83,6 +83,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly oracle: Oracle;
   /** Null for a store in memory that has no change feed. */
   readonly log: LogWriter | null;
+  /** Takes the commits if `log` is null. */
+  readonly memoryLog: MemoryLog;
   readonly catalog: Catalog;
   readonly nonces: Nonces;
   readonly queue: CommitQueue;
@@ -133,6 +135,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.readPoint = deps.readPoint;
     this.oracle = deps.oracle;
     this.log = deps.log;
+    this.memoryLog = new MemoryLog(deps.readPoint);
     this.catalog = deps.catalog;
     this.nonces = deps.nonces;
     this.files = deps.files;
@@ -170,7 +173,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       publish: this.isInMemory ? null : (tso) => this.oracle.publish(tso),
     });
     this.archive = new LogArchive(this);
-    this.followers = new Followers(this.env.timers);
+    this.followers = new Followers(this.env.timers, () => this.sync());
     this.readPoint.onDurable = this.followers.wake;
     // A record that only names SKIP_WAL commits does not move the durable point.
     if (this.log !== null) this.log.onSynced = this.followers.wake;
@@ -240,7 +243,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     });
     return new CommitQueue({
       env,
-      log: this.log ?? new MemoryLog(readPoint),
+      log: this.log ?? this.memoryLog,
       clock: this.oracle,
       readPoint,
       memory,
@@ -294,6 +297,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     }
   }
 
+  /** Returns a new TSO. Commits below it may not be visible yet. */
   async tso(): Promise<bigint> {
     this.checkOpen();
     const { first } = await paced(this.env.timers, this.oracle.allocate(1));

@@ -14,7 +14,7 @@ import {
 } from '../model/index.ts';
 import { physicalMsOf } from '../tso/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT } from '../wal/index.ts';
-import type { LogRecord } from '../wal/index.ts';
+import type { LogRecord, RecordQueue } from '../wal/index.ts';
 import { changeCell } from './change_cell.ts';
 import type {
   Change,
@@ -68,7 +68,7 @@ async function* read(
   if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
     throw new IllegalArgumentException('a TSO must not be negative');
   }
-  const feed = new Feed(engine, options, signal);
+  const feed = new Feed(engine, options, signal, false);
   try {
     await feed.start();
     yield* feed.run(passed);
@@ -81,14 +81,42 @@ async function* read(
   }
 }
 
+/**
+ * Follows a table from now on, for a watch, also in a store without a WAL. A watermark comes first,
+ * once all earlier commits are visible. A commit has at least one cell of each of its rows, and may
+ * lack the others. Throws as `changesOf` does.
+ */
+export async function* followPresent(
+  engine: FeedHost,
+  table: string,
+  signal: AbortSignal,
+): AsyncGenerator<Change, void, void> {
+  engine.checkOpen();
+  const from = engine.readPoint.appliedTso + 1n;
+  const feed = new Feed(engine, { from, tables: [table], follow: true }, signal, true);
+  const endSyncs = engine.log === null ? null : engine.followers.keepSynced();
+  try {
+    await engine.readPoint.whenAllApplied();
+    yield { kind: 'watermark', tso: from };
+    yield* feed.run(() => undefined);
+  } catch (error) {
+    feed.checkHeld();
+    throw error;
+  } finally {
+    endSyncs?.();
+    await feed.close();
+  }
+}
+
 class Feed {
   readonly #engine: FeedHost;
   readonly #options: ChangesOptions;
   readonly #tables: ReadonlySet<string> | null;
   readonly #names: FeedNames;
   readonly #signal: AbortSignal;
-  readonly #records: RecordCursor;
+  readonly #records: RecordCursor | RecordQueue;
   readonly #hold: FeedHold;
+  readonly #wantsOnlyRows: boolean;
   /** What comes next. */
   #next: bigint;
   /** Given up to here, exclusive. */
@@ -99,7 +127,13 @@ class Feed {
   /** The number of SKIP_WAL commits that records on the disk are known to name. */
   #namedSkips = 0;
 
-  constructor(engine: FeedHost, options: ChangesOptions, signal: AbortSignal) {
+  constructor(
+    engine: FeedHost,
+    options: ChangesOptions,
+    signal: AbortSignal,
+    wantsOnlyRows: boolean,
+  ) {
+    this.#wantsOnlyRows = wantsOnlyRows;
     this.#signal = signal;
     this.#engine = engine;
     this.#options = options;
@@ -108,8 +142,17 @@ class Feed {
     this.#names = new FeedNames(engine.manifest);
     this.#next = options.from ?? engine.archive.feed.lostBelow;
     this.#to = options.to ?? 2n ** 63n;
-    this.#records = new RecordCursor(engine, this.#next, options.follow === true);
-    this.#hold = engine.archive.feed.hold(this.#next);
+    if (engine.log === null) {
+      const queue = (this.#records = engine.memoryLog.queues.open());
+      this.#hold = {
+        advance: () => undefined,
+        isLost: () => queue.isLost,
+        release: () => undefined,
+      };
+    } else {
+      this.#records = new RecordCursor(engine, this.#next, options.follow === true);
+      this.#hold = engine.archive.feed.hold(this.#next);
+    }
   }
 
   async close(): Promise<void> {
@@ -337,7 +380,7 @@ class Feed {
           hasBefore: isBefore,
         });
       }
-      while (record.nextCell()) {
+      while (this.#wantsOnlyRows ? record.nextEdit() : record.nextCell()) {
         if (!isWanted) continue;
         const cell = changeCell(record.cellBuf, record.cellAt, record.cellLength, name, family);
         if (isBefore) before!.push(cell);

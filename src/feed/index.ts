@@ -21,5 +21,6 @@ export type { FeedEncoding, FeedFormat, FeedMode, FormatOptions } from './format
 export { ReaderException, ttlRefusal } from './errors.ts';
 export type { ReaderErrorCode } from './errors.ts';
 export { LeasedPins } from './leased_pins.ts';
+export { touchedRows } from './touched_rows.ts';
 export { followRows } from './row_feed.ts';
 export type { RowChange, RowChanges, RowFeedOptions } from './row_feed.ts';

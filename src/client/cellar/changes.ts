@@ -1,8 +1,10 @@
 /** The change feed of a Cellar server or a shared folder, read by long polls. */
 import { selectRows, toChanges } from '../../front/index.ts';
-import { interruptible } from '../../io/index.ts';
+import type { WatchedRows } from '../../front/index.ts';
+import { interruptible, untilAborted } from '../../io/index.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
 import type { ReadyFeeds } from '../../wire/extension/index.ts';
+import { UnsupportedOperationException, messageOf } from '../errors.ts';
 import { codeOf } from '../rpc/session.ts';
 import type { Invoker } from './invoker.ts';
 
@@ -30,7 +32,10 @@ async function* read(
   const select = selectRows(options);
   for (;;) {
     try {
-      for await (const change of poll(invoker, { ...options, ...position.rest }, signal)) {
+      const id = await invoker.read<string>(SESSION, 'feedOpen', { ...options, ...position.rest });
+      for await (const sent of poll<Change>(invoker, id, options.follow === true, signal)) {
+        // An older server's gaps name no tables.
+        const change = sent.kind === 'gap' ? { ...sent, tables: sent.tables ?? null } : sent;
         const selected = position.accept(change) ? select(change) : null;
         if (selected !== null) yield selected;
       }
@@ -42,31 +47,63 @@ async function* read(
   }
 }
 
-async function* poll(
-  base: Invoker,
-  options: ChangesOptions,
+/**
+ * Implements `WatchSource#touchedRows`. The feed ends with its socket, also in a shared folder: the
+ * watch may have read writes that were not durable, and that the next holder lacks.
+ */
+export function touchedRowsRemotely(
+  invoker: Invoker,
+  rows: WatchedRows,
   signal: AbortSignal,
-): AsyncGenerator<Change, void, void> {
+): AsyncGenerator<Uint8Array[], void, void> {
+  invoker.session.checkOpen();
+  return interruptible(signal, async function* (stopped) {
+    const id = await openWatch(invoker, rows, stopped);
+    try {
+      yield* poll<Uint8Array[]>(invoker, id, true, stopped);
+    } catch (error) {
+      if (codeOf(error) !== 'ConnectionException') throw error;
+    }
+  });
+}
+
+async function openWatch(base: Invoker, rows: WatchedRows, signal: AbortSignal): Promise<string> {
+  const opened = base.read<string>(SESSION, 'watchOpen', rows);
+  try {
+    return await untilAborted(signal, () => opened);
+  } catch (error) {
+    // After an abort, the server may still open the feed.
+    opened.then((id) => base.release(id)).catch(() => undefined);
+    if (!messageOf(error).includes("the method 'watchOpen' is unknown")) throw error;
+    throw new UnsupportedOperationException(
+      'watch needs a later release than 0.4.0 in the server, or in the process that holds the folder: upgrade it',
+    );
+  }
+}
+
+/** Yields the items of an open feed, and releases it. */
+async function* poll<T>(
+  base: Invoker,
+  id: string,
+  follows: boolean,
+  signal: AbortSignal,
+): AsyncGenerator<T, void, void> {
   const { limits, folder, feedWaits } = base;
   const stopped = limits.signal === undefined ? signal : AbortSignal.any([signal, limits.signal]);
   const invoker = base.withLimits({ ...limits, signal: stopped });
-  const id = await base.read<string>(SESSION, 'feedOpen', options);
   const wake = (): void => feedWaits.wake(id);
   stopped.addEventListener('abort', wake);
   try {
     // The server responds within the wait even if nothing has changed.
     const waitMs = Math.min(limits.timeoutMs / 2, folder === null ? WAIT_MS : FOLDER_WAIT_MS);
-    let sharesPoll = options.follow === true;
+    let sharesPoll = follows;
     for (;;) {
       if (sharesPoll) sharesPoll = await feedWaits.wait(id, () => pollAll(base, waitMs));
       if (sharesPoll) feedWaits.expect(id);
       const args = sharesPoll ? [id, 0, true] : [id, waitMs];
-      const changes = await invoker.read<Change[] | null>(SESSION, 'feedNext', ...args);
+      const changes = await invoker.read<T[] | null>(SESSION, 'feedNext', ...args);
       if (changes === null) return;
-      // An older server's gaps name no tables.
-      yield* changes.map((one) =>
-        one.kind === 'gap' ? { ...one, tables: one.tables ?? null } : one,
-      );
+      yield* changes;
     }
   } finally {
     stopped.removeEventListener('abort', wake);

@@ -1,5 +1,6 @@
 /** A connection to a Cellar server: the asynchronous methods of the embedded API. */
 import { toRead, toScan, toTransact } from '../../front/index.ts';
+import type { WatchedRows } from '../../front/index.ts';
 import { withDefault } from '../../model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
@@ -31,7 +32,7 @@ import type { OperationLimits } from '../options.ts';
 import { readOptions, scanOptions } from './arguments.ts';
 import { checkMaintainOptions } from '../../model/admin_arguments.ts';
 import { runServerTask, serverBackups } from './backups.ts';
-import { changesRemotely } from './changes.ts';
+import { changesRemotely, touchedRowsRemotely } from './changes.ts';
 import type { Invoker } from './invoker.ts';
 import { checkedLoad } from './loads.ts';
 import { serverReads, serverTable } from './table.ts';
@@ -274,6 +275,11 @@ export class ExtensionConnection {
 
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
     return changesRemotely(this.#invoker, options);
+  }
+
+  /** @internal See `WatchSource`. */
+  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void> {
+    return touchedRowsRemotely(this.#invoker, rows, signal);
   }
 
   close(): Promise<void> {

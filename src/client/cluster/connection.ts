@@ -122,6 +122,11 @@ export class HBaseConnection implements ClusterConnection {
     return new HBaseTable(this.#cluster, this.#limits, name);
   }
 
+  /** @internal See `WatchSource`. */
+  touchedRows(): never {
+    throw notOnHBase('watch', 'it has no change feed, so read the records again at intervals');
+  }
+
   async regions(table?: string): Promise<ClusterRegion[]> {
     const { session, locator } = this.#cluster;
     const only = table === undefined ? null : canonicalTableName(table);

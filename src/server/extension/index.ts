@@ -115,7 +115,8 @@ const isGuarded = ({ kind, method }: Invocation): boolean =>
   FOR_ADMINISTRATORS.has(method) ||
   kind === 'transactions' ||
   kind === 'xa' ||
-  method === 'feedOpen';
+  method === 'feedOpen' ||
+  method === 'watchOpen';
 
 /** Returns the invocation. Throws AuthenticationException. */
 async function authorize(

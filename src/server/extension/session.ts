@@ -2,12 +2,18 @@
 import { LeaseTable } from '../../budget/index.ts';
 import type { Lease } from '../../budget/index.ts';
 import { toRegionTransact, toScan, toTransact } from '../../front/index.ts';
+import type { WatchedRows } from '../../front/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
 import { Caller } from '../../engine/index.ts';
 import type { EmbeddedScanner } from '../../engine/index.ts';
 import type { Change, ChangesOptions } from '../../feed/index.ts';
-import { DoNotRetryIOException, RegionTooBusyException, requireObject } from '../../model/index.ts';
+import {
+  DoNotRetryIOException,
+  RegionTooBusyException,
+  requireObject,
+  toArgumentBytes,
+} from '../../model/index.ts';
 import type {
   Durability,
   Nonce,
@@ -74,10 +80,13 @@ interface Pin {
   readonly name: string | null;
 }
 
+/** A change, or a batch of a watch's row keys. */
+type FeedItem = Change | Uint8Array[];
+
 interface Feed extends Resource {
-  readonly changes: AsyncGenerator<Change, void, void>;
+  readonly changes: AsyncGenerator<FeedItem, void, void>;
   /** The change that an earlier call stopped waiting for. */
-  next: Promise<IteratorResult<Change, void>> | null;
+  next: Promise<IteratorResult<FeedItem, void>> | null;
 }
 
 export class ClientSession {
@@ -207,8 +216,23 @@ export class ClientSession {
   }
 
   feedOpen(options: ChangesOptions): string {
+    return this.#keepFeed(this.#deps.connection.changes({ ...options, signal: this.#ended }));
+  }
+
+  /** Opens a feed of `WatchSource#touchedRows`, whose pages have one batch each. */
+  watchOpen(rows: WatchedRows): string {
+    requireObject(rows, 'The rows of a watch');
+    const [start, stop] = [
+      toArgumentBytes(rows.start, 'start'),
+      toArgumentBytes(rows.stop, 'stop'),
+    ];
+    // The arguments are views of the request's buffer.
+    const own = { table: rows.table, start: Buffer.from(start), stop: Buffer.from(stop) };
+    return this.#keepFeed(this.#deps.connection.touchedRows(own, this.#ended));
+  }
+
+  #keepFeed(changes: Feed['changes']): string {
     const id = this.#newId('feed');
-    const changes = this.#deps.connection.changes({ ...options, signal: this.#ended });
     this.#feedCount++;
     const close = (): Promise<unknown> => {
       this.#readyFeeds.delete(id);
@@ -224,9 +248,9 @@ export class ClientSession {
    * Returns the changes that are ready, waiting at most `waitMs` for the first; null at the end.
    * With `reportsNext`, `feedWait` reports the feed once it has more.
    */
-  async feedNext(id: string, waitMs: number, reportsNext?: boolean): Promise<Change[] | null> {
+  async feedNext(id: string, waitMs: number, reportsNext?: boolean): Promise<FeedItem[] | null> {
     const feed = this.#find<Feed>('feed', id);
-    const page: Change[] = [];
+    const page: FeedItem[] = [];
     for (let cells = 0; page.length < PAGE_CHANGES && cells < PAGE_CHANGE_CELLS;) {
       feed.next ??= feed.changes.next();
       const step = await this.#within(
@@ -241,6 +265,7 @@ export class ClientSession {
       if (step.done === true) break;
       feed.next = null;
       page.push(step.value);
+      if (Array.isArray(step.value)) break;
       if (step.value.kind === 'commit') cells += step.value.cells.length;
     }
     const report = (): void => {

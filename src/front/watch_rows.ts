@@ -1,0 +1,209 @@
+/**
+ * Watches a range of rows, below the types of a typed table. The change feed only says which rows
+ * were written (feed/touched_rows.ts). Their records come from ordinary reads, so a watch applies
+ * filters and delete markers as a scan does, and needs neither old rows nor a pin.
+ *
+ * The copy is complete because the feed opens before the first read, and a key arrives only once
+ * its commit is visible. So every write is followed by a read of its row.
+ */
+import { NO_BYTES, compareBytes, mapKeyOf } from '../cell/index.ts';
+import { StoreException, interruptible, realEnv, untilAborted } from '../io/index.ts';
+import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
+import { KeySet } from './key_set.ts';
+
+const PAGE_ROWS = 1000;
+const PAGE_BYTES = 2 * 1024 * 1024;
+const GET_ROWS = 100;
+/** A watch remembers the keys of its reader's records up to this size: about 100,000 short ones. */
+const KNOWN_BYTES_MAX = 8 * 1024 * 1024;
+const RETRY_MS = 200;
+/** These end when a server is back, or a table is enabled again. */
+const PASSING: ReadonlySet<string> = new Set(['StoreClosedException', 'TableNotEnabledException']);
+
+export interface RowWatch<T> {
+  readonly table: string;
+  /** `stop` is exclusive. One key is [key, key + 0x00). */
+  readonly range: {
+    readonly start?: Uint8Array | undefined;
+    readonly stop?: Uint8Array | undefined;
+  };
+  /** The columns and the filter that select records: options that both `scan` and `get` take. */
+  readonly read: ScanOptions;
+  /** Returns null if the row is no record. An error ends the watch. */
+  decode(result: Result): T | null;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export type RowEvent<T> =
+  /** A current record, or one that was written. It may equal the last `put` of its key. */
+  | { readonly kind: 'put'; readonly key: Uint8Array; readonly values: T }
+  /** The record was deleted, or no longer matches. */
+  | { readonly kind: 'delete'; readonly key: Uint8Array }
+  /** All current records have been yielded. */
+  | { readonly kind: 'ready' }
+  /** The reader must forget all records: the watch begins again, and `ready` follows again. */
+  | { readonly kind: 'reset' };
+
+/** The rows of a table from `start` up to `stop`, which is exclusive. Empty bytes are no bound. */
+export interface WatchedRows {
+  readonly table: string;
+  readonly start: Uint8Array;
+  readonly stop: Uint8Array;
+}
+
+/** The internal method that every connection has for a watch. */
+export interface WatchSource {
+  /**
+   * Yields the keys of rows that were written, once that is visible. The first batch, which may be
+   * empty, says that the feed is open. It ends as soon as it may have missed a write. The call
+   * itself throws if the connection is closed, or is one to Apache HBase.
+   */
+  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void>;
+}
+
+/**
+ * Yields the records of a range in key order, then `ready`, then their changes. Changes of records
+ * that were already yielded may come before `ready`, and several writes of a row may be one event.
+ * A `delete` names a record that the reader has, unless the range has had over about 100,000.
+ *
+ * An abort ends the watch quietly. It throws StoreClosedException once `db` is closed,
+ * UnsupportedOperationException on Apache HBase and on a server of 0.4.0 or earlier, and what a scan
+ * throws. After its first event it waits for a server that is away and for a disabled table.
+ */
+export function watchRows<T>(
+  db: PortableConnection,
+  watch: RowWatch<T>,
+): AsyncGenerator<RowEvent<T>, void, void> {
+  return interruptible(watch.signal, (signal) => run(db, watch, signal));
+}
+
+async function* run<T>(
+  db: PortableConnection,
+  watch: RowWatch<T>,
+  signal: AbortSignal,
+): AsyncGenerator<RowEvent<T>, void, void> {
+  const { start = NO_BYTES, stop = NO_BYTES } = watch.range;
+  const rows = { table: watch.table, start, stop };
+  let hasYielded = false;
+  while (!signal.aborted) {
+    const touched = (db as PortableConnection & WatchSource).touchedRows(rows, signal);
+    // A reader that has stopped reading never reaches the `finally`.
+    const release = (): Promise<unknown> => touched.return().catch(() => undefined);
+    const onAbort = (): void => void release();
+    signal.addEventListener('abort', onAbort);
+    // The reader keeps its records until the first new ones are there.
+    let owesReset: boolean = hasYielded;
+    try {
+      const pass = new Pass(db.table(watch.table), watch, rows, signal);
+      for await (const events of pass.run(touched)) {
+        if (owesReset) events.unshift({ kind: 'reset' });
+        owesReset = false;
+        for (const event of events) {
+          if (signal.aborted) return;
+          hasYielded = true;
+          yield event;
+        }
+      }
+      continue;
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!hasYielded || !isPassing(error)) throw error;
+    } finally {
+      signal.removeEventListener('abort', onAbort);
+      await release();
+    }
+    await realEnv({ workersMax: 0 }).timers.sleep(RETRY_MS);
+  }
+}
+
+const isPassing = (error: unknown): boolean =>
+  error instanceof StoreException && (error.retryable || PASSING.has(error.code));
+
+/** One read of the range, and its changes until the feed ends. */
+class Pass<T> {
+  readonly #table: PortableTable;
+  readonly #watch: RowWatch<T>;
+  readonly #rows: WatchedRows;
+  readonly #signal: AbortSignal;
+  /** The keys of the reader's records; null once they are too many. */
+  #known: KeySet | null = new KeySet(KNOWN_BYTES_MAX);
+
+  constructor(table: PortableTable, watch: RowWatch<T>, rows: WatchedRows, signal: AbortSignal) {
+    this.#table = table;
+    this.#watch = watch;
+    this.#rows = rows;
+    this.#signal = signal;
+  }
+
+  async *run(touched: AsyncGenerator<Uint8Array[], void, void>): AsyncGenerator<RowEvent<T>[]> {
+    if ((await untilAborted(this.#signal, () => touched.next())).done === true) return;
+    let next = new Pending(touched.next());
+    for (let last: Uint8Array | null = null; ;) {
+      const page = await this.#pageAfter(last);
+      yield this.#eventsOf(
+        page.map(({ row }) => row),
+        page,
+      );
+      if (page.length < PAGE_ROWS && bytesOf(page) < PAGE_BYTES) break;
+      const reached: Uint8Array = (last = page.at(-1)!.row);
+      // Taking the keys between pages keeps the feed from falling behind in a long read.
+      if (!next.isSettled) continue;
+      const step = await next.promise;
+      if (step.done === true) return;
+      next = new Pending(touched.next());
+      yield* this.#changesOf(step.value.filter((key) => compareBytes(key, reached) <= 0));
+    }
+    yield [{ kind: 'ready' }];
+    for (let step = await next.promise; step.done !== true; step = await touched.next()) {
+      yield* this.#changesOf(step.value);
+    }
+  }
+
+  /** Each page is a scan of its own, so a reader that pauses holds no history. */
+  async #pageAfter(last: Uint8Array | null): Promise<Result[]> {
+    const { start, stop } = this.#rows;
+    const range = { start: last ?? start, startInclusive: last === null, stop };
+    const limits = { limit: PAGE_ROWS, maxResultSizeBytes: PAGE_BYTES };
+    await using scanner = this.#table.scan({ ...this.#watch.read, ...range, ...limits });
+    return await untilAborted(this.#signal, () => scanner.nextBatch(PAGE_ROWS));
+  }
+
+  async *#changesOf(touched: readonly Uint8Array[]): AsyncGenerator<RowEvent<T>[]> {
+    for (let at = 0; at < touched.length; at += GET_ROWS) {
+      const keys = touched.slice(at, at + GET_ROWS);
+      const results = await untilAborted(this.#signal, () =>
+        this.#table.getMany(keys, this.#watch.read),
+      );
+      yield this.#eventsOf(keys, results);
+    }
+  }
+
+  #eventsOf(keys: readonly Uint8Array[], results: readonly (Result | null)[]): RowEvent<T>[] {
+    const events: RowEvent<T>[] = [];
+    for (const [i, key] of keys.entries()) {
+      const result = results[i] ?? null;
+      const values = result === null ? null : this.#watch.decode(result);
+      if (values !== null) {
+        this.#known?.add(mapKeyOf(key));
+        events.push({ kind: 'put', key, values });
+      } else if (this.#known?.delete(mapKeyOf(key)) ?? true) events.push({ kind: 'delete', key });
+    }
+    if (this.#known?.isFull === true) this.#known = null;
+    return events;
+  }
+}
+
+const bytesOf = (page: readonly Result[]): number =>
+  page.reduce((sum, { byteLength }) => sum + byteLength, 0);
+
+/** A promise that says whether it has settled. Its rejection counts as handled. */
+class Pending<R> {
+  readonly promise: Promise<R>;
+  isSettled = false;
+
+  constructor(promise: Promise<R>) {
+    this.promise = promise;
+    const settle = (): void => void (this.isSettled = true);
+    promise.then(settle, settle);
+  }
+}
