@@ -60,7 +60,8 @@ describe('files that stay closed', () => {
 
   const gets: readonly [string, string, ReadOptions, number][] = [
     ['everything', 'all', {}, 5],
-    ['a time range', 'all', { timeRange: { min: 150, max: 250 } }, 2],
+    // It meets no deleted cell, for which CELLAR_CHECKED would survey all files at once.
+    ['a time range', 'all', { timeRange: { min: 260, max: 350 } }, 2],
     ['a time', 'all', { ts: 500 }, 1],
     ['a row before the range of the files', '0', {}, 0],
     ['a row that one file can hold', 'e', {}, 1],
