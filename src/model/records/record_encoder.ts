@@ -74,6 +74,8 @@ export class RecordEncoder {
   readonly #names: readonly string[];
   readonly #columns: readonly RankedColumn[];
   readonly #byName: ReadonlyMap<string, RankedColumn>;
+  /** The columns of the last record, in its order. The next one mostly has the same. */
+  readonly #lastOrder: RankedColumn[] = [];
 
   /** `prefix` turns a property's name into its column's. */
   constructor(codecOf: ReadonlyMap<string, Codec<unknown>>, prefix: string) {
@@ -94,10 +96,15 @@ export class RecordEncoder {
   /** Returns the record's own values. Throws IllegalArgumentException, naming the column. */
   rank(record: object): RankedRecord {
     const values = new Array<RankedValue | undefined>(this.#columns.length);
-    for (const name of Object.keys(record)) {
+    const usual = this.#lastOrder;
+    let at = 0;
+    // V8 reads the properties of a `for…in` by their places, and knows that they are its own.
+    for (const name in record) {
+      if (!Object.prototype.hasOwnProperty.call(record, name)) continue;
       const value = (record as Record<string, unknown>)[name];
       if (value === undefined) continue;
-      const column = this.#byName.get(name) ?? this.#refuse(name);
+      if (usual[at]?.name !== name) usual[at] = this.#byName.get(name) ?? this.#refuse(name);
+      const column = usual[at++]!;
       values[column.rank] = usualValue(column.form, value) ?? encodeWithCodec(column, value);
     }
     return new RankedRecord(this.#columns, values);
