@@ -81,7 +81,21 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 
 /** UTF-8 of a string; bytes are passed through, not copied. */
 export function toBytes(value: Uint8Array | string): Uint8Array {
-  return typeof value === 'string' ? Buffer.from(value, 'utf8') : value;
+  return typeof value === 'string' ? (shortAscii(value) ?? Buffer.from(value, 'utf8')) : value;
+}
+
+/** Up to this length, a loop over the characters is cheaper than a native call. */
+const LOOPED_LENGTH_MAX = 24;
+
+function shortAscii(text: string): Buffer | null {
+  if (text.length > LOOPED_LENGTH_MAX) return null;
+  const bytes = Buffer.allocUnsafe(text.length);
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) return null;
+    bytes[i] = code;
+  }
+  return bytes;
 }
 
 /** Reverses `toStringBinary` (`Bytes.toBytesBinary`): `\xNN` becomes a byte, other text its UTF-8. */

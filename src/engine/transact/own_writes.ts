@@ -402,9 +402,9 @@ function valueOf({ buf, at }: MutationBuffer, index: number): Uint8Array {
 }
 
 /** Returns whether a cell has a timestamp above `ms`, without decoding the cells. */
-function hasCellAfter({ packed }: Result, ms: number): boolean {
-  for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
-    if (msAt(packed, at + PACKED_CELL_HEADER) > ms) return true;
+function hasCellAfter({ packedIn: buf, packedAt, byteLength }: Result, ms: number): boolean {
+  for (let at = packedAt; at < packedAt + byteLength; at += PACKED_CELL_HEADER + u32(buf, at)) {
+    if (msAt(buf, at + PACKED_CELL_HEADER) > ms) return true;
   }
   return false;
 }
