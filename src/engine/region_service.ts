@@ -70,7 +70,6 @@ interface MasterService {
     'background',
     'flushRegion' | 'flushTable' | 'flushTableOnly' | 'compactTable' | 'turnCompactions'
   > & {
-    readonly flusher: Pick<RegionServer['background']['flusher'], 'flush'>;
     readonly compactor: Pick<RegionServer['background']['compactor'], 'compact'>;
   };
 }
