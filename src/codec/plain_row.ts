@@ -6,7 +6,8 @@
  * A *span* is `offset << 16 | length`, with the offset counted from the entry's start. A row's
  * *signature* names its columns, so rows with the same columns have the same one. For each cell:
  *
- *     u8 length of the qualifier · u8 bytes shared with the qualifier before · the other bytes
+ *     a word `length of the qualifier << 8 | bytes shared with the qualifier before`
+ *     the other bytes as little-endian words, the last one filled with zeros
  */
 import {
   KEY_AT,
@@ -41,6 +42,8 @@ export const ROW_HAS_WRITE_NUMBERS = 2;
 export const ROW_HAS_FAMILY = 4;
 
 export const SPAN_SIZE = 4;
+/** The start and the end of a borrowed entry; see `PlainRow#copyTo`. */
+export const PLACE_SIZE = 8;
 export const spanAt = (span: number): number => span >> 16;
 export const spanLength = (span: number): number => span & 0xffff;
 
@@ -54,8 +57,9 @@ const SPANS = new Int32Array(1 + CELLS_MAX);
 const FLAGS = new Uint8Array(CELLS_MAX);
 /** For each cell, the halves of its timestamp. */
 const TIMES = new Int32Array(2 * CELLS_MAX);
-const SIGNATURE = new Uint8Array(ENTRY_BYTES_MAX + 1);
-const SIGNATURE_WORDS = new Int32Array(SIGNATURE.buffer);
+const SIGNATURE = new Int32Array(CELLS_MAX * (1 + Math.ceil(QUALIFIER_LENGTH_MAX / 4)));
+/** The array that `hasSignature` last found equal to SIGNATURE, until a `read` changes a word. */
+const KNOWN: { signature: Int32Array | null } = { signature: null };
 const KEY = new Uint8Array(ENTRY_BYTES_MAX + 2 * (QUALIFIER_LENGTH_MAX + 1));
 const KEY_WORDS = wordsOf(KEY);
 
@@ -113,32 +117,31 @@ export class PlainRow {
     for (;;) {
       const length = keyLength - qualifierFrom - TIMESTAMP_FROM_KEY_END;
       if (length > QUALIFIER_LENGTH_MAX) return false;
-      SIGNATURE[signed++] = length;
-      SIGNATURE[signed++] = shared;
-      for (let i = shared; i < length; i++) SIGNATURE[signed++] = bytes[at++]!;
-      at += TIMESTAMP_SIZE - (flags & FAST_SHARED_TIMESTAMP) + typeSize(flags);
+      signed = sign(words, at, length, shared, signed);
+      at += length - shared + TIMESTAMP_SIZE - (flags & FAST_SHARED_TIMESTAMP) + typeSize(flags);
       FLAGS[cells] = flags;
       SPANS[++cells] = ((at - from) << 16) | valueLength;
       size += KEY_AT + keyLength + valueLength;
       at += valueLength + (format & ROW_HAS_TAGS);
-      if ((format & ROW_HAS_WRITE_NUMBERS) !== 0)
-        at += bytes[at] === VLONG_OF_EIGHT ? VLONG_OF_EIGHT_SIZE : vlongSize(bytes[at]!);
+      if ((format & ROW_HAS_WRITE_NUMBERS) !== 0) {
+        const first = words.getUint8(at);
+        at += first === VLONG_OF_EIGHT ? VLONG_OF_EIGHT_SIZE : vlongSize(first);
+      }
       if (at >= to) break;
-      flags = bytes[at++]!;
+      flags = words.getUint8(at++);
       if ((flags & FAST_SAME_KEY_LENGTH) === 0) {
-        keyLength = bytes[at++]!;
-        if (keyLength > 0x7f) keyLength = (keyLength & 0x7f) | (bytes[at++]! << 7);
+        keyLength = words.getUint8(at++);
+        if (keyLength > 0x7f) keyLength = (keyLength & 0x7f) | (words.getUint8(at++) << 7);
       }
       if ((flags & FAST_SAME_VALUE_LENGTH) === 0) {
-        valueLength = bytes[at++]!;
-        if (valueLength > 0x7f) valueLength = (valueLength & 0x7f) | (bytes[at++]! << 7);
+        valueLength = words.getUint8(at++);
+        if (valueLength > 0x7f) valueLength = (valueLength & 0x7f) | (words.getUint8(at++) << 7);
       }
-      shared = bytes[at++]!;
-      if (shared > 0x7f) shared = (shared & 0x7f) | (bytes[at++]! << 7);
+      shared = words.getUint8(at++);
+      if (shared > 0x7f) shared = (shared & 0x7f) | (words.getUint8(at++) << 7);
       shared -= qualifierFrom;
     }
-    while ((signed & 3) !== 0) SIGNATURE[signed++] = 0;
-    this.#signatureWords = signed >> 2;
+    this.#signatureWords = signed;
     this.cells = cells;
     this.keyValueBytes = size;
     this.#bytes = bytes;
@@ -207,22 +210,24 @@ export class PlainRow {
     }
   }
 
-  /** Returns whether the row has as many cells and the signature that `copySignature` gave. */
-  hasSignature(cells: number, signature: Int32Array): boolean {
+  /** Returns whether the row has the signature that `copySignature` gave. */
+  hasSignature(signature: Int32Array): boolean {
     const count = this.#signatureWords;
-    if (cells !== this.cells || signature.length !== count) return false;
-    for (let i = 0; i < count; i++) if (SIGNATURE_WORDS[i] !== signature[i]) return false;
+    if (signature.length !== count) return false;
+    if (signature === KNOWN.signature) return true;
+    for (let i = 0; i < count; i++) if (SIGNATURE[i] !== signature[i]) return false;
+    KNOWN.signature = signature;
     return true;
   }
 
   copySignature(): Int32Array {
-    return SIGNATURE_WORDS.slice(0, this.#signatureWords);
+    return SIGNATURE.slice(0, this.#signatureWords);
   }
 
   hashSignature(): number {
     let hash = 0;
     for (let i = 0; i < this.#signatureWords; i++)
-      hash = Math.imul(hash ^ (hash >>> 15) ^ SIGNATURE_WORDS[i]!, 0x9e3779b1);
+      hash = Math.imul(hash ^ (hash >>> 15) ^ SIGNATURE[i]!, 0x9e3779b1);
     return hash;
   }
 
@@ -230,28 +235,37 @@ export class PlainRow {
   qualifiers(): Uint8Array[] {
     const qualifiers: Uint8Array[] = [];
     for (let cell = 0, signed = 0; cell < this.cells; cell++) {
-      const length = SIGNATURE[signed]!;
+      const length = SIGNATURE[signed]! >> 8;
       signed = nextQualifier(signed, 0);
       qualifiers.push(KEY.slice(0, length));
     }
     return qualifiers;
   }
 
-  /** The size of what `copyTo` writes. */
-  get copyBytes(): number {
-    return SPAN_SIZE * (1 + this.cells) + this.#to - this.#from;
+  /** Returns the size of what `copyTo` writes. */
+  copySize(isBorrowed: boolean): number {
+    return SPAN_SIZE * (1 + this.cells) + (isBorrowed ? headSize() + PLACE_SIZE : this.#size);
+  }
+
+  get #size(): number {
+    return this.#to - this.#from;
   }
 
   /**
    * Writes the little-endian spans of the row key and of each value, and then the entry. The
-   * entry's first byte, which is always 0 in a block, holds the format.
+   * entry's first byte, which is always 0 in a block, holds the format. With `isBorrowed`, the values
+   * stay in their block: the entry ends with its row key, and its start and end in the block follow.
    */
-  copyTo(bytes: Uint8Array, words: DataView, at: number): void {
+  copyTo(bytes: Uint8Array, words: DataView, at: number, isBorrowed: boolean): void {
     const count = 1 + this.cells;
     for (let i = 0; i < count; i++) words.setInt32(at + SPAN_SIZE * i, SPANS[i]!, true);
     const entryAt = at + SPAN_SIZE * count;
-    copyRange(this.#bytes, this.#words, this.#from, bytes, words, entryAt, this.#to - this.#from);
+    const size = isBorrowed ? headSize() : this.#size;
+    copyRange(this.#bytes, this.#words, this.#from, bytes, words, entryAt, size);
     bytes[entryAt] = this.#format;
+    if (!isBorrowed) return;
+    words.setInt32(entryAt + size, this.#from, true);
+    words.setInt32(entryAt + size + 4, this.#to, true);
   }
 
   /**
@@ -266,7 +280,7 @@ export class PlainRow {
     const hasNumbers = stamp === null && (this.#format & ROW_HAS_WRITE_NUMBERS) !== 0;
     this.#decodeTimes();
     for (let cell = 0, signed = 0, next = 0; cell < this.cells; cell++) {
-      const length = SIGNATURE[signed]!;
+      const length = SIGNATURE[signed]! >> 8;
       signed = nextQualifier(signed, qualifierAt);
       if (wanted !== null) {
         let order = 1;
@@ -322,6 +336,8 @@ export class PlainRow {
   }
 }
 
+const headSize = (): number => spanAt(SPANS[0]!) + spanLength(SPANS[0]!);
+
 const typeSize = (flags: number): number => ((flags & FAST_SAME_TYPE) === 0 ? 1 : 0);
 
 /** Returns the first `kept` bytes of `old`, from 0 to 3, and the others of `word`. */
@@ -330,10 +346,27 @@ function withLastBytes(old: number, word: number, kept: number): number {
   return (old & ~mask) | (word & mask);
 }
 
+/** Adds the qualifier whose unshared bytes are at `at` to SIGNATURE. Returns its next offset. */
+function sign(words: DataView, at: number, length: number, shared: number, signed: number): number {
+  let word = (length << 8) | shared;
+  for (let left = length - shared, from = at, to = signed; ; left -= 4, from += 4) {
+    if (SIGNATURE[to] !== word) {
+      SIGNATURE[to] = word;
+      KNOWN.signature = null;
+    }
+    to++;
+    if (left <= 0) return to;
+    // The last word is read backwards, since the block may end one byte after the qualifier.
+    if (left >= 4) word = words.getInt32(from, true);
+    else word = (words.getInt32(from + left - 4, true) >>> (32 - 8 * left)) | 0;
+  }
+}
+
 /** Turns the qualifier at `at` of KEY into the next one. Returns the signature's next offset. */
 function nextQualifier(signed: number, at: number): number {
-  const end = at + SIGNATURE[signed]!;
-  let from = signed + 2;
-  for (let i = at + SIGNATURE[signed + 1]!; i < end; i++) KEY[i] = SIGNATURE[from++]!;
+  const head = SIGNATURE[signed]!;
+  let from = signed + 1;
+  for (let i = at + (head & 0xff); i < at + (head >> 8); i += 4)
+    KEY_WORDS.setInt32(i, SIGNATURE[from++]!, true);
   return from;
 }

@@ -160,8 +160,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       timers: this.env.timers,
       random: (below) => this.env.random.int(below),
       memstoreBytes: this.settings.memstoreBytes,
-      // A program may count on `getSync` for rows that it has read, and that fit the cache.
-      mayBlock: () => this.settings.blockingReads,
+      mayBlock: this.settings.blockingReads,
     });
     this.rows = new RowWriter({
       env: this.env,

@@ -5,10 +5,11 @@ import { saveColumnTypes } from '../model/column_types/save.ts';
 import { batchWith, failed, sendBatch } from '../model/conveniences.ts';
 import { IllegalArgumentException } from '../model/errors.ts';
 import { canonicalTableName } from '../model/names.ts';
-import type { Bytes } from '../model/requests.ts';
+import type { Bytes, ScanOptions } from '../model/requests.ts';
 import type { Result } from '../model/result.ts';
 import type { TransactTable, WideTransaction } from '../model/transactions.ts';
 import { checkOptionNames, requireObject } from '../model/values.ts';
+import { RECORD_READERS } from '../model/records/in_place.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
 import { RECORD_WRITERS } from '../model/records/record_encoder.ts';
 import { readPage } from './pages.ts';
@@ -51,6 +52,9 @@ function viewOf(table: TypedSource, schema: RecordSchema): unknown {
 export function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs, unknown> {
   const { encoder, toValues, toRow } = schema;
   const writeRecord = RECORD_WRITERS.get(table);
+  const reader = RECORD_READERS.get(table);
+  const scan = (options: ScanOptions): AsyncIterable<Result> =>
+    reader?.scan(options) ?? table.scan(options);
   const writable = (): Table => {
     if (table.put !== undefined) return table;
     throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
@@ -59,7 +63,9 @@ export function tableView(table: Table, schema: RecordSchema): TypedTable<Column
     raw: table,
     get(row, options) {
       try {
-        return table.get(schema.row(row), schema.withColumns(options)).then(toValues);
+        const key = schema.row(row);
+        const found = options === undefined ? reader?.get(key, schema.codec.names, toValues) : null;
+        return found ?? table.get(key, schema.withColumns(options)).then(toValues);
       } catch (error) {
         return Promise.reject(toError(error));
       }
@@ -67,7 +73,7 @@ export function tableView(table: Table, schema: RecordSchema): TypedTable<Column
     getMany: async (rows, options) =>
       (await table.getMany(schema.rows(rows), schema.withColumns(options))).map(toValues),
     exists: async (row, options) => table.exists(schema.row(row), schema.withColumns(options)),
-    scan: (options) => new DecodingScan(() => table.scan(schema.scanOptions(options)), toRow),
+    scan: (options) => new DecodingScan(() => scan(schema.scanOptions(options)), toRow),
     page: async (options) =>
       readPage((range) => table.scan(range).toArray(), schema.scanOptions(options), toRow),
     count: async (options) => table.count(schema.scanOptions(options)),

@@ -3,7 +3,14 @@
  * Everything throws IllegalArgumentException (DoNotRetryIOException where HBase does), naming the option.
  */
 import { isDate, isPlainObject } from '../io/index.ts';
-import { LATEST, ROW_LENGTH_MAX, afterPrefix, compareBytes, equalBytes } from '../cell/index.ts';
+import {
+  LATEST,
+  NO_BYTES,
+  ROW_LENGTH_MAX,
+  afterPrefix,
+  compareBytes,
+  equalBytes,
+} from '../cell/index.ts';
 import { copyArgument } from './argument_copy.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from './errors.ts';
 import { checkFamilyName } from './names.ts';
@@ -137,6 +144,10 @@ export function prepareColumns(names: readonly string[]): readonly string[] {
   }
   return columns;
 }
+
+/** Returns the spec that reads just a list of `prepareColumns`; undefined for any other list. */
+export const preparedSpecOf = (columns: readonly Column[]): ReadSpec | undefined =>
+  PREPARED.get(columns);
 
 /** The spec of a get, exists or getMany. */
 export function normalizeRead(options: ReadOptions | undefined): ReadSpec {
@@ -378,8 +389,8 @@ function boundsOf(options: ScanOptions): { from: Uint8Array; to: Uint8Array } {
   const { start, stop } = options;
   const startInclusive = flag(options.startInclusive, 'startInclusive', true);
   const stopInclusive = flag(options.stopInclusive, 'stopInclusive', false);
-  const startRow = boundary(start ?? '', 'start');
-  const stopRow = boundary(stop ?? '', 'stop');
+  const startRow = boundary(start ?? NO_BYTES, 'start');
+  const stopRow = boundary(stop ?? NO_BYTES, 'stop');
   if (options.reversed === true) {
     return {
       from: stopInclusive ? stopRow : justAfter(stopRow),

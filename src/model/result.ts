@@ -4,6 +4,9 @@
  *
  * It holds packed cells, or else the copy of a plain row that `PlainRow#copyTo` writes. Such an
  * *encoded* result finds values by its shape, and makes packed cells only if they are asked for.
+ *
+ * A typed table may get a *borrowed* result, whose values are still in their cached block. It is
+ * never handed to a program, and copies its cells before it makes a view of a value.
  */
 import { inspect, type InspectOptions } from 'node:util';
 import {
@@ -21,7 +24,7 @@ import {
   wordsOf,
 } from '../cell/index.ts';
 import type { RowRoom } from '../cell/index.ts';
-import { PlainRow, SPAN_SIZE, spanAt, spanLength } from '../codec/index.ts';
+import { PLACE_SIZE, PlainRow, SPAN_SIZE, spanAt, spanLength } from '../codec/index.ts';
 import { IllegalArgumentException } from './errors.ts';
 import type { Bytes, Column } from './requests.ts';
 import { columnName, describeContent, lazyContent } from './result_content.ts';
@@ -97,6 +100,12 @@ const BufferView = (Reflect.get(Buffer, Symbol.species) ?? Uint8Array) as new (
   length: number,
 ) => Uint8Array;
 
+/** Bytes that never change. */
+export interface Lender {
+  readonly bytes: Uint8Array;
+  readonly words: DataView;
+}
+
 /** A symbol, so that `Object.keys` and `structuredClone` pass over the property. */
 const CONTENT: unique symbol = Symbol('content');
 
@@ -112,6 +121,7 @@ export class Result {
   #from: number;
   #to: number;
   #shape: RowShape | null;
+  #lender: Lender | null;
   readonly #packedBytes: number;
   /** The column that was found last by its text, and the offset or index of the next cell. */
   #lastColumn = '';
@@ -125,7 +135,7 @@ export class Result {
   /**
    * @internal `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result.
    * `memory`: that of `buf`, if it begins with it; `words`: a view of `buf`. With a `shape`,
-   * the range is an encoded row that has `packedBytes` as packed cells.
+   * the range is an encoded row that has `packedBytes` as packed cells. A `lender` has its values.
    */
   constructor(
     buf: Uint8Array,
@@ -137,7 +147,9 @@ export class Result {
     words: DataView | null = null,
     shape: RowShape | null = null,
     packedBytes: number = to - from,
+    lender: Lender | null = null,
   ) {
+    this.#lender = lender;
     this.#shape = shape;
     this.#packedBytes = packedBytes;
     this.#words = words;
@@ -148,18 +160,18 @@ export class Result {
     this.#nextAt = shape === null ? from : 0;
     this.size = size;
     this.partial = partial;
-    (this as { [CONTENT]?: unknown })[CONTENT] = lazyContent(this);
+    (this as { [CONTENT]?: unknown })[CONTENT] = lender === null ? lazyContent(this) : null;
   }
 
   /** The row key. */
   get row(): Uint8Array {
-    const at = this.rowAt;
+    const at = this.#rowAt;
     return this.#range(at, u16(this.#buf, at - ROW_LENGTH_SIZE));
   }
 
   /** The row key as UTF-8 text. */
   get rowText(): string {
-    const at = this.rowAt;
+    const at = this.#rowAt;
     return this.#text(at, u16(this.#buf, at - ROW_LENGTH_SIZE));
   }
 
@@ -189,10 +201,8 @@ export class Result {
    * Returns the value as a signed 64-bit integer, or null. Throws RangeError unless it has 8 bytes.
    */
   int64(column: Column): bigint | null {
-    const value = this.value(column);
-    if (value === null) return null;
-    requireEightBytes(value, column);
-    return BigInt.asIntN(64, u64(value, 0));
+    const at = this.#findEightBytes(column);
+    return at < 0 ? null : this.heldWords.getBigInt64(at);
   }
 
   /**
@@ -200,10 +210,8 @@ export class Result {
    * bytes.
    */
   double(column: Column): number | null {
-    const value = this.value(column);
-    if (value === null) return null;
-    requireEightBytes(value, column);
-    return new DataView(value.buffer, value.byteOffset, 8).getFloat64(0);
+    const at = this.#findEightBytes(column);
+    return at < 0 ? null : this.heldWords.getFloat64(at);
   }
 
   /** Returns whether the result has a cell of this column. */
@@ -263,17 +271,37 @@ export class Result {
     return this.#from;
   }
 
-  /** @internal The buffer that holds the cells, packed or encoded. */
-  get heldIn(): Uint8Array {
-    return this.#buf;
+  /** @internal The buffer that holds the values. Make no view of it if the result `isBorrowed`. */
+  get valuesIn(): Uint8Array {
+    return this.#lender === null ? this.#buf : this.#lender.bytes;
   }
 
-  /** @internal The words of `heldIn`. */
+  /** @internal The words of `valuesIn`. */
+  get valuesWords(): DataView {
+    return this.#lender === null ? this.heldWords : this.#lender.words;
+  }
+
+  /** @internal The offset in `valuesIn` of the row key, which precedes all values. */
+  get valuesFrom(): number {
+    return this.#shape === null ? this.#rowAt : this.entryAt + this.#rowOffset;
+  }
+
+  /** @internal The offset in `valuesIn` after the last value. */
+  get valuesTo(): number {
+    return this.#lender === null ? this.#to : this.#words!.getInt32(this.#to - 4, true);
+  }
+
+  /** @internal Whether the values lie in a cached block. */
+  get isBorrowed(): boolean {
+    return this.#lender !== null;
+  }
+
+  /** @internal The words of the result's own buffer, which has packed cells or spans. */
   get heldWords(): DataView {
     return (this.#words ??= wordsOf(this.#buf));
   }
 
-  /** @internal The offset of the cells in `heldIn`. */
+  /** @internal The offset of the cells or spans in `heldWords`. */
   get heldFrom(): number {
     return this.#from;
   }
@@ -288,15 +316,24 @@ export class Result {
     return this.#shape;
   }
 
-  /** @internal The offset of the row key in `heldIn`. Its length stands before it. */
-  get rowAt(): number {
-    if (this.#shape === null) return this.#from + PACKED_CELL_HEADER + ROW_AT;
-    return this.entryAt + spanAt(this.#words!.getInt32(this.#from, true));
+  /** @internal The offset in `valuesIn` that the spans of an encoded result count from. */
+  get entryAt(): number {
+    if (this.#lender === null) return this.#ownEntryAt;
+    return this.#words!.getInt32(this.#to - PLACE_SIZE, true);
   }
 
-  /** @internal The offset that the spans of an encoded result count from. */
-  get entryAt(): number {
+  get #ownEntryAt(): number {
     return this.#from + SPAN_SIZE * (1 + this.size);
+  }
+
+  get #rowOffset(): number {
+    return spanAt(this.#words!.getInt32(this.#from, true));
+  }
+
+  /** The offset of the row key in `#buf`. Its length stands before it. */
+  get #rowAt(): number {
+    if (this.#shape === null) return this.#from + PACKED_CELL_HEADER + ROW_AT;
+    return this.#ownEntryAt + this.#rowOffset;
   }
 
   /** @internal The length of `packed`. */
@@ -307,27 +344,22 @@ export class Result {
   /** Turns an encoded result into one of packed cells. Earlier views keep their bytes. */
   #pack(): void {
     if (this.#shape === null) return;
-    const { entryAt } = this;
+    const { valuesIn, valuesWords, entryAt, valuesTo } = this;
+    const format = this.#buf[this.#ownEntryAt]!;
     const row = new PlainRow();
     const packed = new PackedRoom(this.#packedBytes);
-    row.read(
-      this.#buf,
-      this.#words!,
-      entryAt,
-      this.#to,
-      this.#buf[entryAt]!,
-      this.#shape.familyKey,
-    );
+    row.read(valuesIn, valuesWords, entryAt, valuesTo, format, this.#shape.familyKey);
     row.expand(packed, null, null);
     this.#buf = packed.chunkBytes;
     this.#words = packed.chunkWords;
-    this.#memory = this.#shape = null;
+    this.#memory = this.#shape = this.#lender = null;
     this.#from = this.#nextAt = 0;
     this.#to = this.#packedBytes;
   }
 
   /** Returns the offset of the column's newest value and sets `#valueLength`, or returns -1. */
   #findValue(column: Column): number {
+    if (this.#lender !== null) this.#pack();
     const shape = this.#shape;
     if (shape === null) {
       const at = this.#find(column);
@@ -344,7 +376,14 @@ export class Result {
     this.#nextAt = index + 1;
     const span = this.#words!.getInt32(this.#from + SPAN_SIZE * (1 + index), true);
     this.#valueLength = spanLength(span);
-    return this.entryAt + spanAt(span);
+    return this.#ownEntryAt + spanAt(span);
+  }
+
+  #findEightBytes(column: Column): number {
+    const at = this.#findValue(column);
+    if (at < 0 || this.#valueLength === 8) return at;
+    const name = typeof column === 'string' ? column : `${column[0]}:${toReadable(column[1])}`;
+    throw new RangeError(`value of ${name} has ${this.#valueLength} bytes, not 8`);
   }
 
   #text(at: number, length: number): string {
@@ -460,13 +499,6 @@ function isPlainName(column: string): boolean {
     if (code === COLON) hasColon = true;
   }
   return hasColon;
-}
-
-function requireEightBytes(value: Uint8Array, column: Column): void {
-  if (value.length !== 8) {
-    const name = typeof column === 'string' ? column : `${column[0]}:${toReadable(column[1])}`;
-    throw new RangeError(`value of ${name} has ${value.length} bytes, not 8`);
-  }
 }
 
 const toReadable = (bytes: Bytes): string => toStringBinary(toBytes(bytes));

@@ -87,11 +87,11 @@ export class RowShapes {
   /** Returns the shape of the row that was just read; null if it is too rare to have one. */
   of(row: PlainRow, familyKey: Uint8Array): RowShape | null {
     const last = this.#last;
-    if (last !== null && row.hasSignature(last.qualifiers.length, last.signature)) return last;
+    if (last !== null && row.hasSignature(last.signature)) return last;
     const slot = row.hashSignature() >>> (32 - SLOT_BITS);
     const known = this.#slots[slot];
     if (known !== undefined) {
-      if (row.hasSignature(known.qualifiers.length, known.signature)) return (this.#last = known);
+      if (row.hasSignature(known.signature)) return (this.#last = known);
       if (++this.#misses[slot]! < MISSES_MAX) return null;
     }
     this.#misses[slot] = 0;

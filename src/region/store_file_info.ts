@@ -1,5 +1,5 @@
 /** What is known of a store file without opening it. */
-import { joinHalves } from '../cell/index.ts';
+import { isLess, joinHalves } from '../cell/index.ts';
 import type { FileStamp, HFileIdentity } from '../hfile/index.ts';
 
 /** What the manifest says of a file. */
@@ -34,6 +34,10 @@ export interface StoreFileInfo {
   readonly fromRow: Uint8Array;
   readonly toRow: Uint8Array;
 }
+
+/** Returns whether it is known that no write of the file is above this read point. */
+export const isVisibleAt = (info: StoreFileInfo, high: number, low: number): boolean =>
+  !isLess(high, low, info.maxWriteHigh ?? Infinity, info.maxWriteLow ?? 0);
 
 /** Returns the properties by which a different file under the same name is detected. */
 export function identityOf(info: StoreFileInfo): HFileIdentity {

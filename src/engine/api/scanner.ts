@@ -8,7 +8,7 @@ import type { ResumableScan } from '../read/resumable_scan.ts';
 import type { ReadableTable } from '../state/past_tables.ts';
 import type { PastHold } from '../state/pins.ts';
 import { prepareScan } from '../read/read_filter.ts';
-import type { ReadMoment } from '../../region/index.ts';
+import type { ReadMoment, ResultForm } from '../../region/index.ts';
 import type { RegionServer } from '../region_server.ts';
 import { RegionWalk } from '../read/region_walk.ts';
 
@@ -21,7 +21,7 @@ export class EmbeddedScanner implements PageSource {
   readonly #asOf: AsOf | undefined;
   readonly #check: () => void;
   readonly #spec: ScanSpec;
-  readonly #batch: CellBatch = new CellBatch();
+  readonly #batch: CellBatch = new CellBatch().collectResults();
   #moment: ReadMoment | null = null;
   #table: ReadableTable | null = null;
   /** Pins the history that the scan reads, until it closes. */
@@ -48,9 +48,9 @@ export class EmbeddedScanner implements PageSource {
     this.#rowsLeft = spec.limit;
   }
 
-  /** Lets rows stay encoded, for a caller that seldom needs `Result#packed`. Returns the scanner. */
-  encoded(): this {
-    this.#batch.takesEncoded = true;
+  /** Sets the form of the results, which is `packed` otherwise. Returns the scanner. */
+  withResults(form: ResultForm): this {
+    this.#batch.form = form;
     return this;
   }
 
@@ -76,12 +76,12 @@ export class EmbeddedScanner implements PageSource {
     const bytesMax = this.#spec.maxResultSizeBytes;
     const limits = { resultsMax: count, bytesMax, examinedMax: EXAMINED_MAX };
     this.#engine.checkOpen();
-    this.#moment ??= await this.#begin();
-    this.#engine.pins.renew(this.#hold!);
+    if (this.#moment !== null) this.#engine.pins.renew(this.#hold!);
+    else this.#begin(await this.#engine.reads.moment(this.#spec, this.#asOf));
     batch.takeFreeSpaceOf(this.#engine.reads.spareRoom);
     while (!this.#isClosed) {
       this.#check();
-      const scanner = this.#current ?? this.#nextRegion(this.#moment);
+      const scanner = this.#current ?? this.#nextRegion(this.#moment!);
       if (scanner === null) break;
       const sizeBefore = batch.size;
       const state = scanner.next(batch, limits);
@@ -95,15 +95,14 @@ export class EmbeddedScanner implements PageSource {
     return paced(this.#engine.env.timers, this.#take());
   }
 
-  async #begin(): Promise<ReadMoment> {
+  #begin(moment: ReadMoment): void {
     const { reads } = this.#engine;
-    const moment = await reads.moment(this.#spec, this.#asOf);
     this.#table = reads.table(this.#tableName, this.#spec);
     this.#batch.rowBytesMax = this.#table.settings.maxRowSizeBytes;
     this.#hold = reads.hold(moment);
     if (this.#isClosed) this.#hold.release();
     this.#walk = new RegionWalk(this.#table, this.#spec);
-    return moment;
+    this.#moment = moment;
   }
 
   /** Opens the next region. If there is none, it closes the scan and returns null. */
@@ -138,13 +137,8 @@ export class EmbeddedScanner implements PageSource {
 
   #take(): Result[] {
     const batch = this.#batch;
-    const results = new Array<Result>(batch.size);
-    for (let i = 0; i < batch.size; i++) {
-      const result = batch.result(i);
-      results[i] = result;
-      if (!result.partial) this.#rowsLeft--;
-    }
-    batch.clear();
+    const results = batch.takeResults();
+    for (const result of results) if (!result.partial) this.#rowsLeft--;
     this.#engine.reads.spareRoom.takeFreeSpaceOf(batch);
     if (this.#rowsLeft <= 0) this.close();
     return results;

@@ -22,6 +22,8 @@ import { paced, toError } from '../../io/index.ts';
 import { requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
+import { preparedSpecOf } from '../../model/read_spec.ts';
+import { RECORD_READERS } from '../../model/records/in_place.ts';
 import { RECORD_WRITERS, RankedRecord } from '../../model/records/record_encoder.ts';
 import type { BatchOptions } from '../../model/index.ts';
 import type {
@@ -61,7 +63,7 @@ import {
   ownRow,
   toDurability,
 } from '../../mutation/index.ts';
-import type { MutationBuffer } from '../../region/index.ts';
+import type { MutationBuffer, ResultForm } from '../../region/index.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
 import { NATIVE_TIMING } from '../commit/row_times.ts';
 import type { Timing } from '../commit/row_times.ts';
@@ -96,11 +98,25 @@ export class EmbeddedTable implements Table {
     this.#fastIncrement = new FastIncrement(engine);
     this.#byteRows = new ByteRows(engine, { isHBase: false, durability });
     RECORD_WRITERS.set(this, (row, record) => {
-      // A program that has replaced `put`, as a spy or a tracer does, expects every put there.
-      if (this.put !== BUILT_IN_PUT) return null;
+      // A program that has replaced a method, as a spy or a tracer does, expects every call there.
+      if (this.put !== BUILT_IN.put) return null;
       engine.checkOpen();
       const commit = this.#writeNow(true, row, record, undefined, false);
       return commit && this.#acknowledge(commit);
+    });
+    RECORD_READERS.set(this, {
+      get: (row, columns, decode) => {
+        const spec = preparedSpecOf(columns);
+        if (spec === undefined || this.get !== BUILT_IN.get) return null;
+        engine.checkOpen();
+        const bytes = this.#rows.of(row);
+        const table = engine.catalog.enabled(name);
+        const found = engine.reads.borrowIn(table, bytes, spec);
+        return this.#paced(
+          found instanceof Promise ? found.then(decode) : Promise.resolve(decode(found)),
+        );
+      },
+      scan: (options) => (this.scan === BUILT_IN.scan ? this.#scan(options, 'borrowed') : null),
     });
   }
 
@@ -368,11 +384,13 @@ export class EmbeddedTable implements Table {
 
   /** `check` is called at each step, even while no row matches, and may throw to end the scan. */
   scan(options?: ScanOptions, check?: () => void): Scanner {
+    return this.#scan(options, 'encoded', check);
+  }
+
+  #scan(options: ScanOptions | undefined, form: ResultForm, check?: () => void): Scanner {
     const request = toScan(options);
-    return new PagedScanner(
-      new EmbeddedScanner(this.#engine, this.name, request, check).encoded(),
-      request.spec,
-    );
+    const pages = new EmbeddedScanner(this.#engine, this.name, request, check);
+    return new PagedScanner(pages.withResults(form), request.spec);
   }
 
   /** `check` as for `scan`. */
@@ -399,7 +417,11 @@ const isPlainPut = (options: PutOptions | undefined): boolean =>
 const isPlainDelete = (spec: DeleteSpec | undefined): boolean =>
   spec?.nonce === undefined && !needsNewest(spec);
 
-const BUILT_IN_PUT: unknown = Reflect.get(EmbeddedTable.prototype, 'put');
+const BUILT_IN: Readonly<Record<'put' | 'get' | 'scan', unknown>> = {
+  put: Reflect.get(EmbeddedTable.prototype, 'put'),
+  get: Reflect.get(EmbeddedTable.prototype, 'get'),
+  scan: Reflect.get(EmbeddedTable.prototype, 'scan'),
+};
 
 const tsoOf = ({ tso }: CheckAndMutateResult): bigint => tso!;
 

@@ -3,7 +3,7 @@
  * read-modify-write. A read takes its read point and its time once; the time is the oracle's, which follows the clock.
  */
 import type { ReadRequest, ScanRequest } from '../../front/index.ts';
-import { END, NEWEST, READY, WAIT, highOf, joinHalves, lowOf, u32 } from '../../cell/index.ts';
+import { END, NEWEST, WAIT, highOf, joinHalves, lowOf, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate, within } from '../../io/index.ts';
@@ -26,12 +26,14 @@ import {
   openStores,
 } from '../../region/index.ts';
 import type {
+  NewestView,
   PointState,
   ReadMoment,
   ReadableStore,
   Region,
   RegionVersion,
   RegionRows,
+  ResultForm,
   Store,
   StoreTally,
 } from '../../region/index.ts';
@@ -94,7 +96,7 @@ export class Reads {
   readonly #timers: Timers;
   readonly #sleep = (ms: number): Promise<void> => this.#timers.sleep(ms);
   readonly #random: (below: number) => number;
-  readonly #mayBlock: () => boolean;
+  readonly #mayBlock: boolean;
   readonly readers: RowReaders = new RowReaders();
   readonly #rowCursors: RowCursorPool = new RowCursorPool();
   /** The pooled readers of read-modify-write, per store. */
@@ -114,8 +116,8 @@ export class Reads {
     /** Returns a random number in [0, below), for filters. */
     readonly random: (below: number) => number;
     readonly memstoreBytes: number;
-    /** Returns whether `getSync` reads the disk. */
-    readonly mayBlock: () => boolean;
+    /** Whether `getSync` reads the disk. */
+    readonly mayBlock: boolean;
   }) {
     this.scans = new OpenScans(deps.memstoreBytes);
     this.#catalog = deps.catalog;
@@ -183,12 +185,13 @@ export class Reads {
     row: Uint8Array,
     spec: ReadSpec,
     moment: ReadMoment = this.#momentReached(spec),
+    form: ResultForm = 'encoded',
   ): Result | null | Promise<Result | null> {
     checkFamilies(table, spec);
     region.readRequests++;
     const cached = this.readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
-    const state = this.#readFirst(cached, row, spec, moment, false);
+    const state = this.#readFirst(cached, row, spec, moment, false, form);
     if (!isUnfinished(state)) {
       this.readers.done(cached);
       const result = reader.takeResult();
@@ -196,6 +199,15 @@ export class Reads {
       return reader.takeIndexing()?.then(() => result) ?? result;
     }
     return drive(this.#readRest(cached, moment, state));
+  }
+
+  /** As `getIn` at the read point, for a typed table: the result may be borrowed. */
+  borrowIn(
+    table: ReadableTable,
+    row: Uint8Array,
+    spec: ReadSpec,
+  ): Result | null | Promise<Result | null> {
+    return this.getIn(table, table.regionOf(row), row, spec, this.#momentReached(spec), 'borrowed');
   }
 
   /**
@@ -208,15 +220,16 @@ export class Reads {
     spec: ReadSpec,
     moment: ReadMoment,
     isSync: boolean,
+    form: ResultForm = 'encoded',
   ): PointState {
     const { reader } = cached;
     // A filter may be the user's code, which may get rows itself.
     cached.isBusy = true;
     try {
-      reader.begin(row, spec, this.filterOf(spec));
+      reader.begin(row, spec, this.filterOf(spec), form);
       for (;;) {
         const state = reader.read(moment, !isSync);
-        if (state !== WAIT || !isSync || !this.#mayBlock() || !reader.loadSync()) return state;
+        if (state !== WAIT || !isSync || !this.#mayBlock || !reader.loadSync()) return state;
       }
     } catch (error) {
       reader.abandon();
@@ -269,12 +282,6 @@ export class Reads {
   }
 
   /**
-   * True if the last `newestCellSync` returned a cell with no delete marker at or above its
-   * timestamp.
-   */
-  isNewestUnmarked = false;
-
-  /**
    * The synchronous form of `newestCell`. Returns a view that is valid until the next read, null if
    * there is no such cell, or WAIT if a block has to be loaded.
    */
@@ -283,7 +290,7 @@ export class Reads {
     row: Uint8Array,
     column: ResolvedColumn,
     timeRange: TimeRangeSpec,
-  ): CellView | null | typeof WAIT {
+  ): NewestView | null | typeof WAIT {
     const store = region.stores[column.familyIndex];
     invariant(store !== undefined, 'a region has a store a family');
     const cached = this.#newestReaders.of(store);
@@ -292,7 +299,6 @@ export class Reads {
     const state = reader.read(row, column.qualifier, timeRange, NEWEST, NEWEST, nowMs);
     if (state === WAIT) reader.abandon();
     this.#newestReaders.done(cached);
-    this.isNewestUnmarked = state === READY && reader.isUnmarked;
     if (state === WAIT) return WAIT;
     return state === END ? null : reader.cell;
   }

@@ -5,6 +5,7 @@
  * falls back to rows.ts if it would have to wait, or if the old cell has a TTL or is not a counter.
  */
 import { CellFields, WAIT, copyBytes, equalBytes, timestampAt, u32 } from '../../cell/index.ts';
+import type { CellView } from '../../cell/index.ts';
 import { ALL_TIME, TTL_FOREVER } from '../../model/index.ts';
 import type { MutationResult, Result } from '../../model/index.ts';
 import { CellBatch } from '../../region/index.ts';
@@ -22,7 +23,8 @@ import { NATIVE_TIMING } from '../commit/row_times.ts';
 
 /** Small, because a result that the caller retains keeps its whole chunk alive. */
 const RESULTS_CHUNK_SIZE = 8 * 1024;
-const SLOW_PATH = false;
+const isCounter = (cell: CellView): boolean =>
+  cell.valueLength === COUNTER_SIZE && cell.tagsLength === 0;
 
 /** Serves one table handle. Holds scratch space and the counter that it wrote last. */
 export class FastIncrement {
@@ -69,11 +71,12 @@ export class FastIncrement {
     if (region === null) return null;
     const column = table.column(columnName);
     const isCached = this.#last.isValidFor(table, region, column, row);
+    const cell = isCached ? null : this.#reads.newestCellSync(region, row, column, ALL_TIME);
+    if (cell === WAIT || (cell !== null && !isCounter(cell))) return null;
     const old = isCached
       ? this.#lastCell(table, row, column)
-      : this.#read(table, region, row, column);
-    if (old === SLOW_PATH) return null;
-    const mayCache = isCached || this.#reads.isNewestUnmarked;
+      : cell && this.#oldOf(cell, table, row, column);
+    const mayCache = isCached || cell?.isUnmarked === true;
     const mutation = this.#rows.take();
     try {
       const delta = this.#delta.setAmount(amount, this.#amount);
@@ -108,16 +111,7 @@ export class FastIncrement {
     return old.setTimestamp(this.#queue.rowTimes, table, row, column, timestampHigh, timestampLow);
   }
 
-  /** Returns the old cell, null if there is none, or SLOW_PATH. */
-  #read(
-    table: TableState,
-    region: Region,
-    row: Uint8Array,
-    column: ResolvedColumn,
-  ): OldCell | null | typeof SLOW_PATH {
-    const cell = this.#reads.newestCellSync(region, row, column, ALL_TIME);
-    if (cell === null) return null;
-    if (cell === WAIT || cell.valueLength !== COUNTER_SIZE || cell.tagsLength > 0) return SLOW_PATH;
+  #oldOf(cell: CellView, table: TableState, row: Uint8Array, column: ResolvedColumn): OldCell {
     const high = u32(cell.block, cell.timestampAt);
     const low = u32(cell.block, cell.timestampAt + 4);
     return this.#old

@@ -98,7 +98,7 @@ export class RowFinder {
     let isLikely = false;
     lookup.release();
     if (index !== null && !index.isDropped) {
-      const result = index.find(key, hash.first, lookup.run, this.#stamp);
+      const result = index.find(key, hash.first, lookup, this.#stamp);
       const isKnown = result === FOUND || (result === ABSENT && index.isComplete);
       this.#budget.use(index, isKnown);
       if (isKnown) return result;
@@ -157,7 +157,7 @@ export class RowFinder {
     this.addToIndex(block, chunk, entry);
     const found = block.search(key);
     if (found === block.entryCount || block.compareRow(found, key) !== 0) return ABSENT;
-    lookup.run.start(block, found, this.#stamp);
+    lookup.set(block, found, this.#stamp);
     return FOUND;
   }
 

@@ -12,12 +12,12 @@ import { ROW_LENGTH_SIZE } from '../../cell/index.ts';
 import type { SeekKey } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { BlockHandle } from '../block_cache.ts';
-import type { BlockCursor } from './block_cursor.ts';
 import type { FileStamp } from '../data_block.ts';
 import { murmur } from '../hashes.ts';
 import type { RowBlock } from './row_block.ts';
 import type { IndexMemory } from './row_index_budget.ts';
 import { ABSENT, FOUND } from './row_lookup.ts';
+import type { RowLookup } from './row_lookup.ts';
 
 /** The file probably has the row, but its block is not cached, or the row may go on in another. */
 export const NEEDS_SEARCH = 4;
@@ -73,10 +73,10 @@ export class RowIndex implements IndexMemory {
   }
 
   /**
-   * Looks a row up by its `murmur` hash. Returns FOUND if `run` stands on its first cell, ABSENT
+   * Looks a row up by its `murmur` hash. Returns FOUND if it has set `lookup`, ABSENT
    * if no block that was added has it, and else NEEDS_SEARCH.
    */
-  find(key: SeekKey, hash: number, run: BlockCursor, stamp: FileStamp | null): IndexResult {
+  find(key: SeekKey, hash: number, lookup: RowLookup, stamp: FileStamp | null): IndexResult {
     const table = this.#table;
     const tag = hash & TAG_MASK;
     let slot = this.#homeOf(hash);
@@ -90,7 +90,7 @@ export class RowIndex implements IndexMemory {
         if (block === null || at === EDGE) return NEEDS_SEARCH;
         if (block.compareRow(at, key) === 0) {
           handle.touch();
-          run.start(block, at, stamp);
+          lookup.set(block, at, stamp);
           return FOUND;
         }
       }

@@ -3,6 +3,7 @@
  * each. Whatever is not usual gives undefined and is left to the codec, which has the rules and the errors.
  */
 import { ROW_LENGTH_SIZE } from '../../cell/index.ts';
+import type { Bytes, ScanOptions } from '../requests.ts';
 import type { Result } from '../result.ts';
 import { codecs } from './codecs.ts';
 import type { Codec } from './codecs.ts';
@@ -13,14 +14,38 @@ export type Form = (typeof FORMS)[number] | 'other';
 /** A substring keeps its whole string alive, so that string is no longer than this. */
 const SHARED_TEXT_MAX = 1024;
 
+/** Reads for a typed table, which decodes each result at once. The results may be borrowed. */
+export interface RecordReader {
+  /** As `Table#get` of a list of `prepareColumns`. Returns null if it has to take that method. */
+  get<T>(
+    row: Bytes,
+    columns: readonly string[],
+    decode: (found: Result | null) => T,
+  ): Promise<T> | null;
+  /** As `Table#scan`. Returns null if the scan has to take that method. */
+  scan(options: ScanOptions): AsyncIterable<Result> | null;
+}
+
+/** As `RECORD_WRITERS`. The methods may throw. */
+export const RECORD_READERS: WeakMap<object, RecordReader> = new WeakMap();
+
+type Latin1Slice = (this: Buffer, from: number, to: number) => string;
+
+/** `toString` looks its encoding up at each call, which takes as long as the conversion. */
+const latin1Slice: Latin1Slice =
+  (Reflect.get(Buffer.prototype, 'latin1Slice') as Latin1Slice | undefined) ??
+  function (from, to) {
+    return this.toString('latin1', from, to);
+  };
+
 /** Returns which of the simple built-in codecs this is. */
 export const formOf = (codec: Codec<unknown>): Form =>
   FORMS.find((form) => codecs[form] === codec) ?? 'other';
 
-/** Reads the values of one result. Each form's method takes a range of `Result#heldIn`. */
+/** Reads the values of one result. Each form's method takes a range of `Result#valuesIn`. */
 export class InPlaceReader {
   readonly result: Result;
-  readonly bytes: Uint8Array;
+  readonly #bytes: Uint8Array;
   readonly #words: DataView;
   readonly #from: number;
   readonly #to: number;
@@ -29,10 +54,16 @@ export class InPlaceReader {
 
   constructor(result: Result) {
     this.result = result;
-    this.bytes = result.heldIn;
-    this.#words = result.heldWords;
-    this.#from = result.rowAt;
-    this.#to = result.heldTo;
+    this.#bytes = result.valuesIn;
+    this.#words = result.valuesWords;
+    this.#from = result.valuesFrom;
+    this.#to = result.valuesTo;
+  }
+
+  /** Returns the bytes for a codec, which may keep or change them. */
+  bytes(at: number, length: number): Uint8Array {
+    const view = this.#bytes.subarray(at, at + length);
+    return this.result.isBorrowed ? Buffer.from(view) : view;
   }
 
   /** Returns what the codec would decode from the `length` bytes at `at`. */
@@ -64,8 +95,8 @@ export class InPlaceReader {
     const from = this.#from;
     const shared = isAscii(this.#words, at, at + length) ? (this.#text ?? this.#share()) : null;
     if (shared !== null) return shared.slice(at - from, at - from + length);
-    if (!(this.bytes instanceof Buffer)) return undefined;
-    const text = this.bytes.toString('utf8', at, at + length);
+    if (!(this.#bytes instanceof Buffer)) return undefined;
+    const text = this.#bytes.toString('utf8', at, at + length);
     // Bytes that are not UTF-8 become this character.
     return text.includes('\ufffd') ? undefined : text;
   }
@@ -78,9 +109,9 @@ export class InPlaceReader {
   }
 
   #share(): string | null {
-    const { bytes } = this;
+    const bytes = this.#bytes;
     if (this.#to - this.#from > SHARED_TEXT_MAX || !(bytes instanceof Buffer)) return null;
-    return (this.#text = bytes.toString('latin1', this.#from, this.#to));
+    return (this.#text = latin1Slice.call(bytes, this.#from, this.#to));
   }
 }
 

@@ -92,14 +92,17 @@ export class RowCodec {
     return record;
   }
 
-  readonly #decodeField: DecodeField = (index, { bytes, result }, at, length) => {
+  readonly #decodeField: DecodeField = (index, reader, at, length) => {
     const { name, codec } = this.#declared[index]!;
     try {
-      return codec.decode(bytes.subarray(at, at + length));
+      return codec.decode(reader.bytes(at, length));
     } catch (cause) {
-      throw new RangeError(`Cannot decode ${name} of row ${result.rowText}: ${String(cause)}`, {
-        cause,
-      });
+      throw new RangeError(
+        `Cannot decode ${name} of row ${reader.result.rowText}: ${String(cause)}`,
+        {
+          cause,
+        },
+      );
     }
   };
 

@@ -24,6 +24,7 @@ import type { RowCells } from '../../filter/index.ts';
 import type { BlockCursor } from '../../hfile/index.ts';
 import { PACKED_CELL_HEADER, Result, RowTooBigException } from '../../model/index.ts';
 import type { RowShape } from '../../model/index.ts';
+import type { Lender } from '../../model/result.ts';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
@@ -32,7 +33,7 @@ const CHUNK_SIZE_REUSED = 256 * 1024;
 /** HBase's default of hbase.table.max.rowsize; a table may have less. */
 const ROW_BYTES_MAX: number = 1024 * 1024 * 1024;
 const NO_LIMIT: number = Infinity;
-const SPAN_FIELDS = 6;
+const SPAN_FIELDS = 5;
 /** A wider row is left to the matcher, with which a scan can pause. */
 const UNPAUSED_CELLS_MAX = 4096;
 
@@ -63,6 +64,9 @@ export interface BatchLimits {
  */
 export type CellLayout = 'packed' | 'block' | 'taggedBlock';
 
+/** The cheapest form that a batch's owner takes for a plain row of a file (model/result.ts). */
+export type ResultForm = 'packed' | 'encoded' | 'borrowed';
+
 /** Bytes before a cell of a block: its length. */
 const BLOCK_CELL_HEADER = 4;
 
@@ -92,8 +96,8 @@ export class CellBatch implements RowRoom {
   rowBytesMax: number = NO_LIMIT;
   /** Rows that a count has passed without a result. */
   passedRows = 0;
-  /** Set by an owner that takes only `Result`s: a row of one family may then stay encoded. */
-  takesEncoded = false;
+  /** Only an owner that calls `takeRow` or `takeResults` may set another form. */
+  form: ResultForm = 'packed';
   /** Whether the row that is being read may stay encoded. */
   keepsEncoding = false;
   /** Set if the open row is encoded (codec/plain_row.ts). */
@@ -103,8 +107,9 @@ export class CellBatch implements RowRoom {
   readonly cellHeaderBytes: number;
   /** How much longer an encoded open row is as packed cells. */
   #openSavedBytes = 0;
-  /** By the index of a finished result. */
-  readonly #shapes: (RowShape | null)[] = [];
+  #openLender: Lender | null = null;
+  /** Takes the place of `#spans` after `collectResults`. */
+  #results: Result[] | null = null;
   #holdsCuts = false;
   /** At most `#examinedMax`. */
   #pauseAt = NO_LIMIT;
@@ -118,8 +123,8 @@ export class CellBatch implements RowRoom {
   #chunks: Chunk[] = [];
   /** The index of `#chunk` in `#chunks`; -1 while it has no finished result. */
   #chunkIndex = -1;
-  /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial, packed size. */
-  readonly #spans: number[] = [];
+  /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial. */
+  #spans: number[] = [];
   #resultsMax = NO_LIMIT;
   #bytesMax = NO_LIMIT;
   /** Charged for each cell beyond the bytes that it takes here. */
@@ -139,6 +144,20 @@ export class CellBatch implements RowRoom {
     this.#chunkSizeMax = chunkSizeMax;
     this.cellHeaderBytes = layout === 'packed' ? PACKED_CELL_HEADER : BLOCK_CELL_HEADER;
     this.#dropsTags = layout === 'block';
+  }
+
+  /** Makes each finished result a `Result`, which only `takeResults` gives. Returns the batch. */
+  collectResults(): this {
+    this.#results = [];
+    return this;
+  }
+
+  /** Returns the finished results, and forgets them. */
+  takeResults(): Result[] {
+    const results = this.#results!;
+    this.#results = [];
+    this.clear();
+    return results;
   }
 
   /** Sets the limits of the next step. `cellsMax` limits the cells of one result. */
@@ -176,7 +195,7 @@ export class CellBatch implements RowRoom {
    */
   holdCuts(isOneFamily: boolean): void {
     this.#holdsCuts = true;
-    this.keepsEncoding = isOneFamily && this.takesEncoded;
+    this.keepsEncoding = isOneFamily && this.form !== 'packed';
   }
 
   /** Until `releaseCuts`, `isAtExaminedLimit` is true after so many further cells. */
@@ -259,11 +278,16 @@ export class CellBatch implements RowRoom {
     return this.wouldCut || this.openCells >= UNPAUSED_CELLS_MAX;
   }
 
-  /** Makes a copy of `row` the open row, which was empty. Only with `keepsEncoding`. */
-  setOpenRowEncoded(row: PlainRow, shape: RowShape): void {
-    const size = row.copyBytes;
+  /**
+   * Makes a copy of `row` the open row, which was empty. Only with `keepsEncoding`. `block` is the
+   * row's, if that never changes.
+   */
+  setOpenRowEncoded(row: PlainRow, shape: RowShape, block: Lender | null): void {
+    const lender = this.form === 'borrowed' ? block : null;
+    const size = row.copySize(lender !== null);
     if (this.#at + size > this.#chunkSize) this.#grow(size);
-    row.copyTo(this.#chunk.bytes, this.#chunk.words, this.#at);
+    row.copyTo(this.#chunk.bytes, this.#chunk.words, this.#at, lender !== null);
+    this.#openLender = lender;
     this.#at += size;
     this.openCells = row.cells;
     this.openShape = shape;
@@ -279,7 +303,7 @@ export class CellBatch implements RowRoom {
   setOpenRow(bytes: number, cells: number): void {
     this.#at = this.#openFrom + bytes;
     this.openCells = cells;
-    this.openShape = null;
+    this.openShape = this.#openLender = null;
     this.#openSavedBytes = 0;
   }
 
@@ -311,7 +335,20 @@ export class CellBatch implements RowRoom {
 
   /** Makes the open row a result. */
   closeRow(partial: boolean): void {
-    if (this.openBytes > this.rowBytesMax) this.#checkOpenRow();
+    const { openBytes } = this;
+    if (openBytes > this.rowBytesMax) this.#checkOpenRow();
+    if (this.#results === null) this.#addSpan(partial);
+    else this.#results.push(this.openResult(partial));
+    this.size++;
+    if (!partial) this.rows++;
+    this.hasParts = partial;
+    this.bytes += openBytes;
+    this.chargedBytes += this.#openCharge();
+    this.#openFrom = this.#at;
+    this.dropRow();
+  }
+
+  #addSpan(partial: boolean): void {
     if (this.#chunkIndex < 0) this.#chunkIndex = this.#chunks.push(this.#chunk) - 1;
     const at = this.size * SPAN_FIELDS;
     const spans = this.#spans;
@@ -320,14 +357,6 @@ export class CellBatch implements RowRoom {
     spans[at + 2] = this.#at;
     spans[at + 3] = this.openCells;
     spans[at + 4] = partial ? 1 : 0;
-    spans[at + 5] = this.openBytes;
-    this.#shapes[this.size++] = this.openShape;
-    if (!partial) this.rows++;
-    this.hasParts = partial;
-    this.bytes += this.openBytes;
-    this.chargedBytes += this.#openCharge();
-    this.#openFrom = this.#at;
-    this.dropRow();
   }
 
   /** Hands out the open row, which has cells, without making it one of the finished results. */
@@ -346,11 +375,20 @@ export class CellBatch implements RowRoom {
   }
 
   /** Returns the open row, which has cells, as a result that is valid until the row is dropped. */
-  openResult(): Result {
+  openResult(partial: boolean = false): Result {
     const { bytes, memory, words } = this.#chunk;
-    const { openCells, openShape, openBytes } = this;
-    const from = this.#openFrom;
-    return new Result(bytes, from, this.#at, openCells, false, memory, words, openShape, openBytes);
+    return new Result(
+      bytes,
+      this.#openFrom,
+      this.#at,
+      this.openCells,
+      partial,
+      memory,
+      words,
+      this.openShape,
+      this.openBytes,
+      this.#openLender,
+    );
   }
 
   /** Bytes of the open row's cells. An encoded row counts as its packed cells would. */
@@ -387,8 +425,6 @@ export class CellBatch implements RowRoom {
       partial,
       memory,
       words,
-      this.#shapes[index],
-      spans[at + 5],
     );
   }
 
@@ -440,7 +476,7 @@ export class CellBatch implements RowRoom {
     this.bytes = 0;
     this.chargedBytes = 0;
     this.rows = 0;
-    this.#chunks.length = 0;
+    if (this.#chunks.length > 0) this.#chunks = [];
     this.#chunkIndex = -1;
   }
 
@@ -456,7 +492,7 @@ export class CellBatch implements RowRoom {
   /** Releases the memory of a batch that holds no cells. */
   releaseChunk(): void {
     if (this.size > 0 || this.openCells > 0) return;
-    this.#spans.length = this.#shapes.length = 0;
+    if (this.#spans.length > 0) this.#spans = [];
     this.#chunk = NO_CHUNK;
     this.#chunkIndex = -1;
     this.#chunkSize = this.#at = this.#openFrom = 0;
@@ -538,7 +574,8 @@ export class CellBatch implements RowRoom {
     if (open + need > ROW_BYTES_MAX) this.#refuseOpenRow(ROW_BYTES_MAX);
     this.#checkOpenRow();
     // A step with a result limit usually reaches it, so allocate for the rest at the average size.
-    const resultBytes = this.size === 0 ? need : Math.ceil(this.bytes / this.size);
+    const isAlone = this.size === 0 || this.form === 'borrowed';
+    const resultBytes = isAlone ? need : Math.ceil(this.bytes / this.size);
     const expected =
       this.#resultsMax === NO_LIMIT ? 0 : resultBytes * (this.#resultsMax - this.size);
     const doubled = Math.max(CHUNK_SIZE_MIN, this.#chunkSize * 2, expected);

@@ -11,7 +11,7 @@
 export { MergeSource, mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
 export { compareCellToKey } from './keys.ts';
-export type { BatchLimits, CellLayout } from './cell_batch.ts';
+export type { BatchLimits, CellLayout, ResultForm } from './cell_batch.ts';
 export { RegionScanner, checkBatch } from './region_scanner.ts';
 export type { RegionRows, RegionScanOptions, ScanStore } from './region_scanner.ts';
 export { RowCursorPool } from './rows/row_cursor_pool.ts';
@@ -22,6 +22,6 @@ export { CellTally } from './explain_cells.ts';
 export { PointReader } from './point_reader.ts';
 export { PAUSED, type PointState } from './point_store.ts';
 export type { PointStoreDependencies } from './point_store.ts';
-export { NewestReader } from './newest_reader.ts';
+export { NewestReader, type NewestView } from './newest_reader.ts';
 export { CompactionMatcher } from './compaction_matcher.ts';
 export type { CompactionKind, CompactionSpec } from './compaction_matcher.ts';

@@ -3,7 +3,7 @@
  * expired cell counts as absent.
  */
 import { END, KeptBytes, READY, SeekTarget, WAIT } from '../../cell/index.ts';
-import type { CellView, SourceState } from '../../cell/index.ts';
+import type { SourceState } from '../../cell/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { TimeRangeSpec } from '../../model/index.ts';
 import { CellBatch, PackedCell } from './cell_batch.ts';
@@ -13,11 +13,16 @@ import type { StoreScanSpec } from './store_matcher.ts';
 
 const NO_LIMITS = { resultsMax: Infinity, bytesMax: Infinity };
 
+/** A copy of the cell that a read found, valid until the next read. */
+export class NewestView extends PackedCell {
+  /** The read met no delete marker, so none stands at or above the cell's timestamp. */
+  isUnmarked = false;
+}
+
 /** One store's reader; serves many reads. */
 export class NewestReader {
-  /** After READY: a copy of the cell, valid until the next read. */
-  readonly cell: CellView;
-  readonly #view: PackedCell = new PackedCell();
+  /** Set by a read that returns READY. */
+  readonly cell: NewestView = new NewestView();
   readonly #store: PointStore;
   readonly #batch: CellBatch = new CellBatch();
   readonly #row: KeptBytes = new KeptBytes();
@@ -26,7 +31,6 @@ export class NewestReader {
 
   /** The sources are closed by this reader. A new one is needed when the store gets other settings or sources. */
   constructor(deps: PointStoreDependencies) {
-    this.cell = this.#view;
     this.#store = new PointStore(deps, this.#row, this.#target);
     this.#batch.begin(NO_LIMITS, Infinity);
   }
@@ -54,13 +58,9 @@ export class NewestReader {
     this.#isReading = false;
     const batch = this.#batch;
     if (batch.openCells === 0) return END;
-    batch.viewOpen(this.#view);
+    batch.viewOpen(this.cell);
+    this.cell.isUnmarked = !store.metMarker;
     return READY;
-  }
-
-  /** After READY: the read met no delete marker, so none stands at or above the cell's timestamp. */
-  get isUnmarked(): boolean {
-    return !this.#store.metMarker;
   }
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */

@@ -3,14 +3,12 @@
  * to returning the wanted columns. A row of a file stays in its encoding if it becomes a `Result`.
  */
 import { qualifierAtOf, sameBytes, timestampAt, isLess, u32 } from '../../cell/index.ts';
-import type { RowRun } from '../../cell/index.ts';
 import { PlainRow } from '../../codec/index.ts';
 import type { WriteStamp } from '../../codec/index.ts';
-import { BlockCursor } from '../../hfile/index.ts';
 import type { RowBlock } from '../../hfile/index.ts';
 import { RowShapes, STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
-import { MemstoreCursor } from '../memstore/index.ts';
+import type { MemstoreCursor } from '../memstore/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 import { oldestUnexpired } from './time_checks.ts';
@@ -66,21 +64,16 @@ export class PlainRows {
   }
 
   /**
-   * Appends the row of a run that stands on its first cell, and does not move it. Returns false,
-   * with the batch as it was, if the row has to be read by columns. Throws RowTooBigException.
+   * Appends the row of a block's entry. Returns false, with the batch as it was, if the row has to be
+   * read by columns. `isVisible`: no write of its file is above the read point. Throws
+   * RowTooBigException.
    */
-  copy(run: RowRun, batch: CellBatch): boolean {
-    if (run instanceof BlockCursor) return this.copyEntry(run.block!, run.entry, run.stamp, batch);
-    return run instanceof MemstoreCursor && this.copyMemory(run, batch);
-  }
-
-  /** As `copy`, for the row of an entry. `isVisible`: no write of its file is above the read point. */
   copyEntry(
     block: RowBlock,
     entry: number,
     stamp: WriteStamp | null,
     batch: CellBatch,
-    isVisible: boolean = false,
+    isVisible: boolean,
   ): boolean {
     const { row } = this;
     if (!this.#isOn || !block.readPlain(entry, row)) return false;
@@ -90,7 +83,7 @@ export class PlainRows {
     const shape = mayKeep || qualifiers !== null ? this.#shapes!.of(row, block.family) : null;
     const isWhole = qualifiers === null || shape?.isWithin(qualifiers) === true;
     if (mayKeep && isWhole && shape !== null) {
-      batch.setOpenRowEncoded(row, shape);
+      batch.setOpenRowEncoded(row, shape, block.isLent ? null : block);
       return true;
     }
     const { openBytes, openCells } = batch;
@@ -118,7 +111,7 @@ export class PlainRows {
     return time >= this.#timeMin && time < this.#timeEnd;
   }
 
-  /** As `copy`, for the row that a memstore's cursor stands on. */
+  /** As `copyEntry`, for the row that a memstore's cursor stands on. */
   copyMemory(cursor: MemstoreCursor, batch: CellBatch): boolean {
     if (!this.#isOn || cursor.rowHasWriteAbove(this.#readHigh, this.#readLow)) return false;
     const { qualifiers, versions, settings } = this.#spec!;

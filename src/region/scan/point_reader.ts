@@ -4,6 +4,7 @@ import type { CellView } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import type { ReadSpec, Result } from '../../model/index.ts';
 import { CellBatch } from './cell_batch.ts';
+import type { ResultForm } from './cell_batch.ts';
 import { PointStore } from './point_store.ts';
 import type { PointState, PointStoreDependencies } from './point_store.ts';
 import { isOnDemand, keepsRow } from './row_filter.ts';
@@ -46,7 +47,13 @@ export class PointReader {
    * Begins a read. `filter` is a new instance of the spec's filter. The selection of families is
    * reused if spec and filter are those of the last read.
    */
-  begin(row: Uint8Array, spec: ReadSpec, filter: CellFilter | null = null): void {
+  begin(
+    row: Uint8Array,
+    spec: ReadSpec,
+    filter: CellFilter | null = null,
+    form: ResultForm = 'encoded',
+  ): void {
+    this.#batch.form = form;
     if (spec !== this.#spec || filter !== this.#filter) this.#select(spec, filter);
     this.result = null;
     this.#isKeyPassed = false;

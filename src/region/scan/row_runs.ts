@@ -69,6 +69,8 @@ export class RowRuns {
    * The lookups that `lend` took from the free list: `#used` with a run, and one for the search.
    */
   readonly #lent: RowLookup[] = [];
+  /** The last file that `#findNext` stopped at. */
+  #foundIn: StoreFile | null = null;
   #failures = 0;
 
   /** `start` is the reader's: the start of the row that is read. */
@@ -93,14 +95,17 @@ export class RowRuns {
     const files = this.#files;
     const { merge } = this;
     merge.clear();
-    if (!this.#addMemory(merge) || !this.#addFiles(window, true)) return false;
-    if (this.#fileAt === files.length) return merge.copyTo(batch);
+    if (!this.#addMemory(merge)) return false;
+    const isInMemory = merge.count > 0;
+    const found = isInMemory ? FOUND : this.#findNext(window);
+    if (found !== FOUND) return found === ABSENT;
+    if (this.#fileAt === files.length) return this.#copyNewest(batch, isInMemory);
     const wanted = spec.qualifiers ?? this.#qualifiersOf(this.#fileAt);
     const isWorthTrying = this.#failures < FAILURES_MAX || this.#failures % RETRY_ROWS === 0;
     this.#failures++;
     if (wanted !== null && isWorthTrying) {
       const { openBytes, openCells } = batch;
-      if (!merge.copyTo(batch)) return false;
+      if (!this.#copyNewest(batch, isInMemory)) return false;
       if (this.#covers(batch, openBytes, wanted)) {
         this.#failures = 0;
         return true;
@@ -108,9 +113,21 @@ export class RowRuns {
       // The copy has used the runs up, so the row begins again.
       batch.setOpenRow(openBytes, openCells);
       merge.clear();
-      if (!this.#addMemory(merge)) return false;
+      if (isInMemory && !this.#addMemory(merge)) return false;
     }
-    return this.#addFiles(window, false) && merge.copyTo(batch);
+    let state: LookupResult = isInMemory ? this.#findNext(window) : FOUND;
+    for (; state === FOUND; state = this.#findNext(window)) {
+      if (!merge.add(this.#lookups[this.#used - 1]!.openRun())) return false;
+    }
+    return state === ABSENT && this.#copyNewest(batch, isInMemory || this.#used > 1);
+  }
+
+  /** Copies the runs that the merge has or, without `isMerged`, that of the only lookup. */
+  #copyNewest(batch: CellBatch, isMerged: boolean): boolean {
+    const { merge } = this;
+    if (isMerged) return merge.copyTo(batch);
+    merge.clear();
+    return merge.copyFound(this.#lookups[0]!, this.#foundIn!.info, batch);
   }
 
   /** Returns whether the row that was just copied makes the remaining files needless. */
@@ -139,7 +156,7 @@ export class RowRuns {
       const result = this.#find(file, lookup, window);
       if (result === ABSENT) continue;
       if (result === NEEDS_BLOCK) return mayRuleOutColumns(file, window) ? NEEDS_CURSORS : WAIT;
-      if (result === SPANS_BLOCKS || !sink.add(lookup.run)) return NEEDS_CURSORS;
+      if (result === SPANS_BLOCKS || !sink.add(lookup.openRun())) return NEEDS_CURSORS;
       this.#used++;
     }
     return READY;
@@ -177,21 +194,20 @@ export class RowRuns {
     return true;
   }
 
-  /** Asks further files; with `wantsOne`, only until the merge has a run. Returns false to give up. */
-  #addFiles(window: FileWindow | null, wantsOne: boolean): boolean {
+  /** Asks further files until one has the row. Returns ABSENT if none has. */
+  #findNext(window: FileWindow | null): LookupResult {
     const files = this.#files;
-    const { merge } = this;
-    while (this.#fileAt < files.length && !(wantsOne && merge.count > 0)) {
+    while (this.#fileAt < files.length) {
       const lookup = (this.#lookups[this.#used] ??= new RowLookup());
-      const result = this.#find(files[this.#fileAt++]!, lookup, window);
+      const file = files[this.#fileAt++]!;
+      const result = this.#find(file, lookup, window);
       if (result === ABSENT) continue;
-      if (result !== FOUND || !merge.add(lookup.run)) {
-        lookup.release();
-        return false;
-      }
-      this.#used++;
+      if (result !== FOUND) lookup.release();
+      else this.#used++;
+      this.#foundIn = file;
+      return result;
     }
-    return true;
+    return ABSENT;
   }
 
   #find(file: StoreFile, lookup: RowLookup, window: FileWindow | null): LookupResult {

@@ -17,7 +17,11 @@ import {
 } from '../../cell/index.ts';
 import type { CellView, RowRun, SourceState } from '../../cell/index.ts';
 import { BlockCursor } from '../../hfile/index.ts';
+import type { RowLookup } from '../../hfile/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
+import { MemstoreCursor } from '../memstore/index.ts';
+import { isVisibleAt } from '../store_file_info.ts';
+import type { StoreFileInfo } from '../store_file_info.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { compareQualifiers, compareVersions } from './keys.ts';
 import { PlainRows } from './plain_rows.ts';
@@ -98,8 +102,16 @@ export class RunMerge {
    * false, with the batch as it was, if the row needs the slow path. Throws RowTooBigException.
    */
   copyTo(batch: CellBatch): boolean {
-    const isSingleRun = this.#count === 1 && this.#skips === 0;
-    return (isSingleRun && this.plain.copy(this.#runs[0]!, batch)) || this.copyColumns(batch);
+    const only = this.#count === 1 && this.#skips === 0 ? this.#runs[0] : null;
+    if (only instanceof MemstoreCursor && this.plain.copyMemory(only, batch)) return true;
+    return this.copyColumns(batch);
+  }
+
+  /** As `add` and `copyTo`, for the only run. A plain row is copied without a cursor. */
+  copyFound(found: RowLookup, file: StoreFileInfo, batch: CellBatch): boolean {
+    const isVisible = isVisibleAt(file, this.#readHigh, this.#readLow);
+    if (this.plain.copyEntry(found.block!, found.entry, found.stamp, batch, isVisible)) return true;
+    return this.add(found.openRun()) && this.copyColumns(batch);
   }
 
   /** As `copyTo`, for a row that is known not to be plain. */

@@ -1,8 +1,14 @@
 /** Fuzz targets for the decoders of values: those of `connect()` calls, and those of typed tables. */
 import assert from 'node:assert/strict';
 import { wordsOf } from '../../../src/cell/index.ts';
+import {
+  encodePart,
+  partFormOf,
+  splitKeyInPlace,
+} from '../../../src/model/column_types/key_parts.ts';
 import { Result, codecs, orderedKey } from '../../../src/model/index.ts';
 import { InPlaceReader } from '../../../src/model/records/in_place.ts';
+import { joinUsual, splitUsual } from '../../../src/model/records/usual_keys.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { decodeValues, encodeCall, encodeValues } from '../../../src/wire/extension/values.ts';
 import { NOW_MS, createTable, unlessRefused, type FuzzTarget } from './target.ts';
@@ -50,6 +56,54 @@ function unlessUndecodable<T>(decode: () => T): T | undefined {
   }
 }
 
+const USUAL_PARTS = ['text', 'int', 'long', 'date', 'double'].flatMap((type) => [
+  partFormOf(type)!,
+  partFormOf(`${type} desc`)!,
+]);
+
+/**
+ * The first byte is the number of parts, the next ones are their types, and the rest is a row key.
+ * Whatever the shortcuts for usual keys return, the general rules must return too.
+ */
+export const usualKeys: FuzzTarget = {
+  seeds: async () => [
+    Buffer.from([1, 0, 2, ...orderedKey('text', 'int').encode(['a longer text than most', -1])]),
+    Buffer.from([
+      2,
+      5,
+      7,
+      1,
+      ...orderedKey('long desc', 'date desc', 'text desc').encode([5n, new Date(-5), 'a']),
+    ]),
+    Buffer.from([
+      2,
+      6,
+      3,
+      4,
+      ...orderedKey('date', 'int desc', 'long').encode([new Date(8.64e15), 0, -1n]),
+    ]),
+  ],
+  async run(input) {
+    const keyAt = 2 + ((input[0] ?? 0) % 4);
+    const parts = Array.from(input.subarray(1, keyAt), (n) => USUAL_PARTS[n % USUAL_PARTS.length]!);
+    const key = input.subarray(keyAt);
+    const decoded = unlessUndecodable(() =>
+      splitKeyInPlace(parts, Buffer.from(key)).map((one, i) => codecs[parts[i]!.type].decode(one)),
+    );
+    const split = splitUsual(parts, key);
+    if (split !== null) assert.deepEqual(split, decoded);
+    const anyValues = [key.toString('latin1'), key.length / 2, 1n << BigInt(key.length % 70)];
+    for (const given of [decoded ?? [], ...anyValues.map((one) => parts.map(() => one))]) {
+      const joined = joinUsual(parts, given);
+      if (joined === null) continue;
+      const encoded = given.map((value, i) =>
+        encodePart(parts[i]!, codecs[parts[i]!.type].encode(value as never)),
+      );
+      assert.deepEqual(joined, Buffer.concat(encoded));
+    }
+  },
+};
+
 /** An input is a row key, and also the value of a cell. */
 export const records: FuzzTarget = {
   seeds: async () => [
@@ -63,7 +117,12 @@ export const records: FuzzTarget = {
       if (parts === undefined || parts.some(Number.isNaN)) continue;
       assert(input.equals(key.encode(parts as never)), 'the parts name another row');
     }
-    const held = { heldIn: input, heldWords: wordsOf(input), rowAt: 0, heldTo: input.length };
+    const held = {
+      valuesIn: input,
+      valuesWords: wordsOf(input),
+      valuesFrom: 0,
+      valuesTo: input.length,
+    };
     const reader = new InPlaceReader(held as never);
     for (const form of ['text', 'int', 'long', 'double', 'boolean'] as const) {
       const value = reader.read(form, 0, input.length);

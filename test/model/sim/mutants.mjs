@@ -419,7 +419,31 @@ export const MUTANTS = [
   {
     name: 'row cursors: a row takes the columns of the row before',
     file: 'src/model/row_shape.ts',
-    from: 'row.hasSignature(last.qualifiers.length, last.signature)',
+    from: 'row.hasSignature(last.signature)',
     to: 'row.cells === last.qualifiers.length',
+  },
+  {
+    name: 'row cursors: a changed signature still counts as known',
+    file: 'src/codec/plain_row.ts',
+    from: 'KNOWN.signature = null;',
+    to: '',
+  },
+  {
+    name: 'row cursors: a block is read past the row of another source',
+    file: 'src/region/scan/rows/store_rows.ts',
+    from: 'front.countFollowing(this.#ownEnd(end))',
+    to: 'front.countFollowing(end)',
+  },
+  {
+    name: 'row cursors: a block is read past the end of the scan',
+    file: 'src/region/scan/rows/row_scanner.ts',
+    from: 'store.countFollowing(this.#end)',
+    to: 'store.countFollowing(null)',
+  },
+  {
+    name: 'row cursors: a get shows a plain row above the read point',
+    file: 'src/region/scan/run_merge.ts',
+    from: 'isVisibleAt(file, this.#readHigh, this.#readLow)',
+    to: 'true',
   },
 ];

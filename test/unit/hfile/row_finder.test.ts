@@ -68,9 +68,10 @@ test.each([
       state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
     }
     const found: PlainCell[] = [];
-    for (let isOn = state === FOUND; isOn; isOn = lookup.run.next() === READY) {
-      lookup.run.fillValue();
-      found.push(plainOf(lookup.run.cell));
+    const run = state === FOUND ? lookup.openRun() : null;
+    for (let isOn = run !== null; isOn; isOn = run!.next() === READY) {
+      run!.fillValue();
+      found.push(plainOf(run!.cell));
     }
     // A row block ends with a row.
     if (rowBlocks || state !== SPANS_BLOCKS) expect(found).toEqual(cellsOf(i));

@@ -11,7 +11,6 @@ import {
   WAIT,
   compareRanges,
   equalBytes,
-  isLess,
   rowStart,
 } from '../../../cell/index.ts';
 import type { RowCount, RowRun, SeekKey, SourceState } from '../../../cell/index.ts';
@@ -19,6 +18,7 @@ import { BlockCursor, BlockWalk } from '../../../hfile/index.ts';
 import type { FileStamp, HFileReader, RowBlock } from '../../../hfile/index.ts';
 import type { FileWindow } from '../../file_window.ts';
 import type { StoreFile } from '../../store_file.ts';
+import { isVisibleAt } from '../../store_file_info.ts';
 import type { CellBatch } from '../cell_batch.ts';
 import type { PlainRows } from '../plain_rows.ts';
 import type { ReadMoment } from '../selection.ts';
@@ -52,7 +52,7 @@ export class FileRows extends RowCursor {
     if (window.refuses(info) !== null) return false;
     this.#file.hold();
     this.#isBounded = !window.liesWithin(info);
-    this.#isVisible = !isLess(high, low, info.maxWriteHigh ?? Infinity, info.maxWriteLow ?? 0);
+    this.#isVisible = isVisibleAt(info, high, low);
     this.#showsAllPuts = null;
     return true;
   }
@@ -100,6 +100,31 @@ export class FileRows extends RowCursor {
     const block = this.#block!;
     if (this.#maySpanBlocks(block)) return false;
     return plain.copyEntry(block, this.#entry, this.#stamp, batch, this.#isVisible);
+  }
+
+  /** Returns how many of the next entries lie before `end`, and cannot go on in another block. */
+  countFollowing(end: SeekKey | null): number {
+    const block = this.#block!;
+    const from = this.#entry + 1;
+    const last = block.entryCount - 1;
+    if (from >= last || this.#isBounded) return 0;
+    if (end === null) return last - from;
+    if (block.compareRow(from, end) >= 0) return 0;
+    return (block.compareRow(last, end) < 0 ? last : block.search(end, from)) - from;
+  }
+
+  /**
+   * Copies the next of those entries and moves to it, if it is a plain row that the batch shows whole.
+   * Otherwise it returns false, with cursor and batch as they were.
+   */
+  copyFollowing(plain: PlainRows, batch: CellBatch): boolean {
+    const block = this.#block!;
+    const entry = this.#entry + 1;
+    if (!plain.copyEntry(block, entry, this.#stamp, batch, this.#isVisible)) return false;
+    const isWhole = batch.openCells > 0 && !batch.wouldCut;
+    if (isWhole) this.#stand(block, entry);
+    else batch.dropRow();
+    return isWhole;
   }
 
   openRun(): RowRun | null {

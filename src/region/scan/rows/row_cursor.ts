@@ -21,7 +21,7 @@ export abstract class RowCursor {
   abstract seekBefore(key: SeekKey): SourceState;
   abstract next(): SourceState;
   abstract previous(): SourceState;
-  /** As `PlainRows#copy`. */
+  /** As `PlainRows#copyEntry`. */
   abstract copyPlain(plain: PlainRows, batch: CellBatch): boolean;
   /** Returns the row's cells, valid until the next call; null if they may lie in several blocks. */
   abstract openRun(): RowRun | null;

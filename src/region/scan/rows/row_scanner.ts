@@ -60,8 +60,9 @@ export class RowScanner implements RegionRows {
   /** The limit of the last `#cells`, and `rowsScanned` at its end. */
   #cellRows = 0;
   #cellsEndedAt = 0;
+  /** The end of a forward scan; null if it has none. */
+  readonly #end: SeekKey | null;
   /** Made by the first `#countRows`. */
-  #end: SeekKey | null = null;
   #otherRow: SeekTarget | null = null;
   #checkedTo: Uint8Array = NO_BYTES;
   #hasEnded: boolean;
@@ -73,6 +74,7 @@ export class RowScanner implements RegionRows {
     this.#options = options;
     this.#spec = spec;
     this.rowsLeft = spec.limit;
+    this.#end = spec.to.length === 0 ? null : rowStart(spec.to);
     for (const rows of options.cursors.stores) {
       const selected = selectFamily(spec, rows.store.settings.name);
       if (selected === null) continue;
@@ -191,22 +193,41 @@ export class RowScanner implements RegionRows {
       this.#openCells(first);
       return;
     }
+    this.#endRow(first, batch, isShown);
+    if (isShown && this.#options.counts) batch.passedRows++;
+    else if (isShown && stores.length === 1 && !this.#spec.reversed)
+      this.#readFollowing(first, batch);
     this.#row.set(first.block, first.rowAt, first.rowLength);
+  }
+
+  /** Reads on in the block of the only store's cursor, for as long as its rows are plain. */
+  #readFollowing(cursor: RowCursor, batch: CellBatch): void {
+    const store = this.#stores[0]!;
+    let count = store.countFollowing(this.#end);
+    if (count === 0) return;
+    batch.holdCuts(true);
+    for (; count > 0 && !this.#hasEnded && !batch.isFull && store.readFollowing(batch); count--) {
+      batch.examined += batch.openCells + 1;
+      this.#endRow(cursor, batch, true);
+    }
+    batch.releaseCuts();
+  }
+
+  #endRow(cursor: RowCursor, batch: CellBatch, isShown: boolean): void {
     if (CHECKED) {
-      const row = keyOf(first);
+      const row = keyOf(cursor);
       this.#check(batch, Number(isShown), row, this.#spec.reversed ? row : justAfter(row));
     }
     this.rowsScanned++;
     if (!isShown) this.rowsFiltered++;
     else if (--this.rowsLeft === 0) this.#hasEnded = true;
     if (batch.openCells > 0) batch.closeRow(false);
-    if (isShown && this.#options.counts) batch.passedRows++;
   }
 
   /** Lets one store count rows up to the next row of any other. Returns false if it counted none. */
   #countRows(first: RowCursor, batch: CellBatch): boolean {
     const { to } = this.#spec;
-    let end = to.length === 0 ? null : (this.#end ??= rowStart(to));
+    let end = this.#end;
     let own: StoreRows | null = null;
     for (const store of this.#stores) {
       const { front } = store;

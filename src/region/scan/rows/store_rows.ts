@@ -201,6 +201,26 @@ export class StoreRows {
     return true;
   }
 
+  /**
+   * After `readRow`: returns how many of the next rows before `end` lie in the same block, and in no
+   * other source. `readFollowing` takes them without a merge.
+   */
+  countFollowing(end: SeekKey | null): number {
+    const front = this.#order[0]!;
+    if (this.#moving > 1 || !(front instanceof FileRows)) return 0;
+    return front.countFollowing(this.#ownEnd(end));
+  }
+
+  /** As `FileRows#copyFollowing`. */
+  readFollowing(batch: CellBatch): boolean {
+    return (this.#order[0] as FileRows).copyFollowing(this.#merge.plain, batch);
+  }
+
+  /** Returns the next row of another source than the front, or `end` if that comes first. */
+  #ownEnd(end: SeekKey | null): SeekKey | null {
+    return this.#live > 1 ? lesserRow(this.#otherRow, this.#order[1]!, end) : end;
+  }
+
   #mergeRuns(batch: CellBatch): boolean {
     if (!this.#mayMerge) return false;
     const attempt = this.#failures++;
@@ -244,7 +264,7 @@ export class StoreRows {
     const front = this.#order[0]!;
     if (count === null || front.isTied) return 0;
     count.rowsLeft = rowsMax;
-    const own = this.#live > 1 ? lesserRow(this.#otherRow, this.#order[1]!, end) : end;
+    const own = this.#ownEnd(end);
     this.#place(front, 0, front.countRows(count, own));
     if (count.rowsLeft < rowsMax) this.#dead.foundAlive();
     return rowsMax - count.rowsLeft;

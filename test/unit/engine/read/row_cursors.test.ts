@@ -79,6 +79,19 @@ test.each([
   await db.close();
 });
 
+test('typed reads go through a get and a scan that a program has replaced', async () => {
+  const db = await openEngine('/data', { env: memoryEnv() });
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const raw = db.table('t');
+  const table = typedTable(raw, FIELDS);
+  await table.put('r', { 'f:n': 1 });
+  const spies = [vi.spyOn(raw, 'get'), vi.spyOn(raw, 'scan')];
+  expect(await table.get('r')).toEqual({ 'f:n': 1 });
+  expect(await table.scan().toArray()).toHaveLength(1);
+  for (const spy of spies) expect(spy).toHaveBeenCalledOnce();
+  await db.close();
+});
+
 test('a loop over a hundred rows gets them all, although it closes the store', async () => {
   const db = await openEngine('/data', { env: memoryEnv() });
   await db.admin.createTable({ name: 't', families: ['f'] });
