@@ -1,5 +1,6 @@
 /** A read that begins after a TSO was returned sees every commit below it. */
 import { expect, test } from 'vitest';
+import { startServer } from '../../../src/index.ts';
 import { WAYS, reach } from '../../support/ways.ts';
 
 test.each(WAYS)('%s: tso() and snapshot() wait for the commits below them', async (way) => {
@@ -30,4 +31,21 @@ test('a transaction that is listed as committed is visible', async () => {
   while ((await db.transactions.list({ state: 'COMMITTED' })).length === 0);
   expect(await db.table('t').exists('r')).toBe(true);
   await committed;
+});
+
+test('over HTTP the allocation does not wait, and the read after it does', async () => {
+  const db = await reach('open');
+  await using server = await startServer({ connection: db });
+  const api = `${server.addresses.http}/api`;
+  const { readPoint } = db.server;
+  // As a schema change does until its manifest record is on the disk.
+  const release = readPoint.hold(readPoint.appliedHigh, readPoint.appliedLow + 1);
+  const written = db.table('t').put('r', { 'f:q': 'late' });
+  const allocated = await fetch(`${api}/tso`, { method: 'POST', body: '{}' });
+  const { first } = (await allocated.json()).data;
+  const read = fetch(`${api}/tables/t/row?row=r`).then((response) => response.text());
+  await Promise.race([read, new Promise((resolve) => setTimeout(resolve, 100))]);
+  release();
+  expect(await written).toBeLessThan(BigInt(first));
+  expect(await read).toContain('late');
 });

@@ -26,7 +26,7 @@ import { addTableWriteRoutes } from './table_writes.ts';
 import { addTableRoutes } from './tables.ts';
 import { addTaskRoute } from './tasks.ts';
 import { addTransactionRoutes } from './transactions.ts';
-import { addTsoRoutes, storeTsoSource } from './tso.ts';
+import { addStoreTsoRoutes } from './tso.ts';
 import { addXaRoutes } from './xa.ts';
 
 /** Adds the API to an app, in a scope of its own. */
@@ -39,7 +39,7 @@ export function addApi(
   addApiScope(app, deps, (scope) => {
     addResponseHook(scope, deps);
     addStatusRoute(scope, deps, requests);
-    addTsoRoutes(scope, deps, storeTsoSource(deps));
+    addStoreTsoRoutes(scope, deps);
     addTransactionRoutes(scope, deps);
     addXaRoutes(scope, deps);
     addChangesRoute(scope, deps);

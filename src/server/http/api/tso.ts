@@ -27,8 +27,31 @@ export interface TsoSource {
   membership?(): Membership;
 }
 
+/**
+ * Adds the routes of a store's oracle. An allocation does not wait until the commits below it are
+ * visible, as `Connection#tso` does, so the next reads of tables in this scope wait instead.
+ */
+export function addStoreTsoRoutes(scope: FastifyInstance, deps: ApiDependencies): void {
+  const { readPoint } = deps.connection.service;
+  let visible: Promise<void> | undefined;
+  const allocated = (): void => {
+    // After a WAL failure, reads go on at the last read point.
+    visible = readPoint.whenAllApplied()?.catch(() => undefined);
+  };
+  addTsoRoutes(scope, deps, storeTsoSource(deps, allocated));
+  scope.addHook('preHandler', ({ method, routeOptions: { url = '' } }, _reply, done) => {
+    const readsTable =
+      url.startsWith('/api/tables') && (method === 'GET' || url.endsWith('/cells'));
+    if (readsTable && visible !== undefined) void visible.then(() => done());
+    else done();
+  });
+}
+
 /** Returns a store's oracle. It always allocates itself; `tsoMasterUrl` redirects only reads. */
-export function storeTsoSource({ connection, options }: ApiDependencies): TsoSource {
+function storeTsoSource(
+  { connection, options }: ApiDependencies,
+  allocated: () => void,
+): TsoSource {
   const { tsoMasterUrl: url } = options;
   const snapshot = (): OracleSnapshot => {
     connection.service.checkOpen();
@@ -41,9 +64,11 @@ export function storeTsoSource({ connection, options }: ApiDependencies): TsoSou
     remoteMaster: (method) => (method === 'GET' && url !== undefined ? { url } : null),
     localSnapshot: snapshot,
     snapshot,
-    allocate: (count) => {
+    allocate: async (count) => {
       connection.service.checkOpen();
-      return connection.service.oracle.allocate(count);
+      const range = await connection.service.oracle.allocate(count);
+      allocated();
+      return range;
     },
   };
 }
