@@ -2,7 +2,7 @@
  * The change feed: the commits of the log, archived and live, in the order of their TSOs, up to the durable point. A commit
  * is given whole; what skipped the log shows as a gap.
  */
-import { joinHalves } from '../cell/index.ts';
+import { KEY_AT, ROW_AT, joinHalves, u16 } from '../cell/index.ts';
 import type { FeedHold, FeedHost } from '../engine/index.ts';
 import { selectRows, toChanges } from '../front/index.ts';
 import { interruptible } from '../io/index.ts';
@@ -37,6 +37,9 @@ const CLOCK_WAIT_MS_MAX = 1000;
 /** The oracle may reach the window's end later than the clock does. */
 const END_WAIT_MS_MIN = 20;
 
+/** Returns whether it has dealt with the row, whose bytes are valid only during the call. */
+type TakeRow = (row: Uint8Array) => boolean;
+
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach
  * back to `from`, or when the reader falls behind by more than `binlog_max_bytes`;
@@ -68,7 +71,7 @@ async function* read(
   if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
     throw new IllegalArgumentException('a TSO must not be negative');
   }
-  const feed = new Feed(engine, options, signal, false);
+  const feed = new Feed(engine, options, signal, null);
   try {
     await feed.start();
     yield* feed.run(passed);
@@ -83,17 +86,19 @@ async function* read(
 
 /**
  * Follows a table from now on, for a watch, also in a store without a WAL. A watermark comes first,
- * once all earlier commits are visible. A commit has at least one cell of each of its rows, and may
- * lack the others. Throws as `changesOf` does.
+ * once all earlier commits are visible. The rows of a WAL record are offered to `takeRow`, and
+ * those that it takes are left out of the commit. Of the others, a commit has at least one cell each.
+ * Throws as `changesOf` does.
  */
 export async function* followPresent(
   engine: FeedHost,
   table: string,
+  takeRow: TakeRow,
   signal: AbortSignal,
 ): AsyncGenerator<Change, void, void> {
   engine.checkOpen();
   const from = engine.readPoint.appliedTso + 1n;
-  const feed = new Feed(engine, { from, tables: [table], follow: true }, signal, true);
+  const feed = new Feed(engine, { from, tables: [table], follow: true }, signal, takeRow);
   const endSyncs = engine.log === null ? null : engine.followers.keepSynced();
   try {
     await engine.readPoint.whenAllApplied();
@@ -116,7 +121,7 @@ class Feed {
   readonly #signal: AbortSignal;
   readonly #records: RecordCursor | RecordQueue;
   readonly #hold: FeedHold;
-  readonly #wantsOnlyRows: boolean;
+  readonly #takeRow: TakeRow | null;
   /** What comes next. */
   #next: bigint;
   /** Given up to here, exclusive. */
@@ -131,9 +136,9 @@ class Feed {
     engine: FeedHost,
     options: ChangesOptions,
     signal: AbortSignal,
-    wantsOnlyRows: boolean,
+    takeRow: TakeRow | null,
   ) {
-    this.#wantsOnlyRows = wantsOnlyRows;
+    this.#takeRow = takeRow;
     this.#signal = signal;
     this.#engine = engine;
     this.#options = options;
@@ -380,8 +385,8 @@ class Feed {
           hasBefore: isBefore,
         });
       }
-      while (this.#wantsOnlyRows ? record.nextEdit() : record.nextCell()) {
-        if (!isWanted) continue;
+      while (this.#takeRow === null ? record.nextCell() : record.nextEdit()) {
+        if (!isWanted || this.#takeRow?.(rowOf(record)) === true) continue;
         const cell = changeCell(record.cellBuf, record.cellAt, record.cellLength, name, family);
         if (isBefore) before!.push(cell);
         else cells.push(cell);
@@ -390,3 +395,6 @@ class Feed {
     return { cells, tables, before, hasOwn };
   }
 }
+
+const rowOf = ({ cellBuf, cellAt }: LogRecord): Uint8Array =>
+  cellBuf.subarray(cellAt + ROW_AT, cellAt + ROW_AT + u16(cellBuf, cellAt + KEY_AT));

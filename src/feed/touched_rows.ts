@@ -80,24 +80,34 @@ class ReadAhead {
   }
 
   async #read(): Promise<void> {
-    const { table, start, stop } = this.#rows;
-    for await (const change of followPresent(this.#engine, table, this.#signal)) {
+    const changes = followPresent(this.#engine, this.#rows.table, this.#note, this.#signal);
+    for await (const change of changes) {
       if (change.kind === 'gap') return;
-      if (change.kind === 'watermark') this.#hasBegun = true;
-      for (const { row } of change.kind === 'commit' ? change.cells : []) {
-        if (compareBytes(row, start) < 0) continue;
-        if (stop.length > 0 && compareBytes(row, stop) >= 0) continue;
-        if (this.#waiting.isFull && !(await this.#awaitSpace())) return;
-        this.#waiting.add(mapKeyOf(row));
+      if (change.kind === 'watermark') {
+        this.#hasBegun = true;
+        this.#wakeConsumer();
+        continue;
       }
-      if (this.#hasBegun || this.#waiting.size > 0) this.#wakeConsumer();
+      for (const { row } of change.cells) {
+        while (!this.#note(row)) if (!(await this.#awaitSpace())) return;
+      }
     }
   }
+
+  /** Adds a row, if it is in the range. Returns false if there is no space for it. */
+  readonly #note = (row: Uint8Array): boolean => {
+    const { start, stop } = this.#rows;
+    if (compareBytes(row, start) < 0) return true;
+    if (stop.length > 0 && compareBytes(row, stop) >= 0) return true;
+    if (this.#waiting.isFull) return false;
+    if (this.#waiting.size === 0) this.#wakeConsumer();
+    this.#waiting.add(mapKeyOf(row));
+    return true;
+  };
 
   /** Returns false if the consumer is too slow, or has gone. */
   async #awaitSpace(): Promise<boolean> {
     const { env, followers } = this.#engine;
-    this.#wakeConsumer();
     while (this.#waiting.isFull) {
       this.#engine.checkOpen();
       if (this.#signal.aborted || this.#behindMs >= BEHIND_MS_MAX) return false;

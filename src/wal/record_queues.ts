@@ -66,14 +66,15 @@ export class RecordQueues {
     return new RecordQueue(this.#open);
   }
 
-  /** Queues a record. Each of `parts` makes one call of `writer`, with `bodyBytes` in all. */
-  append(head: RecordHead, parts: readonly (() => void)[], bodyBytes: number): void {
+  /** Queues a record. Each of `parts` makes one call of `writer`, with `cellBytes` in all. */
+  append(head: RecordHead, parts: readonly (() => void)[], cellBytes: number): void {
     const batch = (this.#batch ??= new Batch());
-    const counts = { cellCount: parts.length, groupCount: parts.length };
-    batch.ensure(commitSizeMax({ ...counts, cellBytes: bodyBytes, labelLength: LABEL_BYTES_MAX }));
+    const { length } = parts;
+    const labelLength = LABEL_BYTES_MAX;
+    batch.ensure(commitSizeMax({ cellBytes, cellCount: length, groupCount: length, labelLength }));
     this.writer.begin(batch, batch.buf.length, head);
     for (const write of parts) write();
-    const bytes = batch.buf.slice(0, this.writer.end());
+    const bytes = Buffer.from(batch.buf.subarray(0, this.writer.end()));
     batch.restart(0, 0);
     for (const queue of this.#open) queue.push(bytes);
   }

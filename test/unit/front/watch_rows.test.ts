@@ -129,3 +129,23 @@ test('a commit with more keys than a watch keeps arrives without a reset', async
   await vi.waitFor(() => expect(copy.records.size).toBe(319), PATIENT);
   expect(copy).toMatchObject({ resets: 0, error: null });
 });
+
+test.each([undefined, '/data'])(
+  'the rows of a transaction in files arrive: folder %s',
+  async (dir) => {
+    await using db = await open(dir, { env: memoryEnv() });
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    await db.setKnob('txn_spill_bytes', 1 << 20);
+    const watch = watchOf(db);
+    await take(watch, 1);
+    const transaction = db.transaction({ label: 'large' });
+    await transaction.begin();
+    const large = Buffer.alloc(1 << 20);
+    for (const put of 'abc')
+      await transaction.load([{ table: 't', put, values: { 'f:q': 'v', 'f:large': large } }]);
+    await transaction.prepare();
+    await transaction.commit();
+    expect(await take(watch, 3)).toEqual(['put a v', 'put b v', 'put c v']);
+    expect(await db.files('t')).not.toEqual([]);
+  },
+);
