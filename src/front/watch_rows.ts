@@ -13,7 +13,6 @@ import { KeySet } from './key_set.ts';
 
 const PAGE_ROWS = 1000;
 const PAGE_BYTES = 2 * 1024 * 1024;
-const GET_ROWS = 100;
 /** A watch remembers the keys of its reader's records up to this size: about 100,000 short ones. */
 const KNOWN_BYTES_MAX = 8 * 1024 * 1024;
 const RETRY_MS = 200;
@@ -127,6 +126,8 @@ class Pass<T> {
   readonly #signal: AbortSignal;
   /** The keys of the reader's records; null once they are too many. */
   #known: KeySet | null = new KeySet(KNOWN_BYTES_MAX);
+  /** The rows of one `getMany`: about a page, by the size of the last rows that were read. */
+  #getRows = PAGE_ROWS / 10;
 
   constructor(table: PortableTable, watch: RowWatch<T>, rows: WatchedRows, signal: AbortSignal) {
     this.#table = table;
@@ -169,11 +170,18 @@ class Pass<T> {
   }
 
   async *#changesOf(touched: readonly Uint8Array[]): AsyncGenerator<RowEvent<T>[]> {
-    for (let at = 0; at < touched.length; at += GET_ROWS) {
-      const keys = touched.slice(at, at + GET_ROWS);
+    for (let at = 0; at < touched.length;) {
+      const keys = touched.slice(at, at + this.#getRows);
+      at += keys.length;
       const results = await untilAborted(this.#signal, () =>
         this.#table.getMany(keys, this.#watch.read),
       );
+      const found = results.filter((result) => result !== null);
+      if (found.length > 0)
+        this.#getRows = Math.min(
+          PAGE_ROWS,
+          Math.ceil((PAGE_BYTES * found.length) / bytesOf(found)),
+        );
       yield this.#eventsOf(keys, results);
     }
   }
