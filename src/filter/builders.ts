@@ -4,6 +4,7 @@
  * row, family, qualifier or value.
  */
 import { isBytes } from '../io/index.ts';
+import { IllegalArgumentException, shown } from '../model/index.ts';
 import type {
   Bytes,
   BitOperator,
@@ -116,12 +117,25 @@ export function valueFilter(operator: CompareOperator, value: Comparable): Compa
 /** A column as filters name it: its family and its qualifier. */
 export type ColumnName = readonly [family: Bytes, qualifier: Bytes];
 
+/** Throws IllegalArgumentException for a text without a family. */
+function columnOf(column: ColumnName | string): { family: Bytes; qualifier: Bytes } {
+  if (typeof column !== 'string') {
+    const [family, qualifier] = column;
+    return { family, qualifier };
+  }
+  const colon = column.indexOf(':');
+  if (colon > 0) return { family: column.slice(0, colon), qualifier: column.slice(colon + 1) };
+  throw new IllegalArgumentException(
+    `The column of a filter must be 'family:qualifier' or [family, qualifier], not ${shown(column)}`,
+  );
+}
+
 /** Returns a filter that passes the cells that share a timestamp with the given column. */
 export function dependentColumnFilter(
-  [family, qualifier]: ColumnName,
+  column: ColumnName | `${string}:${string}`,
   options: Omit<DependentColumnFilterSpec, 'type' | 'family' | 'qualifier'> = {},
 ): DependentColumnFilterSpec {
-  return { type: 'DependentColumnFilter', family, qualifier, ...options };
+  return { type: 'DependentColumnFilter', ...columnOf(column), ...options };
 }
 
 /** The options of {@link singleColumnValueFilter}. */
@@ -137,18 +151,18 @@ export interface SingleColumnOptions {
  * Rows without the column pass too, unless `filterIfMissing` is set.
  */
 export function singleColumnValueFilter(
-  [family, qualifier]: ColumnName,
+  column: ColumnName | `${string}:${string}`,
   operator: CompareOperator,
   value: Comparable,
   options: SingleColumnOptions = {},
 ): SingleColumnValueFilterSpec {
   const comparator = comparatorFor(value);
-  return { type: 'SingleColumnValueFilter', family, qualifier, operator, comparator, ...options };
+  return { type: 'SingleColumnValueFilter', ...columnOf(column), operator, comparator, ...options };
 }
 
 /** Returns a {@link singleColumnValueFilter} that leaves the tested column out of the result. */
 export function singleColumnValueExcludeFilter(
-  column: ColumnName,
+  column: ColumnName | `${string}:${string}`,
   operator: CompareOperator,
   value: Comparable,
   options: SingleColumnOptions = {},
@@ -159,12 +173,12 @@ export function singleColumnValueExcludeFilter(
 
 /** Returns a filter that passes only those cells of one column that satisfy the comparison. */
 export function columnValueFilter(
-  [family, qualifier]: ColumnName,
+  column: ColumnName | `${string}:${string}`,
   operator: CompareOperator,
   value: Comparable,
 ): ColumnValueFilterSpec {
   const comparator = comparatorFor(value);
-  return { type: 'ColumnValueFilter', family, qualifier, operator, comparator };
+  return { type: 'ColumnValueFilter', ...columnOf(column), operator, comparator };
 }
 
 /** Returns a filter that passes the rows whose key begins with `prefix`. */
