@@ -18,4 +18,4 @@ export { parseFilter } from './language.ts';
 export { LANGUAGE_FILTERS } from './language_filters.ts';
 export { Meter } from './meter.ts';
 export { BinaryComparator } from './comparators.ts';
-export { testedColumns } from './tested_columns.ts';
+export { judgesWholeRows, testedColumns } from './tested_columns.ts';

@@ -14,6 +14,15 @@ export function testedColumns(filter: FilterInput): Column[] {
   return typeof filter === 'function' || 'filterCell' in filter ? [] : columnsOf(filter);
 }
 
+const ROW_FILTERS: ReadonlySet<string> = new Set([
+  ...['SingleColumnValueFilter', 'RowFilter', 'PrefixFilter', 'InclusiveStopFilter'],
+  ...['MultiRowRangeFilter', 'FuzzyRowFilter', 'RandomRowFilter', 'PageFilter'],
+]);
+
+/** Returns whether a filter passes or drops rows as a whole, and so hides no cell from another one. */
+export const judgesWholeRows = (spec: FilterSpec): boolean =>
+  spec.type === 'FilterList' ? spec.filters.every(judgesWholeRows) : ROW_FILTERS.has(spec.type);
+
 function columnsOf(spec: FilterSpec): Column[] {
   switch (spec.type) {
     case 'FilterList':

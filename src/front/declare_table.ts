@@ -1,9 +1,11 @@
-/** Declares a typed table: creates it, or checks the declaration against its saved types. */
+/** Declares a typed table: creates it, or brings it in line with the declaration. */
+import { isDeepStrictEqual } from 'node:util';
 import { realEnv, toError } from '../io/index.ts';
 import { partFormOf } from '../model/column_types/key_parts.ts';
 import {
   IllegalArgumentException,
-  NoSuchColumnFamilyException,
+  SPLIT_POLICY_KEY,
+  TTL_FOREVER,
   TYPES_ATTRIBUTE,
   TableNotFoundException,
   alterTypes,
@@ -14,52 +16,70 @@ import {
   readSavedTypes,
   requireObject,
   shown,
-  sizeOfType,
-  shownTypeOf,
-  typeOfColumn,
 } from '../model/index.ts';
 import type {
   Bytes,
   Codec,
-  FieldType,
+  DeclaredTable,
+  FamilySpec,
+  Fields,
   KeyPart,
   OrderedKey,
   PortableConnection,
   PortableTable,
   RecordTypes,
-  SavedTypes,
   Table,
   TableSchema,
-  TypedTable,
-  ValueType,
 } from '../model/index.ts';
+import { checkDeclaration } from './declaration_checks.ts';
 import { RecordSchema } from './record_schema.ts';
-import { tableView } from './typed_table.ts';
+import { watchRecords } from './record_watch.ts';
+import { recordsOf, tableView } from './typed_table.ts';
 
 /** The argument of {@link declareTable}. */
 export interface TableDeclaration<F, K = Bytes> {
   readonly name: string;
   /** The parts of the row key. Without them, a key is a string or bytes. */
   readonly key?: OrderedKey<K>;
-  /** The codec of each field, by its name. */
+  /** Each field by its name: a codec, or the result of `required`, `withDefault` or `mapOf`. */
   readonly fields: F;
-  /** The column family that holds the fields. Default `d`. */
+  /** The column family that holds the fields, except maps. Default `d`. */
   readonly family?: string;
+  /** The versions to keep of each value. If omitted, the table's setting stays; a new table keeps 1. */
+  readonly versions?: number;
+  /**
+   * The time after which each value expires, in milliseconds that make whole seconds, or Infinity.
+   * If omitted, the table's setting stays.
+   */
+  readonly ttl?: number;
 }
 
-const MEMBERS: ReadonlySet<string> = new Set(['name', 'key', 'fields', 'family']);
+const MEMBERS: ReadonlySet<string> = new Set([
+  'name',
+  'key',
+  'fields',
+  'family',
+  'versions',
+  'ttl',
+]);
 const POLICIES = 'org.apache.hadoop.hbase.regionserver';
 const ENDPOINT = 'org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint';
-/** The rows that must decode before an existing table gets new types. */
-const SAMPLE_ROWS = 100;
 /** The time in which HBase's master starts an alter that was queued after ours. */
 const SETTLE_MS = 1000;
+/** Two programs that declare different settings at once must not undo each other's for ever. */
+const ALTERS_MAX = 20;
+const VERSIONS_MAX = 0x7fffffff;
+const NO_SETTINGS = { attributes: {}, configuration: {} };
+
+/** The attributes of a family that a declaration sets, as text. */
+type Retention = Partial<Record<'VERSIONS' | 'TTL', string>>;
 
 /**
  * Returns a typed table, and creates it if it is absent, ready for transactions on the first part of
  * its key. It saves the types in the table, and adds new fields. Several processes may call it at
- * once. Throws IllegalArgumentException if the key or a codec differs from the saved one,
- * NoSuchColumnFamilyException if an existing table lacks the family, and as `createTable` does.
+ * once. Throws IllegalArgumentException if the key or a codec differs from the saved one or a record
+ * lacks a newly required field, NoSuchColumnFamilyException if an existing table lacks the family,
+ * and as `createTable` does.
  *
  * @example
  * ```js
@@ -68,11 +88,21 @@ const SETTLE_MS = 1000;
  * await budgets.put(['web', 'travel'], { euros: 500n });
  * ```
  */
-export async function declareTable<
+export function declareTable<
   F extends Readonly<Record<string, Codec<unknown>>>,
   K = Bytes,
   D extends PortableConnection = PortableConnection,
->(db: D, declaration: TableDeclaration<F, K>): Promise<TypedTable<F, K, TableOf<D>>> {
+>(db: D, declaration: TableDeclaration<F, K>): Promise<DeclaredTable<F, K, TableOf<D>, false>>;
+/** The same for a table with required fields, defaults or maps. */
+export function declareTable<
+  F extends Fields,
+  K = Bytes,
+  D extends PortableConnection = PortableConnection,
+>(db: D, declaration: TableDeclaration<F, K>): Promise<DeclaredTable<F, K, TableOf<D>>>;
+export async function declareTable(
+  db: PortableConnection,
+  declaration: TableDeclaration<Fields, unknown>,
+): Promise<unknown> {
   if (db?.admin === undefined) {
     throw new IllegalArgumentException(
       'The first argument of declareTable must be an open connection',
@@ -83,33 +113,41 @@ export async function declareTable<
   checkFamilyName(family);
   checkFieldNames(fields, name);
   const schema = new RecordSchema(fields, key, family);
-  const types = schema.types();
+  checkMapNames(schema, name, family);
+  const retention = retentionOf(declaration);
   const isHBase = 'kind' in db && db.kind === 'hbase';
   const attributesFor = (
     table: TableSchema,
-    added: RecordTypes,
+    types: RecordTypes,
   ): Record<string, string | null> => ({
-    [TYPES_ATTRIBUTE]: changedTypesText(table, [], { ...added, isDeclared: true }),
-    ...('SPLIT_POLICY' in table.attributes ? {} : splitPolicyFor(types.key)),
+    [TYPES_ATTRIBUTE]: changedTypesText(table, [], { ...types, isDeclared: true }),
+    ...(hasSplitPolicy(table) ? {} : splitPolicyFor(types.key)),
     ...(isHBase ? endpointFor(table) : {}),
   });
+  const names = [family, ...schema.maps.map(({ column }) => column)];
+  const withFamilies = (table: TableSchema): TableSchema => ({
+    ...table,
+    families: [...table.families, ...names.map((one) => ({ ...NO_SETTINGS, name: one }))],
+  });
   if (!(await isReady(db, name))) {
-    const empty = { name, attributes: {}, configuration: {} };
-    const METADATA = attributesFor({ ...empty, families: [{ ...empty, name: family }] }, types);
-    await db.admin.createTable({ name, families: [family], METADATA }, { ifNotExists: true });
+    const empty = withFamilies({ ...NO_SETTINGS, name, families: [] });
+    const families = names.map((one) => ({ name: one, ...retention }));
+    const METADATA = attributesFor(empty, schema.types());
+    await db.admin.createTable({ name, families, METADATA }, { ifNotExists: true });
   }
   const update = (): Promise<boolean> =>
     alterTypes(db.admin, name, async (table) => {
-      checkFamily(table, family);
-      const saved = readSavedTypes(table);
-      const added = newTypes(name, saved, types);
-      if (!saved.isDeclared || added.fields.size > 0)
-        await checkRows(db.table(name), family, schema);
-      return attributesFor(table, added);
+      const types = await checkDeclaration(db.table(name), table, family, schema);
+      const families = familyChanges(table, names, retention);
+      return { METADATA: attributesFor(withFamilies(table), types), families };
     });
   // HBase replaces a whole descriptor without a condition, so a concurrent alter may undo this one.
-  while ((await update()) && isHBase) await realEnv().timers.sleep(SETTLE_MS);
-  return tableView(db.table(name) as Table, schema) as never;
+  for (let alters = 1; (await update()) && isHBase && alters < ALTERS_MAX; alters++)
+    await realEnv().timers.sleep(SETTLE_MS);
+  const records = recordsOf(schema, isHBase);
+  return Object.assign(tableView(db.table(name) as Table, records), {
+    watch: (options?: object) => watchRecords(db, name, records, options),
+  });
 }
 
 /** The tables of a connection. Those of a connection of unknown type, such as `any`, are portable. */
@@ -129,6 +167,58 @@ function checkFieldNames(fields: object, table: string): void {
   );
 }
 
+function checkMapNames({ maps }: RecordSchema, table: string, family: string): void {
+  for (const { name } of maps) {
+    try {
+      checkFamilyName(name);
+      if (name === family) throw new RangeError('The other fields are in that family');
+    } catch (cause) {
+      throw new IllegalArgumentException(
+        `A map of table ${table} cannot be named ${shown(name)}, because it names a column family. ${toError(cause).message}`,
+        { cause },
+      );
+    }
+  }
+}
+
+function retentionOf({ name, versions, ttl }: TableDeclaration<unknown, unknown>): Retention {
+  const text = (value: unknown, unit: number, most: number, rule: string): string => {
+    const count = typeof value === 'number' ? value / unit : NaN;
+    if (count >= 1 && (Number.isInteger(count) || count === Infinity))
+      return String(Math.min(count, most));
+    throw new IllegalArgumentException(
+      `Cannot declare table ${name}: ${rule}, not ${shown(value)}`,
+    );
+  };
+  const retention: Retention = {};
+  if (versions !== undefined)
+    retention.VERSIONS = text(versions, 1, VERSIONS_MAX, 'versions must be a positive integer');
+  // HBase counts seconds. Rounding would turn 86400, meant as a day, into the loss of most records.
+  if (ttl !== undefined)
+    retention.TTL = text(
+      ttl,
+      1000,
+      TTL_FOREVER,
+      'ttl is in milliseconds, and must be a multiple of 1000',
+    );
+  return retention;
+}
+
+/** Returns the families to add or change. The first name is the family whose settings a new map takes. */
+function familyChanges(table: TableSchema, names: string[], wanted: Retention): FamilySpec[] {
+  const retentionIn = (name: string): Required<Retention> | null => {
+    const family = table.families.find((one) => one.name === name);
+    if (family === undefined) return null;
+    const { VERSIONS = '1', TTL = String(TTL_FOREVER) } = family.attributes;
+    return { VERSIONS, TTL };
+  };
+  return [...new Set([...names, ...readSavedTypes(table).maps.keys()])].flatMap((name) => {
+    const has = retentionIn(name);
+    if (has === null) return [{ name, ...retentionIn(names[0]!), ...wanted }];
+    return isDeepStrictEqual({ ...has, ...wanted }, has) ? [] : [{ name, ...wanted }];
+  });
+}
+
 /** A table that HBase is still creating is not enabled, and a second `createTable` waits for it. */
 async function isReady({ admin }: PortableConnection, name: string): Promise<boolean> {
   try {
@@ -138,6 +228,9 @@ async function isReady({ admin }: PortableConnection, name: string): Promise<boo
     throw error;
   }
 }
+
+const hasSplitPolicy = ({ attributes, configuration }: TableSchema): boolean =>
+  'SPLIT_POLICY' in attributes || SPLIT_POLICY_KEY in { ...attributes, ...configuration };
 
 /** Returns the attributes that keep the rows of each first part in one region. */
 function splitPolicyFor(key: readonly KeyPart[]): Record<string, string> {
@@ -162,59 +255,4 @@ function endpointFor(table: TableSchema): Record<string, string> {
   while (`coprocessor$${number}` in table.attributes) number++;
   // The priority is HBase's Coprocessor.PRIORITY_USER.
   return { [`coprocessor$${number}`]: `|${ENDPOINT}|1073741823|` };
-}
-
-function checkFamily({ name, families }: TableSchema, family: string): void {
-  const names = families.map((one) => one.name);
-  if (names.includes(family)) return;
-  throw new NoSuchColumnFamilyException(
-    `Cannot declare table ${name}: it has no family ${family}. Set the option family to ${names.join(' or ')}, or call admin.addFamily`,
-  );
-}
-
-/** Returns the declared types without the saved fields. Throws if they contradict the saved types. */
-function newTypes(table: string, saved: SavedTypes, { key, fields }: RecordTypes): RecordTypes {
-  const keyName = (parts: readonly KeyPart[] = []): string =>
-    parts.length === 0 ? 'plain' : `[${parts.join(', ')}]`;
-  const [was, is] = [keyName(saved.key?.parts), keyName(key)];
-  if ((saved.isDeclared || saved.key !== null) && was !== is) {
-    throw new IllegalArgumentException(
-      `Cannot declare table ${table}: its key is ${was}, not ${is}. To migrate, declare a table of another name, copy the records, and drop this one`,
-    );
-  }
-  for (const [column, type] of fields) {
-    const [field, hint] = [saved.fields.get(column), typeOfColumn(saved.columns, column)];
-    if (field === undefined ? mayHold(hint, type) : field === type) continue;
-    throw new IllegalArgumentException(
-      `Cannot declare table ${table}: field ${column.slice(column.indexOf(':') + 1)} is stored as ${field ?? hint}, not ${type}. To migrate, declare a field of another name beside it, and copy the values`,
-    );
-  }
-  return { key, fields: new Map([...fields].filter(([column]) => !saved.fields.has(column))) };
-}
-
-/** Returns whether a column that is shown as `hint` may hold a field. A long may be a date. */
-function mayHold(hint: ValueType | undefined, type: FieldType): boolean {
-  if (hint === undefined || hint === 'hex' || hint === 'binary' || type === 'custom') return true;
-  if (sizeOfType(hint) === null) return sizeOfType(shownTypeOf(type)) === null;
-  return hint === type || (hint === 'long' && type === 'date');
-}
-
-/** Wrong types must not be saved, because they would refuse the corrected declaration. */
-async function checkRows(
-  table: PortableTable,
-  family: string,
-  schema: RecordSchema,
-): Promise<void> {
-  const results = await table.scan({ columns: [family], limit: SAMPLE_ROWS }).toArray();
-  try {
-    for (const result of results) {
-      // A typed scan does not see a row that has none of its fields.
-      if (Object.keys(schema.codec.decode(result)).length > 0) schema.toRow(result);
-    }
-  } catch (cause) {
-    throw new IllegalArgumentException(
-      `Cannot declare table ${table.name}: its rows have other types. ${toError(cause).message}. To migrate, declare a table of another name, and copy the rows`,
-      { cause },
-    );
-  }
 }

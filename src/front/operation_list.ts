@@ -53,6 +53,11 @@ export class OperationList {
     return this.#failure ?? this.#rejections?.find(isUnhandled) ?? outcome;
   }
 
+  /** Whether later operations wait for a write. */
+  get hasWrites(): boolean {
+    return this.#writesRun !== null;
+  }
+
   /** Throws IllegalArgumentException once the attempt has ended. */
   checkRunning(): void {
     if (!this.#isOver) return;

@@ -23,6 +23,7 @@ import type {
 } from '../model/index.ts';
 import { comparisonHolds } from '../mutation/condition.ts';
 import {
+  isBlind,
   needsNewestVersion,
   ownRow,
   toByteCondition,
@@ -53,12 +54,30 @@ export interface TransactionBackend {
   change(mutation: CallerMutation): Uint8Array[] | Promise<Uint8Array[]>;
 }
 
+/** Puts and deletes, or an increment, that need an existing row. */
+export interface GuardedWrite {
+  readonly row: Bytes;
+  /** Each of these reads must find the row. */
+  readonly needs: readonly ReadOptions[];
+  readonly mutations: readonly Mutation[];
+  /** Returns the error for a row that is not found. */
+  readonly refusal: () => Error;
+}
+
+/** The key of a method that typed tables use, and that is no part of the API. */
+export const WRITE_IF_FOUND: unique symbol = Symbol('write if found');
+
+export interface GuardingTable extends TransactTable {
+  /** Checks and writes as one operation, in the order of the calls. Returns the sums of an increment. */
+  [WRITE_IF_FOUND](write: GuardedWrite): Promise<bigint[]>;
+}
+
 /** Returns the table whose operations join `list` and run on `backend`. */
 export function transactionTable(
   list: OperationList,
   backend: TransactionBackend,
   prefix: PrefixScope | null = null,
-): TransactTable {
+): GuardingTable {
   const read = <T>(
     given: Bytes,
     options: ReadOptions | undefined,
@@ -72,7 +91,7 @@ export function transactionTable(
   const write = (given: Mutation): void => {
     list.checkRunning();
     const mutation = checkedWrite(backend, given);
-    if (backend.keepsOrder) backend.write(mutation);
+    if (backend.keepsOrder && !list.hasWrites) backend.write(mutation);
     else list.addBlind(() => backend.write(mutation));
   };
   const change = (given: Mutation, cells: object, map: (value: Uint8Array) => unknown): unknown =>
@@ -84,12 +103,7 @@ export function transactionTable(
   return {
     name: backend.name,
     get: (row, options) => read(row, options, (own, spec) => backend.get(own, spec)),
-    exists: (row, options) =>
-      read(
-        row,
-        options,
-        (own, spec) => backend.exists?.(own, spec) ?? andThen(backend.get(own, spec), isFound),
-      ),
+    exists: (row, options) => read(row, options, (own, spec) => exists(backend, own, spec)),
     scan: (options) =>
       list.add(false, () => {
         const spec = readable(normalizeScan(options));
@@ -122,6 +136,28 @@ export function transactionTable(
       change({ increment: row, amounts, options }, amounts, toSum) as Promise<never>,
     append: (row: Bytes, values: Values, options?: IncrementOptions) =>
       change({ append: row, values, options }, values, same) as Promise<never>,
+    [WRITE_IF_FOUND]: (guarded) => list.add(true, () => prepareGuarded(backend, guarded)),
+  };
+}
+
+const exists = (
+  backend: TransactionBackend,
+  row: Uint8Array,
+  spec: ReadSpec,
+): boolean | Promise<boolean> =>
+  backend.exists?.(row, spec) ?? andThen(backend.get(row, spec), isFound);
+
+/** Checks the arguments, and returns the operation. */
+function prepareGuarded(backend: TransactionBackend, given: GuardedWrite): () => Promise<bigint[]> {
+  const row = ownRow(given.row);
+  const specs = given.needs.map(normalizeRead);
+  const writes = given.mutations.map((one) => checkedWrite(backend, one));
+  return async () => {
+    const found = await Promise.all(specs.map(async (spec) => exists(backend, row, spec)));
+    if (found.includes(false)) throw given.refusal();
+    if (!isBlind(writes[0]!)) return (await backend.change(writes[0]!)).map(toSum);
+    for (const write of writes) backend.write(write);
+    return [];
   };
 }
 

@@ -21,7 +21,7 @@ export function copyArgument<T>(value: T): T {
 }
 
 /** Returns a copy of the options that has the member `name`: their own, or else `value`. */
-export function withDefault<T extends object, K extends keyof T>(
+export function withOption<T extends object, K extends keyof T>(
   options: T | undefined,
   name: K,
   value: T[K],

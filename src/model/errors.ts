@@ -39,6 +39,12 @@ export class IllegalArgumentException extends StoreException {
   readonly retryable: boolean = false;
 }
 
+/** A typed table was asked to change a record that does not exist. */
+export class RecordNotFoundException extends StoreException {
+  readonly code: string = 'RecordNotFoundException';
+  readonly retryable: boolean = false;
+}
+
 /** There is no table of this name. */
 export class TableNotFoundException extends StoreException {
   readonly code: string = 'TableNotFoundException';

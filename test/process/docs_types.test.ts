@@ -37,25 +37,31 @@ function collectPrograms(): Map<string, string> {
   return programs;
 }
 
-test('every example of the manual passes tsc', { timeout: 240_000 }, () => {
-  const programs = collectPrograms();
-  const pages = new Set([...programs.keys()].map((name) => /[^/]+\.md/.exec(name)![0]));
-  const withCode = PAGES.filter((page) => /^```[jt]s$/m.test(textOf(page)));
-  expect(withCode).toContain('README.md');
-  expect([...pages]).toEqual(withCode.map((page) => path.basename(page)));
-  const host = ts.createCompilerHost(OPTIONS);
-  host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);
-  host.fileExists = (name) => programs.has(name) || ts.sys.fileExists(name);
-  // Each page stands for a folder that holds its programs.
-  host.directoryExists = (name) => name.endsWith('.md') || ts.sys.directoryExists(name);
-  const program = ts.createProgram([...programs.keys()], OPTIONS, host);
-  const errors = ts
-    .getPreEmitDiagnostics(program)
-    .filter(({ code }) => !NEEDS_ANNOTATION.has(code));
-  const lines = errors.map((error) => {
-    const { file, start = 0 } = error;
-    const line = file?.text.split('\n')[file.getLineAndCharacterOfPosition(start).line];
-    return `${ts.formatDiagnostic(error, host)}${line ?? ''}`;
-  });
-  expect(lines).toEqual([]);
-});
+test(
+  "the manual's examples, and programs that depend on the types of records, pass tsc",
+  { timeout: 240_000 },
+  () => {
+    const programs = collectPrograms();
+    const pages = new Set([...programs.keys()].map((name) => /[^/]+\.md/.exec(name)![0]));
+    const withCode = PAGES.filter((page) => /^```[jt]s$/m.test(textOf(page)));
+    expect(withCode).toContain('README.md');
+    expect([...pages]).toEqual(withCode.map((page) => path.basename(page)));
+    for (const name of ['generic_records.mts', 'declared_records.mts'])
+      programs.set(path.join(ROOT, name), textOf(`test/release/types/${name}.txt`));
+    const host = ts.createCompilerHost(OPTIONS);
+    host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);
+    host.fileExists = (name) => programs.has(name) || ts.sys.fileExists(name);
+    // Each page stands for a folder that holds its programs.
+    host.directoryExists = (name) => name.endsWith('.md') || ts.sys.directoryExists(name);
+    const program = ts.createProgram([...programs.keys()], OPTIONS, host);
+    const errors = ts
+      .getPreEmitDiagnostics(program)
+      .filter(({ code }) => !NEEDS_ANNOTATION.has(code));
+    const lines = errors.map((error) => {
+      const { file, start = 0 } = error;
+      const line = file?.text.split('\n')[file.getLineAndCharacterOfPosition(start).line];
+      return `${ts.formatDiagnostic(error, host)}${line ?? ''}`;
+    });
+    expect(lines).toEqual([]);
+  },
+);

@@ -1,7 +1,7 @@
 /** A connection to a Cellar server: the asynchronous methods of the embedded API. */
 import { toRead, toScan, toTransact } from '../../front/index.ts';
 import type { WatchedRows } from '../../front/index.ts';
-import { withDefault } from '../../model/argument_copy.ts';
+import { withOption } from '../../model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import type {
@@ -244,7 +244,7 @@ export class ExtensionConnection {
     let isReleased = false;
     const asOf = <T extends ReadOptions>(options: T | undefined): T => {
       if (isReleased) throw new DoNotRetryIOException(`the snapshot at ${tso} was released`);
-      return withDefault(options, 'asOf', tso);
+      return withOption(options, 'asOf', tso);
     };
     const release = async (): Promise<void> => {
       if (isReleased) return;

@@ -9,9 +9,10 @@ import {
   familySettings,
   hasSanityChecks,
   withBypassHint,
+  SPLIT_POLICY_KEY,
 } from '../../model/index.ts';
 import type { FamilySchema, TableDefaults, TableSchema } from '../../model/index.ts';
-import { SPLIT_POLICY_KEY, isSplitPolicy } from './split_policy.ts';
+import { isSplitPolicy } from './split_policy.ts';
 
 const COMPACTION_POLICY = 'hbase.hstore.defaultengine.compactionpolicy.class';
 const FIFO_POLICY = 'org.apache.hadoop.hbase.regionserver.compactions.FIFOCompactionPolicy';

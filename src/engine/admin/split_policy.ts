@@ -3,7 +3,7 @@
  * when and where a region splits. The prefix policies also truncate manual split keys, to keep groups
  * of rows together.
  */
-import { DoNotRetryIOException } from '../../model/index.ts';
+import { DoNotRetryIOException, SPLIT_POLICY_KEY } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 
 /** Above this region count, IncreasingToUpperBoundRegionSplitPolicy uses the maximum file size. */
@@ -12,7 +12,6 @@ const PREFIX_LENGTH_NAMES: readonly string[] = [
   'KeyPrefixRegionSplitPolicy.prefix_length',
   'prefix_split_key_policy.prefix_length',
 ];
-export const SPLIT_POLICY_KEY = 'hbase.regionserver.region.split.policy';
 const DEFAULT_POLICY = 'SteppingSplitPolicy';
 const DELIMITER_NAME = 'DelimitedKeyPrefixRegionSplitPolicy.delimiter';
 

@@ -5,7 +5,11 @@
  */
 import { toStringBinary } from '../../cell/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
-import { DoNotRetryIOException, UnknownRegionException } from '../../model/index.ts';
+import {
+  DoNotRetryIOException,
+  SPLIT_POLICY_KEY,
+  UnknownRegionException,
+} from '../../model/index.ts';
 import type { NormalizeResult, RegionSwitch, TableSchema } from '../../model/index.ts';
 import type { Region } from '../../region/index.ts';
 import type { Background } from '../background/scheduler.ts';
@@ -16,7 +20,7 @@ import { normalizationOf } from './normalizer.ts';
 import { checkSplitRow, staleRegionError } from './region_changes.ts';
 import type { RegionChanges } from './region_changes.ts';
 import { middleRow } from './split_point.ts';
-import { SPLIT_POLICY_KEY, splitPolicyOf } from './split_policy.ts';
+import { splitPolicyOf } from './split_policy.ts';
 import type { SplitPolicy } from './split_policy.ts';
 import type { TableState } from '../state/table_state.ts';
 

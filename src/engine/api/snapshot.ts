@@ -1,5 +1,5 @@
 /** Pinned snapshots of an embedded store, and their read-only tables. */
-import { withDefault } from '../../model/argument_copy.ts';
+import { withOption } from '../../model/argument_copy.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
@@ -148,7 +148,7 @@ class TableAsOf implements SnapshotTable {
 
   #options<T extends ReadOptions>(options: T | undefined): T {
     this.#check();
-    return withDefault(options, 'asOf', this.#asOf);
+    return withOption(options, 'asOf', this.#asOf);
   }
 
   async get(row: Bytes, options?: ReadOptions): Promise<Result | null> {

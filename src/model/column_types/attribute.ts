@@ -10,6 +10,11 @@
  * also sets `"declared":true`. Releases up to 0.3.0 keep these members, but change only `columns`,
  * so an undeclared table's codec counts only while its column agrees with it.
  *
+ * A declaration with fields that are not optional adds up to three members, which earlier releases
+ * keep but do not read. A map is a family, and a default is the `toStringBinary` of its bytes:
+ *
+ *     "required":{"d:owner":true},"defaults":{"d:firmware":"unknown"},"maps":{"metrics":"double"}
+ *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
  * when an operator chooses that type.
  *
@@ -43,6 +48,12 @@ export interface RecordTypes {
   readonly key: readonly KeyPart[];
   /** They come from `declareTable`, not from `saveTypes`. */
   readonly isDeclared?: boolean;
+  /** Of a declaration: the codecs of maps, by family. */
+  readonly maps?: ReadonlyMap<string, FieldType>;
+  /** Of a declaration: whether each of its fields is required. */
+  readonly required?: ReadonlyMap<string, boolean>;
+  /** Of a declaration: the default of each of its fields, or null. */
+  readonly defaults?: ReadonlyMap<string, Uint8Array | null>;
 }
 
 /** Everything that a table records. */
@@ -52,6 +63,12 @@ export interface SavedTypes {
   readonly isDeclared: boolean;
   /** Empty unless a typed table has saved its codecs. */
   readonly fields: RecordTypes['fields'];
+  /** The codecs of declared maps, by family. */
+  readonly maps: ReadonlyMap<string, FieldType>;
+  /** The fields that their latest declaration requires. */
+  readonly required: ReadonlySet<string>;
+  /** The encoded defaults of fields, from their latest declaration. */
+  readonly defaults: ReadonlyMap<string, Uint8Array>;
   /** Null unless it has saved a key of parts. */
   readonly key: KeyText | null;
 }
@@ -65,10 +82,12 @@ export interface TypesHolder {
   readonly families: readonly { readonly name: string }[];
 }
 
-interface Stored {
+/** The members that have an entry for some columns or families. */
+const MEMBERS_BY_NAME = ['columns', 'fields', 'required', 'defaults', 'maps'] as const;
+
+interface Stored extends Partial<Readonly<Record<(typeof MEMBERS_BY_NAME)[number], unknown>>> {
   readonly version: number;
   readonly columns: Readonly<Record<string, unknown>>;
-  readonly fields?: unknown;
   readonly key?: unknown;
   readonly declared?: unknown;
 }
@@ -104,15 +123,17 @@ export function readColumnTypes(table: TypesHolder): ColumnTypes {
 /** Returns the table's types, codecs and key; none for null. Never throws. */
 export function readSavedTypes(given: TypesHolder | null): SavedTypes {
   const table = given ?? { attributes: {}, families: [] };
-  const { fields, key, declared }: Partial<Stored> = parse(table) ?? {};
+  const { fields, key, declared, ...stored }: Partial<Stored> = parse(table) ?? {};
   const isKey =
     Array.isArray(key) && key.length > 0 && key.every((one) => partFormOf(one) !== null);
   const known = (type: unknown): FieldType =>
     isValueType(type) || type === 'msgpack' ? type : 'custom';
   const isDeclared = declared === true;
   const columns = new Map(readColumnTypes(table));
-  const saved = entriesOf(fields, table).map(([name, type]) => [name, known(type)] as const);
-  for (const [name, type] of saved) {
+  const typesOf = (member: unknown): (readonly [string, FieldType])[] =>
+    entriesOf(member, table).map(([name, type]) => [name, known(type)] as const);
+  const [saved, maps] = [typesOf(fields), typesOf(stored.maps)];
+  for (const [name, type] of [...saved, ...maps]) {
     if (type === 'date' && columns.get(name) === 'long') columns.set(name, type);
   }
   const current = saved.filter(
@@ -122,6 +143,11 @@ export function readSavedTypes(given: TypesHolder | null): SavedTypes {
     columns,
     isDeclared,
     fields: new Map(current),
+    maps: new Map(maps),
+    required: new Set(entriesOf(stored.required, table).map(([name]) => name)),
+    defaults: new Map(
+      entriesOf(stored.defaults, table).map(([name, text]) => [name, unescapedBytes(String(text))]),
+    ),
     key: isKey ? new KeyText(key as KeyPart[]) : null,
   };
 }
@@ -150,13 +176,15 @@ export function changedTypesText(
   record?: RecordTypes,
 ): string | null {
   if (hasLaterTypes(table)) return table.attributes[TYPES_ATTRIBUTE]!;
-  const old = parse(table) ?? { version: 1, columns: {} };
+  const old: Stored = parse(table) ?? { version: 1, columns: {} };
   const merge = (stored: unknown, added: Iterable<readonly [string, unknown]>): object => {
     const all = new Map(entriesOf(stored, table));
     for (const [name, type] of added) all.set(canonicalName(name), type);
     return Object.fromEntries(entriesOf(Object.fromEntries(all), table));
   };
-  const typed = [...(record?.fields ?? [])].filter(([, type]) => type !== 'custom');
+  const typed = [...(record?.fields ?? []), ...(record?.maps ?? [])].filter(
+    ([, type]) => type !== 'custom',
+  );
   const shown = [
     ...typed.map(([name, type]) => [name, type === 'date' ? 'long' : shownTypeOf(type)] as const),
     ...changes,
@@ -167,7 +195,23 @@ export function changedTypesText(
       old.declared === true ? old.fields : Object.fromEntries(readSavedTypes(table).fields),
       record.fields,
     );
-    return JSON.stringify({ ...old, columns, fields, key: record.key, declared: true });
+    const mergeSome = (...given: Parameters<typeof merge>): object | undefined => {
+      const member = merge(...given);
+      return Object.keys(member).length > 0 ? member : undefined;
+    };
+    const { required = [], defaults = [], maps = [] } = record;
+    return JSON.stringify({
+      ...{ ...old, columns, fields, key: record.key, declared: true },
+      required: mergeSome(
+        old.required,
+        Array.from(required, ([name, is]) => [name, is || null]),
+      ),
+      defaults: mergeSome(
+        old.defaults,
+        Array.from(defaults, ([name, bytes]) => [name, bytes && toStringBinary(bytes)]),
+      ),
+      maps: mergeSome(old.maps, maps),
+    });
   }
   if (record !== undefined && old.declared !== true) {
     // Typed tables with different keys may share a table, whose rows then have no one form.
@@ -197,8 +241,11 @@ export function withCurrentTypes(
     });
     return Object.fromEntries(moved.filter(([name]) => isNameOf(table, name)));
   };
-  const fields = isRecord(stored.fields) ? move(stored.fields) : stored.fields;
-  const text = JSON.stringify({ ...stored, columns: move(stored.columns), fields });
+  const members = MEMBERS_BY_NAME.map((name): [string, unknown] => {
+    const member = stored[name];
+    return [name, isRecord(member) ? move(member) : member];
+  });
+  const text = JSON.stringify({ ...stored, ...Object.fromEntries(members) });
   return { ...table.attributes, [TYPES_ATTRIBUTE]: text };
 }
 

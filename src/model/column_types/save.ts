@@ -1,7 +1,7 @@
 /** Reads and changes the column types that a table records, on any kind of connection. */
 import { Mutex, StoreException } from '../../io/index.ts';
 import type { Admin } from '../api.ts';
-import type { TableDescription } from '../descriptors/schema.ts';
+import type { FamilySpec, TableDescription } from '../descriptors/schema.ts';
 import { IllegalArgumentException, NoSuchColumnFamilyException } from '../errors.ts';
 import { closest, shown } from '../values.ts';
 import {
@@ -65,21 +65,25 @@ export async function saveColumnTypes(
           `it has ${table.families.map((family) => family.name).join(', ')}`,
       );
     }
-    return { [TYPES_ATTRIBUTE]: changedTypesText(table, changes, record) };
+    return { METADATA: { [TYPES_ATTRIBUTE]: changedTypesText(table, changes, record) } };
   });
 }
 
-type Attributes = Readonly<Record<string, string | null>>;
+/** The attributes that a table should have, and its families that must be added or changed. */
+export interface TypesChange {
+  readonly METADATA: Readonly<Record<string, string | null>>;
+  readonly families?: readonly FamilySpec[];
+}
 
 /**
- * Gives a table the attributes that `plan` returns for it, and returns whether that altered it.
+ * Makes the change that `plan` returns for a table, and returns whether that altered it.
  * `plan` runs again if another connection changes the types first. Throws IllegalArgumentException
  * if a later release wrote them, and what `plan` and `alterTable` throw.
  */
 export function alterTypes(
   admin: TypesAdmin,
   name: string,
-  plan: (table: TableDescription) => Promise<Attributes>,
+  plan: (table: TableDescription) => Promise<TypesChange>,
 ): Promise<boolean> {
   const turns = TURNS.get(admin) ?? new Mutex();
   TURNS.set(admin, turns);
@@ -94,13 +98,13 @@ export function alterTypes(
         );
       }
       const { attributes } = table;
-      const METADATA = await plan(table);
-      if (Object.entries(METADATA).every(([key, text]) => text === (attributes[key] ?? null)))
-        return false;
+      const { METADATA, families = [] } = await plan(table);
+      const isSet = ([key, text]: [string, unknown]): boolean => text === (attributes[key] ?? null);
+      if (families.length === 0 && Object.entries(METADATA).every(isSet)) return false;
       // Cellar checks the condition atomically. For Apache HBase only the client can check it.
       const condition = isConditional ? { [IF_TYPES]: attributes[TYPES_ATTRIBUTE] ?? '' } : {};
       try {
-        await admin.alterTable({ name, METADATA, ...condition });
+        await admin.alterTable({ name, METADATA, families, ...condition });
         return true;
       } catch (error) {
         const code = error instanceof StoreException ? error.code : null;

@@ -17,6 +17,8 @@ interface Setting {
   readonly attribute?: string;
 }
 
+export const SPLIT_POLICY_KEY = 'hbase.regionserver.region.split.policy';
+
 const COUNT: Setting = { pattern: /^[1-9]\d{0,18}$/, wanted: 'a positive integer' };
 const INTEGER: Setting = { pattern: /^-?\d{1,19}$/, wanted: 'an integer' };
 const NUMBER: Setting = { pattern: /^\d+(?:\.\d+)?(?:e-?\d+)?$/i, wanted: 'a number' };
@@ -28,7 +30,7 @@ const SETTINGS: ReadonlyMap<string, Setting> = new Map([
   ['hbase.hregion.max.filesize', { ...COUNT, attribute: 'MAX_FILESIZE' }],
   ['hbase.hregion.memstore.flush.size', { ...COUNT, attribute: 'MEMSTORE_FLUSHSIZE' }],
   [
-    'hbase.regionserver.region.split.policy',
+    SPLIT_POLICY_KEY,
     {
       pattern:
         /(?:^|\.)(?:Stepping|(?:ConstantSize|IncreasingToUpperBound|Busy|Disabled)Region)SplitPolicy$/,

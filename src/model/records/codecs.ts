@@ -61,6 +61,9 @@ function decodeDate(bytes: Uint8Array): Date {
   throw new RangeError('the value is outside the range of a Date: read it with codecs.long');
 }
 
+const decodeJson = (bytes: Uint8Array): unknown => JSON.parse(decodeText(bytes));
+const decodePacked = (bytes: Uint8Array): unknown => decodeMsgpack(view(bytes));
+
 /** The built-in codecs. `int`, `long`, `double` and `boolean` are the forms of HBase's `Bytes`. */
 export interface Codecs {
   readonly text: Codec<string>;
@@ -98,18 +101,57 @@ export const codecs: Codecs = {
   json: <T>(): Codec<T> => ({
     columnType: 'json',
     encode: encodeJson,
-    decode: (bytes) => JSON.parse(decodeText(bytes)) as T,
+    decode: decodeJson as Codec<T>['decode'],
   }),
   msgpack: <T>(): Codec<T> => ({
     columnType: 'binary',
     encode: encodeMsgpack,
-    decode: (bytes) => decodeMsgpack(view(bytes)) as T,
+    decode: decodePacked as Codec<T>['decode'],
   }),
 };
 
+/** The built-in codecs by the names under which tables save them. */
+export const BUILT_IN_CODECS: ReadonlyMap<FieldType, Codec<unknown>> = new Map<
+  FieldType,
+  Codec<unknown>
+>([
+  ...(['text', 'int', 'long', 'double', 'boolean', 'date'] as const).map(
+    (name) => [name, codecs[name]] as const,
+  ),
+  ['binary', codecs.bytes],
+  ['json', codecs.json()],
+  ['msgpack', codecs.msgpack()],
+]);
+
+export function isCodec(value: unknown): value is Codec<unknown> {
+  const codec = value as Partial<Codec<unknown>> | null | undefined;
+  return typeof codec?.encode === 'function' && typeof codec.decode === 'function';
+}
+
+/**
+ * Returns the name of the built-in codec that shares `encode` or `decode` with this one, and so has
+ * the same bytes; null if there is none. A program wraps a codec in that way to add a check.
+ */
+export function builtInTypeOf(codec: Codec<unknown>): FieldType | null {
+  for (const [type, builtIn] of BUILT_IN_CODECS) {
+    if (codec.encode === builtIn.encode || codec.decode === builtIn.decode) return type;
+  }
+  return null;
+}
+
 /** Returns the name under which a table saves a codec. Throws IllegalArgumentException. */
 export function fieldTypeOf(codec: Codec<unknown>): FieldType {
-  if (codec.encode === encodeMsgpack) return 'msgpack';
-  if (codec.encode === encodeDate) return 'date';
+  const type = builtInTypeOf(codec);
+  // These two cannot be told from others by their `columnType`.
+  if (type === 'msgpack' || type === 'date') return type;
   return codec.columnType === undefined ? 'custom' : toValueType(codec.columnType);
+}
+
+/** Returns whether a codec may serve a saved field. One that is not built in is judged by its `columnType`. */
+export function fitsField(codec: Codec<unknown>, saved: FieldType): boolean {
+  const type = fieldTypeOf(codec);
+  if (type === saved) return true;
+  const builtIn = BUILT_IN_CODECS.get(type);
+  if (codec.encode === builtIn?.encode && codec.decode === builtIn.decode) return false;
+  return (codec.columnType ?? 'custom') === (BUILT_IN_CODECS.get(saved)?.columnType ?? saved);
 }

@@ -3,6 +3,7 @@
  * each. Whatever is not usual gives undefined and is left to the codec, which has the rules and the errors.
  */
 import { ROW_LENGTH_SIZE } from '../../cell/index.ts';
+import type { Scanner } from '../api.ts';
 import type { Bytes, ScanOptions } from '../requests.ts';
 import type { Result } from '../result.ts';
 import { codecs } from './codecs.ts';
@@ -23,7 +24,7 @@ export interface RecordReader {
     decode: (found: Result | null) => T,
   ): Promise<T> | null;
   /** As `Table#scan`. Returns null if the scan has to take that method. */
-  scan(options: ScanOptions): AsyncIterable<Result> | null;
+  scan(options: ScanOptions): Scanner | null;
 }
 
 /** As `RECORD_WRITERS`. The methods may throw. */

@@ -135,7 +135,11 @@ function usualValue(form: Form, value: unknown): RankedValue | undefined {
   return value ? TRUE : FALSE;
 }
 
-function encodeWithCodec({ name, codec }: RankedColumn, value: unknown): Value {
+/** Returns the bytes of a value. Throws IllegalArgumentException, naming the column. */
+export function encodeWithCodec(
+  { name, codec }: Pick<RankedColumn, 'name' | 'codec'>,
+  value: unknown,
+): Value {
   try {
     const encoded = codec.encode(value);
     const bytes = toValueBytes(encoded);

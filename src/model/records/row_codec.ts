@@ -94,16 +94,7 @@ export class RowCodec {
 
   readonly #decodeField: DecodeField = (index, reader, at, length) => {
     const { name, codec } = this.#declared[index]!;
-    try {
-      return codec.decode(reader.bytes(at, length));
-    } catch (cause) {
-      throw new RangeError(
-        `Cannot decode ${name} of row ${reader.result.rowText}: ${String(cause)}`,
-        {
-          cause,
-        },
-      );
-    }
+    return decodeCell(codec, reader.bytes(at, length), name, reader.result);
   };
 
   #findEncoded(result: Result, shape: RowShape, places: Int32Array): void {
@@ -164,6 +155,17 @@ export class RowCodec {
           : Object.is(record[name], codec.decode(cell.value));
       invariant(isSame, 'a record has the values that the codecs give');
     }
+  }
+}
+
+/** Returns the value of a result's bytes. Throws RangeError, naming `what` and the row. */
+export function decodeCell<T>(codec: Codec<T>, bytes: Uint8Array, what: string, result: Result): T {
+  try {
+    return codec.decode(bytes);
+  } catch (cause) {
+    throw new RangeError(`Cannot decode ${what} of row ${result.rowText}: ${String(cause)}`, {
+      cause,
+    });
   }
 }
 

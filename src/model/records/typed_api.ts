@@ -1,6 +1,7 @@
 /**
  * The public types of typed tables. `C` stands for the columns' codecs, `K` for the row key (`Bytes`
- * or the parts of an `orderedKey`), and `T` for the table underneath.
+ * or the parts of an `orderedKey`), and `T` for the table underneath. `R` is true if some fields are
+ * not plain codecs. It is a parameter, so that code that is generic in `C` knows the types of records.
  */
 import type {
   BatchOptions,
@@ -16,34 +17,56 @@ import type {
 import type { TypesAdmin } from '../column_types/save.ts';
 import type {
   Bytes,
+  Column,
   DeleteRangeOptions,
   DeleteSpec,
   IncrementOptions,
+  MutationOptions,
   PutOptions,
   ReadOptions,
   ReplaceOptions,
   ScanOptions,
 } from '../requests.ts';
 import type { Codec } from './codecs.ts';
+import type { MapField, NamesOf, RecordOf, RequiredField, ValueOfField } from './fields.ts';
 import type { KeyPrefix } from './ordered_key.ts';
+import type { FieldName, FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
+import type { Projection, Selected, Selection, ValueName } from './query_types.ts';
+import type { WatchEvent, WhereOption } from './query_types.ts';
 
 /** Codecs by `family:qualifier`. */
 export type ColumnCodecs = Readonly<Record<`${string}:${string}`, Codec<unknown>>>;
 
 /** The values of a row. Each is optional, because a row may lack any column. */
-export type RowOf<C extends ColumnCodecs> = {
-  -readonly [N in keyof C]?: C[N] extends Codec<infer T> ? T : never;
+export type RowOf<C> = {
+  -readonly [N in keyof C]?: ValueOfField<C[N]>;
 };
 
 /** The values of a write. One that is undefined counts as left out. */
-type ValuesOf<C extends ColumnCodecs> = { [N in keyof C]?: RowOf<C>[N] | undefined };
+type ValuesOf<C> = { [N in keyof C]?: RowOf<C>[N] | undefined };
+
+/** The values of a put, which must have the required fields. */
+type PutValues<C, R> = R extends true
+  ? ValuesOf<C> & { [N in NamesOf<C, RequiredField<unknown>>]: ValueOfField<C[N]> }
+  : ValuesOf<C>;
+
+/** The option `columns`, if a read has it. */
+type Columns = readonly Column[] | undefined;
+
+/** What a read with the selection `S` and the columns `Q` returns of a record. */
+type Read<C, R, S = undefined, Q = undefined> = [Q] extends [undefined]
+  ? Selected<R extends true ? RecordOf<C> : RowOf<C>, S>
+  : RowOf<C>;
+
+/** The type of a row's name: the parts of the key or, without an `orderedKey`, text. */
+type RowName<K> = K extends Bytes ? string : K;
 
 /** A scanned row. */
-export interface TypedRow<C extends ColumnCodecs, K = Bytes> {
+export interface TypedRow<C, K = Bytes, V = RowOf<C>> {
   /** The parts of the key or, in a table without an `orderedKey`, the key as UTF-8 text. */
-  readonly row: K extends Bytes ? string : K;
+  readonly row: RowName<K>;
   readonly key: Uint8Array;
-  readonly values: RowOf<C>;
+  readonly values: V;
 }
 
 /** The rows of a scan. Leaving a `for await` loop closes it. */
@@ -72,6 +95,22 @@ export type PageOptions<K = Bytes> = Omit<TypedScanOptions<K>, 'limit'> & {
   readonly cursor?: string | null | undefined;
 };
 
+/** Options whose `columns` has the type `Q`, and that may have a `select` instead. */
+type Projected<Options, S, Q> = Omit<Options, 'columns'> & Projection<S, Q>;
+
+/** The options of {@link DeclaredTable.watch}. Without `row` and bounds, it watches the whole table. */
+export type WatchOptions<C, K = Bytes, S = Selection<C>> = WithKeyBounds<
+  Pick<ScanOptions, Bound | 'startInclusive' | 'stopInclusive'>,
+  K
+> &
+  WhereOption<C> &
+  Pick<Projection<S, undefined>, 'select'> & {
+    /** The one record to watch, instead of a range. */
+    readonly row?: K;
+    /** Ends the watch, without an error. */
+    readonly signal?: AbortSignal | undefined;
+  };
+
 /** Some records in the order of their scan. The cursors need no escaping in a URL. */
 export interface Page<Row> {
   readonly records: Row[];
@@ -83,23 +122,50 @@ export interface Page<Row> {
 
 /** The amounts of a typed increment, by column. */
 type AmountsOf<C, N extends keyof C> = {
-  readonly [M in N]: C[M] extends Codec<bigint> ? bigint | number : never;
+  readonly [M in N]: C[M] extends MapField<bigint>
+    ? Readonly<Record<string, bigint | number>>
+    : C[M] extends Codec<bigint> | { readonly codec: Codec<bigint> }
+      ? bigint | number
+      : never;
 };
+/** The new values of the counters `N`. */
+type SumsOf<C, N extends keyof C, R> = R extends true
+  ? { [M in N]: ValueOfField<C[M]> }
+  : Record<N, bigint>;
 /** The options of a typed increment. */
 type CounterOptions = Omit<IncrementOptions, 'returnResults'>;
 /** The options of a typed replace, which always covers the declared columns. */
 type TypedReplaceOptions = Omit<ReplaceOptions, 'columns'>;
 /** The parts of a row that a typed delete removes. */
-type TypedDeleteSpec<C> = Omit<DeleteSpec, 'columns'> & {
-  readonly columns?: readonly (keyof C & string)[];
+type TypedDeleteSpec<C, R> = Omit<DeleteSpec, 'columns'> & {
+  readonly columns?: readonly RemovableName<C, R>[];
 };
+/** The name of a field that is not required, or of one key of a map. */
+type RemovableName<C, R> = R extends true
+  ? Exclude<FieldName<C>, NamesOf<C, RequiredField<unknown>>>
+  : keyof C & string;
+
+/** The options of an update. */
+export interface UpdateOptions<Name = string> extends Omit<MutationOptions, 'ts'> {
+  /** The fields to remove, and keys of maps as `map:key`. */
+  readonly remove?: readonly Name[];
+}
 
 /** An operation of a typed table's batch. */
-export type TypedOperation<C extends ColumnCodecs, K = Bytes> =
-  | { readonly put: K; readonly values: ValuesOf<C>; readonly options?: PutOptions }
-  | { readonly replace: K; readonly values: ValuesOf<C>; readonly options?: TypedReplaceOptions }
-  | { readonly delete: K; readonly spec?: TypedDeleteSpec<C> }
-  | { readonly get: K; readonly options?: ReadOptions }
+export type TypedOperation<C, K = Bytes, R = false> =
+  | { readonly put: K; readonly values: PutValues<C, R>; readonly options?: PutOptions }
+  | {
+      readonly update: K;
+      readonly values: ValuesOf<C>;
+      readonly options?: UpdateOptions<RemovableName<C, R>>;
+    }
+  | {
+      readonly replace: K;
+      readonly values: PutValues<C, R>;
+      readonly options?: TypedReplaceOptions;
+    }
+  | { readonly delete: K; readonly spec?: TypedDeleteSpec<C, R> }
+  | { readonly get: K; readonly options?: Projected<ReadOptions, Selection<C>, Columns> }
   | {
       readonly increment: K;
       readonly amounts: Partial<AmountsOf<C, keyof C>>;
@@ -110,7 +176,7 @@ export type TypedOperation<C extends ColumnCodecs, K = Bytes> =
  * The outcome of one operation of a typed batch. `values` has the row of a get or the sums of an
  * increment, and is otherwise null.
  */
-export type TypedOutcome<C extends ColumnCodecs> =
+export type TypedOutcome<C> =
   | { readonly ok: true; readonly tso: bigint | null; readonly values: RowOf<C> | null }
   | FailedOperation;
 
@@ -118,52 +184,88 @@ export type TypedOutcome<C extends ColumnCodecs> =
  * The reads of a typed table. A typed table of a pin has only these. They throw RangeError for a
  * row that cannot be decoded.
  */
-export interface TypedReader<C extends ColumnCodecs, K = Bytes, T = SnapshotTable> {
+export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
   /** The table without types. */
   readonly raw: T;
-  /** Returns the row's decoded values, or null if it has none of the declared columns. */
-  get(row: K, options?: ReadOptions): Promise<RowOf<C> | null>;
-  /** Returns the decoded values or null for each row, in the order of `rows`. */
-  getMany(rows: readonly K[], options?: ReadOptions): Promise<(RowOf<C> | null)[]>;
-  /** Returns whether the row has one of the declared columns. */
+  /**
+   * Returns the record, or null if there is none. A row is a record if it has all required fields
+   * or, in a table without any, one of the declared columns.
+   */
+  get<S extends Selection<C> = undefined, Q extends Columns = undefined>(
+    row: K,
+    options?: Projected<ReadOptions, S, Q>,
+  ): Promise<Read<C, R, S, Q> | null>;
+  /** Returns the record or null for each row, in the order of `rows`. */
+  getMany<S extends Selection<C> = undefined, Q extends Columns = undefined>(
+    rows: readonly K[],
+    options?: Projected<ReadOptions, S, Q>,
+  ): Promise<(Read<C, R, S, Q> | null)[]>;
+  /** Returns whether `get` with these options would return a record. */
   exists(row: K, options?: ReadOptions): Promise<boolean>;
-  /** Returns a scan that yields each row that has one of the declared columns. */
-  scan(options?: TypedScanOptions<K>): TypedScan<TypedRow<C, K>>;
+  /** Returns the stored versions of a field, or of one key of a map, newest first. */
+  history<N extends ValueName<C>>(
+    row: K,
+    name: N,
+    options?: HistoryOptions,
+  ): Promise<FieldVersion<NamedValue<C, N>>[]>;
+  /** Returns a scan that yields the records of a range. */
+  scan<S extends Selection<C> = undefined, Q extends Columns = undefined>(
+    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C>,
+  ): TypedScan<TypedRow<C, K, Read<C, R, S, Q>>>;
   /**
    * Returns one page of a scan. No cursor leads outside the range that the options name. Throws
    * IllegalArgumentException for a malformed cursor.
    */
-  page(options?: PageOptions<K>): Promise<Page<TypedRow<C, K>>>;
-  /** Returns the number of rows that this scan would yield. */
-  count(options?: TypedScanOptions<K>): Promise<number>;
+  page<S extends Selection<C> = undefined, Q extends Columns = undefined>(
+    options?: Projected<PageOptions<K>, S, Q> & WhereOption<C>,
+  ): Promise<Page<TypedRow<C, K, Read<C, R, S, Q>>>>;
+  /** Returns the number of records that this scan would yield. */
+  count(options?: TypedScanOptions<K> & WhereOption<C>): Promise<number>;
 }
 
 /**
  * The writes of a typed table. They throw IllegalArgumentException, and write nothing, if a value
  * or key does not fit its type.
  */
-interface TypedWriter<C extends ColumnCodecs, K, Done> {
-  /** Writes the values that are not undefined, and leaves the other columns as they are. */
-  put(row: K, values: ValuesOf<C>, options?: PutOptions): Done;
+interface TypedWriter<C, K, Done, R> {
+  /**
+   * Writes the values that are not undefined, which must include the required fields. Other fields,
+   * and other keys of maps, stay as they are.
+   */
+  put(row: K, values: PutValues<C, R>, options?: PutOptions): Done;
+  /**
+   * Writes some fields of a record, and removes those of `options.remove`, atomically. Throws
+   * RecordNotFoundException if there is no such record.
+   */
+  update(
+    row: K,
+    values: ValuesOf<C>,
+    options?: UpdateOptions<RemovableName<C, R>>,
+  ): Promise<Awaited<Done>>;
   /**
    * Replaces the declared columns as {@link Table.replace} does. Undeclared ones stay as they are.
    */
-  replace(row: K, values: ValuesOf<C>, options?: TypedReplaceOptions): Done;
+  replace(row: K, values: PutValues<C, R>, options?: TypedReplaceOptions): Done;
   /** Deletes what `spec` names, or else the whole row, with its undeclared columns. */
-  delete(row: K, spec?: TypedDeleteSpec<C>): Done;
-  /** Adds to columns of `codecs.long` and returns their sums. An absent column counts as 0. */
+  delete(row: K, spec?: TypedDeleteSpec<C, R>): Done;
+  /**
+   * Adds to columns of `codecs.long` and returns their sums. An absent column counts as 0. In a table
+   * with required fields, it throws RecordNotFoundException if there is no such record.
+   */
   increment<N extends keyof C>(
     row: K,
     amounts: AmountsOf<C, N>,
     options?: CounterOptions,
-  ): Promise<Record<N, bigint>>;
+  ): Promise<SumsOf<C, N, R>>;
 }
 
 /** A typed table within a transaction. On Apache HBase, `scan`, `page` and `count` are refused. */
-export interface TypedTransaction<C extends ColumnCodecs, K = Bytes, T = GroupTransaction>
-  extends TypedReader<C, K, T>, TypedWriter<C, K, void> {
+export interface TypedTransaction<C, K = Bytes, T = GroupTransaction, R = false>
+  extends TypedReader<C, K, T, R>, TypedWriter<C, K, void, R> {
   /** Reads all rows at once. Await them, or use the result as that of any typed scan. */
-  scan(options?: TypedScanOptions<K>): Promise<TypedRow<C, K>[]> & TypedScan<TypedRow<C, K>>;
+  scan<S extends Selection<C> = undefined, Q extends Columns = undefined>(
+    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C>,
+  ): Promise<TypedRow<C, K, Read<C, R, S, Q>>[]> & TypedScan<TypedRow<C, K, Read<C, R, S, Q>>>;
 }
 
 /** The kind of transaction that the table `T` has. */
@@ -176,8 +278,8 @@ type TransactionOf<T> = T extends Pick<Table, 'put'> ? GroupTransaction : Portab
  * Besides the errors of {@link Table}, a write throws IllegalArgumentException if a value or key
  * does not fit its type, and a read throws RangeError for a row that cannot be decoded.
  */
-export interface TypedTable<C extends ColumnCodecs, K = Bytes, T extends PortableTable = Table>
-  extends TypedReader<C, K, T>, TypedWriter<C, K, ReturnType<T['put']>> {
+export interface TypedTable<C, K = Bytes, T extends PortableTable = Table, R = false>
+  extends TypedReader<C, K, T, R>, TypedWriter<C, K, ReturnType<T['put']>, R> {
   /**
    * Deletes whole rows, whichever columns they have, and returns their number. See
    * {@link Table.deleteRange}.
@@ -188,22 +290,22 @@ export interface TypedTable<C extends ColumnCodecs, K = Bytes, T extends Portabl
    * cannot be encoded or decoded fails alone.
    */
   batch(
-    operations: readonly TypedOperation<C, K>[],
+    operations: readonly TypedOperation<C, K, R>[],
     options?: BatchOptions,
   ): Promise<TypedOutcome<C>[]>;
   /** Runs `work` as {@link Table.transact} does, in the region of a key or of its first parts. */
-  transact<R>(
+  transact<V>(
     target: KeyPrefix<K> | { readonly region: string },
-    work: (tx: TypedTransaction<C, K, TransactionOf<T>>) => Promise<R>,
+    work: (tx: TypedTransaction<C, K, TransactionOf<T>, R>) => Promise<V>,
     options?: TransactOptions,
-  ): Promise<TransactResult<R>>;
+  ): Promise<TransactResult<V>>;
   /** Returns this table as a `db.transact`, a pin or another connection sees it. */
-  within<S extends TypedSource>(scope: { table(name: string): S }): TypedView<C, K, S>;
+  within<S extends TypedSource>(scope: { table(name: string): S }): TypedView<C, K, S, R>;
   /**
    * Returns this table as another handle of it sees it, such as the `tx` of `table.transact`.
    * Throws IllegalArgumentException for a handle of another table.
    */
-  within<S extends TypedSource>(table: S): TypedView<C, K, S>;
+  within<S extends TypedSource>(table: S): TypedView<C, K, S, R>;
   /**
    * Records the codecs and key in the table, for the console and the command line. It alters the
    * table only if a type differs. Throws NoSuchColumnFamilyException and what `alterTable` throws.
@@ -211,12 +313,29 @@ export interface TypedTable<C extends ColumnCodecs, K = Bytes, T extends Portabl
   saveTypes(admin: TypesAdmin): Promise<void>;
 }
 
+/** A typed table as {@link declareTable} returns it. */
+export interface DeclaredTable<
+  C,
+  K = Bytes,
+  T extends PortableTable = Table,
+  R = true,
+> extends TypedTable<C, K, T, R> {
+  /**
+   * Yields the current records of a key or a range, then `ready`, then their changes. Expiry yields
+   * no event. Throws UnsupportedOperationException on Apache HBase, StoreClosedException once the
+   * connection is closed, and what a scan throws.
+   */
+  watch<S extends Selection<C> = undefined>(
+    options?: WatchOptions<C, K, S>,
+  ): AsyncGenerator<WatchEvent<RowName<K>, Read<C, R, S>>, void, void>;
+}
+
 /** A table of a connection, of a transaction or of a pin. */
 export type TypedSource = Pick<PortableTransaction, 'get' | 'exists'>;
 
 /** The typed form of the table `T`: a typed table, transaction or reader. */
-export type TypedView<C extends ColumnCodecs, K, T> = [T] extends [PortableTable]
-  ? TypedTable<C, K, T>
+export type TypedView<C, K, T, R = false> = [T] extends [PortableTable]
+  ? TypedTable<C, K, T, R>
   : [T] extends [PortableTransaction]
-    ? TypedTransaction<C, K, T>
-    : TypedReader<C, K, T>;
+    ? TypedTransaction<C, K, T, R>
+    : TypedReader<C, K, T, R>;

@@ -72,3 +72,28 @@ test('saveTypes does not undo a declaration', async () => {
   await declare(codecs.long);
   await expect(declare(codecs.double)).rejects.toThrow('stored as long');
 });
+
+test.each(['d', 'd:source'])(
+  'a type for display of %s does not stop a new field',
+  async (column) => {
+    await using db = await open();
+    await (await declareTable(db, { name, fields: { n: codecs.int } })).put('r', { n: 1 });
+    await saveColumnTypes(db.admin, name, new Map([[column, 'double']]));
+    const table = await declareTable(db, { name, fields: { n: codecs.int, source: codecs.text } });
+    await table.put('r', { source: 'x' });
+    expect(await table.get('r')).toEqual({ n: 1, source: 'x' });
+  },
+);
+
+test('a split policy in CONFIGURATION is not overridden', async () => {
+  await using db = await open();
+  const CONFIGURATION = {
+    'hbase.regionserver.region.split.policy': 'KeyPrefixRegionSplitPolicy',
+    'KeyPrefixRegionSplitPolicy.prefix_length': '2',
+  };
+  await db.admin.createTable({ name, families: ['d'], CONFIGURATION });
+  const key = orderedKey('text', 'int');
+  await declareTable(db, { name, key, fields: { a: codecs.text } });
+  await db.admin.split(name, key.encode(['abc', 1]));
+  expect((await db.regions(name))[1].startKey).toHaveLength(2);
+});

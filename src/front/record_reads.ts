@@ -1,0 +1,320 @@
+/** Plans the reads of a typed table: what the table beneath reads, and how rows become records. */
+import {
+  columnRangeFilter,
+  familyFilter,
+  firstKeyOnlyFilter,
+  judgesWholeRows,
+  mustPassAll,
+  mustPassOne,
+  parseFilter,
+  testedColumns,
+} from '../filter/index.ts';
+import { isBytes } from '../io/index.ts';
+import { hiddenMembersOf, withOption } from '../model/argument_copy.ts';
+import {
+  IllegalArgumentException,
+  checkOptionNames,
+  codecs,
+  familyOfName,
+  normalizeRead,
+  requireArray,
+  splitColumn,
+} from '../model/index.ts';
+import type { Column, FieldVersion, FilterInput, FilterSpec } from '../model/index.ts';
+import type { ReadOptions, Result, RowShape, ScanOptions, TypedRow } from '../model/index.ts';
+import { InPlaceReader } from '../model/records/in_place.ts';
+import { decodeCell } from '../model/records/row_codec.ts';
+import { selects } from '../mutation/index.ts';
+import { isWholeMap, partOf } from './record_schema.ts';
+import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
+import { parseWhere } from './record_where.ts';
+import type { ValueTest } from './record_where.ts';
+import { allOf, presenceFilter } from './value_filters.ts';
+
+const HISTORY_NAMES: ReadonlySet<string> = new Set(['versions', 'timeRange', 'asOf']);
+
+type Values = Record<string, unknown>;
+type Keeps = (result: Result) => boolean;
+type Decode = (result: Result, reader?: InPlaceReader) => Values;
+type Query = ScanOptions & { readonly select?: unknown; readonly where?: unknown };
+
+/** Turns the results of a read into records. Its functions throw RangeError for a stored row. */
+export interface RecordDecoder {
+  /** Null if every result is a record. */
+  readonly keeps: Keeps | null;
+  readonly toValues: (result: Result | null) => Values | null;
+  /** For a result that `keeps` has passed. */
+  readonly toRow: (result: Result) => TypedRow<never, unknown>;
+}
+
+export interface ReadPlan {
+  /** The options for the table beneath. */
+  readonly options: ScanOptions;
+  readonly decoder: RecordDecoder;
+}
+
+/**
+ * A read with a filter cannot take whole rows from their blocks. So with `needed`, a plan has only
+ * the filters that the options ask for, and the client drops the rows without required fields.
+ * With `exact` the server drops them, and with `none` a plan adds no filter that it can do without.
+ */
+export type FilterUse = 'needed' | 'exact' | 'none';
+
+/** Methods throw IllegalArgumentException for an argument. */
+export class RecordReads {
+  readonly #schema: RecordSchema;
+  readonly #decodeAll: Decode;
+  readonly #all: ReadPlan;
+
+  constructor(schema: RecordSchema) {
+    this.#schema = schema;
+    const { codec, required, defaults, maps, columns } = schema;
+    const mapParts = maps.map((field) => partOf(field));
+    this.#decodeAll = (result, reader) => {
+      const record = codec.decode(result, reader);
+      for (const field of defaults) {
+        if (!Object.hasOwn(record, field.name)) record[field.name] = defaultOf(field, result);
+      }
+      return maps.length === 0 ? record : addParts(record, mapParts, result, true);
+    };
+    const decoder = this.#decoder(this.#decodeAll, [hasAll(required)]);
+    this.#all = { options: { columns }, decoder };
+  }
+
+  /** Returns the plan of a get, or of a scan whose bounds are row keys. */
+  plan(given: object | undefined, use: FilterUse = 'needed'): ReadPlan {
+    const all = this.#all;
+    const isExact = use === 'exact' && this.#schema.required.length > 0;
+    if (given === undefined && !isExact) return all;
+    const options = withOption<Query, 'columns'>(given, 'columns', this.#schema.columns);
+    const isPlain = options.columns === this.#schema.columns && options.filter === undefined;
+    if (isPlain && !isExact && !('select' in options) && !('where' in options))
+      return { options, decoder: all.decoder };
+    const { select, where, ...rest } = { ...hiddenMembersOf(options), ...options };
+    const tests = where === undefined ? [] : parseWhere(this.#schema, where);
+    if (rest.columns === this.#schema.columns) return this.#ofFields(rest, select, tests, use);
+    if (select === undefined) return this.#ofColumns(this.#schema.qualify(rest), tests);
+    throw new IllegalArgumentException('select and columns exclude each other');
+  }
+
+  /** Returns a plan that finds the same records, and reads as little of them as it can. */
+  planToFind(given: Query | undefined, use: FilterUse): ReadPlan {
+    const plan = this.plan(given, use);
+    const isNarrow = this.#schema.required.length > 0 || given?.where !== undefined;
+    if (!isNarrow || given?.columns !== undefined || given?.filter !== undefined) return plan;
+    return this.plan({ ...(given && hiddenMembersOf(given)), ...given, select: [] }, use);
+  }
+
+  /** Plans a read of all fields, or of the selected ones. */
+  #ofFields(given: ScanOptions, select: unknown, tests: ValueTest[], use: FilterUse): ReadPlan {
+    const schema = this.#schema;
+    const parts = select === undefined ? null : this.#selected(select);
+    const filters = tests.map(({ filter }) => filter);
+    const keeps = tests.map((test) => test.keeps);
+    if (given.filter === undefined && (use === 'exact' || tests.length > 0))
+      filters.push(...schema.required.map(({ column }) => presenceFilter(column, true)));
+    else keeps.push(hasAll(schema.required));
+    const used = [...(parts ?? []), ...tests.map(({ part }) => part)];
+    // Unless some column must be there, any declared one shows that the record exists.
+    const isFound = schema.required.length > 0 || tests.some(({ ifAbsent }) => !ifAbsent);
+    const isNarrow = parts !== null && isFound;
+    if (parts !== null && !isFound && given.filter === undefined && use !== 'none')
+      filters.push(...this.#mapFilters(used));
+    const columns = [
+      ...(isNarrow ? [...used, ...schema.required].map(({ column }) => column) : schema.columns),
+      ...(given.filter === undefined ? [] : testedColumns(given.filter)),
+    ];
+    const decode: Decode =
+      parts === null ? this.#decodeAll : (result) => addParts({}, parts, result, true);
+    return {
+      options: withFilters({ ...given, columns }, filters),
+      decoder: this.#decoder(decode, keeps),
+    };
+  }
+
+  #selected(select: unknown): FieldPart[] {
+    requireArray(select, 'select');
+    return Array.from(select, (name) => this.#schema.part(name, 'select'));
+  }
+
+  /** Returns the filters that pass a row's first cell, and skip the keys of maps that are not used. */
+  #mapFilters(used: readonly FieldPart[]): FilterSpec[] {
+    const { fields, maps } = this.#schema;
+    const whole = new Set([...fields.values()].filter((field) => !maps.includes(field)));
+    for (const part of used) if (isWholeMap(part)) whole.add(part.field);
+    if (whole.size === fields.size) return [];
+    const families = new Set([...whole].map(({ column }) => familyOfName(column)));
+    const keys = used
+      .filter(({ field }) => !whole.has(field))
+      .map(({ field, key }) => {
+        const column = columnRangeFilter({ min: key, max: key, maxInclusive: true });
+        return mustPassAll(familyFilter('EQUAL', field.column), column);
+      });
+    const named = [...families].map((family) => familyFilter('EQUAL', family));
+    return [{ ...mustPassOne(), filters: [firstKeyOnlyFilter(), ...named, ...keys] }];
+  }
+
+  /** Plans a read of the option `columns`. The columns that are only tested stay out of its result. */
+  #ofColumns(given: ScanOptions, tests: ValueTest[]): ReadPlan {
+    const { columns, families, filter } = given;
+    const named = normalizeRead({ columns, families } as ReadOptions).families;
+    const isNamed = (column: Column): boolean => selects(named, splitColumn(column));
+    const tested = tests.map(({ part }): Column => part.column);
+    if (filter !== undefined) tested.push(...testedColumns(filter));
+    const added = tested.filter((column) => !isNamed(column));
+    const parts = [...this.#schema.fields.values()].flatMap((field) => {
+      if (field.kind !== 'map') return isNamed(field.column) ? [partOf(field)] : [];
+      const keys =
+        named === null ? null : named.find((one) => one.family === field.column)?.qualifiers;
+      if (keys === null) return [partOf(field)];
+      return (keys ?? []).map((key) => partOf(field, Buffer.from(key).toString()));
+    });
+    const hasNamed: Keeps = ({ cells }) => cells.some((cell) => selects(named, cell));
+    const isAsRead = added.length === 0 && this.#schema.maps.length === 0;
+    const decode: Decode = isAsRead
+      ? (result, reader) => this.#schema.codec.decode(result, reader)
+      : (result) => addParts({}, parts, result, false);
+    return {
+      options: withFilters(
+        { ...given, columns: [...columns!, ...added] },
+        tests.map((test) => test.filter),
+      ),
+      decoder: this.#decoder(decode, [
+        ...tests.map(({ keeps }) => keeps),
+        added.length === 0 ? null : hasNamed,
+      ]),
+    };
+  }
+
+  #decoder(decode: Decode, tests: readonly (Keeps | null)[]): RecordDecoder {
+    const { key: form } = this.#schema;
+    const all = tests.filter((test) => test !== null);
+    const keeps: Keeps | null =
+      all.length < 2 ? (all[0] ?? null) : (result) => all.every((test) => test(result));
+    return {
+      keeps,
+      toValues: (result) => (result === null || keeps?.(result) === false ? null : decode(result)),
+      toRow(result) {
+        const key = result.row;
+        const parts = form?.decode(key);
+        const reader = new InPlaceReader(result);
+        const values = decode(result, reader) as never;
+        return { row: form === undefined ? reader.rowText() : parts, key, values };
+      },
+    };
+  }
+
+  /** Returns the values that a result has, such as the sums of an increment. */
+  readonly toStored = (result: Result | null): Values | null => {
+    if (result === null) return null;
+    const maps = this.#schema.maps.filter(({ column }) =>
+      result.cells.some(({ family }) => family === column),
+    );
+    const parts = maps.map((field) => partOf(field));
+    return addParts(this.#schema.codec.decode(result), parts, result, false);
+  };
+
+  /** Returns the read of a value's versions, and the function that decodes them. */
+  history(
+    name: unknown,
+    given: ReadOptions = {},
+  ): [ReadOptions, (result: Result | null) => FieldVersion<unknown>[]] {
+    checkOptionNames(given, HISTORY_NAMES, 'history');
+    const part = this.#schema.part(name, 'read the history of');
+    const { field, column } = part;
+    if (isWholeMap(part))
+      throw new IllegalArgumentException(`A map has a history for each key: name ${column}:KEY`);
+    const options = withOption<ReadOptions, 'versions'>(given, 'versions', Infinity);
+    return [
+      withOption<ReadOptions, 'columns'>(options, 'columns', [column]),
+      (result) =>
+        (result?.cells ?? []).map(({ value, ts }) => ({
+          value: decodeCell(field.codec, value, name as string, result!),
+          time: new Date(Number(ts)),
+        })),
+    ];
+  }
+}
+
+function hasAll(fields: readonly Field[]): Keeps | null {
+  if (fields.length === 0) return null;
+  const columns = fields.map(({ column }) => splitColumn(column));
+  // Most rows of a table share one shape, which answers without a look at their cells.
+  let whole: RowShape | null = null;
+  return (result) => {
+    const { shape } = result;
+    if (shape === null) return fields.every(({ column }) => result.has(column));
+    if (shape !== whole && columns.some((one) => shape.indexOf(one.family, one.qualifier) < 0))
+      return false;
+    whole = shape;
+    return true;
+  };
+}
+
+/** Returns the options with these filters before their own. */
+function withFilters(options: ScanOptions, filters: readonly FilterSpec[]): ScanOptions {
+  if (filters.length === 0) return options;
+  const own = options.filter === undefined ? [] : [rowFilterOf(options.filter)];
+  return { ...options, filter: allOf([...filters, ...own]) };
+}
+
+/** A filter that skips cells would hide the tested ones from `where`. */
+function rowFilterOf(filter: FilterInput): FilterSpec {
+  const spec = typeof filter === 'string' || isBytes(filter) ? parseFilter(filter) : filter;
+  if (typeof spec !== 'function' && !('filterCell' in spec) && judgesWholeRows(spec)) return spec;
+  throw new IllegalArgumentException(
+    'Beside where, a filter must be one of those that pass whole rows, such as a RowFilter: to choose fields, use select',
+  );
+}
+
+/** `codecs.bytes` returns the bytes that it gets, which the caller may change. */
+const defaultOf = ({ codec, defaultBytes, name }: Field, result: Result): unknown =>
+  decodeCell(codec, Buffer.from(defaultBytes!), name, result);
+
+/** Decodes the parts into the record, and returns it. */
+function addParts(
+  record: Values,
+  parts: readonly FieldPart[],
+  result: Result,
+  hasDefaults: boolean,
+): Values {
+  for (const part of parts) {
+    const { field, key, column } = part;
+    const { name, codec } = field;
+    if (isWholeMap(part)) record[name] = decodeMap(field, result);
+    else if (key !== null) {
+      const map = Object.hasOwn(record, name) ? (record[name] as Values) : (record[name] = {});
+      const bytes = result.value(column);
+      if (bytes !== null) setEntry(map, key, decodeCell(codec, bytes, column, result));
+    } else {
+      const bytes = result.value(column);
+      if (bytes !== null) record[name] = decodeCell(codec, bytes, name, result);
+      else if (hasDefaults && field.kind === 'default') record[name] = defaultOf(field, result);
+    }
+  }
+  return record;
+}
+
+function decodeMap({ name, codec }: Field, result: Result): Values {
+  const map: Values = {};
+  for (const { family, qualifier, value } of result.cells) {
+    if (family !== name) continue;
+    const key = decodeCell(codecs.text, qualifier, `a key of ${name}`, result);
+    // A column's newest version comes first.
+    if (!Object.hasOwn(map, key))
+      setEntry(map, key, decodeCell(codec, value, `${name}:${key}`, result));
+  }
+  return map;
+}
+
+/** Keys are users' text, and an assignment to `__proto__` would set the prototype. */
+export function setEntry(map: Values, key: string, value: unknown): void {
+  if (key !== '__proto__') map[key] = value;
+  else
+    Object.defineProperty(map, key, {
+      value,
+      enumerable: true,
+      writable: true,
+      configurable: true,
+    });
+}

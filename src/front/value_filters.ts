@@ -1,0 +1,52 @@
+/** HBase's filters that select rows by the value of one column. */
+import { NO_BYTES, afterPrefix, compareBytes } from '../cell/index.ts';
+import { mustPassAll, mustPassOne, singleColumnValueFilter } from '../filter/index.ts';
+import { splitColumn } from '../model/index.ts';
+import type { ByteRanges, ByteTest, Column } from '../model/index.ts';
+import type { CompareOperator, FilterSpec, Relation } from '../model/index.ts';
+
+const OPERATORS: Readonly<Record<Relation, CompareOperator>> = {
+  '=': 'EQUAL',
+  '!=': 'NOT_EQUAL',
+  '<': 'LESS',
+  '<=': 'LESS_OR_EQUAL',
+  '>': 'GREATER',
+  '>=': 'GREATER_OR_EQUAL',
+};
+
+export const ANY_VALUE: ByteRanges = [[['>=', NO_BYTES]]];
+export const NO_VALUE: ByteRanges = [[['<', NO_BYTES]]];
+
+/** Returns the values that begin with these bytes. */
+export function prefixRanges(prefix: Uint8Array): ByteRanges {
+  const end = afterPrefix(prefix);
+  return [[['>=', prefix], ...(end.length === 0 ? [] : [['<', end] as const])]];
+}
+
+export const liesIn = (ranges: ByteRanges, value: Uint8Array): boolean =>
+  ranges.some((tests) => tests.every((test) => passes(test, value)));
+
+function passes([relation, bytes]: ByteTest, value: Uint8Array): boolean {
+  const order = compareBytes(value, bytes);
+  if (relation === '!=') return order !== 0;
+  return relation.includes(order < 0 ? '<' : order > 0 ? '>' : '=');
+}
+
+/** Returns a filter for the rows whose newest value lies in the ranges. `ifAbsent` judges the others. */
+export function rangeFilter(column: Column, ranges: ByteRanges, ifAbsent: boolean): FilterSpec {
+  const { family, qualifier } = splitColumn(column);
+  const filterOf = ([relation, bytes]: ByteTest): FilterSpec =>
+    singleColumnValueFilter([family, qualifier], OPERATORS[relation], bytes, {
+      filterIfMissing: !ifAbsent,
+    });
+  // An empty list would pass every row.
+  const some = (ranges.length === 0 ? NO_VALUE : ranges).map((tests) => allOf(tests.map(filterOf)));
+  return some.length === 1 ? some[0]! : { ...mustPassOne(), filters: some };
+}
+
+export const presenceFilter = (column: Column, exists: boolean): FilterSpec =>
+  rangeFilter(column, exists ? ANY_VALUE : NO_VALUE, !exists);
+
+/** Returns one filter for a list that is not empty. */
+export const allOf = (filters: readonly FilterSpec[]): FilterSpec =>
+  filters.length === 1 ? filters[0]! : { ...mustPassAll(), filters };
