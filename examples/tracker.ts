@@ -1,13 +1,12 @@
 /**
- * A small issue tracker on typed tables. It runs on `open`, `openShared` and `connect`. Live updates
- * need a store that was opened with `{ oracle: { enable_feature_binlog: true } }`.
+ * A small issue tracker on typed tables. It runs on `open`, `openShared` and `connect`.
  *
  *     const tracker = await openTracker(db);
  *     const session = await tracker.signIn(await tracker.signUp('ada@example.org', 'Ada'));
  *     await tracker.report(session, 'web', 'The logo is upside down');
  *     const { issues, next } = await tracker.list('web', 'open');
  */
-import { codecs, declareTable, orderedKey } from 'cellardb';
+import { codecs, declareTable, orderedKey, required, withDefault } from 'cellardb';
 import type { ServerConnection, SharedConnection, StoreConnection } from 'cellardb';
 
 export type Status = 'open' | 'closed';
@@ -17,9 +16,8 @@ export interface Edit {
 }
 type Database = StoreConnection | SharedConnection | ServerConnection;
 
-const { date, int, text } = codecs;
+const text = required(codecs.text);
 const SESSION_MS = 3_600_000;
-const issueKey = orderedKey('text', 'int'); // project, number
 
 /** Declares the tables, and returns the tracker's operations. Every process calls it at its start. */
 export async function openTracker(db: Database) {
@@ -28,8 +26,15 @@ export async function openTracker(db: Database) {
   const projects = await declareTable(db, { name: 'projects', fields: { issues: codecs.long } });
   const issues = await declareTable(db, {
     name: 'issues',
-    key: issueKey,
-    fields: { title: text, status: text, author: text, created: date, version: int },
+    key: orderedKey('text', 'int'), // project, number
+    versions: 20,
+    fields: {
+      title: text,
+      status: withDefault(codecs.text, 'open'),
+      author: text,
+      created: required(codecs.date),
+      version: required(codecs.int),
+    },
   });
   // The two indexes change only in the transaction that changes their record.
   const byEmail = await declareTable(db, { name: 'users_by_email', fields: { user: text } });
@@ -40,9 +45,9 @@ export async function openTracker(db: Database) {
   });
 
   async function requireUser(session: string): Promise<string> {
-    const user = (await sessions.get(session))?.user;
-    if (user === undefined) throw new Error('the session has expired');
-    return user;
+    const found = await sessions.get(session);
+    if (found === null) throw new Error('the session has expired');
+    return found.user;
   }
 
   return {
@@ -68,16 +73,24 @@ export async function openTracker(db: Database) {
     async report(session: string, project: string, title: string): Promise<number> {
       const author = await requireUser(session);
       const number = Number((await projects.increment(project, { issues: 1 })).issues);
-      const issue = { title, status: 'open', author, created: new Date(), version: 1 };
       await db.transact(async (tx) => {
-        issues.within(tx).put([project, number], issue);
-        byStatus.within(tx).put([project, issue.status, number], { title });
+        issues
+          .within(tx)
+          .put([project, number], { title, author, created: new Date(), version: 1 });
+        byStatus.within(tx).put([project, 'open', number], { title });
       });
       return number;
     },
 
     /** Returns an issue with its `version`, or null. */
     read: (project: string, number: number) => issues.get([project, number]),
+
+    /** Returns the titles that an issue has had, newest first, with their times. */
+    titles: (project: string, number: number) => issues.history([project, number], 'title'),
+
+    /** Returns the number of a project's issues that a user has reported since a time. */
+    countReports: (project: string, author: string, since: Date) =>
+      issues.count({ prefix: [project], where: { author, created: { gte: since } } }),
 
     /** Changes an issue. Throws if it no longer has the version that the user has seen. */
     async edit(
@@ -90,10 +103,12 @@ export async function openTracker(db: Database) {
       await requireUser(session);
       await db.transact(async (tx) => {
         const old = await issues.within(tx).get([project, number]);
-        if (old?.status === undefined) throw new Error(`there is no issue ${number}`);
+        if (old === null) throw new Error(`there is no issue ${number}`);
         if (old.version !== seen) throw new Error(`issue ${number} has changed: read it again`);
         const { title = old.title, status = old.status } = edit;
-        issues.within(tx).put([project, number], { title, status, version: seen + 1 });
+        await issues
+          .within(tx)
+          .update([project, number], { title: edit.title, status: edit.status, version: seen + 1 });
         byStatus.within(tx).delete([project, old.status, number]);
         byStatus.within(tx).put([project, status, number], { title });
       });
@@ -110,21 +125,8 @@ export async function openTracker(db: Database) {
       return { issues: found, next, previous };
     },
 
-    /**
-     * Returns the numbers of the issues that change from now on, until `signal` is aborted. `all`
-     * means that any may have changed, as after a restore.
-     */
-    async watch(project: string, signal: AbortSignal): Promise<AsyncIterable<number | 'all'>> {
-      const from = await db.tso();
-      const prefix = issueKey.prefix([project]);
-      const feed = db.changes({ table: 'issues', prefix, from, follow: true, signal });
-      return (async function* () {
-        for await (const change of feed) {
-          if (change.kind === 'gap') yield 'all';
-          if (change.kind !== 'commit') continue;
-          yield* new Set(change.cells.map(({ row }) => issueKey.decode(row)[1]));
-        }
-      })();
-    },
+    /** Yields a project's open issues, and then their changes, until `signal` is aborted. */
+    watch: (project: string, signal: AbortSignal) =>
+      issues.watch({ prefix: [project], where: { status: 'open' }, select: ['title'], signal }),
   };
 }

@@ -30,13 +30,13 @@ const closing = (resource) => (onTestFinished(() => resource.close()), resource)
 
 /** Each returns two connections to one store. */
 const PAIRS = {
-  open: async (dir, options) => Array(2).fill(closing(await cellar.open(dir, options))),
-  openShared: async (dir, options) => [
-    closing(await cellar.openShared(dir, options)),
-    closing(await cellar.openShared(dir, options)),
+  open: async (dir) => Array(2).fill(closing(await cellar.open(dir))),
+  openShared: async (dir) => [
+    closing(await cellar.openShared(dir)),
+    closing(await cellar.openShared(dir)),
   ],
-  async connect(dir, options) {
-    const connection = closing(await cellar.open(dir, options));
+  async connect(dir) {
+    const connection = closing(await cellar.open(dir));
     const url = `hbase+rpc://${closing(await cellar.startServer({ connection })).addresses.rpc}`;
     return [closing(await cellar.connect(url)), closing(await cellar.connect(url))];
   },
@@ -52,15 +52,21 @@ async function winnerOf(calls, message) {
 }
 
 test.each(Object.keys(PAIRS))('the tracker works on %s', async (way) => {
-  const dbs = await PAIRS[way](scratchFolder(), { oracle: { enable_feature_binlog: true } });
+  const dbs = await PAIRS[way](scratchFolder());
   const [one, two] = await Promise.all(dbs.map(openTracker));
   const user = await winnerOf(
     [one.signUp('ada@example.org', 'Ada'), two.signUp('ADA@example.org', 'Ada')],
     'taken',
   );
   const session = await one.signIn(user);
-  const updates = await two.watch('web', new AbortController().signal);
-  const first = updates.next();
+  const watching = new AbortController();
+  const board = new Map();
+  const watched = (async () => {
+    for await (const { kind, row, values } of two.watch('web', watching.signal)) {
+      if (kind === 'put') board.set(row[1], values.title);
+      else if (kind === 'delete') board.delete(row[1]);
+    }
+  })();
   await one.report(session, 'website', 'another project');
   for (const title of 'abcd') await two.report(session, 'web', title);
   await winnerOf(
@@ -78,9 +84,16 @@ test.each(Object.keys(PAIRS))('the tracker works on %s', async (way) => {
   );
   expect([last.next, await one.list('web', 'open', last.previous, 2)]).toEqual([null, page]);
 
-  const changed = [(await first).value];
-  for await (const number of updates) if (changed.push(number) === 6) break;
-  expect(changed).toEqual([1, 2, 3, 4, 2, 3]);
+  await expect
+    .poll(() => Object.fromEntries(board), { timeout: 20_000 })
+    .toEqual({ 1: 'a', 3: 'C', 4: 'd' });
+  watching.abort();
+  await watched;
+  expect((await two.titles('web', 3)).map(({ value }) => value)).toEqual(['C', 'c']);
+  const since = [new Date(-1), new Date(Date.now() + 60_000)];
+  expect(await Promise.all(since.map((time) => one.countReports('web', user, time)))).toEqual([
+    4, 0,
+  ]);
   const brief = await one.signIn(user, 1);
   const edit = () => two.edit(brief, 'web', 99, 1, {}).catch(({ message }) => message);
   await expect.poll(edit, { timeout: 20_000 }).toBe('the session has expired');
