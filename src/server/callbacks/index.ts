@@ -17,7 +17,9 @@ export function classesOfJvm(exchange: (line: string) => string): UserClasses {
   const jvm = new Jvm(exchange);
   return {
     filter(message, isScan) {
-      return ({ reversed }) => new JavaFilter(jvm, message, { reversed, isScan });
+      // A scanner may make its filter after the request's buffer has been reused.
+      const copy = Uint8Array.from(message);
+      return ({ reversed }) => new JavaFilter(jvm, copy, { reversed, isScan });
     },
     comparator(message) {
       const comparator = {

@@ -1,7 +1,15 @@
 /** A filter whose methods run in the kit's JVM, called as HBase's RegionScannerImpl calls them. */
-import { ROW_LENGTH_MAX, SeekTarget, compareBytes, equalBytes, u32 } from '../../cell/index.ts';
+import {
+  ROW_LENGTH_MAX,
+  SeekTarget,
+  compareBytes,
+  equalBytes,
+  isStoredType,
+  keyValueFault,
+  u32,
+} from '../../cell/index.ts';
 import type { CellView, SeekKey } from '../../cell/index.ts';
-import { FILTER_SKIP, isIncluded } from '../../filter/index.ts';
+import { FILTER_SEEK_NEXT_USING_HINT, FILTER_SKIP, isIncluded } from '../../filter/index.ts';
 import type { CellFilter, FilterCode, RowCells } from '../../filter/index.ts';
 import { PackedCell, compareCellToKey } from '../../region/index.ts';
 import {
@@ -14,6 +22,7 @@ import {
   OPEN_FILTER,
   RESET,
   TRANSFORM_CELL,
+  badReply,
   u32Bytes,
 } from './jvm.ts';
 import type { Jvm } from './jvm.ts';
@@ -65,6 +74,7 @@ export class JavaFilter implements CellFilter {
   filterCell(cell: CellView): FilterCode {
     if (this.#landing !== null && isBeforeInFamily(cell, this.#landing)) return FILTER_SKIP;
     const code = this.#call(FILTER_CELL, bytesOf(cell))[0] as FilterCode;
+    if (!(code <= FILTER_SEEK_NEXT_USING_HINT)) throw badReply(`no return code is ${code}`);
     // The codes that drop a cell are in the order of those that include it.
     return this.#row === 'dropped' && isIncluded(code)
       ? ((code + FILTER_SKIP) as FilterCode)
@@ -73,7 +83,7 @@ export class JavaFilter implements CellFilter {
 
   transformCell(cell: CellView): CellView {
     const transformed = this.#call(TRANSFORM_CELL, bytesOf(cell));
-    return transformed.length === 0 ? cell : viewOf(transformed, cell);
+    return transformed.length === 0 ? cell : resultOf(transformed, cell);
   }
 
   nextCellHint(cell: CellView): SeekKey | null {
@@ -105,7 +115,7 @@ export class JavaFilter implements CellFilter {
     const kept = this.#call(FILTER_ROW_CELLS, Buffer.concat(parts));
     const cells: CellView[] = [];
     for (let at = 0; at < kept.length; at += 4 + u32(kept, at)) {
-      cells.push(viewOf(kept.subarray(at + 4, at + 4 + u32(kept, at)), null));
+      cells.push(resultOf(kept.subarray(at + 4, at + 4 + u32(kept, at)), null));
     }
     row.replace!(cells);
   }
@@ -152,11 +162,20 @@ const isBeforeInFamily = (cell: CellView, key: CellView): boolean =>
 
 /** Returns a view of a KeyValue, with the write number of the cell that it replaces. */
 function viewOf(keyValue: Uint8Array, replaced: CellView | null): CellView {
+  const fault = keyValueFault(keyValue, 0, keyValue.length);
+  if (fault !== null) throw badReply(fault);
   const view = new PackedCell();
   view.setKeyValue(keyValue, 0, keyValue.length);
   view.writeHigh = replaced?.writeHigh ?? 0;
   view.writeLow = replaced?.writeLow ?? 0;
   return view;
+}
+
+/** As `viewOf`, for a cell that goes to the client. */
+function resultOf(keyValue: Uint8Array, replaced: CellView | null): CellView {
+  const view = viewOf(keyValue, replaced);
+  if (isStoredType(typeOf(view))) return view;
+  throw badReply(`no cell has the type ${typeOf(view)}`);
 }
 
 function keyOf(cell: CellView): SeekKey {

@@ -21,6 +21,7 @@
  *
  * From OPEN_FILTER on, one more byte ends the result: `filterAllRemaining` after the call.
  */
+import { DoNotRetryIOException } from '../../model/index.ts';
 import { JavaException } from '../rpc/exceptions.ts';
 
 export const REPLY_PREFIX = 'reply ';
@@ -48,6 +49,10 @@ export function u32Bytes(value: number): Buffer {
   return bytes;
 }
 
+/** Returns the error for a reply that the kit cannot have meant, or a cell that cannot be sent. */
+export const badReply = (fault: string): Error =>
+  new DoNotRetryIOException(`a filter or comparator in the test's JVM gave a bad result: ${fault}`);
+
 export class Jvm {
   readonly #exchange: (line: string) => string;
   readonly #unused: number[] = [];
@@ -72,6 +77,7 @@ export class Jvm {
   call(operation: number, id: number, ...parts: readonly Uint8Array[]): Buffer {
     const call = Buffer.concat([Uint8Array.of(operation), u32Bytes(id), ...parts]);
     const reply = Buffer.from(this.#exchange(`call ${call.toString('base64')}`), 'base64');
+    if (reply.length < (operation === RELEASE ? 1 : 2)) throw badReply('it is empty');
     if (reply[0] === SUCCEEDED) return reply.subarray(1);
     throw new JavaException(reply.toString('utf8', 1), reply[0] === RETRYABLE);
   }

@@ -1,5 +1,6 @@
 /** Every fuzz target, by name. */
 import * as blocks from './block_targets.ts';
+import * as callbacks from './callback_targets.ts';
 import * as files from './file_targets.ts';
 import * as languages from './language_targets.ts';
 import * as protocols from './protocol_targets.ts';
@@ -12,4 +13,5 @@ export const TARGETS: Readonly<Record<string, FuzzTarget>> = {
   ...values,
   ...protocols,
   ...languages,
+  ...callbacks,
 };

@@ -48,7 +48,7 @@ final class AnyHBase {
     return (Boolean) invoke(FILTER_ROW_KEY, filter, key);
   }
 
-  /** Returns the cell as a KeyValue without tags. */
+  /** Returns the cell as a KeyValue without tags. The last key of a column gets timestamp 0. */
   static byte[] encode(Cell cell) throws IOException {
     int keyLength = 12 + cell.getRowLength() + cell.getFamilyLength() + cell.getQualifierLength();
     return ByteBuffer.allocate(8 + keyLength + cell.getValueLength())
@@ -60,7 +60,7 @@ final class AnyHBase {
         .put(orEmpty(cell.getFamilyArray()), cell.getFamilyOffset(), cell.getFamilyLength())
         .put(
             orEmpty(cell.getQualifierArray()), cell.getQualifierOffset(), cell.getQualifierLength())
-        .putLong(cell.getTimestamp())
+        .putLong(Math.max(0, cell.getTimestamp()))
         .put((Byte) invoke(TYPE_BYTE, cell))
         .put(valueOf(cell))
         .array();

@@ -110,7 +110,7 @@ final class UserObjects {
         break;
       case NEXT_CELL_HINT:
         Cell hint = filter.getNextCellHint(readCell(in, in.remaining()));
-        out.write(hint == null ? new byte[0] : AnyHBase.encode(hint));
+        out.write(hint == null || hint.getRowLength() == 0 ? new byte[0] : AnyHBase.encode(hint));
         break;
       case FILTER_ROW_CELLS:
         filterRowCells(filter, in, out);
