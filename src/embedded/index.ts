@@ -15,6 +15,7 @@ export {
 } from './backup_folders.ts';
 export type { ServerBackups } from './served.ts';
 export { grantBackups, inheritBackups } from './backup_start.ts';
+export { copySnapshots } from './copy_snapshots.ts';
 export { StoreConnection, open, openStore } from './open.ts';
 export type { StoreOptions } from './open.ts';
 export {

@@ -37,7 +37,8 @@
  * To simulate an outage for a test kit, the process closes the server and starts a new one over the
  * same open store (`start/restartable.ts`), on commands from standard input. The Java kit's
  * `cellarfs:` is a local folder; `access/cluster_files.ts` maps the paths of bulk loads into it and
- * exports snapshots to it.
+ * exports snapshots to it. To undo a move of the clock, `start/movable_store.ts` replaces the store
+ * behind the listeners.
  */
 export { REPLY_PREFIX, classesOfJvm } from './callbacks/index.ts';
 export { BindException } from './errors.ts';
@@ -54,6 +55,7 @@ export { RPC_LIMITS } from './rpc/limits.ts';
 export type { RpcLimits } from './rpc/limits.ts';
 export { createRequestMemory } from './start/request_memory.ts';
 export { RPC_PORT, ZOOKEEPER_PORT, startServer, startServerWithin } from './start/server.ts';
+export { MovableStore } from './start/movable_store.ts';
 export { RestartableServer } from './start/restartable.ts';
 export type { ClusterFolders, MountedFs } from './access/cluster_files.ts';
 export type {

@@ -33,7 +33,7 @@ import type { BackupFlags } from './backup_flags.ts';
 import { describeListeners, describeStore, readyLine } from './banner.ts';
 import type { ServeHost } from '../runtime/host.ts';
 import { createLogger } from './store.ts';
-import { addTestFlags, classesOf, obeyInput } from './test_options.ts';
+import { addTestFlags, classesOf, obeyInput, openMovable } from './test_options.ts';
 import type { TestFlags } from './test_options.ts';
 
 export { processHost } from '../runtime/host.ts';
@@ -257,14 +257,17 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths } = options;
   const write = (line: string): void => void host.stderr.write(`${line}\n`);
-  const open = (): Promise<Connection> =>
+  const openIn = (env?: Env): Promise<Connection> =>
     host.open(options.dir, {
+      ...(env === undefined ? {} : { env }),
       ...config.options,
       ...backupOptionOf(options),
       logger,
       ...(config.hasKnobs ? { knobs: config.knobs } : {}),
       ...(options.durability === undefined ? {} : { durability: options.durability }),
     });
+  const movable = await openMovable(options, host, openIn);
+  const open = async (): Promise<Connection> => movable?.connection ?? openIn();
   const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) =>
     write(`taking the folder over from process ${pid}, which goes on through this server`),
   );
@@ -285,14 +288,11 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       ...(tls === undefined ? {} : { tls }),
       logger,
     };
-    const restartable = new RestartableServer(
-      memory,
-      serverOptions,
-      options,
-      classesOf(options, host),
-    );
+    const classes = classesOf(options, host);
+    const restartable = new RestartableServer(memory, serverOptions, options, { classes, movable });
     const server = await restartable.start();
-    const endCommands = options.inputCommands === true ? obeyInput(restartable, host) : null;
+    const endCommands =
+      options.inputCommands === true ? obeyInput(restartable, movable, host) : null;
     try {
       const advertised = options.advertise === undefined ? null : hostPortText(options.advertise);
       const { users = [], tokens = [] } = config.api.auth ?? {};

@@ -1,15 +1,19 @@
 /** The options of `cellar serve` with which a test kit stands in for a cluster and its outages. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
+import type { StoreConnection } from '../../embedded/index.ts';
 import { Mutex, toError } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
 import { IllegalArgumentException, shown } from '../../model/index.ts';
-import { REPLY_PREFIX, classesOfJvm } from '../../server/index.ts';
+import type { Connection } from '../../model/index.ts';
+import { MovableStore, REPLY_PREFIX, classesOfJvm } from '../../server/index.ts';
 import type { ClusterFolders, MountedFs, RestartableServer } from '../../server/index.ts';
 import type { UserClasses } from '../../wire/index.ts';
 import type { ServeHost } from '../runtime/host.ts';
 
 export interface TestFlags extends ClusterFolders {
   readonly inputCommands?: boolean;
+  readonly dir?: string;
 }
 
 export function addTestFlags(serve: Command): void {
@@ -50,6 +54,18 @@ export function classesOf(flags: TestFlags, host: ServeHost): UserClasses | unde
   return classesOfJvm(host.blockingExchange(REPLY_PREFIX));
 }
 
+/** Opens the store of a kit's server in memory, whose clock may move; undefined for any other. */
+export async function openMovable(
+  flags: TestFlags,
+  host: ServeHost,
+  open: (env: Env) => Promise<Connection>,
+): Promise<MovableStore | undefined> {
+  if (kitOf(flags, host) === undefined || flags.dir !== undefined) return undefined;
+  return MovableStore.open(host.env.clock, (env) => open(env) as Promise<StoreConnection>);
+}
+
+const ADVANCE_CLOCK = /^advance-clock (\S+)$/;
+
 const COMMANDS = new Map<string, (server: RestartableServer) => Promise<unknown>>([
   ['stop', (server) => server.stop()],
   ['kill', (server) => server.kill()],
@@ -61,13 +77,17 @@ const COMMANDS = new Map<string, (server: RestartableServer) => Promise<unknown>
  * Runs each line of standard input as a command, and reports its outcome in a line of standard
  * output. Returns a function that ends this and waits for the commands.
  */
-export function obeyInput(server: RestartableServer, host: ServeHost): () => Promise<void> {
+export function obeyInput(
+  server: RestartableServer,
+  movable: MovableStore | undefined,
+  host: ServeHost,
+): () => Promise<void> {
   const mutex = new Mutex();
   const release = host.onInputLine?.((line) => {
     const command = line.trim();
     if (command === '') return;
     void mutex.run(async () => {
-      const error = await runCommand(server, command).then(
+      const error = await runCommand(server, movable, command).then(
         () => null,
         (cause: unknown) => toError(cause).message,
       );
@@ -80,7 +100,18 @@ export function obeyInput(server: RestartableServer, host: ServeHost): () => Pro
   };
 }
 
-async function runCommand(server: RestartableServer, command: string): Promise<void> {
+async function runCommand(
+  server: RestartableServer,
+  movable: MovableStore | undefined,
+  command: string,
+): Promise<void> {
+  const ms = ADVANCE_CLOCK.exec(command)?.[1];
+  if (ms !== undefined) {
+    if (movable !== undefined) return movable.advance(Number(ms));
+    throw new IllegalArgumentException(
+      'the clock moves only in a server that a test kit has started, with its store in memory',
+    );
+  }
   const run = COMMANDS.get(command);
   if (run === undefined) {
     const known = [...COMMANDS.keys()].join(', ');

@@ -10,7 +10,23 @@ import type { ClusterFiles } from '../access/cluster_files.ts';
 
 const RESERVED: ReadonlySet<string> = new Set(['default', 'hbase']);
 
+/** A store's last TSO, and the distance by which a test has advanced its clock. */
+export interface StoreTime {
+  readonly aheadMs: number;
+  readonly tso: bigint;
+}
+
+/** The clock of a store whose time tests may move. */
+export interface FixtureClock {
+  now(): StoreTime;
+  /** Sets the clock as far ahead as it was then. Only namespaces and snapshots are sure to stay. */
+  returnTo(time: StoreTime): Promise<void>;
+}
+
+const REAL_TIME: StoreTime = { aheadMs: 0, tso: 0n };
+
 interface Fixture {
+  readonly time: StoreTime;
   /** Null when there was no table. */
   readonly snapshot: string | null;
   readonly tables: readonly string[];
@@ -24,12 +40,14 @@ interface Fixture {
 export class Fixtures {
   readonly #connection: Connection;
   readonly #files: ClusterFiles | undefined;
+  readonly #clock: FixtureClock | undefined;
   readonly #byName = new Map<string, Fixture>();
   readonly #mutex = new Mutex();
 
-  constructor(connection: Connection, files?: ClusterFiles) {
+  constructor(connection: Connection, files?: ClusterFiles, clock?: FixtureClock) {
     this.#connection = connection;
     this.#files = files;
+    this.#clock = clock;
   }
 
   /** Names what the store holds now; the name may be used again. */
@@ -54,7 +72,8 @@ export class Fixtures {
     const disabled = new Set<string>();
     for (const table of tables) if (!(await admin.isEnabled(table))) disabled.add(table);
     const namespaces = await admin.listNamespaces();
-    this.#byName.set(name, { snapshot, tables, disabled, namespaces, snapshots });
+    const time = this.#clock?.now() ?? REAL_TIME;
+    this.#byName.set(name, { time, snapshot, tables, disabled, namespaces, snapshots });
   }
 
   async #returnTo(name: string): Promise<void> {
@@ -64,15 +83,16 @@ export class Fixtures {
         `there is no fixture '${name}': name it by keepFixture, 'cellar fixture' or POST /api/admin/fixture; a reset to nothing removes fixtures`,
       );
     }
-    const { admin } = this.#connection;
     // Before anything is dropped or disabled: an application that tidies up snapshots may have taken it.
-    const snapshots = (await admin.listSnapshots()).map((one) => one.name);
+    const snapshots = (await this.#connection.admin.listSnapshots()).map((one) => one.name);
     if (fixture.snapshot !== null && !snapshots.includes(fixture.snapshot)) {
       throw new IllegalArgumentException(
         `fixture '${name}' is lost: its snapshot ${fixture.snapshot} was deleted. Nothing was reset`,
       );
     }
+    await this.#clock?.returnTo(fixture.time);
     await this.#rollBackUndecided();
+    const { admin } = this.#connection;
     const kept = new Set(fixture.tables);
     for (const table of await admin.listTables()) {
       await this.#disable(table);
@@ -94,6 +114,7 @@ export class Fixtures {
   }
 
   async #empty(): Promise<void> {
+    await this.#clock?.returnTo(REAL_TIME);
     await this.#rollBackUndecided();
     const { admin } = this.#connection;
     for (const table of await admin.listTables()) {

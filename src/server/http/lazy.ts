@@ -13,6 +13,7 @@ export class LazyHttpServer implements ProtocolServer {
   readonly #sockets = new Set<Socket>();
   readonly #connectionsMax: number;
   #server: Promise<HttpServer> | null = null;
+  #retired: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
   constructor(options: HttpServerOptions) {
@@ -39,8 +40,16 @@ export class LazyHttpServer implements ProtocolServer {
     );
   }
 
+  /** Gives later connections a new server. The present ones end once their requests have. */
+  renew(): void {
+    const closed = this.#server?.then((server) => server.close());
+    this.#retired = Promise.allSettled([this.#retired, closed]);
+    this.#server = null;
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
+    await this.#retired;
     await (await this.#server)?.close();
   }
 }

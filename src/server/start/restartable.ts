@@ -11,11 +11,19 @@ import { ClusterFiles } from '../access/cluster_files.ts';
 import type { ClusterFolders } from '../access/cluster_files.ts';
 import { Fixtures } from '../admin/fixtures.ts';
 import { parseHostPort } from '../net/place.ts';
+import type { MovableStore } from './movable_store.ts';
 import { startServerWithin } from './server.ts';
 import type { KillableServer } from './server.ts';
 import type { RunningServer, ServerAddresses, ServerOptions } from './server_api.ts';
 
 type Options = ServerOptions & { readonly connection: Connection; readonly env: Env };
+
+/** The abilities of a server that a test kit has started. */
+export interface KitAbilities {
+  readonly classes?: UserClasses | undefined;
+  /** The store whose `connection` is served. */
+  readonly movable?: MovableStore | undefined;
+}
 
 /** Its methods must not run concurrently. Each may be repeated. */
 export class RestartableServer {
@@ -23,18 +31,20 @@ export class RestartableServer {
   #options: ServerOptions;
   #addresses: ServerAddresses | null = null;
   #server: KillableServer | null = null;
-  #zooKeeper: RunningServer | null = null;
+  #zooKeeper: KillableServer | null = null;
 
   constructor(
     memory: RequestMemory,
     options: Options,
     folders: ClusterFolders = {},
-    classes?: UserClasses,
+    { classes, movable }: KitAbilities = {},
   ) {
     const { connection, env } = options;
     const isOwn = connection instanceof StoreConnection;
     const files = isOwn ? new ClusterFiles(connection, env, folders) : undefined;
-    const lasting = { fixtures: new Fixtures(connection, files), files, classes };
+    const fixtures = new Fixtures(connection, files, movable);
+    const lasting = { fixtures, files, classes, isReplaceable: movable !== undefined };
+    if (movable) movable.onReplaced = async () => (this.#server ?? this.#zooKeeper)?.renew();
     this.#launch = (given) => startServerWithin(memory, given, lasting);
     this.#options = options;
   }

@@ -32,7 +32,7 @@ import { RPC_LIMITS } from '../rpc/limits.ts';
 import type { RpcLimits } from '../rpc/limits.ts';
 import { createRequestMemory } from './request_memory.ts';
 import type { DoorOptions, RunningServer, ServerAddresses, ServerOptions } from './server_api.ts';
-import { serve } from './services.ts';
+import { serve, serveRenewably } from './services.ts';
 import type { Served } from './services.ts';
 import { ServerTls } from '../net/tls.ts';
 
@@ -54,11 +54,15 @@ export interface LastingState {
   readonly fixtures?: Fixtures;
   readonly files?: ClusterFiles | undefined;
   readonly classes?: UserClasses | undefined;
+  /** The connection's store may be replaced; see `KillableServer#renew`. */
+  readonly isReplaceable?: boolean;
 }
 
 export interface KillableServer extends RunningServer {
   /** As `close`, but cuts the connections first, so that running requests get no response. */
   kill(): Promise<void>;
+  /** Serves the store that the connection now is. Only idle HTTP connections are closed. */
+  renew(): Promise<void>;
   /** The port that the protocols share, if there is one. */
   readonly sharedPort: number | undefined;
 }
@@ -125,6 +129,7 @@ class Server implements KillableServer {
   #hasUsers = false;
   #sharing: PortSharing | null = null;
   #served: Served | null = null;
+  #http: LazyHttpServer | null = null;
   /** Started with the RPC or ZooKeeper listener, or else by the first tunnel through HTTP. */
   #native: Promise<NativeProtocols> | null = null;
   #isAnnounced = false;
@@ -327,7 +332,7 @@ class Server implements KillableServer {
         'rpc and zookeeper serve a store that was opened in this process',
       );
     }
-    const served = await serve(
+    const served = await (this.#lasting.isReplaceable === true ? serveRenewably : serve)(
       {
         connection,
         engine: connection.service,
@@ -386,6 +391,7 @@ class Server implements KillableServer {
       requests: this.#requests,
       ...(logger === undefined ? {} : { logger }),
     });
+    this.#http = protocol;
     this.#protocols.push(protocol);
     return protocol;
   }
@@ -400,6 +406,11 @@ class Server implements KillableServer {
 
   reset(fixture?: string): Promise<void> {
     return this.#fixtures.reset(fixture);
+  }
+
+  async renew(): Promise<void> {
+    this.#http?.renew();
+    await this.#served?.renew?.();
   }
 
   async kill(): Promise<void> {

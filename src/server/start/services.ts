@@ -9,6 +9,7 @@ import { bootstrapNodeService, registryService } from '../registry/index.ts';
 import { clientService } from '../rpc/client_service/index.ts';
 import type { RpcService, RpcServiceFactory, ServerDependencies } from '../rpc/service.ts';
 import { ZooKeeperServer } from '../zookeeper/index.ts';
+import { forwarding } from './forwarding.ts';
 
 /** Services that need only the common dependencies, in no particular order. */
 const SERVICES: readonly RpcServiceFactory[] = [clientService];
@@ -16,15 +17,43 @@ const SERVICES: readonly RpcServiceFactory[] = [clientService];
 export interface Served {
   readonly services: readonly RpcService[];
   readonly zookeeper: ProtocolServer;
+  /** Makes the services again, for the store that the connection now is. Clients stay connected. */
+  readonly renew?: () => Promise<void>;
   /** Call it after the connections are closed. */
-  close(): Promise<void>;
+  readonly close: () => Promise<void>;
 }
 
+type Dependencies = Omit<ServerDependencies, 'systemRegions'>;
+
 /** Makes them all. The caller closes what it gets. */
-export async function serve(
-  bare: Omit<ServerDependencies, 'systemRegions'>,
-  auth?: ApiAuth,
-): Promise<Served> {
+export async function serve(bare: Dependencies, auth?: ApiAuth): Promise<Served> {
+  const { cluster, services, close } = await startServices(bare, auth);
+  return { services, zookeeper: zooKeeperOf(cluster, bare), close };
+}
+
+/** As `serve`, for a connection whose store may be replaced. */
+export async function serveRenewably(bare: Dependencies, auth?: ApiAuth): Promise<Served> {
+  let current = await startServices(bare, auth);
+  const cluster = forwarding(() => current.cluster);
+  return {
+    services: current.services.map((_, i) => forwarding(() => current.services[i]!)),
+    zookeeper: zooKeeperOf(cluster, bare),
+    close: () => current.close(),
+    renew: async () => {
+      const old = current;
+      current = await startServices({ ...bare, engine: bare.connection.service }, auth);
+      await old.close();
+    },
+  };
+}
+
+const zooKeeperOf = (cluster: Cluster, { env, logger, memory }: Dependencies): ProtocolServer =>
+  new ZooKeeperServer(cluster, env, logger, memory);
+
+async function startServices(
+  bare: Dependencies,
+  auth: ApiAuth | undefined,
+): Promise<Omit<Served, 'zookeeper'> & { readonly cluster: Cluster }> {
   const cluster = await Cluster.start(bare.engine, bare.place);
   const deps: ServerDependencies = { ...bare, systemRegions: cluster.systemRegions };
   const services = [
@@ -37,7 +66,7 @@ export async function serve(
   ];
   return {
     services,
-    zookeeper: new ZooKeeperServer(cluster, bare.env, bare.logger, bare.memory),
+    cluster,
     close: async () => {
       for (const service of services) service.close?.();
       await cluster.close();

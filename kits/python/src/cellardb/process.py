@@ -65,7 +65,7 @@ class ServerProcess:
         # Above one only after a caller was interrupted, or gave up, before its outcome arrived.
         self._outcomes_due = 0
         self._command_lock = threading.Lock()
-        variables = {**_DEFAULT_VARIABLES, **os.environ}
+        variables = {**_DEFAULT_VARIABLES, **os.environ, "CELLAR_KIT": "python"}
         self._process = subprocess.Popen(
             command,
             stdin=subprocess.PIPE,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing
+from datetime import timedelta
 from http.client import HTTPConnection, HTTPException
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode, urlsplit
@@ -70,8 +71,17 @@ class Server:
         host, port = self.thrift.rsplit(":", 1)
         return happybase.Connection(host, int(port), **options)
 
+    def advance_clock(self, step: timedelta | float) -> None:
+        """Moves the server's clock forward until the next reset. A number is in seconds.
+
+        Cells expire and get their timestamps by that clock, which keeps running. Raises CellarError
+        if the step is negative, or the clock would be over 100 years ahead.
+        """
+        seconds = step.total_seconds() if isinstance(step, timedelta) else step
+        self._process.command(f"advance-clock {round(seconds * 1000)}")
+
     def keep_fixture(self, name: str) -> None:
-        """Names the current content for `reset`. A name may be used again."""
+        """Names the current content and clock for `reset`. A name may be used again."""
         self._post("fixture", name)
 
     def reset(self, fixture: str | None = None) -> None:

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.lang.reflect.Method;
 import java.net.URLEncoder;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
@@ -89,12 +90,19 @@ public final class Cellar implements AutoCloseable {
     return connection;
   }
 
-  /** Names the current content for {@link #reset(String)}. A name may be used again. */
+  /**
+   * Moves the server's clock forward until the next reset. See {@link CellarServer#advanceClock}.
+   */
+  public void advanceClock(Duration step) throws IOException {
+    server.advanceClock(step);
+  }
+
+  /** Names the current content and clock for {@link #reset(String)}. A name may be used again. */
   public void keepFixture(String name) throws IOException {
     server.post("/api/admin/fixture?fixture=" + URLEncoder.encode(name, "UTF-8"));
   }
 
-  /** Empties the store. Fixtures are kept. */
+  /** Empties the store, and returns its clock to the real time. Fixtures are kept. */
   public void reset() throws IOException {
     reset(EMPTY);
   }

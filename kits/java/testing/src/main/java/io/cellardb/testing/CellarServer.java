@@ -8,6 +8,7 @@ import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.Scanner;
@@ -65,6 +66,16 @@ public final class CellarServer implements AutoCloseable {
   /** Returns the means to stop, kill and start HBase while the store is kept. */
   public HBaseControl hbase() {
     return hbase;
+  }
+
+  /**
+   * Moves the server's clock forward, by which cells expire and get their timestamps. It keeps
+   * running. The clock of this JVM does not move.
+   *
+   * @throws IOException if the step is negative, or the clock would be over 100 years ahead
+   */
+  public void advanceClock(Duration step) throws IOException {
+    process.command("advance-clock " + step.toMillis());
   }
 
   /** Returns the port at which HBase's clients find ZooKeeper. */

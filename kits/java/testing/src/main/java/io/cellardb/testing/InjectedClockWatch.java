@@ -17,8 +17,8 @@ final class InjectedClockWatch {
     if (!hasWarned && (edge != first || edge.getClass() != DefaultEnvironmentEdge.class)) {
       hasWarned = true;
       TestLog.warn(
-          "the server does not follow EnvironmentEdgeManager.injectEdge; to test a TTL,"
-              + " write cells with timestamps in the past");
+          "the server does not follow EnvironmentEdgeManager.injectEdge; to move its clock,"
+              + " call advanceClock(Duration) of Cellar, its extension or rule, or the utility");
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.cellardb.testing;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.apache.hadoop.conf.Configuration;
@@ -56,6 +57,11 @@ public abstract class ManagedCellar {
   /** See {@link Cellar#hbase}. */
   public HBaseControl hbase() {
     return get().hbase();
+  }
+
+  /** See {@link Cellar#advanceClock}. */
+  public void advanceClock(Duration step) throws IOException {
+    get().advanceClock(step);
   }
 
   /** See {@link Cellar#keepFixture}. */
