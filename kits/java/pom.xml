@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
   The test kit for Java. It carries the server, so `npm run package` comes first; `mvn install`
-  then makes both artifacts available. The module `tests` uses them as an application does.
+  then makes the artifacts available. The module `tests` uses them as an application does.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
@@ -20,6 +20,7 @@
   <modules>
     <module>testing</module>
     <module>hbase-testing-util</module>
+    <module>hbase1-testing-util</module>
   </modules>
 
   <properties>
@@ -27,7 +28,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Equal sources give equal jars. -->
     <project.build.outputTimestamp>2020-01-01T00:00:00Z</project.build.outputTimestamp>
-    <!-- The kit is compiled against the oldest lines that it supports. -->
+    <!-- links/check.sh proves that the classes also link to older and newer releases. -->
     <hbase.version>2.2.7</hbase.version>
     <junit5.version>5.6.2</junit5.version>
   </properties>
@@ -80,6 +81,53 @@
         <plugin>
           <artifactId>maven-dependency-plugin</artifactId>
           <version>3.8.1</version>
+          <executions>
+            <execution>
+              <!-- The oldest and newest supported releases, for links/check.sh. -->
+              <id>links</id>
+              <configuration>
+                <outputDirectory>target/links</outputDirectory>
+                <artifactItems>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-protocol</artifactId> <version>1.1.13</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-protocol</artifactId> <version>1.7.2</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-client</artifactId> <version>1.1.13</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>1.1.13</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-client</artifactId> <version>1.7.2</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>1.7.2</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-client</artifactId> <version>2.0.6</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>2.0.6</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-client</artifactId> <version>3.0.0-beta-1</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>3.0.0-beta-1</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hadoop</groupId> <artifactId>hadoop-common</artifactId> <version>2.5.1</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hadoop</groupId> <artifactId>hadoop-common</artifactId> <version>3.4.2</version>
+                  </artifactItem>
+                </artifactItems>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
       </plugins>
     </pluginManagement>
@@ -109,6 +157,8 @@
           <sourceDirectories>
             <sourceDirectory>testing/src</sourceDirectory>
             <sourceDirectory>hbase-testing-util/src</sourceDirectory>
+            <sourceDirectory>hbase1-testing-util/src</sourceDirectory>
+            <sourceDirectory>links/src</sourceDirectory>
             <sourceDirectory>tests/src</sourceDirectory>
           </sourceDirectories>
         </configuration>

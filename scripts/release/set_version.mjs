@@ -5,7 +5,9 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 const NUMBER = String.raw`\d+\.\d+\.\d+`;
 const UNRELEASED = /^## Unreleased$/m;
 const POMS = ['connectors/flink', 'kits/java'].concat(
-  ['testing', 'hbase-testing-util', 'tests'].map((name) => `kits/java/${name}`),
+  ['testing', 'hbase-testing-util', 'hbase1-testing-util', 'tests'].map(
+    (name) => `kits/java/${name}`,
+  ),
 );
 const IN_POM = String.raw`>io\.cellardb</groupId>\s*<artifactId>[\w-]+</artifactId>\s*<version>`;
 const IN_PACKAGE = String.raw`"name": "cellardb",\s*"version": "`;

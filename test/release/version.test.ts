@@ -15,6 +15,7 @@ const PLACES = [
   ['kits/java/pom.xml', /<version>(.*)</],
   ['kits/java/testing/pom.xml', /<version>(.*)</],
   ['kits/java/hbase-testing-util/pom.xml', /<version>(.*)</],
+  ['kits/java/hbase1-testing-util/pom.xml', /<version>(.*)</],
   ['kits/java/tests/pom.xml', /<version>(.*)</],
   ['kits/python/pyproject.toml', /^version = "(.*)"/m],
   ['src/cli/runtime/version.ts', /VERSION = '(.*)'/],

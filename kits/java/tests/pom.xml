@@ -6,6 +6,9 @@
     -Dhbase.client=hbase-client      picks the client that is not shaded
     -Pkit,with-zookeeper             adds hbase-zookeeper, which has its own MiniZooKeeperCluster
     -Pjars-ahead,kit                 puts HBase's server, tools and other test jars before the kit
+    -Phbase-1                        tests the utility of HBase 1, by default with the oldest client
+    -Phbase-3,kit                    tests HBaseTestingUtil, with the newest client and Hadoop
+    -Pold-hadoop,kit                 picks the oldest client of HBase 2, and Hadoop 2.5
     -Pmini-cluster                   runs the package `contract` on HBase itself
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
@@ -22,6 +25,8 @@
     <build.name>kit</build.name>
     <hbase.client>hbase-shaded-client</hbase.client>
     <left.out>**/JobsTest.java</left.out>
+    <left.out.by.client>**/ClientOf26Test.java</left.out.by.client>
+    <left.out.by.line>**/lines/*.java</left.out.by.line>
     <junit5.version>5.11.4</junit5.version>
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
   </properties>
@@ -49,6 +54,8 @@
         <configuration>
           <testExcludes>
             <exclude>${left.out}</exclude>
+            <exclude>${left.out.by.client}</exclude>
+            <exclude>${left.out.by.line}</exclude>
           </testExcludes>
         </configuration>
       </plugin>
@@ -62,6 +69,7 @@
         <build.name>jars-ahead</build.name>
         <hbase.client>hbase-client</hbase.client>
         <hbase.version>2.6.3</hbase.version>
+        <left.out.by.client>none</left.out.by.client>
         <left.out>none</left.out>
       </properties>
       <dependencies>
@@ -92,6 +100,128 @@
           <scope>test</scope>
         </dependency>
       </dependencies>
+    </profile>
+    <profile>
+      <id>hbase-1</id>
+      <properties>
+        <build.name>hbase-1</build.name>
+        <hbase.version>1.1.2</hbase.version>
+        <left.out.by.line>none</left.out.by.line>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hbase</groupId>
+          <artifactId>${hbase.client}</artifactId>
+          <version>${hbase.version}</version>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>jdk.tools</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>io.cellardb</groupId>
+          <artifactId>cellar-hbase1-testing-util</artifactId>
+          <version>${project.version}</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <testIncludes>
+                <include>**/HBase1Test.java</include>
+              </testIncludes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>hbase-3</id>
+      <properties>
+        <build.name>hbase-3</build.name>
+        <hbase.client>hbase-client</hbase.client>
+        <hbase.version>3.0.0-beta-1</hbase.version>
+        <left.out.by.line>none</left.out.by.line>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-common</artifactId>
+          <version>3.4.2</version>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-auth</artifactId>
+          <version>3.4.2</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <testIncludes>
+                <include>**/HBase3Test.java</include>
+                <include>**/ClockTest.java</include>
+                <include>**/OwnFiltersTest.java</include>
+                <include>**/Rows.java</include>
+              </testIncludes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>old-hadoop</id>
+      <properties>
+        <build.name>old-hadoop</build.name>
+        <hbase.client>hbase-client</hbase.client>
+        <hbase.version>2.0.6</hbase.version>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-common</artifactId>
+          <version>2.5.2</version>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>jdk.tools</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-auth</artifactId>
+          <version>2.5.2</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <testIncludes>
+                <include>**/CellarTest.java</include>
+                <include>**/ClockTest.java</include>
+                <include>**/HelpersTest.java</include>
+                <include>**/OwnFiltersTest.java</include>
+                <include>**/Rows.java</include>
+              </testIncludes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
       <id>kit</id>
@@ -128,6 +258,7 @@
       <id>mini-cluster</id>
       <properties>
         <build.name>mini-cluster</build.name>
+        <left.out.by.client>none</left.out.by.client>
         <left.out>none</left.out>
         <!-- HBase's utility leaves java.io.tmpdir pointing at a folder that it has deleted. -->
         <reuseForks>false</reuseForks>

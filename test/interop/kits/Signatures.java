@@ -16,14 +16,19 @@ import java.util.jar.JarFile;
  * arguments are the kit's jars, the stand-ins first.
  */
 public class Signatures {
-  /** In HBase these return classes of jars that a test may lack. The last is the kit's own. */
+  /** In HBase these return classes of jars that a test may lack. The last two are the kit's own. */
   static final Set<String> EXEMPT =
       Set.of(
           "getDFSCluster",
           "startMiniDFSCluster",
           "startMiniMapReduceCluster",
           "getZooKeeperWatcher",
+          "advanceClock",
           "cellarProcess");
+
+  /** HBase 2 has no classes of these names. */
+  static final String OF_HBASE_3 =
+      ".*/(HBaseTestingUtil|SingleProcessHBaseCluster|StartTestingClusterOption)[.$].*";
 
   public static void main(String[] jars) throws Exception {
     List<String> paths = new ArrayList<>(Arrays.asList(jars));
@@ -38,7 +43,7 @@ public class Signatures {
         URLClassLoader kit =
             new URLClassLoader(urls.toArray(new URL[0]), ClassLoader.getPlatformClassLoader())) {
       for (String entry : jar.stream().map(Object::toString).toList()) {
-        if (!entry.matches("org/apache/[^$]*(\\$\\D+)?\\.class")) {
+        if (!entry.matches("org/apache/[^$]*(\\$\\D+)?\\.class") || entry.matches(OF_HBASE_3)) {
           continue;
         }
         String name = entry.replace(".class", "").replace('/', '.');

@@ -74,12 +74,37 @@ part_clients() {
   kit_tests '-Dtest=**/contract/*Test' -Pjars-ahead,kit
 }
 
+# The oldest and the newest supported clients and Hadoops.
+part_lines() {
+  kit_tests -Phbase-1
+  kit_tests -Phbase-1 -Dhbase.client=hbase-client -Dhbase.version=1.7.2
+  kit_tests -Pold-hadoop,kit
+  kit_tests -Phbase-3,kit
+}
+
 # Checks against HBase itself what the contract tests expect, and the stand-ins' signatures.
 part_mini-cluster() {
   kit_tests -Pmini-cluster
-  mvn -B -q -f "$root/kits/java/tests" -Pmini-cluster dependency:build-classpath -Dmdep.outputFile="$work/hbase.path"
-  java -cp "$(cat "$work/hbase.path")" "$root/test/interop/kits/Signatures.java" \
+  java -cp "$(class_path "$root/kits/java/tests" -Pmini-cluster)" "$root/test/interop/kits/Signatures.java" \
     "$root/build/cellar-hbase-testing-util-$version.jar" "$root/build/cellar-testing-$version.jar"
+}
+
+# class_path FOLDER [OPTION…]: prints the class path of the project in that folder.
+class_path() {
+  mvn -B -q -f "$@" -Dkit.version="$version" -Dmdep.outputFile="$work/class.path" \
+    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath >&2
+  cat "$work/class.path"
+}
+
+part_breakpoint() {
+  javac -proc:none -cp "$(class_path "$root/kits/java/tests")" -d "$work/debugged" "$root/test/interop/kits/Breakpoint.java"
+  expect 'both breakpoints were usable' java -cp "$work/debugged:$(cat "$work/class.path")" Breakpoint
+}
+
+part_spark() {
+  cd "$work"
+  expect 'pushed down: [b, d]' java --add-exports=java.base/sun.nio.ch=ALL-UNNAMED \
+    -cp "$(class_path "$root/test/interop/kits/spark")" "$root/test/interop/kits/spark/Where.java"
 }
 
 part_beam() {
@@ -93,7 +118,7 @@ part_beam() {
   expect 'OK (25 tests)' java -cp 'beam/*' org.junit.runner.JUnitCore org.apache.beam.sdk.io.hbase.HBaseIOTest
 }
 
-PARTS=(package executable manual python java clients mini-cluster beam)
+PARTS=(package executable manual python java clients lines breakpoint mini-cluster beam spark)
 for part; do
   if [[ " ${PARTS[*]} " != *" $part "* ]]; then
     echo "no part is called $part; the parts are: ${PARTS[*]}" >&2

@@ -17,6 +17,7 @@ import org.apache.hadoop.hbase.client.Admin;
 import org.apache.hadoop.hbase.client.ColumnFamilyDescriptorBuilder;
 import org.apache.hadoop.hbase.client.TableDescriptor;
 import org.apache.hadoop.hbase.client.TableDescriptorBuilder;
+import org.apache.hadoop.hbase.util.EnvironmentEdgeManager;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -67,6 +68,21 @@ class WarningsTest {
     assertTrue(log.toString().contains("org.example.Other"), log::toString);
     util.getAdmin().createTable(tableWith(OBSERVER));
     util.waitFor(60_000, () -> log.toString().contains(OBSERVER));
+  }
+
+  @Test
+  void anInjectedClockGetsAWarningThatNamesTheKitsCall() throws Exception {
+    util.startMiniCluster();
+    EnvironmentEdgeManager.injectEdge(() -> System.currentTimeMillis() + 1);
+    EnvironmentEdgeManager.reset();
+    util.waitFor(60_000, () -> log.toString().matches("(?s).*injectEdge.*advanceClock.*"));
+  }
+
+  @Test
+  void anOptionWithoutEffectIsLogged() throws Exception {
+    try (Cellar cellar = Cellar.start("--durability", "FSYNC_WAL")) {
+      util.waitFor(60_000, () -> log.toString().contains("--durability has no effect"));
+    }
   }
 
   @Test

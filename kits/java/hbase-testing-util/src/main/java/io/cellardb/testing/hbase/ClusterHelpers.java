@@ -4,6 +4,7 @@ import io.cellardb.testing.CellarServer;
 import io.cellardb.testing.internal.Quorums;
 import io.cellardb.testing.internal.ServerSettings;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.HBaseCluster;
@@ -14,7 +15,6 @@ import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.client.Admin;
 import org.apache.hadoop.hbase.client.Connection;
 import org.apache.hadoop.hbase.client.ConnectionFactory;
-import org.apache.hadoop.hbase.client.HBaseAdmin;
 import org.apache.hadoop.hbase.zookeeper.MiniZooKeeperCluster;
 
 /** The methods of HBaseTestingUtility that start, stop and reach the cluster. */
@@ -25,6 +25,7 @@ public abstract class ClusterHelpers extends FileHelpers {
   private ClusterProcess separateProcess;
 
   private volatile MiniHBaseCluster cluster;
+  private CellarServer server;
   private Connection connection;
 
   ClusterHelpers(Configuration conf) {
@@ -125,10 +126,8 @@ public abstract class ClusterHelpers extends FileHelpers {
     shutdownMiniHBaseCluster();
     MiniZooKeeperCluster zooKeeper = ensureZooKeeper();
     ClusterProcess process = processFor(zooKeeper);
-    CellarServer server = process.startHBase(conf);
-    cluster =
-        new MiniHBaseCluster(
-            conf, new RegionServers(process, server.hbase(), option.getNumRegionServers()));
+    server = process.startHBase(conf);
+    cluster = newCluster(new RegionServers(process, server.hbase(), option.getNumRegionServers()));
     String quorum = conf.get(HConstants.ZOOKEEPER_QUORUM, LOOPBACK);
     server.configure(conf);
     if (process == separateProcess) {
@@ -140,6 +139,20 @@ public abstract class ClusterHelpers extends FileHelpers {
           LOOPBACK + ":" + port,
           conf.get(HConstants.ZOOKEEPER_ZNODE_PARENT));
     }
+  }
+
+  /** Returns the object that stands for a cluster that has started. */
+  protected MiniHBaseCluster newCluster(RegionServers servers) {
+    return new MiniHBaseCluster(conf, servers);
+  }
+
+  /**
+   * Moves the server's clock forward until its rows are discarded. HBase's utility has no such
+   * method. See {@link CellarServer#advanceClock}.
+   */
+  public synchronized void advanceClock(Duration step) throws IOException {
+    runningCluster();
+    server.advanceClock(step);
   }
 
   private static StartMiniClusterOption.Builder withServers(int count) {
@@ -277,10 +290,6 @@ public abstract class ClusterHelpers extends FileHelpers {
     return getConnection().getAdmin();
   }
 
-  public HBaseAdmin getHBaseAdmin() throws IOException {
-    return (HBaseAdmin) getAdmin();
-  }
-
   public void flush() throws IOException {
     runningCluster().flushcache();
   }
@@ -295,6 +304,20 @@ public abstract class ClusterHelpers extends FileHelpers {
 
   public void compact(TableName table, boolean major) throws IOException {
     runningCluster().compact(table, major);
+  }
+
+  public Object startMiniMapReduceCluster() throws IOException {
+    throw Unsupported.because(
+        "startMiniMapReduceCluster",
+        "Cellar has no YARN",
+        "remove the call, and jobs run in Hadoop's local runner");
+  }
+
+  /** Does nothing, as in HBase when none was started. */
+  public void shutdownMiniMapReduceCluster() {}
+
+  public Object getDFSCluster() {
+    throw Unsupported.hdfs("getDFSCluster");
   }
 
   private MiniHBaseCluster runningCluster() {

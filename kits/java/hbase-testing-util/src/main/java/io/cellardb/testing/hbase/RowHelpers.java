@@ -13,7 +13,6 @@ import org.apache.hadoop.hbase.client.Delete;
 import org.apache.hadoop.hbase.client.Durability;
 import org.apache.hadoop.hbase.client.Get;
 import org.apache.hadoop.hbase.client.Put;
-import org.apache.hadoop.hbase.client.RegionInfo;
 import org.apache.hadoop.hbase.client.Result;
 import org.apache.hadoop.hbase.client.ResultScanner;
 import org.apache.hadoop.hbase.client.Scan;
@@ -131,33 +130,26 @@ public abstract class RowHelpers extends TableHelpers {
 
   public int countRows(TableName name) throws IOException {
     try (Table table = getConnection().getTable(name)) {
-      return countRows(table);
+      return count(table);
     }
   }
 
-  public int countRows(Table table) throws IOException {
-    return countRows(table, new Scan());
+  /** The public overloads for a Table are static in HBase 3, so the subclasses have them. */
+  protected static int count(Table table, Scan scan) throws IOException {
+    return scanKeys(table, scan).size();
   }
 
-  public int countRows(Table table, byte[]... families) throws IOException {
+  protected static int count(Table table, byte[]... families) throws IOException {
     Scan scan = new Scan();
     for (byte[] family : families) {
       scan.addFamily(family);
     }
-    return countRows(table, scan);
-  }
-
-  public int countRows(Table table, Scan scan) throws IOException {
-    return scanKeys(table, scan).size();
+    return count(table, scan);
   }
 
   /** Returns the names of the table's regions. */
   public List<byte[]> getMetaTableRows(TableName name) throws IOException {
-    List<byte[]> names = new ArrayList<>();
-    for (RegionInfo region : getAdmin().getRegions(name)) {
-      names.add(region.getRegionName());
-    }
-    return names;
+    return ClusterView.regionNames(getAdmin(), name);
   }
 
   public List<byte[]> getMetaTableRows() throws IOException {

@@ -3,23 +3,12 @@ package io.cellardb.testing.hbase;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.UnaryOperator;
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.hbase.HConstants;
-import org.apache.hadoop.hbase.HTableDescriptor;
 import org.apache.hadoop.hbase.TableName;
-import org.apache.hadoop.hbase.client.Admin;
-import org.apache.hadoop.hbase.client.ColumnFamilyDescriptorBuilder;
 import org.apache.hadoop.hbase.client.Table;
-import org.apache.hadoop.hbase.client.TableDescriptor;
-import org.apache.hadoop.hbase.client.TableDescriptorBuilder;
-import org.apache.hadoop.hbase.regionserver.BloomType;
 import org.apache.hadoop.hbase.util.Bytes;
 
-/**
- * The methods of HBaseTestingUtility that create, change and delete tables. As in HBase, the
- * overloads without a count of versions make families without a Bloom filter.
- */
+/** The methods of HBaseTestingUtility that empty and delete tables, and its split keys. */
 public abstract class TableHelpers extends WaitHelpers {
   /** Start keys of 25 regions: the empty key, then bbb to yyy. */
   public static final byte[][] KEYS = tripleLetters('y', true);
@@ -32,179 +21,6 @@ public abstract class TableHelpers extends WaitHelpers {
 
   TableHelpers(Configuration conf) {
     super(conf);
-  }
-
-  public Table createTable(TableName name, String family) throws IOException {
-    return createTable(name, Bytes.toBytes(family));
-  }
-
-  public Table createTable(TableName name, String[] families) throws IOException {
-    return createTable(name, Bytes.toByteArrays(families));
-  }
-
-  public Table createTable(TableName name, byte[] family) throws IOException {
-    return createTable(name, new byte[][] {family});
-  }
-
-  public Table createTable(TableName name, byte[][] families) throws IOException {
-    return createTable(name, families, (byte[][]) null);
-  }
-
-  public Table createTable(TableName name, byte[][] families, byte[][] splitKeys)
-      throws IOException {
-    return createTable(name, families, splitKeys, 1);
-  }
-
-  public Table createTable(TableName name, byte[][] families, byte[][] splitKeys, int replicas)
-      throws IOException {
-    return createTable(name, families, splitKeys, replicas, conf);
-  }
-
-  public Table createTable(
-      TableName name, byte[][] families, byte[][] splitKeys, int replicas, Configuration unused)
-      throws IOException {
-    TableDescriptor table =
-        TableDescriptorBuilder.newBuilder(name).setRegionReplication(replicas).build();
-    return createTable(table, families, splitKeys, unused);
-  }
-
-  public Table createTable(TableDescriptor table, byte[][] families, Configuration unused)
-      throws IOException {
-    return createTable(table, families, null, unused);
-  }
-
-  public Table createTable(
-      TableDescriptor table, byte[][] families, byte[][] splitKeys, Configuration unused)
-      throws IOException {
-    return createTable(
-        table, families, splitKeys, BloomType.NONE, HConstants.DEFAULT_BLOCKSIZE, unused);
-  }
-
-  public Table createTable(
-      TableDescriptor table,
-      byte[][] families,
-      byte[][] splitKeys,
-      BloomType bloom,
-      int blockSize,
-      Configuration unused)
-      throws IOException {
-    return createTable(
-        withFamilies(
-            table, families, family -> family.setBloomFilterType(bloom).setBlocksize(blockSize)),
-        splitKeys);
-  }
-
-  public Table createTable(TableName name, byte[] family, byte[][] splitKeys) throws IOException {
-    return createTable(describe(name, new byte[][] {family}, UnaryOperator.identity()), splitKeys);
-  }
-
-  public Table createTable(TableName name, byte[] family, int versions) throws IOException {
-    return createTable(name, new byte[][] {family}, versions);
-  }
-
-  public Table createTable(TableName name, byte[][] families, int versions) throws IOException {
-    return createTable(name, families, versions, (byte[][]) null);
-  }
-
-  public Table createTable(TableName name, byte[][] families, int versions, byte[][] splitKeys)
-      throws IOException {
-    return createTable(
-        describe(name, families, family -> family.setMaxVersions(versions)), splitKeys);
-  }
-
-  public Table createTable(TableName name, byte[][] families, int versions, int blockSize)
-      throws IOException {
-    return createTable(
-        describe(name, families, family -> family.setMaxVersions(versions).setBlocksize(blockSize)),
-        null);
-  }
-
-  public Table createTable(TableName name, byte[][] families, int[] versions) throws IOException {
-    TableDescriptorBuilder table = TableDescriptorBuilder.newBuilder(name);
-    for (int i = 0; i < families.length; i++) {
-      table.setColumnFamily(
-          ColumnFamilyDescriptorBuilder.newBuilder(families[i])
-              .setMaxVersions(versions[i])
-              .build());
-    }
-    return createTable(table.build(), null);
-  }
-
-  public Table createTable(
-      TableName name, byte[][] families, int versions, byte[] startKey, byte[] endKey, int regions)
-      throws IOException {
-    getAdmin()
-        .createTable(
-            describe(name, families, family -> family.setMaxVersions(versions)),
-            startKey,
-            endKey,
-            regions);
-    return getConnection().getTable(name);
-  }
-
-  /** Creates the table, with one region if {@code splitKeys} is null, and returns it. */
-  public Table createTable(TableDescriptor table, byte[][] splitKeys) throws IOException {
-    if (splitKeys == null) {
-      getAdmin().createTable(table);
-    } else {
-      getAdmin().createTable(table, splitKeys);
-    }
-    return getConnection().getTable(table.getTableName());
-  }
-
-  public Table createMultiRegionTable(TableName name, byte[] family) throws IOException {
-    return createTable(name, family, KEYS_FOR_HBA_CREATE_TABLE);
-  }
-
-  public Table createMultiRegionTable(TableName name, byte[][] families) throws IOException {
-    return createTable(name, families, KEYS_FOR_HBA_CREATE_TABLE);
-  }
-
-  public Table createMultiRegionTable(TableName name, byte[][] families, int versions)
-      throws IOException {
-    return createTable(name, families, versions, KEYS_FOR_HBA_CREATE_TABLE);
-  }
-
-  public Table createMultiRegionTable(TableName name, int replicas, byte[][] families)
-      throws IOException {
-    return createTable(name, families, KEYS_FOR_HBA_CREATE_TABLE, replicas);
-  }
-
-  /** Creates a table whose split keys divide the range from aaaaa to zzzzz evenly. */
-  public Table createMultiRegionTable(TableName name, byte[] family, int regions)
-      throws IOException {
-    if (regions < 3) {
-      throw new IOException(
-          "cannot create " + name + " with " + regions + " regions: ask for 3 or more");
-    }
-    return createTable(
-        name,
-        new byte[][] {family},
-        Bytes.split(Bytes.toBytes("aaaaa"), Bytes.toBytes("zzzzz"), regions - 3));
-  }
-
-  public HTableDescriptor createTableDescriptor(String name) {
-    return createTableDescriptor(TableName.valueOf(name));
-  }
-
-  /** Returns a descriptor with the families {@link #COLUMNS}, which keep three versions. */
-  public HTableDescriptor createTableDescriptor(TableName name) {
-    return new HTableDescriptor(
-        describe(name, COLUMNS, family -> family.setMaxVersions(3).setBlockCacheEnabled(false)));
-  }
-
-  public HTableDescriptor createTableDescriptor(TableName name, byte[] family) {
-    return createTableDescriptor(name, new byte[][] {family}, 1);
-  }
-
-  public HTableDescriptor createTableDescriptor(TableName name, byte[][] families, int versions) {
-    return new HTableDescriptor(
-        describe(name, families, family -> family.setMaxVersions(versions)));
-  }
-
-  public static void modifyTableSync(Admin admin, TableDescriptor table)
-      throws IOException, InterruptedException {
-    admin.modifyTable(table);
   }
 
   /** Disables and deletes the table. Throws TableNotFoundException if there is none. */
@@ -235,21 +51,13 @@ public abstract class TableHelpers extends WaitHelpers {
     }
   }
 
-  private static TableDescriptor describe(
-      TableName name, byte[][] families, UnaryOperator<ColumnFamilyDescriptorBuilder> options) {
-    return withFamilies(TableDescriptorBuilder.newBuilder(name).build(), families, options);
-  }
-
-  private static TableDescriptor withFamilies(
-      TableDescriptor table,
-      byte[][] families,
-      UnaryOperator<ColumnFamilyDescriptorBuilder> options) {
-    TableDescriptorBuilder builder = TableDescriptorBuilder.newBuilder(table);
-    for (byte[] family : families) {
-      builder.setColumnFamily(
-          options.apply(ColumnFamilyDescriptorBuilder.newBuilder(family)).build());
+  /** Returns split keys that divide the range from aaaaa to zzzzz evenly. */
+  protected static byte[][] evenSplitKeys(TableName name, int regions) throws IOException {
+    if (regions < 3) {
+      throw new IOException(
+          "cannot create " + name + " with " + regions + " regions: ask for 3 or more");
     }
-    return builder.build();
+    return Bytes.split(Bytes.toBytes("aaaaa"), Bytes.toBytes("zzzzz"), regions - 3);
   }
 
   private static byte[][] tripleLetters(char last, boolean startsEmpty) {

@@ -84,8 +84,7 @@ public abstract class WaitHelpers extends ClusterHelpers {
   }
 
   public void waitUntilNoRegionsInTransition(long timeoutMs) throws IOException {
-    waitFor(
-        timeoutMs, () -> getAdmin().getClusterMetrics().getRegionStatesInTransition().isEmpty());
+    waitFor(timeoutMs, () -> !ClusterView.hasRegionsInTransition(getAdmin()));
   }
 
   /** Polls the condition without a time limit. */

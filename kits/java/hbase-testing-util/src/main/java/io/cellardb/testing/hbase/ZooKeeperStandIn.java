@@ -1,7 +1,5 @@
-package org.apache.hadoop.hbase.zookeeper;
+package io.cellardb.testing.hbase;
 
-import io.cellardb.testing.hbase.ClusterProcess;
-import io.cellardb.testing.hbase.Unsupported;
 import java.io.File;
 import java.io.IOException;
 import java.net.BindException;
@@ -10,24 +8,15 @@ import java.net.ServerSocket;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.hbase.net.Address;
 
-/**
- * A server in the role of ZooKeeper, with the signatures of HBase's class of this name. With
- * hbase-zookeeper on the class path either class may be loaded, so the kit relies only on members
- * that both have.
- */
-public class MiniZooKeeperCluster implements ClusterProcess.Owner {
+/** The methods of MiniZooKeeperCluster that every line of HBase has. */
+public abstract class ZooKeeperStandIn implements ClusterProcess.Owner {
   private final Configuration conf;
   private final List<Integer> ports = new ArrayList<>();
   private int defaultPort;
   private volatile ClusterProcess process;
 
-  public MiniZooKeeperCluster() {
-    this(new Configuration(false));
-  }
-
-  public MiniZooKeeperCluster(Configuration conf) {
+  protected ZooKeeperStandIn(Configuration conf) {
     this.conf = conf;
   }
 
@@ -93,10 +82,6 @@ public class MiniZooKeeperCluster implements ClusterProcess.Owner {
   @Override
   public ClusterProcess cellarProcess() {
     return process;
-  }
-
-  public Address getAddress() {
-    return Address.fromParts("127.0.0.1", getClientPort());
   }
 
   public int getZooKeeperServerNum() {

@@ -1,21 +1,27 @@
 package org.apache.hadoop.hbase;
 
+import io.cellardb.testing.hbase.ClusterView;
 import io.cellardb.testing.hbase.Unsupported;
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.Arrays;
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.conf.Configured;
 
 /** A cluster as its clients see it, with the signatures of HBase's class of this name. */
-public abstract class HBaseCluster extends Configured implements Closeable {
+public abstract class HBaseCluster extends ClusterView implements Closeable {
   public HBaseCluster(Configuration conf) {
     super(conf);
   }
 
-  public abstract ClusterMetrics getClusterMetrics() throws IOException;
-
-  public abstract ServerName getServerHoldingRegion(TableName table, byte[] regionName)
-      throws IOException;
+  /** Returns null if the table has no such region. */
+  public ServerName getServerHoldingRegion(TableName table, byte[] regionName) throws IOException {
+    for (byte[] name : regionNames(admin(), table)) {
+      if (Arrays.equals(name, regionName)) {
+        return getServerHoldingMeta();
+      }
+    }
+    return null;
+  }
 
   public abstract boolean waitForActiveAndReadyMaster(long timeoutMs) throws IOException;
 
@@ -25,10 +31,6 @@ public abstract class HBaseCluster extends Configured implements Closeable {
 
   public boolean waitForActiveAndReadyMaster() throws IOException {
     return waitForActiveAndReadyMaster(Long.MAX_VALUE);
-  }
-
-  public ServerName getServerHoldingMeta() throws IOException {
-    return getClusterMetrics().getLiveServerMetrics().keySet().iterator().next();
   }
 
   public boolean isDistributedCluster() {

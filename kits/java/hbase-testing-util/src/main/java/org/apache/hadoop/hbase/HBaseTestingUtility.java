@@ -1,26 +1,30 @@
 package org.apache.hadoop.hbase;
 
-import io.cellardb.testing.hbase.RowHelpers;
+import io.cellardb.testing.hbase.CreationHelpers;
 import io.cellardb.testing.hbase.Unsupported;
 import java.io.IOException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hbase.client.Admin;
 import org.apache.hadoop.hbase.client.ColumnFamilyDescriptor;
+import org.apache.hadoop.hbase.client.HBaseAdmin;
 import org.apache.hadoop.hbase.client.RegionInfo;
+import org.apache.hadoop.hbase.client.Scan;
+import org.apache.hadoop.hbase.client.Table;
 import org.apache.hadoop.hbase.client.TableDescriptor;
 import org.apache.hadoop.hbase.regionserver.HRegion;
 import org.apache.hadoop.hbase.regionserver.HRegionServer;
 
 /**
  * Starts Cellar in the place of HBase's mini cluster, with the signatures of HBase's class of this
- * name. The superclasses have the methods that work; this class adds those that throw
- * UnsupportedOperationException.
+ * name. The superclasses have the methods that several lines of HBase share, and this class adds
+ * those of HBase 2. The ones for a server's objects throw UnsupportedOperationException.
  *
  * <p>Overloads with a parameter of a server's type are left out, because javac would then need
  * hbase-server for every call of that name. Hadoop's mini clusters are declared as Object, because
  * their classes are in Hadoop's test jars.
  */
-public class HBaseTestingUtility extends RowHelpers {
+public class HBaseTestingUtility extends CreationHelpers {
   public HBaseTestingUtility() {
     this(null);
   }
@@ -38,18 +42,41 @@ public class HBaseTestingUtility extends RowHelpers {
     return new HBaseTestingUtility(conf);
   }
 
-  public Object startMiniMapReduceCluster() throws IOException {
-    throw Unsupported.because(
-        "startMiniMapReduceCluster",
-        "Cellar has no YARN",
-        "remove the call, and jobs run in Hadoop's local runner");
+  public HBaseAdmin getHBaseAdmin() throws IOException {
+    return (HBaseAdmin) getAdmin();
   }
 
-  /** Does nothing, as in HBase when none was started. */
-  public void shutdownMiniMapReduceCluster() {}
+  public int countRows(Table table) throws IOException {
+    return count(table);
+  }
 
-  public Object getDFSCluster() {
-    throw Unsupported.hdfs("getDFSCluster");
+  public int countRows(Table table, byte[]... families) throws IOException {
+    return count(table, families);
+  }
+
+  public int countRows(Table table, Scan scan) throws IOException {
+    return count(table, scan);
+  }
+
+  public HTableDescriptor createTableDescriptor(String name) {
+    return createTableDescriptor(TableName.valueOf(name));
+  }
+
+  public HTableDescriptor createTableDescriptor(TableName name) {
+    return new HTableDescriptor(describe(name));
+  }
+
+  public HTableDescriptor createTableDescriptor(TableName name, byte[] family) {
+    return createTableDescriptor(name, new byte[][] {family}, 1);
+  }
+
+  public HTableDescriptor createTableDescriptor(TableName name, byte[][] families, int versions) {
+    return new HTableDescriptor(describe(name, families, versions));
+  }
+
+  public static void modifyTableSync(Admin admin, TableDescriptor table)
+      throws IOException, InterruptedException {
+    admin.modifyTable(table);
   }
 
   public HRegionServer getRSForFirstRegionInTable(TableName table)

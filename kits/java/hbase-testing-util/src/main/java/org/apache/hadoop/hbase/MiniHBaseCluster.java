@@ -4,15 +4,12 @@ import io.cellardb.testing.hbase.RegionServers;
 import io.cellardb.testing.hbase.Unsupported;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.client.Admin;
-import org.apache.hadoop.hbase.client.CompactionState;
 import org.apache.hadoop.hbase.client.Connection;
 import org.apache.hadoop.hbase.client.ConnectionFactory;
-import org.apache.hadoop.hbase.client.RegionInfo;
 import org.apache.hadoop.hbase.master.HMaster;
 import org.apache.hadoop.hbase.regionserver.HRegion;
 import org.apache.hadoop.hbase.regionserver.HRegionServer;
@@ -48,24 +45,8 @@ public class MiniHBaseCluster extends HBaseCluster {
     return isRunning();
   }
 
-  @Override
-  public ClusterMetrics getClusterMetrics() throws IOException {
-    return admin().getClusterMetrics();
-  }
-
   public int getNumLiveRegionServers() {
     return servers.countLive();
-  }
-
-  /** Returns null if the table has no such region. */
-  @Override
-  public ServerName getServerHoldingRegion(TableName table, byte[] regionName) throws IOException {
-    for (RegionInfo region : admin().getRegions(table)) {
-      if (Arrays.equals(region.getRegionName(), regionName)) {
-        return getServerHoldingMeta();
-      }
-    }
-    return null;
   }
 
   public void flushcache() throws IOException {
@@ -97,11 +78,7 @@ public class MiniHBaseCluster extends HBaseCluster {
     } else {
       admin.compact(table);
     }
-    Waiter.waitFor(
-        getConf(),
-        COMPACTION_MS_MAX,
-        POLL_MS,
-        () -> admin.getCompactionState(table) == CompactionState.NONE);
+    Waiter.waitFor(getConf(), COMPACTION_MS_MAX, POLL_MS, () -> !isCompacting(table));
   }
 
   /** Returns when the server serves. The result is null, because it is no thread of this JVM. */
@@ -290,10 +267,15 @@ public class MiniHBaseCluster extends HBaseCluster {
   }
 
   private int indexOf(ServerName server) throws IOException {
-    if (servers.countLive() == 0 || !ServerName.isSameAddress(server, getServerHoldingMeta())) {
+    if (servers.countLive() == 0 || !isSameAddress(server, getServerHoldingMeta())) {
       throw new IllegalArgumentException("cannot stop " + server + ": it is no live region server");
     }
     return servers.firstLive();
+  }
+
+  private static boolean isSameAddress(ServerName one, ServerName other) {
+    return one.getHostname().equalsIgnoreCase(other.getHostname())
+        && one.getPort() == other.getPort();
   }
 
   private boolean isRunning() {
@@ -304,7 +286,8 @@ public class MiniHBaseCluster extends HBaseCluster {
     return admin().tableExists(table) && admin().isTableEnabled(table);
   }
 
-  private synchronized Admin admin() throws IOException {
+  @Override
+  protected synchronized Admin admin() throws IOException {
     if (!isRunning()) {
       throw new IOException("cannot reach the mini cluster: it has been shut down");
     }

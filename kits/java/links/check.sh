@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# Checks that the compiled kit links to the oldest and the newest supported HBase and Hadoop.
+# .ci/lint-kits runs it, after `mvn dependency:copy@links` has fetched their jars.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+jars=target/links
+javac -J-XX:TieredStopAtLevel=1 -d "$jars" links/src/Links.java
+
+# These appear only in the signatures of methods that throw, or return null.
+OF_A_SERVER='needs \S*/(HMaster|HRegion|HRegionServer|JVMClusterUtil\S*|OnlineRegions|Region)$'
+# HBase 3 has dropped these, and HBaseTestingUtil does without them.
+OF_HBASE_2='^HBaseTestingUtility needs \S*/(HTableDescriptor|HBaseAdmin)\b'
+OF_HBASE_3='^HBaseTestingUtil needs \S*/AsyncConnection.isClosed'
+
+# check MODULE HBASE HADOOP [ALLOWED]
+check() {
+  local path
+  path=$(printf '%s:' testing/target/classes "$jars"/hbase-*-"$2".jar "$jars/hadoop-common-$3.jar")
+  java -XX:TieredStopAtLevel=1 -cp "$jars" Links "$1/target/classes" "$path" "${4:-^$}" && return
+  echo "$1 does not link to HBase $2 with Hadoop $3" >&2
+  status=1
+}
+
+status=0
+check testing 1.1.13 2.5.1
+check testing 2.0.6 2.5.1
+check testing 3.0.0-beta-1 3.4.2
+check hbase1-testing-util 1.1.13 2.5.1 "$OF_A_SERVER"
+check hbase1-testing-util 1.7.2 3.4.2 "$OF_A_SERVER"
+check hbase-testing-util 2.0.6 2.5.1 "$OF_A_SERVER|$OF_HBASE_3"
+check hbase-testing-util 3.0.0-beta-1 3.4.2 "$OF_A_SERVER|$OF_HBASE_2"
+exit $status
