@@ -9,4 +9,4 @@ export { AWAITED_LEAD_MS_MAX } from './pace.ts';
 export { LEASE_FAMILY } from './lease_row.ts';
 export { FRESH_ORACLE } from './calibration.ts';
 export { plannedRepair } from './saved_state.ts';
-export { JUMP_MS_MIN, STEADY_MS } from './steady_clock.ts';
+export * from './clock_rule.ts';

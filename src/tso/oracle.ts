@@ -37,7 +37,7 @@ import { TsoMetrics } from './metrics.ts';
 import { AWAITED_LEAD_MS_MAX, Pace } from './pace.ts';
 import type { OraclePersistence } from './persistence.ts';
 import { loadState, type SavedStateOptions } from './saved_state.ts';
-import { STEADY_MS, SteadyClock } from './steady_clock.ts';
+import { SteadyClock } from './steady_clock.ts';
 
 export interface OracleOptions extends SavedStateOptions {
   readonly env: Env;
@@ -300,10 +300,15 @@ export class Oracle {
     return this.#withOffset(this.#clock.nowMs(this.#leapLimitMs()));
   }
 
-  /** As `nowMs`, without any jump of the last ten minutes, or of the last `waitMs` if that is less. */
-  steadyMs(waitMs: number = STEADY_MS): number {
-    const steadyMs = this.#withOffset(this.#clock.steadyMs(this.#leapLimitMs(), waitMs));
+  /** As `nowMs`, without any jump that has yet to be confirmed. */
+  steadyMs(): number {
+    const steadyMs = this.#withOffset(this.#clock.steadyMs(this.#leapLimitMs()));
     return Math.min(steadyMs, this.nowMs());
+  }
+
+  /** Returns whether this process has seen a jump of the clock that has yet to be confirmed. */
+  hasJumped(): boolean {
+    return this.#clock.hasJumped(this.#leapLimitMs());
   }
 
   #withOffset(ms: number): number {

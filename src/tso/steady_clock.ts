@@ -1,12 +1,10 @@
 /**
  * Detects jumps of the wall clock by comparison with the monotonic clock. The new time may be
- * correct, as on a machine that has just synchronized its clock, so it is accepted after `STEADY_MS`.
+ * correct, as on a machine that has just synchronized its clock, so `clock_rule.ts` accepts it.
  */
 import type { Clock } from '../io/index.ts';
+import { JUMP_MS_MIN, STEADY_MS, isConfirmed, withoutLeap } from './clock_rule.ts';
 
-export const STEADY_MS = 600_000;
-/** A smaller step counts as drift. */
-export const JUMP_MS_MIN = 5000;
 /** The monotonic clock is read only this often, to keep it off the commit path. */
 const SAMPLE_EVERY_MS = 1000;
 
@@ -39,8 +37,7 @@ export class SteadyClock {
     this.#sample(wallMs, limitMs);
     const atMs = this.#clock.monotonicMs();
     const expectedMs = this.#passed.wallMs + Math.floor(atMs - this.#passed.atMs);
-    const aheadMs = wallMs - expectedMs;
-    if (limitMs === 0 || aheadMs <= limitMs || this.#jumpedAtMs === null) {
+    if (this.#jumpedAtMs === null || withoutLeap(wallMs, expectedMs, limitMs) === wallMs) {
       this.#passed = { wallMs, atMs };
       this.#hasWarned = false;
       return wallMs;
@@ -48,18 +45,22 @@ export class SteadyClock {
     if (!this.#hasWarned) {
       this.#hasWarned = true;
       this.#warn(
-        `the clock leapt ahead by ${aheadMs} ms, more than tso_clock_forward_threshold_second; ` +
-          `TSOs follow it only if it stays there for ${STEADY_MS / 60_000} minutes: correct it before then`,
+        `the clock leapt ahead by ${wallMs - expectedMs} ms, more than tso_clock_forward_threshold_second; ` +
+          `TSOs follow it only if it stays there for up to ${STEADY_MS / 60_000} minutes: correct it before then`,
       );
     }
     return expectedMs;
   }
 
-  /** Returns the wall clock without any jump of the last `waitMs`. */
-  steadyMs(limitMs: number, waitMs: number): number {
-    const wallMs = this.#clock.nowMs();
-    const steadyMs = this.#sample(wallMs, limitMs);
-    return this.#clock.monotonicMs() - (this.#jumpedAtMs ?? 0) >= waitMs ? wallMs : steadyMs;
+  /** Returns the wall clock without a jump that has yet to be confirmed. */
+  steadyMs(limitMs: number): number {
+    return this.#sample(this.#clock.nowMs(), limitMs);
+  }
+
+  /** Returns whether the clock has made a jump that has yet to be confirmed. */
+  hasJumped(limitMs: number): boolean {
+    this.steadyMs(limitMs);
+    return this.#jumpedAtMs !== null;
   }
 
   #sample(wallMs: number, limitMs: number): number {
@@ -68,8 +69,9 @@ export class SteadyClock {
     const driftMs = Math.min(JUMP_MS_MIN, limitMs || Infinity);
     if (offsetMs > this.#lastOffsetMs + driftMs) this.#jumpedAtMs = monotonicMs;
     this.#lastOffsetMs = offsetMs;
-    const isOver = monotonicMs - (this.#jumpedAtMs ?? -Infinity) >= STEADY_MS;
-    if (isOver || offsetMs <= this.#offsetMs + driftMs) {
+    const stepMs = offsetMs - this.#offsetMs;
+    const keptMs = monotonicMs - (this.#jumpedAtMs ?? -Infinity);
+    if (stepMs <= driftMs || isConfirmed(stepMs, keptMs, STEADY_MS)) {
       this.#offsetMs = offsetMs;
       this.#jumpedAtMs = null;
     }

@@ -1,6 +1,6 @@
 /** Decides which chains a prune deletes and what replaces each. It does no I/O. */
 import { invariant } from '../../io/index.ts';
-import { TSO_KNOB_DEFAULTS } from '../../tso/index.ts';
+import { withoutLeap } from '../../tso/index.ts';
 import { dependentsOf, hasTables, isBackupOf } from '../chain/chains.ts';
 import type { BackupSet, BrokenBackup } from '../chain/chains.ts';
 import { timelineOf } from '../chain/timelines.ts';
@@ -63,7 +63,9 @@ type Verdict = 'kept' | SpareReason | Pick<PrunedChain, 'replacedBy'>;
 /** Returns the plan. It may be carried out once every chain in `replacedBy` has been verified. */
 export function planPrune(facts: PruneFacts, rule: PruneRule): PrunePlan {
   const { set, owner } = facts;
-  const oldestMs = 'ageMs' in rule ? trustedNowMs(facts) - rule.ageMs : Infinity;
+  // No store is open, so the newest backup has the last known time.
+  const knownMs = set.backups.reduce((ms, { createdMs }) => Math.max(ms, createdMs), 0);
+  const oldestMs = 'ageMs' in rule ? withoutLeap(facts.nowMs, knownMs) - rule.ageMs : Infinity;
   const count = 'chains' in rule ? Math.max(1, rule.chains) : 1;
   const kept: Chain[] = [];
   const spared: SparedChain[] = [];
@@ -108,16 +110,6 @@ export function listPruned(
 /** Returns the ids of the backups that a plan deletes, in the order of their deletion. */
 export const prunedIds = ({ pruned }: PrunePlan): string[] =>
   pruned.flatMap(({ backups }) => backups.map(({ id }) => id));
-
-/**
- * Returns the time from which ages count: the clock's, or the newest backup's if the clock has leapt
- * since. No store is open to tell a leap from a long pause, and a deletion cannot be taken back.
- */
-function trustedNowMs({ nowMs, set }: PruneFacts): number {
-  const newestMs = set.backups.reduce((ms, { createdMs }) => Math.max(ms, createdMs), 0);
-  const leapMs = TSO_KNOB_DEFAULTS.tso_clock_forward_threshold_second * 1000;
-  return nowMs - newestMs > leapMs ? newestMs : nowMs;
-}
 
 /** Returns the chains in the reverse order of their last backups in the set. */
 export function chainsNewestFirst(set: BackupSet): Chain[] {

@@ -39,8 +39,6 @@ const CHECK_EVERY_MS: number = 24 * HOUR_MS;
 const REPEAT_MS: number = HOUR_MS;
 /** A backup is taken early at this share of the WAL's limit, so a working target never meets it. */
 const EARLY_SHARE = 0.25;
-/** A time counts as confirmed after this share of `keep` at the latest. */
-const CONFIRM_SHARE = 0.125;
 const OPEN_WAIT_MS = 2000;
 const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
@@ -221,7 +219,7 @@ export class BackupSchedule {
       if (!context.isStopped()) this.#checkIfDue();
       this.#logFindings();
     }
-    if (context.isStopped()) return;
+    if (context.isStopped() || this.#engine.confirmedClock.isInDoubt) return;
     this.#start(this.#jobs.merge, async (next) => {
       // A prune would have to verify the merged backups again, and then under the folder's lock.
       await this.#jobs.prune.settled();
@@ -233,15 +231,14 @@ export class BackupSchedule {
   /** The backups tell which times earlier processes saw, also those whose data folder is gone. */
   #confirmedMs(): number {
     const seenMs = this.#lineage.line.map(({ createdMs }) => createdMs);
-    const waitMs = CONFIRM_SHARE * this.settings.keepMs;
-    return this.#engine.confirmedClock.confirmedMs(waitMs, seenMs);
+    return this.#engine.confirmedClock.confirmedMs(seenMs);
   }
 
   async #pruneIfDue(): Promise<void> {
     const { confirmedClock, manifest } = this.#engine;
     const { prune } = this.#jobs;
     const { set, marks, timeline, storeDir } = this.#lineage;
-    if (timeline === null) return;
+    if (timeline === null || confirmedClock.isInDoubt) return;
     await confirmedClock.save();
     const rule = {
       nowMs: this.#confirmedMs(),

@@ -230,7 +230,7 @@ export class Background {
   }
 
   #considerAll(isForReads: boolean): void {
-    if (this.#isClosing) return;
+    if (this.#isClosing || (isForReads && this.#deps.confirmedClock.isInDoubt)) return;
     for (const table of this.#deps.catalog.userTables()) {
       if (isForReads) this.compactor.unwritten.add(table);
       for (const region of table.regions) this.consider(table, region);

@@ -234,6 +234,7 @@ export class Maintenance {
       confirmedMs,
       storeMs: Math.max(confirmedMs, physicalMsOf(readPoint.appliedTso)),
       mayCommit: oracle.refusal() === null && oracle.steadyMs() >= wallMs,
+      isInDoubt: trigger !== 'request' && confirmedClock.isInDoubt,
       hasCommitted: confirmedClock.hasWritten,
       isPeak: hasHours && !isOffPeak(hours, new Date(wallMs).getHours()),
       workMsMax: isUnbounded ? Infinity : shortMs,

@@ -84,8 +84,10 @@ export interface PassContext {
   readonly confirmedMs: number;
   /** The confirmed time or, if later, the last commit's: the read clock is never before that. */
   readonly storeMs: number;
-  /** False while the oracle refuses TSOs, and for ten minutes after a jump of the clock. */
+  /** False while the oracle refuses TSOs, and until a jump of the clock is confirmed. */
   readonly mayCommit: boolean;
+  /** Every chore waits: see `ConfirmedClock#isInDoubt`. */
+  readonly isInDoubt: boolean;
   /** This process has written to the store. */
   readonly hasCommitted: boolean;
   /** Off-peak hours are set, and this hour is not one of them. */
@@ -228,6 +230,7 @@ function findObstacle(
   const { kind, dueMs } = chore;
   const writes = isCompaction(chore) || kind === 'flush' || kind === 'labels';
   const isByStoreTime = kind === 'history' || kind === 'expire';
+  if (now.isInDoubt) return FOR_CLOCK;
   if (dueMs > (isByStoreTime ? now.storeMs : now.confirmedMs)) return FOR_CLOCK;
   if ((writes || kind === 'expire') && !now.mayCommit) return FOR_CLOCK;
   // The sweep of labels writes rows, which only an open can do at another time than the clock's.

@@ -1,7 +1,6 @@
 /**
- * The time of automatic work. Neither a deletion nor a TSO can be taken back, so this time lags
- * behind a wall clock that may be briefly ahead. A time is confirmed once the clock has kept to it:
- * for ten minutes in an open store, or for an hour since an earlier process saw it.
+ * The time of automatic work, which lags behind the wall clock until `tso/clock_rule.ts` confirms
+ * it. The pause between two processes counts as a step of the clock, because it looks like one.
  *
  *     setting       value
  *     clock.seen    "SEEN CONFIRMED" in milliseconds: the wall time and the confirmed time at the
@@ -9,13 +8,13 @@
  */
 import type { Clock, Env } from '../../io/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
-import { JUMP_MS_MIN, STEADY_MS, physicalMsOf } from '../../tso/index.ts';
+import { JUMP_MS_MIN, SEEN_WAIT_MS, STEADY_MS } from '../../tso/index.ts';
+import { confirmSeen, isConfirmed, physicalMsOf } from '../../tso/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import type { Logger } from '../logger.ts';
 import type { ReadPoint } from './read_point.ts';
 
 const SETTING = 'clock.seen';
-const HOUR_MS = 3_600_000;
 
 interface ClockDependencies {
   readonly env: Env;
@@ -45,27 +44,35 @@ export class ConfirmedClock {
     const wallMs = deps.oracle.nowMs();
     const saved = deps.manifest.get('setting', SETTING)?.value.split(' ').map(Number) ?? [];
     const [seenMs = 0, savedMs = 0] = saved.every(Number.isFinite) ? saved : [];
-    const earlierMs = latestUpTo([seenMs, physicalMsOf(this.#quietTso)], wallMs - HOUR_MS);
+    const earlierMs = [seenMs, physicalMsOf(this.#quietTso)];
     // A new store has nothing to lose by a wrong clock.
     const isNew = deps.isInMemory || this.#quietTso === 0n;
-    const confirmedMs = isNew ? wallMs : latestUpTo([savedMs, earlierMs], wallMs);
+    const confirmedMs = isNew
+      ? wallMs
+      : confirmSeen(latestUpTo([savedMs], wallMs), earlierMs, wallMs);
     this.#opened = { wallMs, monotonicMs: this.#clock.monotonicMs(), confirmedMs };
     this.#seenMs = seenMs;
   }
 
   /**
    * Returns the latest confirmed time, by which automatic work deletes. It is never after the wall
-   * clock. `waitMs` shortens both waits for a short retention, and `seenMs` are further times that
-   * earlier processes saw.
+   * clock. `seenMs` are the times of the store's backups, which outlast its data folder.
    */
-  confirmedMs(waitMs: number = HOUR_MS, seenMs: readonly number[] = []): number {
+  confirmedMs(seenMs: readonly number[] = []): number {
     const { wallMs, monotonicMs, confirmedMs } = this.#opened;
-    const steadyMs = this.#deps.oracle.steadyMs(waitMs);
+    const steadyMs = this.#deps.oracle.steadyMs();
     const uptimeMs = Math.floor(this.#clock.monotonicMs() - monotonicMs);
-    const isSteady = uptimeMs >= Math.min(waitMs, STEADY_MS);
-    if (isSteady || steadyMs <= confirmedMs + uptimeMs + JUMP_MS_MIN) return steadyMs;
-    const latestMs = Math.min(wallMs, steadyMs) - Math.min(waitMs, HOUR_MS);
-    return Math.max(confirmedMs + uptimeMs, latestUpTo(seenMs, latestMs));
+    // No backup can be lost by the time of the first.
+    const firstMs = seenMs.length === 0 ? 0 : seenMs.reduce((a, b) => Math.min(a, b));
+    const knownMs = confirmSeen(latestUpTo([confirmedMs, firstMs], wallMs), seenMs, wallMs);
+    const isDrift = steadyMs <= knownMs + uptimeMs + JUMP_MS_MIN;
+    const isSteady = isDrift || isConfirmed(wallMs - knownMs, uptimeMs, STEADY_MS);
+    return isSteady ? steadyMs : knownMs + uptimeMs;
+  }
+
+  /** Whether automatic work must delete nothing: the clock has jumped, and the process only reads. */
+  get isInDoubt(): boolean {
+    return !this.hasWritten && this.#deps.oracle.hasJumped();
   }
 
   /**
@@ -76,10 +83,10 @@ export class ConfirmedClock {
     const { oracle, readPoint } = this.#deps;
     // A process that has written has already committed its clock, apart from a later jump.
     const confirmedMs = this.hasWritten ? oracle.steadyMs() : this.confirmedMs();
-    const isConfirmed = confirmedMs + JUMP_MS_MIN >= oracle.nowMs();
+    const isCurrent = confirmedMs + JUMP_MS_MIN >= oracle.nowMs();
     const knownMs = Math.max(this.#workMs, confirmedMs, physicalMsOf(readPoint.appliedTso));
     oracle.follow();
-    return (this.#workMs = Math.min(oracle.physicalMs, isConfirmed ? Infinity : knownMs));
+    return (this.#workMs = Math.min(oracle.physicalMs, isCurrent ? Infinity : knownMs));
   }
 
   /** Advances `workMs` to `ms`, by default to the clock, for work that a user has requested. */
@@ -127,7 +134,7 @@ export class ConfirmedClock {
   async save(): Promise<void> {
     const { oracle, manifest, logger } = this.#deps;
     const steadyMs = oracle.steadyMs();
-    const isNeeded = steadyMs >= this.#seenMs + HOUR_MS && this.confirmedMs() < steadyMs;
+    const isNeeded = steadyMs >= this.#seenMs + SEEN_WAIT_MS && this.confirmedMs() < steadyMs;
     if (!isNeeded && !this.isSavedAhead) return;
     // The last saved time may have become an hour old since the open.
     const confirmedMs = Math.max(this.confirmedMs(), isNeeded ? this.#seenMs : 0);

@@ -315,6 +315,46 @@ describe('a clock that is briefly 30 days ahead', () => {
     },
   );
 
+  test.each([30, 365])('makes a reader delete nothing, even with %i days', async (days) => {
+    const { machine, db, table, reopen, error } = await setUp();
+    await table.put('row', VALUE);
+    await db.admin.flush();
+    await table.delete('row');
+    await db.admin.flush();
+    await db.admin.compact('t', { major: true });
+    await db.close();
+    const reader = await reopen();
+    const history = async () => (await reader.files('t')).filter(({ kind }) => kind === 'history');
+    await machine.elapse(reader.server.settings.historyRetentionMs - 120_000);
+    error.aheadMs = days * DAY;
+    for (let i = 0; i < 3; i++) await machine.elapse(120_000);
+    expect(await history()).not.toEqual([]);
+    error.aheadMs = 0;
+    await machine.elapse(120_000);
+    expect(await history()).toEqual([]);
+  });
+
+  test('prunes no backups of a short keep in short runs', async () => {
+    const backup = { to: '/backups', keep: '8m' };
+    const { machine, db, table, reopen, error } = await setUp({ backup });
+    for (let i = 0; i < 6; i++) {
+      await table.put('minute', VALUE);
+      await machine.elapse(60_000);
+    }
+    await db.close();
+    const [first] = (await machine.env.fs.list('/backups'))
+      .filter((name) => /^[^.].*\d/.test(name))
+      .sort();
+    error.aheadMs = 30 * DAY;
+    for (let run = 0; run < 2; run++) {
+      const wrong = await reopen();
+      await wrong.table('t').put('wrong', VALUE);
+      for (let i = 0; i < 2; i++) await machine.elapse(40_000);
+      await wrong.close();
+    }
+    expect(await machine.env.fs.list('/backups')).toContain(first);
+  });
+
   test('prunes no backups until it has lasted', async () => {
     const { machine, table, error } = await setUp({
       backup: { to: '/backups', keep: '7d' },
