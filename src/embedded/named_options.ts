@@ -41,7 +41,7 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   compactionBytesPerSecond: ['int', 'bytes', 'write rate of compactions; 0: no limit'],
   offPeakHours: ['text', '', 'START-END: local hours in which larger files are compacted'],
   autoCompact: ['bool', '', 'run compactions automatically'],
-  closeCompactionMs: ['int', 'ms', 'how long a close waits for automatic compactions'],
+  closeCompactionMs: ['int', 'ms', 'how long a close waits for compactions'],
   tableDefaults: ['text', '', 'NAME=VALUE,…: settings of hbase-site.xml for all tables'],
   acceptCoprocessors: ['bool', '', 'let a table name a coprocessor, which does not run'],
   historyRetentionMs: ['int', 'ms', 'how long overwritten and deleted cells stay readable'],

@@ -49,7 +49,7 @@ export interface OpenOptions {
   /** Whether compactions start automatically. Default true. */
   readonly autoCompact?: boolean;
   /**
-   * How long a close waits for automatic compactions. It also bounds those that a program begins in
+   * How long a close waits for compactions. It also bounds those that a program begins in
    * its first ten minutes for maintenance. Default 5000.
    */
   readonly closeCompactionMs?: number;

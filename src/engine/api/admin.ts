@@ -154,9 +154,9 @@ export class EmbeddedAdmin implements Admin {
   }
 
   compact(name: string, options: { major?: boolean } = {}): Promise<void> {
-    const { catalog, background } = this.#engine;
+    const { catalog, maintenance } = this.#engine;
     checkOptionNames(options, COMPACT_OPTIONS, 'compact');
-    return this.#run(() => background.compactTable(catalog.get(name), options.major === true));
+    return this.#run(() => maintenance.compact(catalog.get(name), options.major === true));
   }
 
   async maintain(options: MaintainOptions = {}): Promise<MaintainResult> {

@@ -25,12 +25,15 @@ const RECORDED_WORK_MS_MIN = 250;
 /** From this share of the cells on, the pace so far predicts the rest better than the estimate. */
 const PACE_SHARE_MIN = 0.05;
 
+export type RequestCause = 'client' | 'request' | 'user';
+
 export interface CompactionOrder {
   /**
    * `writes` and `chore` are automatic. A `client` has asked as in HBase, where a server that stops
-   * cancels the request. A `user` awaits the result, so nothing cancels it.
+   * cancels the request. A program's `request` ends only at the deadline of a close. A vacuum or a
+   * merge of regions is a `user` that needs the result, so nothing cancels it.
    */
-  readonly cause: 'writes' | 'chore' | 'client' | 'user';
+  readonly cause: 'writes' | 'chore' | RequestCause;
   readonly isMajor: boolean;
   /** The delete markers that survive a compaction of all files. `none` is HBase's rule. */
   readonly keptMarkers: 'none' | 'recent' | 'all';

@@ -14,7 +14,7 @@ import type { Logger } from '../logger.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 import { Compaction } from './compaction.ts';
-import type { CompactionDependencies, CompactionOrder } from './compaction.ts';
+import type { CompactionDependencies, CompactionOrder, RequestCause } from './compaction.ts';
 import { CompactionRests, isResting, storeKeyOf as keyOf } from './compaction_rests.ts';
 import { compactionRulesOf } from './compaction_rules.ts';
 import { estimateWorkMs, sumBytes } from './compaction_work.ts';
@@ -49,6 +49,9 @@ const storeAt = ({ table, region, family }: FilePlace): Store | null =>
 
 const fileCountAt = (place: FilePlace): number => storeAt(place)?.files.length ?? 0;
 
+const isAwaited = ({ order }: Compaction): boolean =>
+  order.cause === 'user' || order.cause === 'request';
+
 const placesOf = (table: TableState, region: Region): FilePlace[] =>
   table.families.map((family) => ({ table, region, family }));
 
@@ -75,6 +78,8 @@ export class Compactor {
   readonly unwritten: WeakSet<TableState> = new WeakSet();
   #isOn = true;
   #isClosing = false;
+  /** A close has no more time for compactions. */
+  hasEnded = false;
   compactions = 0;
   failures = 0;
 
@@ -92,7 +97,8 @@ export class Compactor {
   /** Sets `compaction_switch` until the store closes. As in HBase, off cancels the running ones. */
   turn(isOn: boolean): void {
     this.#isOn = isOn;
-    if (!isOn) for (const compaction of this.#compactions) compaction.cancel({ rests: false });
+    if (isOn) return;
+    for (const one of this.#compactions) if (!isAwaited(one)) one.cancel({ rests: false });
   }
 
   get runningCount(): number {
@@ -136,13 +142,14 @@ export class Compactor {
   }
 
   /**
-   * Returns the files that maintenance would merge, or null. It prefers a choice within `workMsMax`.
+   * Returns the files that maintenance would merge, or null. It prefers a choice within half of
+   * `workMsMax`, because one that just fits is cancelled on a busy machine, and all its work lost.
    * Only files of like size are merged, or each short program would rewrite the whole store.
    */
   chooseMerge(place: FilePlace, workMsMax: number): readonly StoreFile[] | null {
     if (fileCountAt(place) < 2) return null;
     const rules = { ...this.#rules, sizeMin: 0 };
-    const limitMs = Math.min(workMsMax, this.rests.of(place)?.workMsMax ?? Infinity);
+    const limitMs = Math.min(workMsMax / 2, this.rests.of(place)?.workMsMax ?? Infinity);
     return (
       this.#choose(place, rules, workMsMax === Infinity ? Infinity : limitMs) ??
       this.#choose(place, rules, workMsMax) ??
@@ -253,7 +260,7 @@ export class Compactor {
     table: TableState,
     region: Region,
     isMajor: boolean,
-    cause: 'client' | 'user' = 'user',
+    cause: RequestCause = 'user',
   ): Promise<void> {
     if (!table.settings.compactionEnabled) return Promise.resolve();
     return this.#compactEach(placesOf(table, region), cause, isMajor, (place) =>
@@ -312,7 +319,7 @@ export class Compactor {
 
   async #compactEach(
     places: readonly FilePlace[],
-    cause: 'client' | 'user',
+    cause: RequestCause,
     isMajor: boolean,
     choose: (place: FilePlace) => readonly StoreFile[] | null | undefined,
   ): Promise<void> {
@@ -323,6 +330,7 @@ export class Compactor {
       while (this.#running.has(key)) await this.#running.get(key)?.catch(() => undefined);
       this.unwritten.delete(place.table);
       if (cause === 'client' && (this.#isClosing || !this.#isOn)) return;
+      if (cause === 'request' && this.hasEnded) return;
       const files = choose(place) ?? [];
       if (files.length === 0) continue;
       this.#deps.confirmedClock.trust();
@@ -377,17 +385,19 @@ export class Compactor {
   /** Starts no more compactions after writes, and cancels those that need longer than `ms`. */
   endWithin(ms: number): void {
     this.#isClosing = true;
+    this.hasEnded ||= ms <= 0;
     this.#loadTimer?.cancel();
     this.#waiting.clear();
     for (const compaction of this.#compactions) {
-      if (ms <= 0 || compaction.remainingMs > ms) compaction.cancel({ rests: true });
+      const isTooLong = !isAwaited(compaction) && compaction.remainingMs > ms;
+      if (ms <= 0 || isTooLong) compaction.cancel({ rests: true });
     }
   }
 
   /** Cancels the compactions of a table that is gone, and waits until they have released its files. */
   async endTable(table: TableState): Promise<void> {
     const own = [...this.#compactions].filter(
-      ({ place, order }) => place.table === table && order.cause !== 'user',
+      (one) => one.place.table === table && !isAwaited(one),
     );
     for (const compaction of own) compaction.cancel({ rests: false });
     await Promise.allSettled(own.flatMap(({ place }) => this.#running.get(keyOf(place)) ?? []));

@@ -13,6 +13,7 @@ import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
 import { flushSizeOf } from '../commit/memstore_budget.ts';
 import { planCloseFlush } from './close_policy.ts';
+import type { RequestCause } from './compaction.ts';
 import { Compactor } from './compactor.ts';
 import { asAutomatic } from '../install/installer.ts';
 import type { Installer } from '../install/installer.ts';
@@ -391,7 +392,7 @@ export class Background {
     });
   }
 
-  compactTable(table: TableState, isMajor: boolean, cause?: 'client' | 'user'): Promise<void> {
+  compactTable(table: TableState, isMajor: boolean, cause?: RequestCause): Promise<void> {
     const { compactor } = this;
     return this.#eachRegion(table, (region) => compactor.compact(table, region, isMajor, cause));
   }

@@ -16,6 +16,7 @@ import { asAutomatic } from '../install/installer.ts';
 import { warnOwner } from '../logger.ts';
 import { hiddenName } from '../state/catalog.ts';
 import type { FilePlace } from '../state/store_files.ts';
+import type { TableState } from '../state/table_state.ts';
 import { ChoreLog } from './chore_log.ts';
 import { describeDisk } from './disk_use.ts';
 import { DAY_MS, FOR_LONG_RUN, OVERDUE_MS } from './plan.ts';
@@ -28,7 +29,7 @@ const PASS_EVERY_MS = 60_000;
 /** A process that has run this long is expected to stay for a large compaction. */
 const LONG_RUN_MS = 600_000;
 /** How long an open waits for its compactions, and how much history it merges: under 0.5 s in all. */
-const OPEN_WAIT_MS = 350;
+const OPEN_WAIT_MS = 250;
 const OPEN_HISTORY_MS = 100;
 /** A close cancels compactions after this share of its time. They need the rest to end. */
 const CLOSE_SHARE = 0.95;
@@ -66,6 +67,10 @@ export class Maintenance {
   readonly #openedMs: number;
   /** The monotonic time by which a close ends the compactions. */
   #deadlineMs = Infinity;
+  /** The monotonic time at which the close began, and how long `compact` has delayed it since. */
+  #closingMs = Infinity;
+  #delayMs = 0;
+  #requestCount = 0;
   #timer: Timer | null = null;
   #isCompacting = false;
   #isStarted = false;
@@ -140,6 +145,24 @@ export class Maintenance {
     return { done, waiting: planned.waiting, disk };
   }
 
+  /**
+   * Compacts a table at a program's request. Throws what failed. If a close has no time for it, it
+   * warns and returns, as HBase drops the request when it stops.
+   */
+  async compact(table: TableState, isMajor: boolean): Promise<void> {
+    const { env, background, logger, isInMemory } = this.#deps;
+    this.#requestCount++;
+    try {
+      await background.compactTable(table, isMajor, 'request');
+    } finally {
+      this.#requestCount--;
+      this.#delayMs = Math.max(0, env.clock.monotonicMs() - this.#closingMs);
+    }
+    if (!background.compactor.hasEnded || isInMemory) return;
+    const text = `the close cancelled the compaction of table ${table.name}: await it before the close, or raise closeCompactionMs`;
+    warnOwner(logger, 'CellarMaintenanceWarning', text);
+  }
+
   /** Returns the use of the disk and the chores that are due, without any I/O. */
   status(): { disk: DiskUse[]; chores: Chore[] } {
     const planned = withShortages(this.#plan('timer'));
@@ -156,17 +179,28 @@ export class Maintenance {
 
   /** Stops the timer and the passes, and cancels the compactions that a close has no time for. */
   beginClose(): void {
-    const { background, settings, isInMemory } = this.#deps;
+    const { env, background, settings, isInMemory } = this.#deps;
     this.#isClosing = true;
+    this.#closingMs = env.clock.monotonicMs();
     this.#timer?.cancel();
+    // A close waits for running operations before it calls `close`.
+    this.#timer = env.timers.after(this.#closeWaitMs(), () => {
+      if (this.#requestCount > 0) background.compactor.endWithin(0);
+    });
     // A store in memory ends here.
     background.compactor.endWithin(isInMemory ? 0 : settings.closeCompactionMs);
   }
 
+  #closeWaitMs(): number {
+    const waitMs = CLOSE_SHARE * this.#deps.settings.closeCompactionMs - this.#delayMs;
+    return Math.min(Math.max(0, waitMs), TIMER_MS_MAX);
+  }
+
   /** Waits for the work under way, and runs the last pass. Failures are logged, not thrown. */
   async close(): Promise<void> {
-    const { env, background, settings, isInMemory } = this.#deps;
-    const waitMs = Math.min(CLOSE_SHARE * settings.closeCompactionMs, TIMER_MS_MAX);
+    const { env, background, isInMemory } = this.#deps;
+    this.#timer?.cancel();
+    const waitMs = this.#closeWaitMs();
     this.#deadlineMs = env.clock.monotonicMs() + waitMs;
     const timer = env.timers.after(waitMs, () => {
       this.#deadlineMs = -Infinity;

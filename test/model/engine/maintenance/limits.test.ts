@@ -94,6 +94,25 @@ describe('time', () => {
     expect(await (await reopen()).table('t').count()).toBe(12);
   });
 
+  test.each([
+    ['compact', 50_000, 1],
+    ['compact', 5000, 0],
+    ['vacuum', 5000, 1],
+  ])('a close beside %s at %i bytes a second leaves %i done', async (call, speed, done) => {
+    const { machine, db: first, reopen, warnings } = await setUp();
+    await addFile(first, 10);
+    await first.close();
+    const core = new SlowCore(machine.env, speed);
+    const db = await reopen({ env: core.env });
+    const request =
+      call === 'vacuum' ? db.admin.vacuum('t') : db.admin.compact('t', { major: true });
+    await Promise.all([request, db.close()]);
+    expect(db.server.background.compactor.compactions).toBe(done);
+    expect(core.busyMs <= 5000).toBe(call === 'compact');
+    expect(warnings.join().includes('cancelled the compaction')).toBe(done === 0);
+    expect(await (await reopen()).table('t').count()).toBe(10);
+  });
+
   test('a killed compaction rests for an hour, and leaves no file', async () => {
     const { machine, reopen } = await setUpOverdue();
     let killed: Promise<void> | undefined;
