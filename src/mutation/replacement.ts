@@ -90,6 +90,8 @@ export function markerScan(row: Uint8Array, sinceMs: number): ScanSpec {
 export interface RowSurvey {
   /** The visible cells of the scope. */
   readonly stored: readonly Cell[];
+  /** Set if `stored` lacks the cells up to this timestamp. They are then deleted unread. */
+  readonly unreadTs?: bigint;
   /** The cells of `markerScan`. */
   readonly raw: readonly Cell[];
   readonly nowMs: number;
@@ -108,7 +110,7 @@ export interface ReplacePlan {
 
 /** Returns what to commit, and when. Throws DoNotRetryIOException if that is too far ahead. */
 export function planReplace(replacement: Replacement, survey: RowSurvey): ReplacePlan {
-  const { stored, raw, nowMs, keepsOneVersion } = survey;
+  const { stored, unreadTs, raw, nowMs, keepsOneVersion } = survey;
   const horizon = BigInt(Math.floor(nowMs) + WAIT_MS_MAX);
   const refuse = (what: string, ts: bigint, remedy: string): never => {
     throw new DoNotRetryIOException(
@@ -116,13 +118,12 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
     );
   };
   const written = new Set<string>();
-  let expires = replacement.ttlMs > 0;
-  for (const { family, qualifier, from, to } of cellKeysOf(replacement)) {
+  const expires = hasTtl(replacement);
+  for (const { family, qualifier } of cellKeysOf(replacement)) {
     written.add(family).add(columnKey(family, qualifier));
-    expires ||= to - from - 4 > limitedSizeAt(replacement.cells, from + 4);
   }
-  let needsDeletion = written.size === 0;
-  let newestTs = 0n;
+  let needsDeletion = written.size === 0 || unreadTs !== undefined;
+  let newestTs = unreadTs ?? 0n;
   for (const cell of stored) {
     const { family, qualifier, ts } = cell;
     if (ts > horizon) refuse(`the cell ${nameOf(cell)}`, ts, 'Delete that version first');
@@ -143,6 +144,25 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
   }
   const deletion = needsDeletion ? deletionOf(replacement, newestTs) : null;
   return { deletion, newestTs, leastTs: later(leastTs, newestTs + (needsDeletion ? 1n : 0n)) };
+}
+
+/** Returns whether the put, or one of its cells, has a TTL. */
+export function hasTtl(replacement: Replacement): boolean {
+  const hasTags = ({ from, to }: CellKey): boolean =>
+    to - from - 4 > limitedSizeAt(replacement.cells, from + 4);
+  return replacement.ttlMs > 0 || cellKeysOf(replacement).some(hasTags);
+}
+
+/** Returns the plan of a replace, given those for two parts of its scope that name their families. */
+export function joinPlans(a: ReplacePlan, b: ReplacePlan): ReplacePlan {
+  const deletions = [a, b].flatMap(({ deletion }) => deletion ?? []);
+  const cells = Buffer.concat(deletions.map((one) => one.cells.subarray(one.from, one.to)));
+  const deletion = deletions[0] ? { ...deletions[0], cells, from: 0, to: cells.length } : null;
+  return {
+    deletion,
+    newestTs: later(a.newestTs, b.newestTs),
+    leastTs: later(a.leastTs, b.leastTs),
+  };
 }
 
 const later = (a: bigint, b: bigint): bigint => (a > b ? a : b);

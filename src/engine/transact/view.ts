@@ -20,7 +20,7 @@ import type { ReadableRegion } from '../state/past_tables.ts';
 import { RowSet } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { columnAt } from '../write/encode_cells.ts';
-import { prepareReplace } from '../write/replace.ts';
+import { prepareReplace, scopeToRead } from '../write/replace.ts';
 import { READ_OVERHEAD_BYTES } from './memory.ts';
 import { OwnWrites } from './own_writes.ts';
 import type { Snapshot } from './own_writes.ts';
@@ -186,7 +186,7 @@ export class TransactView implements TransactionBackend {
     const { table, writes } = this;
     const { engine, moment } = this.#snapshot;
     const replacement = afterOwnWrites(given, writes.mutationsOf(given.row));
-    const stored = await this.#read(given.row, replacement.scope, false);
+    const stored = await this.#read(given.row, scopeToRead(table, replacement), false);
     const plan = await drive(prepareReplace(engine, table, replacement, stored, moment));
     writes.addReplacement(replacement, plan);
   }

@@ -25,7 +25,7 @@ import type { WriteDependencies } from './dependencies.ts';
 import { NO_FLOOR, addCell, columnAt, encodeCells, namedColumn } from './encode_cells.ts';
 import { newCellsOf } from './new_cells.ts';
 import type { NewCell } from './new_cells.ts';
-import { prepareReplace } from './replace.ts';
+import { prepareReplace, scopeToRead } from './replace.ts';
 
 /** The region that is read and the buffer that is filled. */
 export interface WriteContext {
@@ -130,7 +130,8 @@ function* addDeltas(context: WriteContext, mutation: ByteMutation): Steps<void> 
 function* addReplacement(context: WriteContext, replacement: Replacement): Steps<void> {
   const { table, region, buffer, engine } = context;
   checkCells(table, replacement);
-  const stored = yield* engine.reads.appliedRow(table, region, replacement.row, replacement.scope);
+  const scope = scopeToRead(table, replacement);
+  const stored = yield* engine.reads.appliedRow(table, region, replacement.row, scope);
   const { appliedHigh: high, appliedLow: low } = engine.readPoint;
   const moment = { high, low, nowMs: engine.reads.clock.followedMs() };
   const { deletion, leastTs } = yield* prepareReplace(engine, table, replacement, stored, moment);
