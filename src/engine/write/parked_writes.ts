@@ -6,11 +6,14 @@ export class ParkedWrites {
   count = 0;
   /** The size of their cells. */
   bytes = 0;
+  /** The number of writes that were ever parked. */
+  total = 0;
   readonly #listeners = new Set<() => void>();
 
   /** Counts a write until `remove`. */
   add(bytes: number): void {
     this.count++;
+    this.total++;
     this.bytes += bytes;
     for (const listener of this.#listeners) listener();
   }
@@ -29,9 +32,12 @@ export class ParkedWrites {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Returns true when `writes` has settled, or false as soon as it may be waiting for a parked write. */
-  async unlessParked(writes: Promise<unknown>): Promise<boolean> {
-    if (this.count > 0) return false;
+  /**
+   * Returns true when `writes` has settled, or false as soon as one of them may be parked.
+   * `totalBefore` is `total` from before they began: a write that was parked earlier is not theirs.
+   */
+  async unlessParked(writes: Promise<unknown>, totalBefore: number): Promise<boolean> {
+    if (this.count > 0 && this.total > totalBefore) return false;
     let stop!: () => void;
     const hasSettled = await new Promise<boolean>((resolve) => {
       const end = (): void => resolve(true);

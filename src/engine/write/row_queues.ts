@@ -24,7 +24,8 @@ interface Queue {
 
 /** A write's place in the queues of its rows. */
 export interface Place {
-  /** Empty once the write has left. */
+  readonly keys: readonly string[];
+  /** Empty once the write has left, or has stepped aside. */
   queues: readonly Queue[];
   readonly bytes: number;
   /** The number of its queues that it does not lead. */
@@ -63,7 +64,14 @@ export class RowQueues {
   run<T>(keys: readonly string[], bytes: number, start: (place: Place) => Promise<T>): Promise<T> {
     const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
     const queues = distinct.map((key) => this.#queueOf(key));
-    const place: Place = { queues, bytes, blockers: 0, isParked: false, start: null };
+    const place: Place = {
+      keys: distinct,
+      queues,
+      bytes,
+      blockers: 0,
+      isParked: false,
+      start: null,
+    };
     this.#places++;
     for (const queue of queues) if (queue.places.push(place) > queue.first + 1) place.blockers++;
     if (place.blockers === 0) return start(place);
@@ -82,7 +90,9 @@ export class RowQueues {
   /** Parks a write that waits for the clock, and every write that waits for it. */
   park(waiting: Place): void {
     const nowMs = Math.ceil(this.#env.clock.monotonicMs());
-    const places = waiting.queues.length === 0 ? [] : [waiting];
+    // A write that has stepped aside holds the row locks that the first of each queue waits for.
+    const places =
+      waiting.queues.length > 0 ? [waiting] : waiting.keys.flatMap((key) => this.#firstOf(key));
     for (const place of places) {
       if (!place.isParked) this.parked.add(place.bytes);
       place.isParked = true;
@@ -91,6 +101,11 @@ export class RowQueues {
         if (queue.parkedMs < 0 || place.blockers === 0) queue.parkedMs = nowMs;
       }
     }
+  }
+
+  #firstOf(key: string): Place[] {
+    const queue = this.#queues.get(key);
+    return queue === undefined ? [] : [queue.places[queue.first]!];
   }
 
   /** Returns `sinceMs`, or the later time at which one of the write's rows waited for the clock. */
@@ -110,10 +125,25 @@ export class RowQueues {
 
   /** Ends the place of a write that has started, and starts those that waited for it. Idempotent. */
   leave(place: Place): void {
+    if (place.isParked) this.parked.remove(place.bytes);
+    place.isParked = false;
+    this.#vacate(place);
+  }
+
+  /**
+   * Starts the writes that wait for one that has met a write intent, so that their timeouts run
+   * together. The row locks keep their order from here on. It counts as parked until `leave`.
+   */
+  stepAside(place: Place): void {
+    if (!place.isParked) this.parked.add(place.bytes);
+    place.isParked = true;
+    this.#vacate(place);
+  }
+
+  #vacate(place: Place): void {
     const { queues } = place;
     if (queues.length === 0) return;
     place.queues = [];
-    if (place.isParked) this.parked.remove(place.bytes);
     const free: Place[] = [];
     for (const queue of queues) {
       const next = shift(queue);

@@ -239,9 +239,12 @@ export class RowWriter {
     const queues = this.#queues;
     const recentMs = this.#queue.recentPuts.ms;
     return queues.run(keys, 0, (place) => {
-      const leave = (): void => queues.leave(place);
-      const waiter = { recentMs, onClockWait: () => queues.park(place), onIntentWait: leave };
-      return lockedCommit(this.#commitDeps, makePlan, waiter).finally(leave);
+      const waiter = {
+        recentMs,
+        onClockWait: () => queues.park(place),
+        onIntentWait: () => queues.stepAside(place),
+      };
+      return lockedCommit(this.#commitDeps, makePlan, waiter).finally(() => queues.leave(place));
     });
   }
 
@@ -300,8 +303,8 @@ export class RowWriter {
       if (isRunning) line.leave();
       isRunning = false;
     };
-    const leave = (): void => {
-      queues.leave(place);
+    const onIntentWait = (): void => {
+      queues.stepAside(place);
       leaveLine();
     };
     const onClockWait = (): void => {
@@ -332,12 +335,13 @@ export class RowWriter {
       };
     };
     try {
-      const waiter = { recentMs, onClockWait, onIntentWait: leave };
+      const waiter = { recentMs, onClockWait, onIntentWait };
       return (await lockedCommit(this.#commitDeps, makePlan, waiter)).answer;
     } catch (error) {
       return this.#rethrowWhenVisible(error);
     } finally {
-      leave();
+      queues.leave(place);
+      leaveLine();
       this.release(mutation);
     }
   }

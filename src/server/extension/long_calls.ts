@@ -71,14 +71,21 @@ async function runBatch(
   }
   const running: Promise<OperationOutcome[]>[] = [];
   const beginAll = async (): Promise<void> => {
+    let parkedBefore = 0;
     for (let at = 0; at < operations.length; at += ACTIONS_PER_TURN) {
       const part = operations.slice(at, at + ACTIONS_PER_TURN);
       if (running.length > 0) {
-        await within(timers, PART_WAIT_MS, parked.unlessParked(running.at(-1)!), false);
+        await within(
+          timers,
+          PART_WAIT_MS,
+          parked.unlessParked(running.at(-1)!, parkedBefore),
+          false,
+        );
         await nextTurn(timers);
       }
       const turn = batches.admit(part.length);
       if (turn !== null) await turn;
+      parkedBefore = parked.total;
       running.push(runAdmitted(part));
     }
   };

@@ -5,6 +5,7 @@ import type { Env } from '../../io/index.ts';
 import type { PortableConnection } from '../../model/index.ts';
 import type { ApiAuth } from '../http/api/index.ts';
 import type { ServerPlace } from '../net/place.ts';
+import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
 
 /** The dependencies of a gateway's listener, in a server and in `cellar gateway` alike. */
@@ -18,6 +19,8 @@ export interface GatewayContext {
   readonly logger: FastifyBaseLogger | undefined;
   /** The users and tokens of the HTTP API, which also guard REST. */
   readonly auth: ApiAuth | undefined;
+  /** The parked writes of a store of this process. */
+  readonly parked?: ParkedWrites | undefined;
   /** The server of this process; null if the connection is a remote one. */
   readonly place: ServerPlace | null;
 }

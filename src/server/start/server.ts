@@ -256,6 +256,10 @@ class Server implements KillableServer {
         requests: this.#requests,
         logger: this.#options.logger,
         auth: this.#auth,
+        parked:
+          this.connection instanceof StoreConnection
+            ? this.connection.service.mutations.parked
+            : undefined,
         place: this.#place,
       });
       this.#protocols.push(protocol);

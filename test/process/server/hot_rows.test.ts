@@ -1,6 +1,9 @@
 /** A row that waits for the clock uses up no limit of its connection. TSOs show what came first. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open, startServer } from '../../../src/index.ts';
+import { BINARY, send } from '../../unit/gateway/rest/support.ts';
+import { ThriftClient } from '../../unit/gateway/thrift/client.ts';
+import { put } from '../../unit/gateway/thrift/support.ts';
 import { WAYS, reach } from '../../support/ways.ts';
 
 const ONE = { 'f:n': 1 };
@@ -64,4 +67,28 @@ test('the transactions of a hot row leave places for those of other rows', async
   const { tso } = await add('cold');
   // Under the limit of 500 contenders, no more than that could come after it.
   expect((await burst).filter((one) => one.tso > tso).length).toBeGreaterThan(500);
+});
+
+const GATEWAY_PUTS = {
+  thrift: (address, row, value) =>
+    new ThriftClient(address).call('mutateRow', 'v', row, [put('f:q', value)]),
+  rest: (url, row, value) => send(url, `PUT /v/${row}/f:q`, value, { 'content-type': BINARY }),
+};
+
+test.each(['thrift', 'rest'])('%s: puts pass a large one of a hot row', async (name) => {
+  await using server = await startServer({ [name]: { port: 0 } });
+  const { connection, addresses } = server;
+  await connection.admin.createTable(VERSIONED);
+  const table = connection.table('v');
+  const write = (row, bytes) => GATEWAY_PUTS[name](addresses[name], row, Buffer.alloc(bytes));
+  await write('warm', 1);
+  const burst = many(2000, () => table.increment('hot', ONE));
+  const hot = write('hot', 5_000_000);
+  const { parked } = connection.server.rows;
+  await vi.waitFor(() => expect(parked.bytes).toBeGreaterThan(5_000_000), { interval: 5 });
+  await Promise.all([write('small', 1), write('large', 100_000)]);
+  const rows = await table.getMany(['hot', 'small', 'large']);
+  expect(rows.map((row) => row.value('f:q')?.length ?? 0)).toEqual([0, 1, 100_000]);
+  await Promise.all([burst, hot]);
+  expect((await table.get('hot')).value('f:q')).toHaveLength(5_000_000);
 });

@@ -129,3 +129,22 @@ test.each([
     expect(pairs.map((one) => Buffer.from(one))).toContainEqual(Buffer.from(pair));
   }
 });
+
+test('CompactionSwitch returns the previous state, and holds compactions back while off', async () => {
+  const turn = async (isOn: boolean) =>
+    (await call('CompactionSwitch', message().bool(1, isOn), admin)).bool(1);
+  const countFiles = async () => {
+    await store.server.background.compactor.settled();
+    return (await store.files('t')).filter(({ kind }) => kind === 'store').length;
+  };
+  expect([await turn(false), await turn(false)]).toEqual([true, false]);
+  for (const row of 'abcd') {
+    await store.table('t').put(row, { 'f:q': 'x' });
+    await store.admin.flush('t');
+  }
+  const [region] = await regionsOf('t');
+  await call('CompactRegion', field(1, region!).bool(2, true), admin);
+  expect(await countFiles()).toBe(4);
+  expect(await turn(true)).toBe(false);
+  expect(await countFiles()).toBe(1);
+});

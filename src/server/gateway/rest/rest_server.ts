@@ -38,7 +38,7 @@ export class RestServer implements ProtocolServer {
   readonly #authenticator: Authenticator;
   readonly #pool: Pool;
   readonly #responses: Pool;
-  readonly #queue = new RunQueue();
+  readonly #queue: RunQueue;
   readonly #server: Server;
   readonly #connections = new Map<Socket, RestConnection>();
   #negotiator: typeof Negotiator | null = null;
@@ -48,6 +48,7 @@ export class RestServer implements ProtocolServer {
   constructor(context: GatewayContext) {
     const { connection, limits, memory, env } = context;
     this.#context = context;
+    this.#queue = new RunQueue(context.parked);
     this.#gateway = new RestGateway(
       { connection, limits, memory, hbaseVersion: HBASE_VERSION, startedMs: env.clock.nowMs() },
       env,

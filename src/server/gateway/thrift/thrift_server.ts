@@ -19,7 +19,7 @@ export class ThriftServer implements ProtocolServer {
   readonly #scanners: ScannerLeases<OpenScan>;
   readonly #scansAhead = new Set<OpenScan>();
   readonly #pool: Pool;
-  readonly #queue = new RunQueue();
+  readonly #queue: RunQueue;
   /** A connection is null until the protocols are loaded. */
   readonly #connections = new Map<Socket, ThriftConnection | null>();
   #protocols: Promise<Protocols> | null = null;
@@ -29,6 +29,7 @@ export class ThriftServer implements ProtocolServer {
   constructor(service: ServiceName, context: GatewayContext) {
     this.#service = service;
     this.#context = context;
+    this.#queue = new RunQueue(context.parked);
     this.#scanners = new ScannerLeases(context.env, context.memory, context.limits);
     this.#pool = context.memory.pool(service, context.limits.pendingBytesMax);
   }

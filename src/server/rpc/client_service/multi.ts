@@ -108,6 +108,8 @@ export class Multi {
   async #run(batch: Batch, phases: readonly Phase[], isConditional: boolean): Promise<RpcAnswer> {
     let wasRead = phases[0]?.isRead;
     let begun = 0;
+    const { parked } = this.#engine.mutations;
+    let parkedBefore = parked.total;
     const isSmall = sizeOf(phases.filter(({ isRead }) => !isRead)) <= SMALL_WRITES_MAX;
     if (sizeOf(phases) > PARSED_PER_TURN) {
       // Not `nextTurn`, which follows a socket's callback before any other socket is polled.
@@ -115,7 +117,8 @@ export class Multi {
     }
     for (const { isRead, size, run } of phases) {
       if (begun > 0 && begun + size > ACTIONS_PER_TURN) {
-        await this.#yield(batch);
+        await this.#yield(batch, parkedBefore);
+        parkedBefore = parked.total;
         begun = 0;
       }
       begun += size;
@@ -142,9 +145,9 @@ export class Multi {
    * Waiting actions cost far more than their bytes, so no more are begun while some wait, unless
    * for the clock.
    */
-  async #yield(batch: Batch): Promise<void> {
+  async #yield(batch: Batch, parkedBefore: number): Promise<void> {
     const waited = counted(batch.call, batch.pending.splice(0));
-    const hasEnded = await this.#engine.mutations.parked.unlessParked(waited);
+    const hasEnded = await this.#engine.mutations.parked.unlessParked(waited, parkedBefore);
     if (!hasEnded) batch.parked.push(waited);
     await nextTurn(this.#engine.env.timers);
   }

@@ -1,6 +1,7 @@
 /** Rows that wait for the clock, on a simulated one: they keep their order and delay no other row. */
 import { expect, test, vi } from 'vitest';
 import { RowIntents } from '../../../../src/engine/index.ts';
+import { ParkedWrites } from '../../../../src/engine/write/parked_writes.ts';
 import { StoreMatcher } from '../../../../src/region/scan/store_matcher.ts';
 import { onStore } from '../../../support/transactions.ts';
 
@@ -101,15 +102,25 @@ test('a transaction that waits for a hot row leaves its other rows free', () =>
     expect((await both).tso).toBeGreaterThan(lastTso);
   }));
 
+const NEW_VERSIONS = { name: 'f', NEW_VERSION_BEHAVIOR: true };
+const same = () => ({ 'f:a': 'x', 'f:b': 'y' });
+const fresh = (i) => ({ [`f:token${i}`]: 'x' });
+
 test.each([
-  ['the same columns', () => ({ 'f:a': 'x', 'f:b': 'y' }), 3_600_000],
-  ['new columns', (i) => ({ [`f:token${i}`]: 'x' }), 3_600_000],
-  ['a column that has expired', (i) => ({ [i < 350 ? 'f:a' : 'f:b']: 'x' }), 100],
-])('a replace does not walk the past of %s', (_name, valuesOf, ttl) =>
+  ['the same columns', same, 3_600_000, ['f']],
+  ['new columns', fresh, 3_600_000, ['f']],
+  ['a column that has expired', (i) => ({ [i < 350 ? 'f:a' : 'f:b']: 'x' }), 100, ['f']],
+  ['a row that has expired', same, 1, ['f']],
+  ['a row of new columns that has expired', fresh, 1, ['f']],
+  ['NEW_VERSION_BEHAVIOR', same, 3_600_000, [NEW_VERSIONS]],
+  ['an expired row with NEW_VERSION_BEHAVIOR', same, 1, [NEW_VERSIONS, 'g']],
+])('a replace does not walk the past of %s', (_name, valuesOf, ttl, families) =>
   onStore(5, async (db, { timers }) => {
+    await db.admin.createTable({ name: 's', families });
     const renew = async (from, count) => {
       for (let i = from; i < from + count; i++) {
-        await db.table('t').replace('session', valuesOf(i), { ttl });
+        const replace = (on) => on.table('s').replace('session', valuesOf(i), { ttl });
+        await (i % 2 === 0 ? replace(db) : db.transact(replace));
         await timers.sleep(3);
       }
     };
@@ -121,6 +132,64 @@ test.each([
     expect(cellsPerReplace).toBeLessThan(100);
   }),
 );
+
+test('a replace deletes what it did not read with NEW_VERSION_BEHAVIOR, and only that', () =>
+  onStore(8, async (db, { clock }) => {
+    await db.admin.createTable({ name: 's', families: [NEW_VERSIONS, 'g'] });
+    const table = db.table('s');
+    const columns = async () =>
+      (await table.get('r')).cells.map(
+        ({ family, qualifier }) => `${family}:${Buffer.from(qualifier).toString()}`,
+      );
+    const options = { ttl: 60_000 };
+    await table.put('r', { 'f:old': 'x', 'g:old': 'x' }, { ts: 1000 });
+    await table.put('r', { 'f:now': 'x' });
+    await table.put('r', { 'f:ahead': 'x' }, { ts: Math.floor(clock.nowMs()) + 20 });
+    await table.replace('r', { 'f:a': 'x' }, options);
+    expect(await columns()).toEqual(['f:a']);
+    await table.put('r', { 'f:late': 'x', 'g:late': 'x' }, { ts: 2000 });
+    await table.replace('r', { 'f:b': 'x' }, { ...options, columns: ['f:a', 'f:b'] });
+    expect(await columns()).toEqual(['f:b', 'f:late', 'g:late']);
+    const ts = Math.floor(clock.nowMs()) + 3_600_000;
+    await table.put('r', { 'f:far': 'x' }, { ts });
+    await expect(table.replace('r', { 'f:c': 'x' }, options)).rejects.toThrow(/ahead of the clock/);
+    await table.delete('r', { columns: ['f:far'], ts });
+    await table.replace('r', { 'f:c': 'x' }, options);
+    expect(await columns()).toEqual(['f:c']);
+  }));
+
+test('the writes of a hot row stay parked after they have waited for a write intent', () =>
+  onStore(9, async (db, { timers }) => {
+    const table = await versioned(db);
+    const state = db.server.catalog.get('v');
+    const { parked } = db.server.rows;
+    let ended = 0;
+    const burst = () => times(COUNT, () => table.increment('hot', ONE).finally(() => ended++));
+    const first = burst();
+    state.intents = new RowIntents({ timers, waitMs: () => 1000 });
+    state.intents.put(Buffer.from('hot'), { label: 'prepared', txnId: 1n });
+    await timers.sleep(20);
+    state.intents.remove(Buffer.from('hot'), 1n);
+    await timers.sleep(1);
+    const second = burst();
+    await timers.sleep(40);
+    expect(ended).toBeLessThan(COUNT / 2);
+    expect(parked.count).toBeGreaterThan(1.5 * COUNT);
+    const counts = (await Promise.all([...first, ...second])).map(({ result }) =>
+      result.int64('f:n'),
+    );
+    expect(counts).toEqual(times(2 * COUNT, (i) => BigInt(i + 1)));
+    expect(parked).toMatchObject({ count: 0, bytes: 0 });
+  }));
+
+test('a write that was parked before a part of a batch began does not end the wait for it', async () => {
+  const parked = new ParkedWrites();
+  parked.add(0);
+  expect(await parked.unlessParked(Promise.resolve(), parked.total)).toBe(true);
+  const waited = parked.unlessParked(new Promise(() => undefined), parked.total);
+  parked.add(0);
+  expect(await waited).toBe(false);
+});
 
 test('a put with a timestamp from the clock wins over the replaces that were acknowledged', () =>
   onStore(6, async (db, { clock }) => {
