@@ -62,6 +62,8 @@ export class Faults {
     read: 0,
     dataRead: 0,
   };
+  /** Whether the disk has lacked space since this was last reset. */
+  wasShort = false;
   readonly #random: SeededRandom;
 
   constructor(random: SeededRandom) {
@@ -74,6 +76,7 @@ export class Faults {
     const kind = kinds[random.int(kinds.length)]!;
     if (kind === 'diskFull') {
       this.counts.diskFull++;
+      this.wasShort = true;
       env.fs.capacityBytes = env.fs.usedBytes + random.int(random.chance(0.5) ? 2000 : 200_000);
       return kind;
     }
@@ -89,6 +92,7 @@ export class Faults {
       met++;
       if (met <= plan.after || met > plan.after + plan.failures) return null;
       this.counts[plan.kind]++;
+      this.wasShort ||= error === 'full';
       return error;
     };
   }

@@ -20,6 +20,8 @@ export interface RewriteFacts {
   readonly startTurn: number;
   /** The oracle's time then, which judges TTL. */
   readonly nowMs: number;
+  /** A chore, or a read that wanted a rewrite, has touched its table in this life. */
+  readonly mayBeChore: boolean;
 }
 
 /** One commit of the manifest. */
@@ -31,6 +33,8 @@ export interface FileEvent {
   readonly rewrites: readonly RewriteFacts[];
   /** The greatest TSO that a floor may have; null: the past may be given up, since faults are made. */
   readonly floorMax: bigint | null;
+  /** Cells may go without history up to this TSO: 0 unless the disk was short, and never past a pin. */
+  readonly waivableTso: bigint;
   /** What a bulk load under way brings, LATEST as null; null: none is. */
   readonly load: readonly LoadCell[] | null;
   /** Its place among the changes of files; 0: it was not applied in this life. */
@@ -68,6 +72,9 @@ export class FileWatch {
   readonly #rewrites = new Map<string, RewriteFacts>();
   readonly #entryCount: () => number;
   readonly #floorMax: () => bigint | null;
+  readonly #waivableTso: () => bigint;
+  /** The folders of the tables for which `mayBeChore` holds. */
+  readonly #choreFolders = new Set<string>();
 
   constructor(parts: {
     readonly env: SimEnv;
@@ -75,13 +82,34 @@ export class FileWatch {
     readonly turn: number;
     readonly entryCount: () => number;
     readonly floorMax: () => bigint | null;
+    readonly waivableTso: () => bigint;
   }) {
     this.turn = parts.turn;
     this.#server = parts.server;
     this.#entryCount = parts.entryCount;
     this.#floorMax = parts.floorMax;
+    this.#waivableTso = parts.waivableTso;
+    this.#watchChores();
     this.#watchJobs(parts.env);
     this.#watchManifest(parts.env);
+  }
+
+  #watchChores(): void {
+    const { background, files, layout, catalog } = this.#server;
+    const note = ({ name }: { name: string }) => this.#choreFolders.add(`${layout.table(name)}/`);
+    const { compactor } = background;
+    const compactPlanned = compactor.compactPlanned.bind(compactor);
+    compactor.compactPlanned = (place, order) => (note(place.table), compactPlanned(place, order));
+    const flushOnly = background.flushOnly.bind(background);
+    background.flushOnly = (places) => {
+      for (const { table } of places) note(table);
+      return flushOnly(places);
+    };
+    const { onRewriteWanted } = files;
+    files.onRewriteWanted = () => {
+      for (const table of catalog.userTables()) note(table);
+      onRewriteWanted?.();
+    };
   }
 
   #watchJobs(env: SimEnv): void {
@@ -97,6 +125,7 @@ export class FileWatch {
           path,
           historyPath: input.historyPath === null ? null : layout.relative(input.historyPath),
           startTurn: this.turn,
+          mayBeChore: [...this.#choreFolders].some((one) => input.outputPath.startsWith(one)),
           nowMs: Math.max(env.clock.nowMs(), this.#server.oracle.physicalMs),
         });
       }
@@ -143,7 +172,8 @@ export class FileWatch {
     for (const { path } of rewrites) this.#rewrites.delete(path);
     const floorMax = this.#floorMax();
     const { load } = this;
-    return { edits, bytes, rewrites, floorMax, load, turn: 0, entryCount: 0, cells: new Map() };
+    const limits = { floorMax, waivableTso: this.#waivableTso() };
+    return { edits, bytes, rewrites, ...limits, load, turn: 0, entryCount: 0, cells: new Map() };
   }
 
   /** Everything of the table at or below the TSO is said to be in files. */

@@ -290,13 +290,13 @@ export class Ledger {
       cell.dropTurn = turn;
       this.counts.dropped++;
     }
-    // A faulty disk may be short of space. The commit that gives up cells must raise the floor.
+    // A short disk may give up cells, in a commit that raises the floor.
     const raised = floorsPut(event.edits).find((floor) => floor.tableId === tableId);
     const waived: ModelCell[] = [];
     for (const cell of before.live) {
       if (after.live.has(cell) || after.history.has(cell)) continue;
       if (isGone) continue;
-      if (raised === undefined || event.floorMax !== null) {
+      if (raised === undefined || raised.tso > event.waivableTso) {
         this.fail(`${cellText(cell)} of ${table.name} is in no file any more, nor in the history`);
       }
       cell.dropTso = raised.tso;
@@ -335,7 +335,7 @@ export class Ledger {
       settings: input.settings,
       isMajor,
       // A chore keeps the markers of the last week, and no run is that old.
-      isAsked: input.kind === 'major' && (input.keptMarkersHigh ?? Infinity) === Infinity,
+      isAsked: input.kind === 'major' && !(facts.mayBeChore && input.keptMarkersHigh !== Infinity),
       nowMs: input.nowMs,
       kept: cellsAt(path),
       dropped: historyPath === null ? waived : cellsAt(historyPath),

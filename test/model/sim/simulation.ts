@@ -270,6 +270,10 @@ export class Simulation {
       server,
       turn: this.#turn,
       entryCount: () => this.#life?.entries.length ?? 0,
+      waivableTso: () => {
+        if (!this.#faults.wasShort) return 0n;
+        return this.#pins.oldest(this.#life?.clockMaxMs ?? this.#clockMaxMs) ?? 2n ** 64n;
+      },
       floorMax: () => {
         if (this.#life?.isFaulty === true || this.#openedFaulty) return null;
         const nowMs = Math.max(server.oracle.physicalMs, env.clock.nowMs());
@@ -458,6 +462,7 @@ export class Simulation {
   async #open(): Promise<RegionServer> {
     const random = this.#random;
     this.#openedFaulty = false;
+    this.#faults.wasShort = false;
     const options: OpenOptions = { ...this.#profile.open, env: this.#env };
     for (let attempt = 0; attempt < 3 && random.chance(0.25); attempt++) {
       const env = this.#env;
