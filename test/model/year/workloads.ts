@@ -5,7 +5,7 @@ import type { SeededRandom } from '../../../src/io/index.ts';
 
 export const DAY = 86_400_000;
 const ROWS = 8;
-const VALUE_BYTES = 2000;
+export const VALUE_BYTES = 2000;
 /** The larger workloads have several regions. */
 const REGION_BYTES = 96 * 1024;
 /** No TTL ends near a daily check, because the store's time may lead the clock after a kill. */
@@ -52,7 +52,7 @@ const putAll = (day: Day, table: string, rows: string[], ttl?: number, options =
     rows.map((row) => day.db.table(table).put(row, newValues(day, table, row, ttl), options)),
   );
 
-/** The most days of rows that each workload has alive. Labels add a week of copies of theirs. */
+/** The most days of rows that each workload has alive. */
 const LIVE_DAYS: Record<string, number> = {
   sessions: 5,
   queue: 11,
@@ -103,7 +103,8 @@ export const WORKLOADS: Record<string, (day: Day) => Promise<unknown>> = {
     await create(day, 't');
     const txn = day.db.transaction({ label: `load-${day.n}` });
     await txn.begin();
-    await txn.load(keys(0).map((put) => ({ table: 't', put, values: newValues(day, 't', put) })));
+    const rows = keys(day.n % 8);
+    await txn.load(rows.map((put) => ({ table: 't', put, values: newValues(day, 't', put) })));
     await txn.prepare();
     await txn.commit();
   },

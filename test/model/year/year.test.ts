@@ -15,8 +15,9 @@ import { SILENT } from '../../../src/engine/index.ts';
 import { SeededRandom } from '../../../src/io/index.ts';
 import type { FileSystem } from '../../../src/io/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import { limitFolder } from './small_disk.ts';
 import { SlowCore } from './slow_core.ts';
-import { DAY, WORKLOADS, liveBytesOf } from './workloads.ts';
+import { DAY, VALUE_BYTES, WORKLOADS, liveBytesOf } from './workloads.ts';
 import type { Model } from './workloads.ts';
 
 const LIVES = ['one process', 'short runs', 'kills'];
@@ -69,6 +70,7 @@ class Year {
       if (env === this.machine.env && err !== undefined)
         this.problems.push(`${text}: ${err.stack}`);
     };
+    limitFolder(disk, '/data/data/', 3 * this.liveBytes);
     disk.failWhen = () => (core.operations++, null);
     this.db = await open('/data', {
       env: { ...core.env, random: this.random.fork() },
@@ -86,14 +88,6 @@ class Year {
     await this.db.close();
     const tookMs = this.core.busyMs - before;
     if (tookMs > CLOSE_MS_MAX) this.problems.push(`a close took ${tookMs} ms`);
-  }
-
-  /** Gives the store files three times the live data, and the WAL and the manifest space to grow. */
-  async sizeDisk() {
-    const { disk, env } = this.machine;
-    const { bytes } = await measureFolder(env.fs, '/data/data');
-    disk.capacityBytes =
-      3 * this.liveBytes + (disk.usedBytes - bytes) + SEGMENT_BYTES + ALLOWANCE_BYTES;
   }
 
   /** A flush by the program may cause a compaction, which purges markers as in HBase. */
@@ -126,7 +120,6 @@ class Year {
 
   async nextDay() {
     await this.passNight();
-    await this.sizeDisk();
     const nowMs = this.machine.clock.nowMs();
     if (this.isWarned && nowMs >= this.maintainedMs + 7 * DAY) {
       await this.db.admin.maintain();
@@ -194,6 +187,8 @@ class Year {
   }
 }
 
+const countRows = (model: Model) => [...model.values()].reduce((sum, rows) => sum + rows.size, 0);
+
 async function measureFolder(fs: FileSystem, path: string) {
   const stat = await fs.stat(path);
   if (stat?.isDirectory !== true) return { entries: 1, bytes: stat?.sizeBytes ?? 0 };
@@ -239,6 +234,7 @@ test.each(cases)('seed %i: a year of %s, with %s', async (seed, workload, life) 
   const { machine, model, random } = year;
   const samples: Record<string, number>[] = [];
   let heapBytes = 0;
+  let liveBytesMax = 0;
   await year.open();
   for (let day = 0, n = 0; day < 365; day++) {
     if (random.int(7) > 0) {
@@ -250,6 +246,7 @@ test.each(cases)('seed %i: a year of %s, with %s', async (seed, workload, life) 
         n: n++,
         nowMs: machine.clock.nowMs(),
       });
+      liveBytesMax = Math.max(liveBytesMax, VALUE_BYTES * countRows(model));
       if (workload !== 'silence' && random.int(10) === 0) await year.flush();
     }
     await year.nextDay();
@@ -257,6 +254,8 @@ test.each(cases)('seed %i: a year of %s, with %s', async (seed, workload, life) 
     if (day % 3 === 0) samples.push(await year.measure());
     if (day === 180 && life === 'one process') heapBytes = await measureHeap(machine);
   }
+  // Otherwise the disk was larger than it claims to be.
+  expect(liveBytesMax).toBeGreaterThanOrEqual(0.8 * year.liveBytes);
   if (life === 'one process')
     expect(await measureHeap(machine)).toBeLessThan(heapBytes + HEAP_GROWTH_MAX);
   // Whatever grows steadily is at three times its early peak by the end of the year.
@@ -272,6 +271,6 @@ test.each(cases)('seed %i: a year of %s, with %s', async (seed, workload, life) 
   const bytesMax = 1.5 * (await measureFreshCopy(model)) + ALLOWANCE_BYTES;
   expect(machine.disk.usedBytes).toBeLessThan(bytesMax);
   const cells = (await year.db.files()).reduce((sum, file) => sum + file.cells, 0);
-  expect(cells).toBe([...model.values()].reduce((sum, rows) => sum + rows.size, 0));
+  expect(cells).toBe(countRows(model));
   await year.db.close();
 });
