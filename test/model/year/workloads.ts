@@ -52,6 +52,18 @@ const putAll = (day: Day, table: string, rows: string[], ttl?: number, options =
     rows.map((row) => day.db.table(table).put(row, newValues(day, table, row, ttl), options)),
   );
 
+async function deleteAll(day: Day, rows: string[]) {
+  const done = rows.filter((row) => day.model.get('t')!.delete(row));
+  await Promise.all(done.map((row) => day.db.table('t').delete(row)));
+  for (const row of done) day.deleted.set(row, day.nowMs);
+  // A retry delivers a put again, days after its row's delete.
+  for (const [row, deletedMs] of day.deleted) {
+    if (day.nowMs - deletedMs >= 7 * DAY) day.deleted.delete(row);
+    else if (day.random.int(20) === 0)
+      await day.db.table('t').put(row, { 'f:q': 'late' }, { ts: deletedMs - DAY });
+  }
+}
+
 /** The most days of rows that each workload has alive. */
 const LIVE_DAYS: Record<string, number> = {
   sessions: 5,
@@ -73,15 +85,7 @@ export const WORKLOADS: Record<string, (day: Day) => Promise<unknown>> = {
   async queue(day) {
     await create(day, 't');
     await putAll(day, 't', keys(day.n));
-    const done = keys(day.n - 10).filter((row) => day.model.get('t')!.delete(row));
-    await Promise.all(done.map((row) => day.db.table('t').delete(row)));
-    for (const row of done) day.deleted.set(row, day.nowMs);
-    // A retry delivers a put again, days after its row's delete.
-    for (const [row, deletedMs] of day.deleted) {
-      if (day.nowMs - deletedMs >= 7 * DAY) day.deleted.delete(row);
-      else if (day.random.int(20) === 0)
-        await day.db.table('t').put(row, { 'f:q': 'late' }, { ts: deletedMs - DAY });
-    }
+    await deleteAll(day, keys(day.n - 10));
   },
   async series(day) {
     await create(day, 't', { ttl: lasting(9) / 1000 });
@@ -89,7 +93,9 @@ export const WORKLOADS: Record<string, (day: Day) => Promise<unknown>> = {
   },
   async rewrites(day) {
     await create(day, 't');
-    await putAll(day, 't', keys(day.random.int(3)));
+    // Its files are of like size, so a merge takes them all, and could purge the markers.
+    await putAll(day, 't', [...keys(day.random.int(3)).slice(1), `job${day.n}`]);
+    await deleteAll(day, [`job${day.n - 3}`]);
   },
   async rotation(day) {
     const number = Math.floor(day.n / 2);
