@@ -105,7 +105,8 @@
       <id>hbase-1</id>
       <properties>
         <build.name>hbase-1</build.name>
-        <hbase.version>1.1.2</hbase.version>
+        <hbase.client>hbase-client</hbase.client>
+        <hbase.version>1.1.13</hbase.version>
         <left.out.by.line>none</left.out.by.line>
       </properties>
       <dependencies>

@@ -77,7 +77,7 @@ part_clients() {
 # The oldest and the newest supported clients and Hadoops.
 part_lines() {
   kit_tests -Phbase-1
-  kit_tests -Phbase-1 -Dhbase.client=hbase-client -Dhbase.version=1.7.2
+  kit_tests -Phbase-1 -Dhbase.version=1.7.2
   kit_tests -Pold-hadoop,kit
   kit_tests -Phbase-3,kit
 }

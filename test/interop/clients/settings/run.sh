@@ -52,7 +52,7 @@ try() {
     done
   done
 }
-try 'Java 1 and 2' 1.1.2 1.7.2 2.2.7 2.6.4-hadoop3
+try 'Java 1 and 2' 1.7.2 2.2.7 2.6.4-hadoop3
 try 'Java 3, and 2.5 and later' 2.5.11-hadoop3 2.6.4-hadoop3 3.0.0-beta-1
 try 'Java 2.3 to 2.6' 2.4.15 2.6.4-hadoop3
 exit $status
