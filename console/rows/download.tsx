@@ -2,13 +2,21 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { unescapedBytes } from '../../src/cell/string_binary.ts';
-import type { RowsJson } from '../../src/server/http/api/shapes.ts';
+import { hasCodecs } from '../../src/model/column_types/attribute.ts';
+import { TypedText } from '../../src/model/column_types/typed_text.ts';
+import type { RowJson, RowsJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';
 import { plural, size } from '../common/format.ts';
 import { Choice, Dialog } from '../common/widgets.tsx';
-import { csvLines, fileRow, jsonLines } from './result_file.ts';
-import type { FileRow } from './result_file.ts';
+import {
+  csvLines,
+  fileRow,
+  jsonLines,
+  typedCsvLines,
+  typedJsonLines,
+  typedRow,
+} from './result_file.ts';
 import { typeOfValue } from './values.ts';
 import { readCell, scanOf } from './view.ts';
 import type { View } from './view.ts';
@@ -21,8 +29,8 @@ const CELL_OVERHEAD_BYTES = 16;
 const PIN = { owner: 'console download', lease: 300 };
 
 const FILES = {
-  CSV: { extension: 'csv', linesOf: csvLines },
-  'JSON lines': { extension: 'jsonl', linesOf: jsonLines },
+  CSV: { extension: 'csv', ofCells: csvLines, ofRecords: typedCsvLines },
+  'JSON lines': { extension: 'jsonl', ofCells: jsonLines, ofRecords: typedJsonLines },
 };
 
 function saveFile(name: string, extension: string, parts: BlobPart[]): void {
@@ -51,15 +59,17 @@ export function DownloadDialog({
   onClose: () => void;
 }): JSX.Element {
   const [kind, setKind] = useState<keyof typeof FILES>('CSV');
+  const isTyped = hasCodecs(view.saved);
+  const [form, setForm] = useState<'Records' | 'Cells'>(isTyped ? 'Records' : 'Cells');
   const [progress, setProgress] = useState('');
   const stop = useMemo(() => new AbortController(), []);
   useEffect(() => () => stop.abort(), []);
   const download = async (): Promise<void> => {
-    const rows: FileRow[] = [];
+    const rows: RowJson[] = [];
     let bytes = 0;
     for await (const page of pagesOf(view, stop.signal)) {
       for (const row of page.rows) {
-        rows.push(fileRow(row, view.formatOf));
+        rows.push(row);
         bytes += row.row.length;
         for (const cell of row.cells) bytes += cell.value.length + CELL_OVERHEAD_BYTES;
       }
@@ -71,16 +81,27 @@ export function DownloadDialog({
       }
       setProgress(`${plural(rows.length, 'row')} read`);
     }
-    if (!stop.signal.aborted)
-      saveFile(view.table, FILES[kind].extension, FILES[kind].linesOf(rows));
+    if (stop.signal.aborted) return;
+    const { extension, ofCells, ofRecords } = FILES[kind];
+    const text = new TypedText(view.saved);
+    const isWhole = !view.parameters['columns'] && !view.parameters['filter'];
+    const lines =
+      form === 'Cells'
+        ? ofCells(rows.map((row) => fileRow(row, view.formatOf)))
+        : ofRecords(rows.map((row) => typedRow(row, text, isWhole)));
+    saveFile(view.table, extension, lines);
   };
   return (
     <Dialog title="Download the result" action="Download" onSubmit={download} onClose={onClose}>
       <p>
-        The file has every page of this scan as of one time, with the newest version of each cell in
-        its column's format. Bytes that are not text are written as <code>\xNN</code>.
+        The file has every page of this scan as of one time, with the newest version of each cell in{' '}
+        {form === 'Cells' ? "its column's format" : "its field's type"}. Bytes that are not text are
+        written as <code>\xNN</code>.
       </p>
       <Choice label="File" value={kind} options={['CSV', 'JSON lines']} onChange={setKind} />
+      {isTyped && (
+        <Choice label="Rows as" value={form} options={['Records', 'Cells']} onChange={setForm} />
+      )}
       <p class="muted" role="status">
         {progress}
       </p>

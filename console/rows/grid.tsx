@@ -2,16 +2,18 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { unescapedBytes } from '../../src/cell/string_binary.ts';
+import { familyOfName } from '../../src/model/column_types/attribute.ts';
 import { decodeValue } from '../../src/model/column_types/values.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { count } from '../common/format.ts';
-import { distinctKeys } from '../common/keys.ts';
+import { distinctKeys, visibleKey } from '../common/keys.ts';
 import { FormatChoice } from './formats.tsx';
 import { columnOf, showValue } from './values.ts';
 import type { Format } from './values.ts';
 import type { View } from './view.ts';
 
 const COLUMNS_MAX = 40;
+const MAP_KEYS_MAX = 5;
 /** Filters that pass a row with all its cells, or not at all. */
 const ROW_FILTERS = /\b(?:SingleColumnValue|Prefix|Row|Page|InclusiveStop)Filter\b/g;
 
@@ -30,6 +32,8 @@ export function Value(props: { cell: CellJson; format: Format; hasLines?: boolea
 interface Layout {
   readonly columns: readonly string[];
   readonly formats: readonly Format[];
+  /** The families of maps, each of which has one column of the grid. */
+  readonly maps: readonly string[];
   /** The filter may have left out cells of the rows that it passed. */
   readonly isFiltered: boolean;
   /** Some row has cells beyond these columns. */
@@ -40,7 +44,11 @@ export function Grid({ view, rows }: { view: View; rows: readonly RowJson[] }): 
   const { row: selected, after, filter = '' } = view.parameters;
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => box.current!.scrollTo({ top: 0 }), [after]);
-  const all = useMemo(() => columnsOf(rows), [rows]);
+  const { maps } = view.saved;
+  const all = useMemo(
+    () => columnsOf(rows).filter((column) => !maps.has(familyOfName(column))),
+    [rows, maps],
+  );
   const keys = useMemo(
     () =>
       distinctKeys(
@@ -53,6 +61,7 @@ export function Grid({ view, rows }: { view: View; rows: readonly RowJson[] }): 
   const layout = {
     columns,
     formats: columns.map(view.formatOf),
+    maps: [...maps.keys()].filter((map) => rows.some((row) => entriesOf(row, map).length > 0)),
     isFiltered: /Filter\s*\(/.test(filter.replace(/'[^']*'/g, '').replace(ROW_FILTERS, '')),
     hasMore: all.length > COLUMNS_MAX || rows.some((row) => row.more_cells !== undefined),
   };
@@ -97,6 +106,11 @@ function GridHead({ view, layout }: { view: View; layout: Layout }): JSX.Element
             {name.slice(name.indexOf(':') + 1)}
           </th>
         ))}
+        {layout.maps.map((map) => (
+          <th scope="col" key={map}>
+            {map}
+          </th>
+        ))}
         {layout.hasMore && <th scope="col">Further cells</th>}
       </tr>
       <tr>
@@ -106,6 +120,9 @@ function GridHead({ view, layout }: { view: View; layout: Layout }): JSX.Element
           <td key={column}>
             <FormatChoice view={view} column={column} tabIndex={-1} />
           </td>
+        ))}
+        {layout.maps.map((map) => (
+          <td key={map}>map of {view.saved.maps.get(map)}</td>
         ))}
         {layout.hasMore && <td />}
       </tr>
@@ -126,7 +143,9 @@ function GridRow(props: {
   const isSelected = row === view.parameters['row'];
   const isUnknown = (column: string): boolean =>
     layout.isFiltered || (cut > 0 && orderOf(column) > orderOf(columnOf(props.row.cells.at(-1)!)));
-  const further = cells.size + cut - layout.columns.filter((column) => cells.has(column)).length;
+  const isInGrid = (cell: CellJson): boolean =>
+    layout.maps.includes(cell.family) || layout.columns.includes(columnOf(cell));
+  const further = cut + props.row.cells.filter((cell) => !isInGrid(cell)).length;
   return (
     <tr class={isSelected ? 'selected' : undefined}>
       <th scope="row">
@@ -152,6 +171,11 @@ function GridRow(props: {
           </td>
         );
       })}
+      {layout.maps.map((map) => (
+        <td key={map} onClick={() => view.change({ row, column: '' })}>
+          {mapText(view, entriesOf(props.row, map), isUnknown(`${map}:\\xFF`))}
+        </td>
+      ))}
       {layout.hasMore && (
         <td class="unfit" onClick={() => view.change({ row, column: '' })}>
           {further > 0 && `${count(further)} more`}
@@ -159,6 +183,19 @@ function GridRow(props: {
       )}
     </tr>
   );
+}
+
+const entriesOf = ({ cells }: RowJson, map: string): CellJson[] =>
+  cells.filter(({ family }) => family === map);
+
+/** Returns the first keys of a map with their values. `mayHaveMore`: not all of them were read. */
+function mapText(view: View, entries: readonly CellJson[], mayHaveMore: boolean): string {
+  const shown = entries
+    .slice(0, MAP_KEYS_MAX)
+    .map(
+      (one) => `${visibleKey(one.qualifier)}: ${showValue(one, view.formatOf(columnOf(one))).text}`,
+    );
+  return [...shown, ...(mayHaveMore || entries.length > MAP_KEYS_MAX ? ['…'] : [])].join(', ');
 }
 
 /** Returns a text that sorts as HBase sorts columns: by family, then by the qualifier's bytes. */

@@ -37,7 +37,8 @@ export function Rows(props: Props): JSX.Element {
   const [edit, setEdit] = useState<Edit | null>(null);
   const refresh = (): void => setVersion((last) => last + 1);
   const schema = useApi<TableJson>(tablePath(table), 0, version);
-  const { columns: types, key } = useMemo(() => readSavedTypes(schema.data), [schema.data]);
+  const saved = useMemo(() => readSavedTypes(schema.data), [schema.data]);
+  const { columns: types, key } = saved;
   // Without the types, a prefix would be read as bytes, and cells shown in guessed formats.
   const hasTypes = schema.data !== null || schema.error !== null;
   const { scan = null, error = null } = hasTypes ? tryScan({ parameters, key }) : {};
@@ -47,6 +48,7 @@ export function Rows(props: Props): JSX.Element {
     table,
     parameters,
     types,
+    saved,
     key,
     formatOf: (column) => formatOf(parameters, types, column),
     version,

@@ -6,11 +6,15 @@ import { reversibleText, unescapedBytes } from '../../src/cell/string_binary.ts'
 import {
   decodeValue,
   fitsType,
+  jsonText,
   misfitText,
   sizeOfType,
   valueText,
 } from '../../src/model/column_types/values.ts';
 import type { TypedValue } from '../../src/model/column_types/values.ts';
+import { canonicalName } from '../../src/model/column_types/attribute.ts';
+import { TYPED_KEY, typedJsonLine } from '../../src/model/column_types/typed_text.ts';
+import type { ShownRow, TypedText } from '../../src/model/column_types/typed_text.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
 import { csvLine } from '../../src/text/csv_line.ts';
 import { columnOf } from './values.ts';
@@ -56,11 +60,20 @@ export function jsonLines(rows: readonly FileRow[]): string[] {
   return rows.map((row) => `{${[...row].map(member).join(',')}}\n`);
 }
 
-/** Readers of JSON round integers above 2^53, and it has no NaN or Infinity: these are strings. */
-function jsonText(value: TypedValue): string {
-  const isBare =
-    typeof value === 'bigint'
-      ? Number.isSafeInteger(Number(value))
-      : typeof value === 'boolean' || Number.isFinite(value);
-  return isBare ? valueText(value) : JSON.stringify(String(value));
+/** Returns a row as `cellar scan --typed` writes it. */
+export function typedRow({ row, cells }: RowJson, text: TypedText, isWhole: boolean): ShownRow {
+  const values = cells.map(
+    (one) => [canonicalName(columnOf(one)), unescapedBytes(one.value)] as const,
+  );
+  return text.row(unescapedBytes(row), new Map(values), isWhole);
 }
+
+export function typedCsvLines(rows: readonly ShownRow[]): string[] {
+  const names = new Set([TYPED_KEY]);
+  for (const row of rows) for (const name of row.keys()) names.add(name);
+  const lines = rows.map((row) => Array.from(names, (name) => row.get(name)?.text ?? ''));
+  return [[...names], ...lines].map((line) => `${csvLine(line)}\n`);
+}
+
+export const typedJsonLines = (rows: readonly ShownRow[]): string[] =>
+  rows.map((row) => `${typedJsonLine(row)}\n`);

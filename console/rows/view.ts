@@ -1,7 +1,7 @@
 /** The state that the parts of the rows page share. */
 import { toStringBinary } from '../../src/cell/string_binary.ts';
 import type { KeyRole, KeyText } from '../../src/model/column_types/key_text.ts';
-import type { ColumnTypes } from '../../src/model/column_types/attribute.ts';
+import type { ColumnTypes, SavedTypes } from '../../src/model/column_types/attribute.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';
@@ -25,6 +25,7 @@ export interface View {
   readonly parameters: Parameters;
   /** The types that the table records. */
   readonly types: ColumnTypes;
+  readonly saved: SavedTypes;
   /** Null unless the table has saved a key of parts. */
   readonly key: KeyText | null;
   /** Returns the format that the URL chooses for a column, or else the table's type for it. */

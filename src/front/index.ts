@@ -15,6 +15,7 @@ export * from './scanner.ts';
 export * from './transact_options.ts';
 export * from './transaction_table.ts';
 export * from './typed_table.ts';
+export * from './value_filters.ts';
 export * from './watch_rows.ts';
 export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';

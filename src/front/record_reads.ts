@@ -3,13 +3,10 @@ import {
   columnRangeFilter,
   familyFilter,
   firstKeyOnlyFilter,
-  judgesWholeRows,
   mustPassAll,
   mustPassOne,
-  parseFilter,
   testedColumns,
 } from '../filter/index.ts';
-import { isBytes } from '../io/index.ts';
 import { hiddenMembersOf, withOption } from '../model/argument_copy.ts';
 import {
   IllegalArgumentException,
@@ -20,7 +17,7 @@ import {
   requireArray,
   splitColumn,
 } from '../model/index.ts';
-import type { Column, FieldVersion, FilterInput, FilterSpec } from '../model/index.ts';
+import type { Column, FieldVersion, FilterSpec } from '../model/index.ts';
 import type { ReadOptions, Result, RowShape, ScanOptions, TypedRow } from '../model/index.ts';
 import { InPlaceReader } from '../model/records/in_place.ts';
 import { decodeCell } from '../model/records/row_codec.ts';
@@ -29,7 +26,7 @@ import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
 import type { ValueTest } from './record_where.ts';
-import { allOf, presenceFilter } from './value_filters.ts';
+import { presenceFilter, withFilters } from './value_filters.ts';
 
 const HISTORY_NAMES: ReadonlySet<string> = new Set(['versions', 'timeRange', 'asOf']);
 
@@ -249,22 +246,6 @@ function hasAll(fields: readonly Field[]): Keeps | null {
     whole = shape;
     return true;
   };
-}
-
-/** Returns the options with these filters before their own. */
-function withFilters(options: ScanOptions, filters: readonly FilterSpec[]): ScanOptions {
-  if (filters.length === 0) return options;
-  const own = options.filter === undefined ? [] : [rowFilterOf(options.filter)];
-  return { ...options, filter: allOf([...filters, ...own]) };
-}
-
-/** A filter that skips cells would hide the tested ones from `where`. */
-function rowFilterOf(filter: FilterInput): FilterSpec {
-  const spec = typeof filter === 'string' || isBytes(filter) ? parseFilter(filter) : filter;
-  if (typeof spec !== 'function' && !('filterCell' in spec) && judgesWholeRows(spec)) return spec;
-  throw new IllegalArgumentException(
-    'Beside where, a filter must be one of those that pass whole rows, such as a RowFilter: to choose fields, use select',
-  );
 }
 
 /** `codecs.bytes` returns the bytes that it gets, which the caller may change. */

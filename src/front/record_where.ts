@@ -1,6 +1,6 @@
 /** Checks the option `where` of a typed read, and turns it into HBase's filters. */
 import { isDeepStrictEqual } from 'node:util';
-import { isPlainObject, toError } from '../io/index.ts';
+import { toError } from '../io/index.ts';
 import {
   BUILT_IN_CODECS,
   IllegalArgumentException,
@@ -16,7 +16,8 @@ import type { ByteRanges, Codec, FieldType, FilterSpec, Order, Result } from '..
 import { decodeCell } from '../model/records/row_codec.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
-import { ANY_VALUE, NO_VALUE, liesIn, prefixRanges, rangeFilter } from './value_filters.ts';
+import { ANY_VALUE, NO_VALUE, hasSeveralProperties, isPlain, liesIn } from './value_filters.ts';
+import { prefixRanges, rangeFilter } from './value_filters.ts';
 
 const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
   ['gt', '>'],
@@ -48,9 +49,6 @@ export function parseWhere(schema: RecordSchema, where: unknown): ValueTest[] {
     );
   });
 }
-
-const isPlain = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && isPlainObject(value);
 
 /** A Map or a promise has no members, and must not select every record. */
 function entriesOf(given: unknown, what: string): [string, unknown][] {
@@ -134,10 +132,4 @@ function documentTest(
     const stored = bytes && decodeCell(codec, bytes, column, result);
     return documents.some((one) => bytes !== null && isDeepStrictEqual(one, stored));
   };
-}
-
-function hasSeveralProperties(value: unknown): boolean {
-  if (Array.isArray(value)) return value.some(hasSeveralProperties);
-  const inner = isPlain(value) ? Object.values(value) : [];
-  return inner.length > 1 || inner.some(hasSeveralProperties);
 }

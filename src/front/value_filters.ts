@@ -1,8 +1,15 @@
 /** HBase's filters that select rows by the value of one column. */
 import { NO_BYTES, afterPrefix, compareBytes } from '../cell/index.ts';
-import { mustPassAll, mustPassOne, singleColumnValueFilter } from '../filter/index.ts';
-import { splitColumn } from '../model/index.ts';
-import type { ByteRanges, ByteTest, Column } from '../model/index.ts';
+import {
+  judgesWholeRows,
+  mustPassAll,
+  mustPassOne,
+  parseFilter,
+  singleColumnValueFilter,
+} from '../filter/index.ts';
+import { isBytes, isPlainObject } from '../io/index.ts';
+import { IllegalArgumentException, splitColumn } from '../model/index.ts';
+import type { ByteRanges, ByteTest, Column, FilterInput, ScanOptions } from '../model/index.ts';
 import type { CompareOperator, FilterSpec, Relation } from '../model/index.ts';
 
 const OPERATORS: Readonly<Record<Relation, CompareOperator>> = {
@@ -50,3 +57,29 @@ export const presenceFilter = (column: Column, exists: boolean): FilterSpec =>
 /** Returns one filter for a list that is not empty. */
 export const allOf = (filters: readonly FilterSpec[]): FilterSpec =>
   filters.length === 1 ? filters[0]! : { ...mustPassAll(), filters };
+
+/** Returns the options with these filters before their own. */
+export function withFilters(options: ScanOptions, filters: readonly FilterSpec[]): ScanOptions {
+  if (filters.length === 0) return options;
+  const own = options.filter === undefined ? [] : [rowFilterOf(options.filter)];
+  return { ...options, filter: allOf([...filters, ...own]) };
+}
+
+/** A filter that skips cells would hide the tested ones from `where`. */
+function rowFilterOf(filter: FilterInput): FilterSpec {
+  const spec = typeof filter === 'string' || isBytes(filter) ? parseFilter(filter) : filter;
+  if (typeof spec !== 'function' && !('filterCell' in spec) && judgesWholeRows(spec)) return spec;
+  throw new IllegalArgumentException(
+    'Beside where, a filter must be one of those that pass whole rows, such as a RowFilter: to choose fields, use select or columns',
+  );
+}
+
+export const isPlain = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && isPlainObject(value);
+
+/** Returns whether an equal document may have other bytes, because its properties have no order. */
+export function hasSeveralProperties(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(hasSeveralProperties);
+  const inner = isPlain(value) ? Object.values(value) : [];
+  return inner.length > 1 || inner.some(hasSeveralProperties);
+}

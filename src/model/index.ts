@@ -39,5 +39,6 @@ export * from './column_types/comparisons.ts';
 export type { BoundSides, KeyPart } from './column_types/key_parts.ts';
 export * from './column_types/key_text.ts';
 export * from './column_types/save.ts';
+export * from './column_types/typed_text.ts';
 export * from './column_types/values.ts';
 export * from './row_shape.ts';

@@ -5,6 +5,11 @@ import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../feed/index.ts';
 import type { FeedEncoding, FeedFormat, FeedMode } from '../../feed/index.ts';
 import { notOnHBase } from '../../client/index.ts';
 import { tsoFrom } from '../../tso/index.ts';
+import type { TypedText } from '../../model/index.ts';
+import { typedTextOf } from '../results/cell_output.ts';
+import { typedChange } from '../results/typed_changes.ts';
+import { escapeJsonControls } from '../runtime/output.ts';
+import { TableTypes } from '../targets/table_types.ts';
 import { isHBase } from '../targets/hbase.ts';
 import { addTargetOptions, engineOf, withTarget } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
@@ -13,6 +18,7 @@ import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 
 const HEARTBEAT_MS = 1_000;
+const TYPES_FRESH_MS = 1_000;
 const PROGRESS = /^\{"(?:watermark|next_from_tso)":/;
 
 interface ChangesFlags extends TargetOptions {
@@ -23,6 +29,7 @@ interface ChangesFlags extends TargetOptions {
   readonly mode: FeedMode;
   readonly encoding: FeedEncoding;
   readonly follow?: boolean;
+  readonly typed?: boolean;
 }
 
 export function addChangesCommand(program: Command, context: CliContext): void {
@@ -40,6 +47,11 @@ export function addChangesCommand(program: Command, context: CliContext): void {
     .option('--to <TSO|TIME>', 'end, exclusive', bound)
     .option('--table <NAMES>', 'only these tables, separated by commas')
     .option('--follow', 'keep printing new commits until Ctrl-C')
+    .addOption(
+      new Option('--typed', "show keys and values in the tables' saved types").conflicts(
+        'encoding',
+      ),
+    )
     .addOption(new Option('--format <F>', 'output format').choices(FEED_FORMATS).default('cell'))
     .addOption(
       new Option('--mode <M>', 'which changes to report').choices(FEED_MODES).default('DETAIL'),
@@ -62,12 +74,18 @@ async function changes(flags: ChangesFlags, context: CliContext): Promise<void> 
   if (mode === 'MIN_DELTA' && follow) {
     throw new UsageError('cannot follow in mode MIN_DELTA: it needs a range with an end');
   }
+  if (flags.typed === true && format === 'doris')
+    throw new UsageError('--typed needs a format that names the table: use cell or debezium');
   const printer = context.printer(flags);
   const stop = new AbortController();
   const release = context.io.onInterrupt(() => stop.abort());
   try {
     await withTarget(context, flags, async (target) => {
-      for await (const line of readFeed(target, flags, stop.signal)) {
+      const typesOf = flags.typed === true ? cachedTypes(context, target) : null;
+      const read = typesOf === null ? flags : ({ ...flags, encoding: 'base64' } as const);
+      for await (const plain of readFeed(target, read, stop.signal)) {
+        const line =
+          typesOf === null ? plain : escapeJsonControls(await typedChange(plain, typesOf));
         const isGap = format === 'debezium' && line.startsWith('{"gap":');
         if (isGap) await context.io.stderr.write(`${line}\n`);
         else if (format === 'cell' || !PROGRESS.test(line)) printer.line(line);
@@ -80,6 +98,19 @@ async function changes(flags: ChangesFlags, context: CliContext): Promise<void> 
     release();
   }
   await printer.flush();
+}
+
+/** Returns a reader of each table's types. A follower reads them again, since a program may add fields. */
+function cachedTypes(context: CliContext, target: Target): (table: string) => Promise<TypedText> {
+  const { clock } = context.io.env;
+  const known = new Map<string, { text: TypedText; readMs: number }>();
+  return async (table) => {
+    const last = known.get(table);
+    if (last !== undefined && clock.monotonicMs() - last.readMs < TYPES_FRESH_MS) return last.text;
+    const text = typedTextOf((await TableTypes.read(context, target, table)).saved);
+    known.set(table, { text, readMs: clock.monotonicMs() });
+    return text;
+  };
 }
 
 /** Returns the feed's lines. Throws UnsupportedOperationException on Apache HBase. */

@@ -1,6 +1,7 @@
 /** Commands on data: put, incr, append, get, scan, count, delete. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../cell/index.ts';
+import { splitColumn } from '../../model/index.ts';
 import type { DeleteSpec, Durability, MutationOptions } from '../../model/index.ts';
 import { parseColumn, parseCount, parseInteger } from '../options/arguments.ts';
 import { CellStyle } from '../results/cell_output.ts';
@@ -14,6 +15,7 @@ import {
   type ReadFlags,
   type ScanFlags,
 } from '../options/read_options.ts';
+import { WHERE_HELP, whereOption, type WhereFlags } from '../options/where.ts';
 import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { resultsOf, type Task } from '../../tasks/index.ts';
@@ -91,6 +93,7 @@ function addPut(program: Command, context: CliContext): void {
           const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
           const cells = pairs.map((pair) => types.cell(key, ...pair));
+          await types.checkRequired(store.table(table), key, cells);
           const options = writeOptionsOf(flags);
           const tso = await store.table(table).put(key, cells, options);
           const what = cells.length === 1 ? '1 cell' : `${cells.length} cells`;
@@ -125,6 +128,7 @@ function addIncrement(program: Command, context: CliContext): void {
           const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
           types.checkUpdate(key, column, 'increment');
+          await types.checkRequired(store.table(table), key, [splitColumn(column)]);
           const { result, tso } = await store
             .table(table)
             .increment(key, amounts, writeOptionsOf(flags));
@@ -155,6 +159,7 @@ function addAppend(program: Command, context: CliContext): void {
           const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
           types.checkUpdate(key, column, 'append to');
+          await types.checkRequired(store.table(table), key, [splitColumn(column)]);
           const { result, tso } = await store
             .table(table)
             .append(key, values, writeOptionsOf(flags));
@@ -203,7 +208,8 @@ async function printRead(
   const shown = { isRead: true };
   const prepare = async (target: Target): Promise<ReadTask> => {
     const types = await TableTypes.read(context, target, table, flags.prefix);
-    style.useTypes(types.saved, flags.format);
+    const { typed = false } = flags;
+    style.useTypes(typed ? types.require('--typed') : types.saved, flags.format, typed);
     return buildTask(types);
   };
   const done = await runOrAsk(
@@ -245,35 +251,41 @@ function addScan(program: Command, context: CliContext): void {
     .option('--batch <N>', 'maximum cells fetched from a row at a time', (text: string) =>
       parseCount(text, 1),
     )
-    .addHelpText('after', BYTES_HELP)
+    .addOption(whereOption())
+    .addHelpText('after', BYTES_HELP + WHERE_HELP)
     .action(async (table: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<
-        ScanFlags & OutputFlags & TargetOptions & { batch?: number }
+        ScanFlags & OutputFlags & WhereFlags & TargetOptions & { batch?: number }
       >();
       const batch = flags.batch === undefined ? {} : { batch: flags.batch };
       await printRead(context, flags, { table, read: 'scan' }, (types) => ({
         task: 'read',
         table,
-        scan: { ...scanOptionsOf(flags, types.row), ...batch },
+        scan: types.where({ ...scanOptionsOf(flags, types.row), ...batch }, flags.where),
       }));
     });
 }
 
 function addCount(program: Command, context: CliContext): void {
-  addTargetOptions(
-    addScanOptions(program.command('count <TABLE>').description('count rows')),
-  ).action(async (table: string, _: unknown, command: Command) => {
-    const flags = command.optsWithGlobals<ScanFlags & TargetOptions>();
-    const task = async (target: Target): Promise<ReadTask> => {
-      const types = await TableTypes.read(context, target, table, flags.prefix);
-      return { task: 'read', table, count: scanOptionsOf(flags, types.row) };
-    };
-    const done = await runOrAsk(context, flags, task, 'counting');
-    if (done === null) return;
-    const printer = context.printer(flags);
-    printer.either({ count: done.rows, table }, `${done.rows} row(s)`);
-    await printer.flush();
-  });
+  addTargetOptions(addScanOptions(program.command('count <TABLE>').description('count rows')))
+    .addOption(whereOption())
+    .addHelpText('after', WHERE_HELP)
+    .action(async (table: string, _: unknown, command: Command) => {
+      const flags = command.optsWithGlobals<ScanFlags & WhereFlags & TargetOptions>();
+      const task = async (target: Target): Promise<ReadTask> => {
+        const types = await TableTypes.read(context, target, table, flags.prefix);
+        return {
+          task: 'read',
+          table,
+          count: types.where(scanOptionsOf(flags, types.row), flags.where),
+        };
+      };
+      const done = await runOrAsk(context, flags, task, 'counting');
+      if (done === null) return;
+      const printer = context.printer(flags);
+      printer.either({ count: done.rows, table }, `${done.rows} row(s)`);
+      await printer.flush();
+    });
 }
 
 function addDelete(program: Command, context: CliContext): void {

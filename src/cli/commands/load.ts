@@ -7,6 +7,7 @@ import {
   NoSuchColumnFamilyException,
   TableNotFoundException,
   VALUE_TYPES,
+  hasCodecs,
   readSavedTypes,
   saveColumnTypes,
   whileDisabled,
@@ -143,7 +144,7 @@ async function run(
     : null;
   const known = schema?.families.map((family) => family.name) ?? null;
   const saved = readSavedTypes(schema);
-  if (flags.typed === true && saved.columns.size + saved.fields.size === 0) {
+  if (flags.typed === true && saved.columns.size === 0 && !hasCodecs(saved)) {
     const cause = schema === null ? 'does not exist' : 'has no saved types';
     throw new UsageError(
       `--typed cannot be used, because table ${table} ${cause}: call declareTable or saveTypes first`,
@@ -153,8 +154,9 @@ async function run(
     throw new TableNotFoundException(`${table} (give --create to make it)`);
   }
   const defaultFamily = (): string => {
-    if (known === null || known.length === 1) return known?.[0] ?? DEFAULT_FAMILY;
-    throw new UsageError(`table ${table} has the families ${known.join(', ')}: give --family`);
+    const usual = known?.filter((family) => !saved.maps.has(family)) ?? [DEFAULT_FAMILY];
+    if (usual.length === 1) return usual[0]!;
+    throw new UsageError(`table ${table} has the families ${usual.join(', ')}: give --family`);
   };
   const errorsMax = flags.maxErrors ?? (isChecked ? 0 : Infinity);
   const reading = { defaultFamily, saved, conventions: new Conventions() };

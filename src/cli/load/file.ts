@@ -1,6 +1,12 @@
 /** The input of a load: opens it for a pass in the form that fits, and checks it before the load. */
+import { hasCodecs } from '../../model/index.ts';
 import { TextReader, UnreadableFileException } from '../../text/index.ts';
-import { checkRecord, type RecordCheck } from '../options/record_check.ts';
+import {
+  checkRecord,
+  lacksField,
+  missingFields,
+  type RecordCheck,
+} from '../options/record_check.ts';
 import type { CliIo } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';
 import type { FieldRole } from './columns.ts';
@@ -71,7 +77,7 @@ export class LoadFile {
           ? planJson(reader, flags, context)
           : await planHeader(reader, sample, flags, context);
       } else plan = await planColumns(reader, roles, flags, warn);
-      if (context.saved.fields.size === 0) return { input, plan };
+      if (!hasCodecs(context.saved)) return { input, plan };
       return { input, plan: { ...plan, lines: checkRecords(plan, context, flags) } };
     } catch (error) {
       await reader.close();
@@ -80,7 +86,7 @@ export class LoadFile {
   }
 }
 
-/** Yields the lines, with a fault for each that the table's saved codecs could not decode. */
+/** Yields the lines, with a fault for each that the table's saved codecs could not decode, or that is no record. */
 async function* checkRecords(
   plan: LoadPlan,
   { saved }: LoadContext,
@@ -99,6 +105,8 @@ async function* checkRecords(
         ? one
         : loadLine(one.line, () => {
             checkRecord(one.put.put, one.put.values, check);
+            const [missing] = missingFields(one.put.values, saved);
+            if (missing !== undefined) throw lacksField(missing);
             return one.put;
           }),
     );

@@ -3,7 +3,9 @@ import { IllegalArgumentException } from '../../model/index.ts';
 import { UnreadableFileException, detectDialect, isBlank, readRecords } from '../../text/index.ts';
 import type { TextReader, TextRecord } from '../../text/index.ts';
 import { TOTAL, findHeaderRow } from './header_row.ts';
-import { NamedRows, type NamedFields } from './named_fields.ts';
+import { TYPED_KEY } from '../../model/index.ts';
+import type { NamedFields } from './json_members.ts';
+import { NamedRows } from './named_fields.ts';
 import {
   givenDialect,
   loadLine,
@@ -22,14 +24,11 @@ export async function planHeader(
   context: LoadContext,
 ): Promise<LoadPlan> {
   // The stored bytes in a file of `scan` could mislead the detection.
-  const isScanned =
-    given.typed === true &&
-    isScanHeader(
-      sample
-        .toString()
-        .split(/[\r\n]/, 1)[0]!
-        .split(','),
-    );
+  const first = sample
+    .toString()
+    .split(/[\r\n]/, 1)[0]!
+    .split(',');
+  const isScanned = given.typed === true && (first[0] === TYPED_KEY || isScanHeader(first));
   const flags = isScanned ? { separator: ',', headerLine: 1, ...given } : given;
   const sampled = await detectDialect(sample, reader.name, givenDialect(flags));
   const header = findHeaderRow(sampled, reader.name, flags);

@@ -1,7 +1,8 @@
 /** `cellar load` of JSON lines: an object a row, a member a column. */
 import { IllegalArgumentException } from '../../model/index.ts';
 import { UnreadableFileException, readLines, type TextReader } from '../../text/index.ts';
-import { NamedRows, type NamedLine } from './named_fields.ts';
+import { parseMembers, type NamedLine } from './json_members.ts';
+import { NamedRows } from './named_fields.ts';
 import {
   loadLine,
   type FileFlags,
@@ -9,9 +10,6 @@ import {
   type LoadLine,
   type LoadPlan,
 } from './plan.ts';
-
-/** A string, or a character that structures JSON. */
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;
 
 /** Returns whether a file holds JSON lines. Throws UnreadableFileException for a JSON array. */
 export function isJsonLines(sample: Buffer, name: string): boolean {
@@ -71,47 +69,4 @@ function asCell({ fields, literals }: NamedLine): NamedLine | null {
     literals: new Set(literals?.has('value') === true ? [column] : []),
     column,
   };
-}
-
-/**
- * Returns the members of an object in the order written. Numbers and nested values keep their
- * source text, because JSON.parse would round an id above 2^53.
- */
-function parseMembers(text: string): NamedLine {
-  try {
-    JSON.parse(text);
-  } catch (error) {
-    throw new IllegalArgumentException(`the line is not JSON: ${(error as Error).message}`);
-  }
-  if (!text.startsWith('{')) throw new IllegalArgumentException('the line is not a JSON object');
-  const members = new Map<string, string | null>();
-  const literals = new Set<string>();
-  let depth = 0;
-  let from = 1;
-  let name: string | null = null;
-  for (const { 0: token, index } of text.matchAll(TOKEN)) {
-    if (depth === 1 && [':', ',', '}'].includes(token)) {
-      const source = text.slice(from, index).trim();
-      if (token === ':') name = parseString(source);
-      else if (name !== null && members.has(name)) {
-        throw new IllegalArgumentException(`member ${name} appears twice`);
-      } else if (name !== null) {
-        if (!source.startsWith('"')) literals.add(name);
-        members.set(
-          name,
-          source === 'null' ? null : source.startsWith('"') ? parseString(source) : source,
-        );
-      }
-      from = index + 1;
-    }
-    if (token === '{' || token === '[') depth += 1;
-    if (token === '}' || token === ']') depth -= 1;
-  }
-  return { fields: members, literals };
-}
-
-function parseString(source: string): string {
-  const text = JSON.parse(source) as string;
-  if (text.isWellFormed()) return text;
-  throw new IllegalArgumentException(`${source.slice(0, 40)} has half a surrogate pair`);
 }

@@ -12,15 +12,13 @@ import type { CellInput, FieldType, ValueType } from '../../model/index.ts';
 import { UnreadableFileException } from '../../text/index.ts';
 import { wouldMisread } from '../options/record_check.ts';
 import { parseTimestamp } from './columns.ts';
+import type { NamedFields, NamedLine } from './json_members.ts';
 import type { FileFlags, LinePut, LoadContext } from './plan.ts';
 import { TypedFields, type TypedSource } from './typed_fields.ts';
 import type { LoadedTypes } from './types.ts';
 
 /** Row keys that are remembered to find repeats. This bounds the memory of a load. */
 const KEYS_MAX = 1_000_000;
-
-/** The names and texts of a line's fields. Null is JSON's. */
-export type NamedFields = ReadonlyMap<string, string | null>;
 
 interface NamedColumn {
   readonly family: string;
@@ -29,15 +27,6 @@ interface NamedColumn {
   readonly type: ValueType | undefined;
   /** From the table, with --typed. */
   readonly savedType: FieldType | undefined;
-}
-
-/** The fields of a line. */
-export interface NamedLine {
-  readonly fields: NamedFields;
-  /** The names of those that are JSON other than a string. */
-  readonly literals?: ReadonlySet<string>;
-  /** The column of a line that has just one cell of its row. */
-  readonly column?: string;
 }
 
 const isSameName = (a: string, b: string): boolean => a.toLowerCase() === b.trim().toLowerCase();
@@ -120,11 +109,16 @@ export class NamedRows {
         : parseTime(this.#tsName, required(fields, this.#tsName));
     const names = [...fields.keys()].filter((one) => !this.#notCells.includes(one));
     // A bad value must not hide the later columns from `checkTypes`.
-    for (const name of names) this.#column(name);
+    const singles = names.filter((name) => this.#typed?.findMap(name) === undefined);
+    for (const name of singles) this.#column(name);
     const values: CellInput[] = [];
-    for (const name of names) {
-      const text = fields.get(name) ?? null;
+    for (const name of names.filter((one) => this.#typed?.findMap(one) !== undefined)) {
+      const cells = this.#typed!.mapCells(name, fields.get(name) ?? '', literals?.has(name));
+      for (const cell of cells) values.push(cell);
+    }
+    for (const name of singles) {
       const { family, qualifier, type, savedType } = this.#column(name);
+      const text = fields.get(name) ?? this.#typed?.nullText(savedType!) ?? null;
       const keepsEmpty = this.#typed?.keepsEmpty(savedType!) ?? (type ?? 'text') === 'text';
       if (text === null || (text === '' && (this.#flags.skipEmpty === true || !keepsEmpty)))
         continue;

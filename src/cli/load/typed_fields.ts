@@ -1,21 +1,27 @@
 /** `cellar load --typed`: converts the fields of a file by the types that the table has saved. */
 import { fromStringBinary } from '../../cell/index.ts';
 import {
+  EMPTY_TEXT,
+  IllegalArgumentException,
   ROW_KEY_NAME,
+  TYPED_KEY,
   canonicalName,
   codecs,
   encodeShown,
   encodeValue,
   familyOfName,
+  fieldTypeIn,
   fitsType,
   isFloatType,
   isNumberType,
+  isOnlyEscapes,
   shownTypeOf,
   sizeOfType,
   typeOfColumn,
 } from '../../model/index.ts';
-import type { FieldType, NumberType, SavedTypes, ValueType } from '../../model/index.ts';
+import type { CellInput, FieldType, NumberType, SavedTypes, ValueType } from '../../model/index.ts';
 import { UnreadableFileException } from '../../text/index.ts';
+import { parseMembers } from './json_members.ts';
 import { readDate, readNumber, type Conventions } from './spellings.ts';
 
 /** The file that is read. */
@@ -36,11 +42,14 @@ const looseName = (name: string): string => name.toLowerCase().replaceAll(/[\s_-
 export class TypedFields {
   /** `scan` wrote the file, so it has `\xNN`, and its numbers may be stored bytes. */
   readonly isScanned: boolean;
+  /** `scan --typed` wrote the file, so it has `\xNN`, and its numbers are words. */
+  readonly #isTyped: boolean;
   readonly #saved: SavedTypes;
   readonly #conventions: Conventions;
   readonly #source: TypedSource;
   readonly #hasDecimalComma: boolean;
   readonly #nameOfColumn = new Map<string, string>();
+  #ofMaps: TypedFields | null = null;
 
   constructor(
     saved: SavedTypes,
@@ -49,6 +58,7 @@ export class TypedFields {
     hasDecimalComma: boolean,
   ) {
     this.isScanned = isScanHeader(source.names);
+    this.#isTyped = source.names[0] === TYPED_KEY;
     this.#saved = saved;
     this.#conventions = conventions;
     this.#source = source;
@@ -76,7 +86,8 @@ export class TypedFields {
   }
 
   #isWholeKey(names: readonly string[]): boolean {
-    return names.length === 1 && ['row', ROW_KEY_NAME].includes(names[0]!);
+    const whole = this.#isTyped ? [TYPED_KEY] : ['row', ROW_KEY_NAME];
+    return names.length === 1 && whole.includes(names[0]!);
   }
 
   /** Returns the type of each of the key's fields; `key` for a whole key of parts. */
@@ -105,6 +116,7 @@ export class TypedFields {
 
   /** Returns whether a name stands for a field of the typed table. */
   isField(name: string): boolean {
+    if (this.#isTyped && name === TYPED_KEY) return false;
     return !this.isScanned && this.#matches(name).some((column) => this.#saved.fields.has(column));
   }
 
@@ -113,7 +125,7 @@ export class TypedFields {
    * UnreadableFileException if the name fits several, or may be a misnamed field.
    */
   findColumn(name: string, family: string | undefined): string | null {
-    if (this.isScanned && name.includes(':')) return canonicalName(name);
+    if ((this.isScanned || this.#isTyped) && name.includes(':')) return canonicalName(name);
     const found = this.#matches(name).filter(
       (one) => family === undefined || familyOfName(one) === family,
     );
@@ -143,8 +155,52 @@ export class TypedFields {
 
   /** Returns the type of a column by its canonical name. */
   typeOf(column: string): FieldType {
-    const { fields, columns } = this.#saved;
-    return fields.get(column) ?? typeOfColumn(columns, column) ?? 'text';
+    return fieldTypeIn(this.#saved, column) ?? typeOfColumn(this.#saved.columns, column) ?? 'text';
+  }
+
+  /** Returns the family of the map that a name stands for. */
+  findMap(name: string): string | undefined {
+    const { maps } = this.#saved;
+    if (maps.size === 0 || maps.has(name) || this.#isTyped)
+      return maps.has(name) ? name : undefined;
+    if (this.#matches(name).length > 0) return undefined;
+    return [...maps.keys()].find((one) => looseName(one) === looseName(name));
+  }
+
+  /** Returns the cells of a map, which is a JSON object. Throws IllegalArgumentException. */
+  mapCells(name: string, text: string, isLiteral: boolean = false): CellInput[] {
+    if (text === '') return [];
+    const family = this.findMap(name)!;
+    const type = this.#saved.maps.get(family)!;
+    const unescaped = (one: string): Uint8Array =>
+      this.#isTyped ? fromStringBinary(one) : Buffer.from(one);
+    // Its members are JSON, whatever the file is.
+    const source = { ...this.#source, separator: null };
+    const members = (this.#ofMaps ??= new TypedFields(
+      this.#saved,
+      this.#conventions,
+      source,
+      false,
+    ));
+    try {
+      const { fields, literals } = parseMembers(
+        isLiteral ? text : Buffer.from(unescaped(text)).toString(),
+      );
+      return [...fields].flatMap(([key, given]) => {
+        const word = given ?? this.nullText(type);
+        if (word === null) return [];
+        const value = members.encode(name, word, type, literals!.has(key));
+        return [{ family, qualifier: unescaped(key), value }];
+      });
+    } catch (cause) {
+      const reason = (cause as Error).message.replace('the line is', 'a map is');
+      throw new IllegalArgumentException(`column ${name}: ${reason}`, { cause });
+    }
+  }
+
+  /** Returns the text for JSON's null, which writes no cell unless `scan --typed` wrote a document. */
+  nullText(type: FieldType): string | null {
+    return this.#isTyped && (type === 'json' || type === 'msgpack') ? 'null' : null;
   }
 
   /** Returns whether an empty field is a value. CSV has no other way to leave a cell out. */
@@ -154,6 +210,21 @@ export class TypedFields {
 
   /** Returns the bytes of a field. `isLiteral`: it is JSON other than a string. Throws RangeError. */
   encode(name: string, text: string, type: FieldType | 'key', isLiteral: boolean): Uint8Array {
+    if (!this.#isTyped || isLiteral) return this.#convert(name, text, type, isLiteral);
+    const isCsv = this.#source.separator !== null;
+    if (isCsv && text === EMPTY_TEXT) return new Uint8Array(0);
+    const bytes = fromStringBinary(text);
+    const isDocument = type === 'json' || type === 'msgpack';
+    if (isOnlyEscapes(text) || ['text', 'binary', 'custom'].includes(type)) return bytes;
+    return this.#convert(
+      name,
+      isDocument && !isCsv ? text : Buffer.from(bytes).toString(),
+      type,
+      false,
+    );
+  }
+
+  #convert(name: string, text: string, type: FieldType | 'key', isLiteral: boolean): Uint8Array {
     if (type === 'key') return this.#saved.key!.parse(text, 'row');
     const shown = shownTypeOf(type);
     if (sizeOfType(shown) !== null) {

@@ -1,5 +1,5 @@
 /** The column types that a load records in its table. */
-import { ROW_KEY_NAME, sizeOfType, typeOfColumn } from '../../model/index.ts';
+import { ROW_KEY_NAME, fieldTypeIn, sizeOfType, typeOfColumn } from '../../model/index.ts';
 import type { SavedTypes, ValueType } from '../../model/index.ts';
 
 /** The columns that a file fills, and the row key, with their types from --types, if any. */
@@ -16,7 +16,8 @@ export function planTypes(saved: SavedTypes, loaded: LoadedTypes, hadRows: boole
   const warnings: string[] = [];
   for (const [name, type] of loaded) {
     // Each line has been checked against these.
-    if (name === ROW_KEY_NAME ? saved.key !== null : saved.fields.has(name)) continue;
+    if (name === ROW_KEY_NAME ? saved.key !== null : fieldTypeIn(saved, name) !== undefined)
+      continue;
     const old = typeOfColumn(saved.columns, name);
     if (type === old) continue;
     if (type === undefined) {

@@ -5,6 +5,7 @@ import {
   codecs,
   columnName,
   decodeValue,
+  fieldTypeIn,
   fitsType,
   shownTypeOf,
   sizeOfType,
@@ -31,7 +32,7 @@ export function checkRecord(
   let hasField = false;
   for (const cell of cells) {
     const column = columnName(cell.family, toValueBytes(cell.qualifier));
-    const type = saved.fields.get(column);
+    const type = fieldTypeIn(saved, column);
     if (type === undefined) continue;
     hasField = true;
     const [value, given] = [toValueBytes(cell.value), encodedAs(column)];
@@ -46,6 +47,22 @@ export function checkRecord(
   }
   if (hasField) checkKey(row, saved, remedy);
 }
+
+/** Returns the required fields that these cells lack; none if they have no field at all. */
+export function missingFields(
+  cells: readonly Pick<CellInput, 'family' | 'qualifier'>[],
+  saved: SavedTypes,
+): string[] {
+  if (saved.required.size === 0) return [];
+  const names = cells.map(({ family, qualifier }) => columnName(family, toValueBytes(qualifier)));
+  if (names.every((name) => fieldTypeIn(saved, name) === undefined)) return [];
+  return [...saved.required].filter((name) => !names.includes(name));
+}
+
+export const lacksField = (column: string): Error =>
+  new IllegalArgumentException(
+    `the required field ${column} is missing, so the table's program would not see the row`,
+  );
 
 /** Throws IllegalArgumentException if the table has a key of parts, and the row is not one. */
 export function checkKey(row: Uint8Array, saved: SavedTypes, remedy: string): void {

@@ -1,7 +1,7 @@
 /** Prints the results of gets and scans in each of the command line's formats. */
 import { exactText, toStringBinary } from '../../cell/index.ts';
 import { columnName, decodeValue, fitsType, misfitText, typeOfColumn } from '../../model/index.ts';
-import { valueText } from '../../model/index.ts';
+import { TypedText, codecs, hasCodecs, valueText } from '../../model/index.ts';
 import type {
   Cell,
   ColumnTypes,
@@ -22,6 +22,8 @@ export class CellStyle {
   hints: ColumnTypes = new Map();
   /** The fields of a typed table for which `noteEmpty` was called. */
   readonly emptyFields: Set<string> = new Set();
+  /** Set for --typed, once the types are read. */
+  typedText: TypedText | null = null;
   #fields: SavedTypes['fields'] = new Map();
   #key: KeyText | null = null;
   readonly #printer: Printer;
@@ -35,11 +37,13 @@ export class CellStyle {
     this.#unused = new Set(types.keys());
   }
 
-  /** Uses a table's types on a terminal. Scripts read a pipe, so there only a typed table's `table` does. */
-  useTypes({ columns, fields, key }: SavedTypes, format: Format = 'cells'): void {
+  /** Uses a table's types on a terminal. Scripts read a pipe, so there only --typed and a typed table's `table` do. */
+  useTypes(saved: SavedTypes, format: Format = 'cells', isTyped: boolean = false): void {
+    const { columns, fields, key } = saved;
     this.#fields = fields;
+    if (isTyped) this.typedText = typedTextOf(saved);
     if (format === 'csv' || format === 'jsonl') return;
-    if (!this.#printer.isForPerson && !(format === 'table' && fields.size > 0)) return;
+    if (!isTyped && !this.#printer.isForPerson && !(format === 'table' && hasCodecs(saved))) return;
     this.hints = columns;
     this.#key = key;
   }
@@ -100,6 +104,19 @@ export class CellStyle {
     const content = cell.type === 'Put' ? `value=${this.value(cell)}` : `type=${cell.type}`;
     return `timestamp=${this.#printer.time(cell.ts)}, ${content}`;
   }
+}
+
+/** Returns the text of a table's values. MessagePack is shown as JSON where that loses nothing. */
+export function typedTextOf(saved: SavedTypes): TypedText {
+  const packed = codecs.msgpack();
+  return new TypedText(saved, (bytes) => {
+    try {
+      const json = JSON.stringify(packed.decode(bytes));
+      return Buffer.compare(packed.encode(JSON.parse(json)), bytes) === 0 ? json : null;
+    } catch {
+      return null;
+    }
+  });
 }
 
 export interface CellPrinter {

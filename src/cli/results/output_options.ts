@@ -1,4 +1,4 @@
-/** `--format` and `--as` of `get` and `scan`. */
+/** `--format`, `--typed` and `--as` of `get` and `scan`. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary, reversibleText } from '../../cell/index.ts';
 import { VALUE_TYPES, type ValueType } from '../../model/index.ts';
@@ -7,11 +7,12 @@ import type { CellPrinter, CellStyle, Format } from './cell_output.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import type { ScanFlags } from '../options/read_options.ts';
-import { rowPrinter } from './row_output.ts';
+import { rowPrinter, typedPrinter } from './row_output.ts';
 import { parseTypes } from '../options/value_types.ts';
 
 export interface OutputFlags {
   readonly format?: Format;
+  readonly typed?: boolean;
   readonly as?: ReadonlyMap<string, ValueType>;
 }
 
@@ -20,6 +21,9 @@ export function addOutputOptions(command: Command): Command {
   const format = 'a cell a line (the default), a row a line, or only the values';
   return command
     .addOption(new Option('--format <FORMAT>', format).choices(FORMATS))
+    .addOption(
+      new Option('--typed', "show keys and values in the table's saved types").conflicts('as'),
+    )
     .option(
       '--as <COLUMN=TYPE,...>',
       `show a column or a family as ${VALUE_TYPES.join(', ')}`,
@@ -32,8 +36,13 @@ export function resultPrinter(
   printer: Printer,
   read: 'get' | 'scan',
   style: CellStyle,
-  { format = 'cells', raw, versions = 1, columns = [] }: OutputFlags & ScanFlags,
+  flags: OutputFlags & ScanFlags,
 ): CellPrinter {
+  const { typed = false, raw, versions = 1, columns = [] } = flags;
+  const format =
+    typed && printer.json && (flags.format ?? 'cells') === 'cells'
+      ? 'jsonl'
+      : (flags.format ?? 'cells');
   if (format === 'cells') return cellPrinter(printer, read, style);
   if (printer.json && format !== 'jsonl') {
     throw new UsageError(`--json and --format ${format} exclude each other`);
@@ -41,6 +50,11 @@ export function resultPrinter(
   if (raw === true) throw new UsageError(`--format ${format} cannot show the markers of --raw`);
   if (versions > 1 && format !== 'value') {
     throw new UsageError(`--format ${format} shows one version of a column: leave out --versions`);
+  }
+  if (typed && (format === 'csv' || format === 'jsonl')) {
+    const isWhole =
+      columns.length === 0 && (flags.filter ?? flags.ts ?? flags.timeRange) === undefined;
+    return typedPrinter(printer, format, style, isWhole ? null : columns);
   }
   const named = columns.filter((name) => name.includes(':'));
   const names = named.map((name) => reversibleText(fromStringBinary(name)));

@@ -1,10 +1,11 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
 import { exactText, reversibleText } from '../../cell/index.ts';
-import type { Cell, Result } from '../../model/index.ts';
+import { TYPED_KEY, canonicalName, typedJsonLine } from '../../model/index.ts';
+import type { Cell, Result, ShownRow } from '../../model/index.ts';
 import { csvLine } from '../../text/index.ts';
 import { jsonValue, type CellPrinter, type CellStyle } from './cell_output.ts';
 import { UsageError } from '../runtime/context.ts';
-import { escapeControls, toJson, type Printer } from '../runtime/output.ts';
+import { escapeControls, escapeJsonControls, toJson, type Printer } from '../runtime/output.ts';
 
 /** Rows that are held back to find the columns and their widths. */
 const PAGE_ROWS = 1000;
@@ -63,6 +64,33 @@ export function rowPrinter(
   }
 }
 
+/** Returns the printer of `--typed`. `columns` are those that a read of a part of each row names. */
+export function typedPrinter(
+  printer: Printer,
+  format: 'csv' | 'jsonl',
+  style: CellStyle,
+  columns: readonly string[] | null,
+): CellPrinter {
+  const show = ({ key, cells }: Row): ShownRow => {
+    const values = Array.from(cells, ([name, { value }]) => [canonicalName(name), value] as const);
+    return style.typedText!.row(key, new Map(values), columns === null);
+  };
+  if (format === 'jsonl') {
+    return pages(1, (rows) => {
+      for (const row of rows) printer.line(escapeJsonControls(typedJsonLine(show(row))));
+    });
+  }
+  const print = csvLines(printer);
+  return pages(PAGE_ROWS, (rows) => {
+    const text = style.typedText;
+    if (text === null) return;
+    const shown = rows.map(show);
+    const names = [TYPED_KEY, ...text.namesOf(columns?.map(canonicalName) ?? [])];
+    const found = shown.flatMap((row) => [...row.keys()]);
+    print([...names, ...found], shown, (row, name) => row.get(name)?.text ?? '');
+  });
+}
+
 /** Joins the parts of each row, and passes whole rows to `print`, `size` at a time. */
 function pages(size: number, print: (rows: readonly Row[]) => void): CellPrinter {
   let rows: Row[] = [];
@@ -97,22 +125,34 @@ function csvPage(
   text: (cell: Cell) => string,
   named: readonly string[],
 ): (rows: readonly Row[]) => void {
-  let header: string[] | null = null;
+  const print = csvLines(printer);
+  return (rows) =>
+    print(['row', ...columnsOf(rows, named)], rows, ({ key, cells }, name) => {
+      const cell = cells.get(name);
+      return name === 'row' ? reversibleText(key) : cell === undefined ? '' : text(cell);
+    });
+}
+
+type PrintCsv = <R>(
+  names: string[],
+  rows: readonly R[],
+  field: (row: R, name: string) => string,
+) => void;
+
+/** Returns a printer of pages, whose first one makes the header. It throws UsageError for a later name. */
+function csvLines(printer: Printer): PrintCsv {
+  let header: ReadonlySet<string> | null = null;
   const line = (fields: readonly string[]): void => printer.line(printer.text(csvLine(fields)));
-  return (rows) => {
-    const columns = columnsOf(rows, header ?? named);
-    if (header === null) line(['row', ...columns]);
-    header ??= columns;
-    if (columns.length > header.length) {
+  return (names, rows, field) => {
+    if (header === null) line([...(header = new Set(names))]);
+    const late = names.find((name) => !header!.has(name));
+    if (late !== undefined) {
       throw new UsageError(
-        `column ${columns[header.length]} first appears after the CSV header was printed; ` +
+        `column ${late} first appears after the CSV header was printed; ` +
           'name every column with --columns, or use --format jsonl',
       );
     }
-    for (const { key, cells } of rows) {
-      const values = header.map((name) => cells.get(name));
-      line([reversibleText(key), ...values.map((cell) => (cell === undefined ? '' : text(cell)))]);
-    }
+    for (const row of rows) line(Array.from(header, (name) => field(row, name)));
   };
 }
 

@@ -5,6 +5,8 @@ import { StoreException } from '../../io/index.ts';
 import {
   columnName,
   encodeShown,
+  fieldTypeIn,
+  hasCodecs,
   fitsType,
   readSavedTypes,
   shownTypeOf,
@@ -12,8 +14,10 @@ import {
   splitColumn,
 } from '../../model/index.ts';
 import type { BoundSides, CellInput, KeyRole, SavedTypes, TypesHolder } from '../../model/index.ts';
+import type { PortableTable, ScanOptions } from '../../model/index.ts';
 import { parseColumn } from '../options/arguments.ts';
-import { checkKey, checkRecord } from '../options/record_check.ts';
+import { checkKey, checkRecord, lacksField, missingFields } from '../options/record_check.ts';
+import { withConditions } from '../options/where.ts';
 import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';
 import type { Target } from './target.ts';
@@ -26,12 +30,14 @@ export class TableTypes {
   readonly #context: CliContext;
   /** The reason why the types are unknown for now. */
   readonly #failure: Error | null;
+  readonly #exists: boolean;
   #isPrefixBytes = false;
 
   constructor(context: CliContext, table: TypesHolder | null, failure: Error | null = null) {
     this.saved = readSavedTypes(table);
     this.#context = context;
     this.#failure = failure;
+    this.#exists = table !== null;
   }
 
   /**
@@ -79,7 +85,7 @@ export class TableTypes {
    */
   cell(row: Uint8Array, column: string, text: string): CellInput {
     const { family, qualifier } = splitColumn(parseColumn(column));
-    const type = shownTypeOf(this.saved.fields.get(columnName(family, qualifier)) ?? 'binary');
+    const type = shownTypeOf(fieldTypeIn(this.saved, columnName(family, qualifier)) ?? 'binary');
     const isWord = sizeOfType(type) !== null && !text.includes('\\x');
     // Scripts pass the bytes that `scan` printed, such as ABCD for an int, to a table of `saveTypes`.
     const isBytes = !isWord || !this.saved.isDeclared;
@@ -105,7 +111,7 @@ export class TableTypes {
   /** Throws as `cell` does if an increment or an append would ruin a field or make a wrong key. */
   checkUpdate(row: Uint8Array, column: string, operation: 'increment' | 'append to'): void {
     const { family, qualifier } = splitColumn(column);
-    const type = this.saved.fields.get(columnName(family, qualifier));
+    const type = fieldTypeIn(this.saved, columnName(family, qualifier));
     if (type === undefined) return;
     const suited = [
       'binary',
@@ -115,7 +121,37 @@ export class TableTypes {
     ];
     if (!suited.includes(type))
       throw new UsageError(`cannot ${operation} ${column}: its type is ${type}`);
+    if (this.saved.defaults.get(columnName(family, qualifier))?.some((byte) => byte !== 0))
+      throw new UsageError(`cannot ${operation} ${column}: it has a default, so use put`);
     checkKey(row, this.saved, '');
+  }
+
+  /** Throws IllegalArgumentException if these cells would leave a row without a required field. */
+  async checkRequired(
+    table: PortableTable,
+    row: Uint8Array,
+    cells: readonly Pick<CellInput, 'family' | 'qualifier'>[],
+  ): Promise<void> {
+    for (const name of missingFields(cells, this.saved)) {
+      if (!(await table.exists(row, { columns: [parseColumn(name)] }))) throw lacksField(name);
+    }
+  }
+
+  /** Returns the scan with the conditions of --where. Throws as `require` and `withConditions` do. */
+  where(scan: ScanOptions, conditions: readonly string[] = []): ScanOptions {
+    if (conditions.length === 0) return scan;
+    const saved = this.require('--where');
+    return this.#exists ? withConditions(scan, conditions, saved) : scan;
+  }
+
+  /** Returns the saved types for a flag that needs some. Throws UsageError, or why they are unknown. */
+  require(flag: string): SavedTypes {
+    if (this.#failure !== null) throw this.#failure;
+    // The command reports a table that does not exist.
+    if (!this.#exists || hasCodecs(this.saved) || this.saved.columns.size > 0) return this.saved;
+    throw new UsageError(
+      `${flag} cannot be used, because the table has no saved types: declare it, or use cellar types`,
+    );
   }
 }
 

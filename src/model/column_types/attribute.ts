@@ -111,6 +111,13 @@ export const isNameOf = (table: TypesHolder, name: string): boolean =>
 export const typeOfColumn = (types: ColumnTypes, name: string): ValueType | undefined =>
   types.get(name) ?? types.get(familyOfName(name));
 
+/** Returns the saved codec of a column by its canonical name: that of its field, or of its map. */
+export const fieldTypeIn = ({ fields, maps }: SavedTypes, name: string): FieldType | undefined =>
+  fields.get(name) ?? maps.get(familyOfName(name));
+
+/** Returns whether a typed table has saved its codecs. */
+export const hasCodecs = ({ fields, maps }: SavedTypes): boolean => fields.size + maps.size > 0;
+
 /** Returns the table's types, in the order of their names. Never throws. */
 export function readColumnTypes(table: TypesHolder): ColumnTypes {
   const stored = parse(table);

@@ -92,7 +92,8 @@ function quote(text: string): string {
   return JSON.stringify(text).replace(unseen, (found) => found.split('').map(escape).join(''));
 }
 
-function splitParts(text: string): string[] {
+/** Returns the words of a list such as `[a, "b c"]`. Throws RangeError. */
+export function splitParts(text: string): string[] {
   const list = text.startsWith('[') ? /^\[(.*)\]$/s.exec(text.trimEnd())?.[1] : text;
   if (list === undefined) throw new RangeError('the closing ] is missing');
   if (list.trim() === '') return [];

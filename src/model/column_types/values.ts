@@ -197,6 +197,15 @@ export function fitsType(bytes: Uint8Array, type: ValueType): boolean {
 export const valueText = (value: TypedValue): string =>
   Object.is(value, -0) ? '-0' : String(value);
 
+/** Readers of JSON round integers above 2^53, and it has no NaN or Infinity: these are strings. */
+export function jsonText(value: TypedValue): string {
+  const isBare =
+    typeof value === 'bigint'
+      ? Number.isSafeInteger(Number(value))
+      : typeof value === 'boolean' || Number.isFinite(value);
+  return isBare ? valueText(value) : JSON.stringify(String(value));
+}
+
 /**
  * Returns the text of a cell that does not fit its column's type: `shown`, which is the caller's
  * form of the bytes, or only escapes if a reader would take that for a value of the type.

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { declareTable, typedTable } from '../../../src/front/index.ts';
+import { declareTable, mapOf, typedTable } from '../../../src/front/index.ts';
 import { codecs, orderedKey, readColumnTypes } from '../../../src/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
@@ -354,7 +354,7 @@ test('keys of several parts and dates are shown, and taken in prefixes, bounds a
   await keys(page).toEqual(['[web, 1]']);
   await firstRow(page).toEqual(['500', '2030-12-31T00:00:00.000Z']);
   expect(await downloadRows(page, 'CSV')).toBe(
-    'row,d:euros,d:expires\n4web\\x00+\\x80\\x00\\x00\\x01,500,2030-12-31T00:00:00.000Z\n',
+    '_row,euros,expires\n"[web, 1]",500,2030-12-31T00:00:00.000Z\n',
   );
   const scan = async (prefix: string) => {
     await field(page, 'Prefix').fill(prefix);
@@ -381,4 +381,13 @@ test('keys of several parts and dates are shown, and taken in prefixes, bounds a
   await button(page, 'Delete row').click();
   await confirm(page, 'Delete');
   expect(await budgets.count()).toBe(2);
+});
+
+test('a map is one column of the grid', async () => {
+  const { url, store } = await stock();
+  const fields = { owner: codecs.text, metrics: mapOf(codecs.double) };
+  const devices = await declareTable(store, { name: 'devices', fields });
+  await devices.put('fridge', { owner: 'ada', metrics: { volts: 230, watts: -1.5 } });
+  const page = await openPage(`${url}rows?table=devices`);
+  await firstRow(page).toEqual(['ada', 'volts: 230, watts: -1.5']);
 });

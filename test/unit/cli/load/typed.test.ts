@@ -30,26 +30,42 @@ const column = (name, values, separator = ';') =>
     .join('\n');
 
 test.each([
+  '--format csv --typed',
+  '--format jsonl --typed',
   '--format csv',
   '--format jsonl',
   '--json',
   '--format csv --as d:int=int,d:date=date,d:boolean=boolean',
   '--format jsonl --as d:long=long,d:date=date',
 ])('what scan %s wrote is loaded as equal records', async (format) => {
-  const isKept = (value) => value.length > 0 || !format.includes('csv');
-  const odd = fc.constantFrom('=1', ' a ', 'a\r\nb', '\\x41', '"', '\0', 'null', 'a;-b', '\ufeff');
+  const isKept = (value) => value.length > 0 || !/csv(?! --typed)/.test(format);
+  const odd = fc.constantFrom(
+    '=1',
+    ' a ',
+    'a\r\nb',
+    '\\x41',
+    '"',
+    '\0',
+    'null',
+    'a;-b',
+    '\ufeff',
+    '""',
+  );
   const values = fc.record(
     {
       ...PART_VALUES,
       text: fc.oneof(PART_VALUES.text, odd).filter(isKept),
       bytes: PART_VALUES.bytes.filter(isKept),
       boolean: fc.boolean(),
-      json: fc.jsonValue(),
-      msgpack: fc.array(fc.integer()),
+      json: fc.oneof(fc.jsonValue(), odd, fc.constantFrom('', null)),
+      msgpack: fc.oneof(fc.array(fc.integer()), odd, PART_VALUES.date, fc.constantFrom('', null)),
     },
     { requiredKeys: ['int'] },
   );
-  const put = fc.tuple(PART_VALUES.text, PART_VALUES.date);
+  const put = fc.tuple(
+    fc.oneof(PART_VALUES.text, fc.constantFrom('\\x41', 'a;=b')),
+    PART_VALUES.date,
+  );
   const rows = fc.sample(fc.record({ put, values }), { numRuns: 150, seed: 1 });
   const { cli, load, records } = await store(orderedKey('text', 'date desc'), rows);
   const { stdout } = await cli.run(words(`scan source ${format}`));
