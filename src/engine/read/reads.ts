@@ -422,11 +422,7 @@ export class Reads {
     const { stores, current } = seen.region;
     const openCells = (rows: ScanSpec, isChecker: boolean): RegionScanner =>
       this.#openCells(stores, rows, moment, tally, isChecker);
-    const needsCells =
-      cut.filter !== null ||
-      cut.batch !== STORE_LIMIT_NONE ||
-      tally !== null ||
-      stores !== current.stores;
+    const needsCells = cut.filter !== null || tally !== null || stores !== current.stores;
     const cursors = needsCells ? null : this.#rowCursors.take(current, moment, cut.cacheBlocks);
     if (cursors === null) return openCells(cut, false);
     return new RowScanner({ cursors, spec: cut, moment, counts, openCells });

@@ -104,7 +104,10 @@ export class RunMerge {
   copyTo(batch: CellBatch): boolean {
     const only = this.#count === 1 && this.#skips === 0 ? this.#runs[0] : null;
     if (only instanceof MemstoreCursor && this.plain.copyMemory(only, batch)) return true;
-    return this.copyColumns(batch);
+    const isCopied =
+      only instanceof BlockCursor &&
+      this.plain.copyEntry(only.block!, only.entry, only.stamp, batch, false);
+    return isCopied || this.copyColumns(batch);
   }
 
   /** As `add` and `copyTo`, for the only run. A plain row is copied without a cursor. */

@@ -128,6 +128,14 @@ test.each(seeds(2).flatMap((seed) => CASES.map((one) => ({ seed, one }))))(
           [key, values['f:raw']].forEach((bytes) => bytes?.fill(0xff));
         expect(await table.get(start)).toEqual(valuesIn(now));
         expect(await pinned.get(start)).toEqual(valuesIn(rows));
+        // Parts have at most `batch` cells, and together those of the whole rows.
+        const batch = 1 + random.int(6);
+        const parts = await table.raw.scan({ start, limit: 9, batch }).toArray();
+        const whole = await table.raw.scan({ start, limit: 9 }).toArray();
+        expect(parts.flatMap(({ cells }) => cells)).toEqual(whole.flatMap(({ cells }) => cells));
+        expect(parts).toHaveLength(
+          whole.reduce((sum, { size }) => sum + Math.ceil(size / batch), 0),
+        );
         const limit = 1 + random.int(30);
         const want = now.filter(([row]) => row >= start && row < stop).slice(0, limit);
         expect(pairsOf(await table.scan({ start, stop, limit }).toArray())).toEqual(want);

@@ -14,7 +14,7 @@ import {
 } from '../../../cell/index.ts';
 import type { SeekKey, SourceState } from '../../../cell/index.ts';
 import { CHECKED, invariant } from '../../../io/index.ts';
-import { justAfter } from '../../../model/index.ts';
+import { STORE_LIMIT_NONE, justAfter } from '../../../model/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
 import { SURVEYING } from '../../dead/skipper.ts';
 import type { Work } from '../../dead/skipper.ts';
@@ -37,7 +37,7 @@ const COUNTED_ROWS_MAX = 20_000;
 export interface RowScanOptions {
   /** The scanner releases them. */
   readonly cursors: RowCursors;
-  /** Cut to the region, without `filter` and `batch`. */
+  /** Cut to the region, without `filter`. */
   readonly spec: ScanSpec;
   readonly moment: ReadMoment;
   /** Rows need not reach the batch. The spec has a `storeLimit` of 1, and is not reversed. */
@@ -90,7 +90,7 @@ export class RowScanner implements RegionRows {
   }
 
   next(batch: CellBatch, limits: BatchLimits): SourceState {
-    batch.begin(limits, Infinity);
+    batch.begin(limits, this.#spec.batch);
     while (!this.#hasEnded) {
       if (this.#cells !== null) {
         const state = this.#readCells(this.#cells, batch, limits);
@@ -252,7 +252,9 @@ export class RowScanner implements RegionRows {
     const spec = this.#spec;
     const row = keyOf(first);
     const isFrequent = this.rowsScanned - this.#cellsEndedAt < ROWS_PER_OPENING;
-    this.#cellRows = Math.min(isFrequent ? 2 * this.#cellRows || 1 : 1, this.rowsLeft);
+    const rows = isFrequent ? 2 * this.#cellRows || 1 : 1;
+    // A scan that names a `batch` expects wide rows, so the first one is seldom the last.
+    this.#cellRows = Math.min(spec.batch === STORE_LIMIT_NONE ? rows : Infinity, this.rowsLeft);
     const range = spec.reversed ? { to: justAfter(row) } : { from: row };
     this.#cells = this.#options.openCells({ ...spec, ...range, limit: this.#cellRows }, false);
   }
