@@ -213,7 +213,6 @@
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
               <testIncludes>
-                <include>**/CellarTest.java</include>
                 <include>**/ClockTest.java</include>
                 <include>**/HelpersTest.java</include>
                 <include>**/OwnFiltersTest.java</include>

@@ -14,7 +14,7 @@ until grep -q '"ready":true' "$out/ready"; do
   sleep 0.05
 done
 
-rows=$(sed -n '/^## Client settings/,/^## /p' "$root/docs/server.md" | sed -n '/^|---/,/^$/p' | grep '^| ')
+rows=$(sed -n '/^## Client settings/,/^##/p' "$root/docs/server.md" | sed -n '/^|---/,/^$/p' | grep '^| ')
 # settings_of CLIENT: prints the code in the settings of the row that begins so, as words.
 settings_of() {
   echo "$rows" | grep -F "| $1" | cut -d '|' -f 3 | sed 's/` = `/=/g' | grep -o '`[^`]*`' | tr -d '`'

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The class path of Where.java. Spark's Hadoop is raised to the version that HBase brings. -->
+<!-- The class path of Where.java. hbase-spark 1.0.1 does not link to the protobuf of HBase 2.6.4. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>suite</groupId>
@@ -35,7 +35,7 @@
     <dependency>
       <groupId>org.apache.hbase</groupId>
       <artifactId>hbase-shaded-mapreduce</artifactId>
-      <version>2.6.4-hadoop3</version>
+      <version>2.5.8-hadoop3</version>
     </dependency>
     <dependency>
       <groupId>org.apache.hbase.connectors.spark</groupId>
