@@ -1,12 +1,16 @@
 /** Finds the last TSO and row timestamp in a store, above which the oracle must resume. */
 import { joinHalves } from '../../cell/index.ts';
+import { floorSetting, settingsUnder } from '../../manifest/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
 import { composeTso } from '../../tso/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import { lastRowMs } from '../commit/row_times.ts';
 import type { Catalog } from '../state/catalog.ts';
 
-/** The greatest TSO in log and manifest. */
+/**
+ * Returns the greatest TSO in the WAL and the manifest. An install is durable before its WAL record,
+ * so after a power cut only the manifest may have its TSO.
+ */
 export function findLastTso(manifest: Manifest, logged: bigint): bigint {
   let last = logged;
   const raise = (tso: bigint | null): void => {
@@ -20,11 +24,13 @@ export function findLastTso(manifest: Manifest, logged: bigint): bigint {
   for (const file of manifest.all('file')) {
     raise(file.addedTso);
     raise(file.removedTso);
+    raise(file.dropTso);
     raise(file.maxWriteNumber);
   }
   for (const namespace of manifest.all('namespace')) raise(namespace.createdTso);
   for (const dropped of manifest.all('droppedId')) raise(dropped.tso);
   for (const snapshot of manifest.all('snapshot')) raise(snapshot.tso);
+  for (const floor of settingsUnder(manifest, floorSetting(null)).values()) raise(BigInt(floor));
   return last;
 }
 

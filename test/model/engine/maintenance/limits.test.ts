@@ -164,6 +164,27 @@ describe('space', () => {
     expect([await db.files('t'), compactionsOf(db)]).toEqual([[], 0]);
   });
 
+  test.each([
+    ['as history', Infinity],
+    ['on a full disk', 0],
+  ])('an expired file that went %s stays gone if a power cut takes the commit', async (_, free) => {
+    const { machine, db, reopen } = await setUp({ ttl: 86_400 });
+    await addFile(db, 10);
+    db.server.maintenance.disable();
+    await machine.elapse(2 * DAY);
+    const { disk } = machine;
+    disk.capacityBytes = disk.usedBytes + free;
+    const table = db.server.catalog.get('t');
+    const place = { table, region: table.regions[0]!, family: table.families[0]! };
+    expect(await db.server.background.compactor.removeExpired(place)).toBe(true);
+    await machine.crash({ keepUnsynced: 0 });
+    machine.disk.capacityBytes = Infinity;
+    const again = await reopen({ autoCompact: false });
+    expect(await again.table('t').scan({ raw: true }).toArray()).toEqual([]);
+    expect(await (await again.snapshot()).table('t').count()).toBe(0);
+    expect((await again.transact((tx) => tx.table('t').get('r0'))).value).toBeNull();
+  });
+
   test('MIN_VERSIONS keeps an expired file', async () => {
     const { machine, db, table } = await setUp({ ttl: 86_400, MIN_VERSIONS: 1, versions: 2 });
     await addFile(db, 3);
