@@ -26,9 +26,10 @@ import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
 import type { ValueTest } from './record_where.ts';
-import { presenceFilter, withFilters } from './value_filters.ts';
+import { presenceFilter, rowFilterOf, withFilters } from './value_filters.ts';
 
 const HISTORY_NAMES: ReadonlySet<string> = new Set(['versions', 'timeRange', 'asOf']);
+const CELL_OPTIONS = ['batch', 'storeLimit', 'storeOffset', 'ts', 'familyTimeRanges'] as const;
 
 type Values = Record<string, unknown>;
 type Keeps = (result: Result) => boolean;
@@ -84,6 +85,7 @@ export class RecordReads {
     const isExact = use === 'exact' && this.#schema.required.length > 0;
     if (given === undefined && !isExact) return all;
     const options = withOption<Query, 'columns'>(given, 'columns', this.#schema.columns);
+    if (options.columns === this.#schema.columns) this.#checkWholeRows(options);
     const isPlain = options.columns === this.#schema.columns && options.filter === undefined;
     if (isPlain && !isExact && !('select' in options) && !('where' in options))
       return { options, decoder: all.decoder };
@@ -92,6 +94,19 @@ export class RecordReads {
     if (rest.columns === this.#schema.columns) return this.#ofFields(rest, select, tests, use);
     if (select === undefined) return this.#ofColumns(this.#schema.qualify(rest), tests);
     throw new IllegalArgumentException('select and columns exclude each other');
+  }
+
+  /** A cell that a read leaves out would pass for an absent one, and hide its record or get a default. */
+  #checkWholeRows(options: ScanOptions): void {
+    if (this.#schema.required.length + this.#schema.defaults.length === 0) return;
+    const { filter, timeRange } = options;
+    let name: string | undefined = CELL_OPTIONS.find((one) => options[one] !== undefined);
+    if (Number(timeRange?.min) > 0) name = 'timeRange.min';
+    if (filter !== undefined && rowFilterOf(filter) === null) name = 'this filter';
+    if (name === undefined) return;
+    throw new IllegalArgumentException(
+      `With ${name}, a read may return a part of a row, so it cannot check required fields or fill in defaults: give columns`,
+    );
   }
 
   /** Returns a plan that finds the same records, and reads as little of them as it can. */

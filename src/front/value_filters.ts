@@ -61,17 +61,20 @@ export const allOf = (filters: readonly FilterSpec[]): FilterSpec =>
 /** Returns the options with these filters before their own. */
 export function withFilters(options: ScanOptions, filters: readonly FilterSpec[]): ScanOptions {
   if (filters.length === 0) return options;
-  const own = options.filter === undefined ? [] : [rowFilterOf(options.filter)];
-  return { ...options, filter: allOf([...filters, ...own]) };
-}
-
-/** A filter that skips cells would hide the tested ones from `where`. */
-function rowFilterOf(filter: FilterInput): FilterSpec {
-  const spec = typeof filter === 'string' || isBytes(filter) ? parseFilter(filter) : filter;
-  if (typeof spec !== 'function' && !('filterCell' in spec) && judgesWholeRows(spec)) return spec;
+  if (options.filter === undefined) return { ...options, filter: allOf(filters) };
+  const own = rowFilterOf(options.filter);
+  if (own !== null) return { ...options, filter: allOf([...filters, own]) };
+  // A filter that skips cells would hide the tested ones.
   throw new IllegalArgumentException(
     'Beside where, a filter must be one of those that pass whole rows, such as a RowFilter: to choose fields, use select or columns',
   );
+}
+
+/** Returns null for a filter that may leave out some cells of a row. */
+export function rowFilterOf(filter: FilterInput): FilterSpec | null {
+  const spec = typeof filter === 'string' || isBytes(filter) ? parseFilter(filter) : filter;
+  const isBuiltIn = typeof spec !== 'function' && !('filterCell' in spec);
+  return isBuiltIn && judgesWholeRows(spec) ? spec : null;
 }
 
 export const isPlain = (value: unknown): value is object =>

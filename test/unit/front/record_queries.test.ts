@@ -48,6 +48,11 @@ test.each([
   [(t) => t.get('r', { select: ['tmp'] }), "did you mean 'temp'"],
   [(t) => t.get('r', { select: 'temp' }), 'must be an array'],
   [(t) => t.get('r', { select: ['temp'], columns: ['temp'] }), 'exclude each other'],
+  [(t) => t.scan({ batch: 1 }).toArray(), 'With batch'],
+  [(t) => t.get('r', { select: ['metrics'], storeOffset: 2 }), 'With storeOffset'],
+  [(t) => t.page({ storeLimit: 1 }), 'With storeLimit'],
+  [(t) => t.count({ timeRange: { min: new Date(5) } }), 'With timeRange.min'],
+  [(t) => t.exists('r', { filter: "ColumnPrefixFilter('cpu')" }), 'With this filter'],
   [(t) => t.history('r', 'metrics'), 'name metrics:KEY'],
   [(t) => t.history('r', 'temp', { limit: 1 }), "Unknown option 'limit'"],
   [(t) => t.put('r', { owner: 'bo' }), 'required field name'],
@@ -183,4 +188,15 @@ test('history has every awaited update, however fast they follow each other', as
   for (let n = 1; n < 50; n++) await table.update('r', { n });
   const values = (await table.history('r', 'n')).map(({ value }) => value);
   expect(values).toEqual(Array.from({ length: 50 }, (_, i) => 49 - i));
+});
+
+test('with columns, a scan returns a map in parts', async () => {
+  await using db = await open();
+  const table = await declareTable(db, { name: 't', fields });
+  await table.put('r', { ...ADA, metrics: { a: 1, b: 2, c: 3 } });
+  const parts = await table.scan({ columns: ['metrics'], batch: 2 }).toArray();
+  expect(parts.map(({ values }) => values)).toEqual([
+    { metrics: { a: 1, b: 2 } },
+    { metrics: { c: 3 } },
+  ]);
 });
