@@ -86,7 +86,12 @@ function parseCondition(
 }
 
 function findColumn(given: string, { fields, maps, columns }: SavedTypes): string {
-  if (given.includes(':')) return canonicalName(given);
+  if (given.includes(':')) {
+    const name = canonicalName(given);
+    // Any text may be a key of a map, so `m:k is null` would ask for a value of that key.
+    if (!/\s/.test(given) || fields.has(name) || columns.has(name)) return name;
+    throw new RangeError(`'${given}' has an unknown operator, or a space: write that as \\x20`);
+  }
   if (maps.has(given)) throw new RangeError(`it is a map: name one key, as ${given}:KEY`);
   const typed = [...new Set([...fields.keys(), ...columns.keys()])].filter((one) =>
     one.includes(':'),
@@ -122,10 +127,12 @@ function toRanges(type: FieldType, operator: string, operand: string): ByteRange
 
 /** `owner = ada and temp > 5` must not pass for a comparison with one text. */
 function wordsOf(operand: string, isList: boolean): string[] {
-  if (isList || operand.startsWith('"')) {
+  const unquoted = operand.replaceAll(/"(?:[^"\\]|\\.)*"/g, '');
+  if (operand !== '' && !/[<>=]|(?:^|[[,]\s*)'|\s(?:and|or|&&|\|\|)\s/i.test(unquoted)) {
+    if (!isList && !operand.includes('"')) return [operand];
     const words = splitParts(isList ? operand : `[${operand}]`);
     if (isList || words.length === 1) return words;
-  } else if (operand !== '' && !/[<>="]|^'|\s(?:and|or)\s/i.test(operand)) return [operand];
+  }
   throw new RangeError('give each condition its own --where, and such a text as a JSON string');
 }
 
