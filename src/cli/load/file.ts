@@ -106,7 +106,7 @@ async function* checkRecords(
         : loadLine(one.line, () => {
             checkRecord(one.put.put, one.put.values, check);
             const [missing] = missingFields(one.put.values, saved);
-            if (missing !== undefined) throw lacksField(missing);
+            if (missing !== undefined && plan.hasCellLines?.() !== true) throw lacksField(missing);
             return one.put;
           }),
     );

@@ -25,12 +25,14 @@ export function isJsonLines(sample: Buffer, name: string): boolean {
 /** Returns a pass over the file. The first member of the first object is the default row key. */
 export function planJson(reader: TextReader, flags: FileFlags, context: LoadContext): LoadPlan {
   let rows: NamedRows | null = null;
+  let hasCellLines = true;
   async function* lines(): AsyncGenerator<LoadLine[]> {
     for await (const batch of readLines(reader)) {
       yield batch.map(({ line, text }) =>
         loadLine(line, () => {
           const members = parseMembers(text);
           const named = flags.typed === true ? (asCell(members) ?? members) : members;
+          hasCellLines &&= named !== members;
           rows ??= new NamedRows(
             { name: reader.name, names: [...named.fields.keys()], separator: null },
             flags,
@@ -45,6 +47,7 @@ export function planJson(reader: TextReader, flags: FileFlags, context: LoadCont
   return {
     lines: lines(),
     types: () => rows?.types ?? new Map(),
+    hasCellLines: () => hasCellLines,
     detected: () => ({
       format: 'jsonl',
       encoding: reader.encoding,

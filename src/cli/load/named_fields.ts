@@ -41,6 +41,7 @@ export class NamedRows {
   /** The fields that make no cell. */
   readonly #notCells: readonly (string | undefined)[];
   readonly #columns = new Map<string, NamedColumn>();
+  readonly #maps = new Set<string>();
   readonly #lineOfKey = new Map<string, number>();
 
   /** Throws UnreadableFileException if a flag names a field that the source lacks. */
@@ -73,11 +74,12 @@ export class NamedRows {
     );
   }
 
-  /** The columns that lines have filled so far, as `family:qualifier`. */
+  /** The columns that lines have filled so far, as `family:qualifier`, and then the maps. */
   get columns(): string[] {
-    return [...this.#columns.values()].map(
+    const singles = [...this.#columns.values()].map(
       ({ family, qualifier }) => `${family}:${Buffer.from(qualifier).toString()}`,
     );
+    return [...singles, ...this.#maps];
   }
 
   /** The types of the row key and of the columns that lines have filled so far. */
@@ -93,7 +95,8 @@ export class NamedRows {
 
   /** Throws UnreadableFileException if --types names a field that no line had. */
   checkTypes(file: string): void {
-    const names = [...this.key, ...this.#columns.keys(), ...this.columns];
+    const columns = this.columns.filter((one) => !this.#maps.has(one));
+    const names = [...this.key, ...this.#columns.keys(), ...columns];
     for (const name of this.#columns.size === 0 ? [] : (this.#flags.types?.keys() ?? [])) {
       if (names.some((one) => isSameName(one, name))) continue;
       throw new UnreadableFileException(`--types names '${name}', but ${file} has no such column`);
@@ -112,7 +115,10 @@ export class NamedRows {
     const singles = names.filter((name) => this.#typed?.findMap(name) === undefined);
     for (const name of singles) this.#column(name);
     const values: CellInput[] = [];
-    for (const name of names.filter((one) => this.#typed?.findMap(one) !== undefined)) {
+    for (const name of singles.length === names.length ? [] : names) {
+      const map = this.#typed!.findMap(name);
+      if (map === undefined) continue;
+      this.#maps.add(map);
       const cells = this.#typed!.mapCells(name, fields.get(name) ?? '', literals?.has(name));
       for (const cell of cells) values.push(cell);
     }

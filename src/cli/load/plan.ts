@@ -67,6 +67,8 @@ export interface LoadPlan {
   detected(): Detected | null;
   /** Returns the types of the columns that were filled up to now. Absent for `--columns`. */
   types?(): LoadedTypes;
+  /** Returns whether the lines up to now were cells of `scan --json`, and so parts of rows. */
+  hasCellLines?(): boolean;
 }
 
 /** Returns the put that `build` makes, or the reason of its IllegalArgumentException. */

@@ -43,7 +43,7 @@ export class TypedFields {
   /** `scan` wrote the file, so it has `\xNN`, and its numbers may be stored bytes. */
   readonly isScanned: boolean;
   /** `scan --typed` wrote the file, so it has `\xNN`, and its numbers are words. */
-  readonly #isTyped: boolean;
+  #isTyped: boolean;
   readonly #saved: SavedTypes;
   readonly #conventions: Conventions;
   readonly #source: TypedSource;
@@ -72,9 +72,13 @@ export class TypedFields {
   findKey(given: readonly string[] | undefined): readonly string[] {
     const { name, names } = this.#source;
     const { key } = this.#saved;
+    const isValue = (one: string): boolean => this.isField(one) || this.findMap(one) !== undefined;
+    // A spreadsheet may have moved the key. Beside another key, `_row` is an ordinary column.
+    if (names.includes(TYPED_KEY) && !this.isField(TYPED_KEY))
+      this.#isTyped ||= given === undefined ? isValue(names[0]!) : given.join() === TYPED_KEY;
     const whole = names.find((one) => this.#isWholeKey([one]));
     const found = given ?? [whole ?? names[0] ?? ''];
-    if (given === undefined && this.isField(found[0]!)) {
+    if (given === undefined && isValue(found[0]!)) {
       throw new UnreadableFileException(
         `column ${found[0]} of ${name} is a field: name the key's columns with --key`,
       );
@@ -130,9 +134,9 @@ export class TypedFields {
       (one) => family === undefined || familyOfName(one) === family,
     );
     if (found.length === 1) return this.#claim(found[0]!, name);
-    const { fields } = this.#saved;
-    const named = this.#source.names.flatMap((one) => this.#matches(one));
-    const missing = [...fields.keys()].filter((one) => !named.includes(one));
+    const { fields, maps } = this.#saved;
+    const named = this.#source.names.flatMap((one) => this.findMap(one) ?? this.#matches(one));
+    const missing = [...fields.keys(), ...maps.keys()].filter((one) => !named.includes(one));
     if (found.length === 0 && (missing.length === 0 || name.includes(':'))) return null;
     const cause =
       found.length > 1
@@ -161,10 +165,9 @@ export class TypedFields {
   /** Returns the family of the map that a name stands for. */
   findMap(name: string): string | undefined {
     const { maps } = this.#saved;
-    if (maps.size === 0 || maps.has(name) || this.#isTyped)
-      return maps.has(name) ? name : undefined;
-    if (this.#matches(name).length > 0) return undefined;
-    return [...maps.keys()].find((one) => looseName(one) === looseName(name));
+    if (maps.size === 0 || maps.has(name)) return maps.has(name) ? name : undefined;
+    const found = [...maps.keys()].find((one) => looseName(one) === looseName(name));
+    return found !== undefined && this.#matches(name).length === 0 ? found : undefined;
   }
 
   /** Returns the cells of a map, which is a JSON object. Throws IllegalArgumentException. */
@@ -175,7 +178,7 @@ export class TypedFields {
     const unescaped = (one: string): Uint8Array =>
       this.#isTyped ? fromStringBinary(one) : Buffer.from(one);
     // Its members are JSON, whatever the file is.
-    const source = { ...this.#source, separator: null };
+    const source = { ...this.#source, names: [this.#isTyped ? TYPED_KEY : ''], separator: null };
     const members = (this.#ofMaps ??= new TypedFields(
       this.#saved,
       this.#conventions,

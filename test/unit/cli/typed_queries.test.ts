@@ -54,6 +54,29 @@ test.each(['csv', 'jsonl'])('%s is readable, and loads as equal records', async 
   expect(await records('copy')).toEqual(await records('t'));
 });
 
+test.each(['--json', '--format jsonl'])('scan %s loads as equal records', async (flags) => {
+  const { cli, records, run } = await store();
+  await cli.writeFile('/in', (await run(`scan t ${flags}`)).stdout);
+  expect(await run('load copy /in --typed')).toMatchObject({ status: 0, stderr: '' });
+  expect(await records('copy')).toEqual(await records('t'));
+});
+
+test.each(['', ' --key _row'])('a spreadsheet may move _row and rename a map%s', async (key) => {
+  const { cli, records, run } = await store();
+  await cli.writeFile('/in', 'Docs;Owner;_row\n"{""k"":1}";\\x3Dada;[z, 2026-03-14]\n');
+  expect((await run(`load copy /in --typed${key}`)).stdout).toContain('columns d:owner, docs');
+  expect(await records('copy')).toMatchObject([
+    { row: ['z', DAY], values: { owner: '=ada', docs: { k: 1 } } },
+  ]);
+});
+
+test('a misspelled map is refused, and not stored as text', async () => {
+  const { cli, run } = await store();
+  const header = '_row,owner,temp,rssi,firmware,seen,dcos';
+  await cli.writeFile('/in', `${header}\n"[z, 2026-03-14]",bo,1,2,x,,"{""k"":1}"\n`);
+  expect((await run('load copy /in --typed')).stderr).toContain('the file lacks docs');
+});
+
 test.each([
   [['temp > 5'], 'b'],
   [['temp<=0'], 'ac'],
@@ -61,6 +84,7 @@ test.each([
   [['firmware = unknown'], 'ac'],
   [['owner in [bo, ""]'], 'bc'],
   [['owner ^= "=a"'], 'a'],
+  [["owner in [bo, \"x and 'y'\", o'hara]"], 'b'],
   [['rssi'], 'a'],
   [['!rssi'], 'bc'],
   [['docs:list = [1]'], 'b'],
@@ -84,6 +108,10 @@ test.each([
   [['count', 't', '--where', 'temp > warm'], 'not a number'],
   [['count', 't', '--where', 'owner = bo and temp > 5'], 'its own --where'],
   [['count', 't', '--where', "owner = 'bo'"], 'JSON string'],
+  [['count', 't', '--where', "owner in [ada, 'bo']"], 'JSON string'],
+  [['count', 't', '--where', 'owner in [ada] or owner in [bo]'], 'its own --where'],
+  [['count', 't', '--where', 'docs:list is null'], 'unknown operator'],
+  [['count', 't', '--where', 'docs:list ! = 1'], 'unknown operator'],
   [['count', 't', '--where', 'seen > 2024-01-01'], 'name one key'],
   [['put', 'copy', '[z, 2026-03-14]', 'd:temp', '5'], 'required field d:owner'],
   [['put', 't', '[a, 2026-03-14]', 'seen:x', 'soon'], 'not a date'],
