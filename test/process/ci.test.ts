@@ -12,6 +12,7 @@ const RECORDERS = [
 /** Helpers that `findNamed` misses: one is a Python import, and the other's callers have no extension. */
 const HELPERS = [
   'test/interop/clients/thrift-random/calls.py',
+  '.ci/lint-kits',
   'test/interop/hbase-suite/common.sh',
 ];
 /** The files that Vitest, Jest, pytest and Maven find without being given their names. */
