@@ -9,7 +9,7 @@ const RECORDERS = [
   'test/release/write_data.mjs',
   'test/release/write_migrations.mjs',
 ];
-/** Helpers that `findNamed` misses: one is a Python import, and the other's callers have no extension. */
+/** Helpers that `findNamed` misses: a Python import, and scripts or callers without an extension. */
 const HELPERS = [
   'test/interop/clients/thrift-random/calls.py',
   '.ci/lint-kits',
