@@ -75,7 +75,7 @@ export class LoadFile {
         const sample = await reader.sample();
         plan = isJsonLines(sample, this.name)
           ? planJson(reader, flags, context)
-          : await planHeader(reader, sample, flags, context);
+          : await planHeader(reader, sample, flags, context, warn);
       } else plan = await planColumns(reader, roles, flags, warn);
       if (!hasCodecs(context.saved)) return { input, plan };
       return { input, plan: { ...plan, lines: checkRecords(plan, context, flags) } };

@@ -1,9 +1,8 @@
 /** `cellar load` of a CSV or TSV file whose header names the columns. */
-import { IllegalArgumentException } from '../../model/index.ts';
+import { IllegalArgumentException, TYPED_KEY } from '../../model/index.ts';
 import { UnreadableFileException, detectDialect, isBlank, readRecords } from '../../text/index.ts';
 import type { TextReader, TextRecord } from '../../text/index.ts';
 import { TOTAL, findHeaderRow } from './header_row.ts';
-import { TYPED_KEY } from '../../model/index.ts';
 import type { NamedFields } from './json_members.ts';
 import { NamedRows } from './named_fields.ts';
 import {
@@ -14,7 +13,10 @@ import {
   type LoadLine,
   type LoadPlan,
 } from './plan.ts';
-import { isScanHeader } from './typed_fields.ts';
+import { isScanHeader, isTypedKey } from './typed_fields.ts';
+
+/** What `scan --typed` writes for an empty text, and for the beginning of a formula. */
+const SCAN_ESCAPE = /^(?:""$|\\x(?:2B|2D|3D|40))/;
 
 /** Detects the dialect and the header, and returns a pass. Throws UnreadableFileException. */
 export async function planHeader(
@@ -22,13 +24,14 @@ export async function planHeader(
   sample: Buffer,
   given: FileFlags,
   context: LoadContext,
+  warn: (message: string) => void,
 ): Promise<LoadPlan> {
   // The stored bytes in a file of `scan` could mislead the detection.
   const first = sample
     .toString()
     .split(/[\r\n]/, 1)[0]!
     .split(',');
-  const isScanned = given.typed === true && (first[0] === TYPED_KEY || isScanHeader(first));
+  const isScanned = given.typed === true && (isTypedKey(first[0]) || isScanHeader(first));
   const flags = isScanned ? { separator: ',', headerLine: 1, ...given } : given;
   const sampled = await detectDialect(sample, reader.name, givenDialect(flags));
   const header = findHeaderRow(sampled, reader.name, flags);
@@ -36,6 +39,7 @@ export async function planHeader(
   const { dialect } = sampled;
   const source = { name: reader.name, names, separator: dialect.separator };
   const rows = new NamedRows(source, flags, context);
+  let isLiteral = flags.typed === true && !isScanHeader(names) && !isTypedKey(rows.key.join());
   const isData = (record: TextRecord): boolean =>
     record.line > header.line &&
     !isBlank(record) &&
@@ -44,6 +48,12 @@ export async function planHeader(
   const convert = (record: TextRecord, isLast = false): LoadLine => {
     const { line, fields, fault } = record;
     if (fault !== null) return { line, fault: `${fault}; if quotes are text, give --no-quotes` };
+    const escaped = isLiteral ? fields.find((field) => SCAN_ESCAPE.test(field)) : undefined;
+    if (escaped !== undefined) {
+      isLiteral = false;
+      const remedy = `if scan --typed wrote the file, name its key ${TYPED_KEY} and load it again`;
+      warn(`${reader.name}:${line}: '${escaped.slice(0, 40)}' is stored as it stands; ${remedy}`);
+    }
     const label = fields.find((field) => field !== '') ?? '';
     if (isLast && flags.headerLine === undefined && TOTAL.test(label)) {
       const remedy = `--header-line ${header.line} loads every line below the header`;

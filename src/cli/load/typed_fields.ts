@@ -37,6 +37,8 @@ export interface TypedSource {
 export const isScanHeader = ([key, ...columns]: readonly string[]): boolean =>
   key === 'row' && columns.every((name) => /^[^:;|\t]+:/.test(name));
 
+export const isTypedKey = (name: string = ''): boolean => name.toLowerCase() === TYPED_KEY;
+
 const looseName = (name: string): string => name.toLowerCase().replaceAll(/[\s_-]/g, '');
 
 export class TypedFields {
@@ -58,7 +60,7 @@ export class TypedFields {
     hasDecimalComma: boolean,
   ) {
     this.isScanned = isScanHeader(source.names);
-    this.#isTyped = source.names[0] === TYPED_KEY;
+    this.#isTyped = isTypedKey(source.names[0]);
     this.#saved = saved;
     this.#conventions = conventions;
     this.#source = source;
@@ -74,8 +76,8 @@ export class TypedFields {
     const { key } = this.#saved;
     const isValue = (one: string): boolean => this.isField(one) || this.findMap(one) !== undefined;
     // A spreadsheet may have moved the key. Beside another key, `_row` is an ordinary column.
-    if (names.includes(TYPED_KEY) && !this.isField(TYPED_KEY))
-      this.#isTyped ||= given === undefined ? isValue(names[0]!) : given.join() === TYPED_KEY;
+    if (names.some(isTypedKey) && !this.isField(TYPED_KEY))
+      this.#isTyped ||= given === undefined ? isValue(names[0]!) : isTypedKey(given.join());
     const whole = names.find((one) => this.#isWholeKey([one]));
     const found = given ?? [whole ?? names[0] ?? ''];
     if (given === undefined && isValue(found[0]!)) {
@@ -90,8 +92,8 @@ export class TypedFields {
   }
 
   #isWholeKey(names: readonly string[]): boolean {
-    const whole = this.#isTyped ? [TYPED_KEY] : ['row', ROW_KEY_NAME];
-    return names.length === 1 && whole.includes(names[0]!);
+    if (names.length !== 1) return false;
+    return this.#isTyped ? isTypedKey(names[0]) : ['row', ROW_KEY_NAME].includes(names[0]!);
   }
 
   /** Returns the type of each of the key's fields; `key` for a whole key of parts. */
@@ -120,7 +122,7 @@ export class TypedFields {
 
   /** Returns whether a name stands for a field of the typed table. */
   isField(name: string): boolean {
-    if (this.#isTyped && name === TYPED_KEY) return false;
+    if (this.#isTyped && isTypedKey(name)) return false;
     return !this.isScanned && this.#matches(name).some((column) => this.#saved.fields.has(column));
   }
 

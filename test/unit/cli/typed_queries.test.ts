@@ -63,11 +63,18 @@ test.each(['--json', '--format jsonl'])('scan %s loads as equal records', async 
 
 test.each(['', ' --key _row'])('a spreadsheet may move _row and rename a map%s', async (key) => {
   const { cli, records, run } = await store();
-  await cli.writeFile('/in', 'Docs;Owner;_row\n"{""k"":1}";\\x3Dada;[z, 2026-03-14]\n');
+  await cli.writeFile('/in', 'Docs;Owner;_ROW\n"{""k"":1}";\\x3Dada;[z, 2026-03-14]\n');
   expect((await run(`load copy /in --typed${key}`)).stdout).toContain('columns d:owner, docs');
   expect(await records('copy')).toMatchObject([
     { row: ['z', DAY], values: { owner: '=ada', docs: { k: 1 } } },
   ]);
+});
+
+test('a load warns of escapes in a file whose _row was renamed', async () => {
+  const { cli, run } = await store();
+  await cli.writeFile('/in', 'id,day,owner\ny,2026-03-14,bo\nz,2026-03-14,\\x3Dada\n');
+  const { status, stderr } = await run('load copy /in --typed --key id,day');
+  expect([status, stderr]).toEqual([0, expect.stringMatching(/in:3: .* name its key _row/)]);
 });
 
 test('a misspelled map is refused, and not stored as text', async () => {
