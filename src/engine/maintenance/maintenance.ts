@@ -486,7 +486,11 @@ export class Maintenance {
     const { logger, layout } = this.#deps;
     if (large.length === 0 || this.#hasWarned) return;
     this.#hasWarned = true;
-    const bytes = large.reduce((sum, chore) => sum + chore.bytes, 0);
+    // A store's `merge` and `compact` have the same files.
+    const stores = new Map<string, number>();
+    for (const one of large)
+      stores.set(one.target, Math.max(one.bytes, stores.get(one.target) ?? 0));
+    const bytes = [...stores.values()].reduce((sum, one) => sum + one, 0);
     warnOwner(
       logger,
       'CellarMaintenanceWarning',

@@ -83,6 +83,20 @@ describe('time', () => {
     expect(warnings.join().includes('cellar maintain')).toBe(compactions === 0);
   });
 
+  test('the warning counts a file once, although two chores would rewrite it', async () => {
+    const { machine, db, table, reopen, warnings } = await setUp({}, { autoCompact: false });
+    for (const prefix of 'abc') await addFile(db, 2, prefix);
+    const bytes = (await db.files('t')).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    machine.clock.advance(12 * DAY);
+    await table.put('last', { 'f:q': 'x' });
+    await db.close();
+    machine.clock.advance(3 * HOUR);
+    const again = await reopen({ compactionBytesPerSecond: 100 });
+    expect(again.status().chores!.map(({ kind }) => kind)).toEqual(['merge', 'compact']);
+    await again.close();
+    expect(warnings).toEqual([expect.stringMatching(`^${bytes} bytes of store files`)]);
+  });
+
   test('a close cancels a long compaction that writes have caused', async () => {
     const { machine, db: first, reopen } = await setUp();
     await first.close();
