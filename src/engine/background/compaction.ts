@@ -124,7 +124,7 @@ export class Compaction {
     let isDone = false;
     let reason: Rest['reason'] | null = null;
     try {
-      isDone = await files.withPinned(place.region.current, () => this.#begin());
+      isDone = await files.withInputs(this.#chosen, () => this.#begin());
       if (!isDone && this.#control.isCancelled && this.#restsIfCancelled) reason = 'interrupted';
       return isDone;
     } catch (error) {

@@ -1,7 +1,7 @@
 /**
  * Compactions. After each flush the ratio rules decide whether a store has files to merge; a major
  * compaction takes all of them. A few run at a time, the store with the most files first, so that
- * one hot region does not starve the others. A worker rewrites the files of a pinned version.
+ * one hot region does not starve the others. A worker rewrites the chosen files.
  */
 import { familyFileOptions } from '../../hfile/index.ts';
 import { isDamage } from '../../io/index.ts';

@@ -326,7 +326,7 @@ export class History {
         if (this.#historyAt(place) !== history && budget.ms < Infinity) continue;
         budget.ms -= workMs;
         try {
-          await files.withPinned(place.region.current, () => this.#merge(place, chosen, retention));
+          await files.withInputs(inputs, () => this.#merge(place, chosen, retention));
         } catch (error) {
           if (this.#control.isCancelled) return;
           if (!isDamage(error)) throw error;

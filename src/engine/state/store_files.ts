@@ -18,7 +18,7 @@ import type { HFileSummary } from '../../hfile/index.ts';
 import type { DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
 import type { FamilySettings, FileDescription } from '../../model/index.ts';
 import { StoreFile } from '../../region/index.ts';
-import type { FileContext, HistoryFile, Region, RegionVersion, Store } from '../../region/index.ts';
+import type { FileContext, HistoryFile, Region, Store } from '../../region/index.ts';
 import type { Logger } from '../logger.ts';
 import type { TableState } from './table_state.ts';
 import type { FamilyState } from './table_version.ts';
@@ -275,13 +275,13 @@ export class StoreFiles {
   }
 
   /**
-   * Runs `work` with the current version of a region pinned. Files that only this pin kept are
-   * deleted before the result is returned. Not async: its frame would retain the memstores.
+   * Runs `work` with these current files kept, and deletes the retired ones before it returns. A
+   * rewrite keeps no others: their space would stay taken, and a kill would leave them unnamed.
    */
-  withPinned<T>(version: RegionVersion, work: () => Promise<T>): Promise<T> {
-    const release = version.pin();
+  withInputs<T>(inputs: readonly StoreFile[], work: () => Promise<T>): Promise<T> {
+    for (const file of inputs) file.hold();
     return work().finally(() => {
-      release();
+      for (const file of inputs) file.released();
       return Promise.all(this.#removals);
     });
   }

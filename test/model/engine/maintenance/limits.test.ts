@@ -199,6 +199,23 @@ describe('space', () => {
     expect((await again.transact((tx) => tx.table('t').get('r0'))).value).toBeNull();
   });
 
+  test('history that goes during a compaction leaves the disk at once', async () => {
+    const { machine, db: first, reopen } = await setUp();
+    for (let i = 0; i < 5; i++) await first.table('t').put('r0', VALUE, { ts: 1 + i });
+    await addFile(first, 10);
+    await first.close();
+    const countHistory = () =>
+      machine.disk.paths().filter((one) => one.endsWith('.history')).length;
+    const core = new SlowCore(machine.env, 5000);
+    const db = await reopen({ env: core.env });
+    const compaction = db.admin.compact('t', { major: true });
+    await core.runFor(500);
+    expect(countHistory()).toBe(1);
+    await db.server.background.history.giveUpFiles(db.server.catalog.get('t'));
+    expect([countHistory(), compactionsOf(db)]).toEqual([0, 0]);
+    await compaction;
+  });
+
   test('MIN_VERSIONS keeps an expired file', async () => {
     const { machine, db, table } = await setUp({ ttl: 86_400, MIN_VERSIONS: 1, versions: 2 });
     await addFile(db, 3);
