@@ -304,6 +304,7 @@ function addDelete(program: Command, context: CliContext): void {
       const spec = deleteSpecOf(flags, columns);
       await withStore(context, flags, async (store, printer) => {
         const types = await TableTypes.read(context, store, table);
+        types.checkDelete(columns);
         const tso = await store.table(table).delete(types.row(row), spec);
         const what = columns.length === 0 ? '' : `${columns.join(', ')} of `;
         printer.either({ table, row, tso }, `Deleted ${what}row ${row}`);

@@ -78,10 +78,10 @@ function parseCondition(
   const name = findColumn(given, saved);
   const { family, qualifier } = splitColumn(parseColumn(name));
   const column = [family, qualifier] as const;
-  if (operator === undefined) return { name, column, ranges: not === '' ? ANY_VALUE : NO_VALUE };
-  if (not !== '') throw new RangeError('! stands only before a name alone');
   const type = fieldTypeIn(saved, name) ?? typeOfColumn(saved.columns, name);
   if (type === undefined) throw new RangeError(`${name} has no type: set one with cellar types`);
+  if (operator === undefined) return { name, column, ranges: not === '' ? ANY_VALUE : NO_VALUE };
+  if (not !== '') throw new RangeError('! stands only before a name alone');
   return { name, column, ranges: toRanges(type, operator.trim().replace('==', '='), operand) };
 }
 

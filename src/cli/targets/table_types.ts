@@ -3,6 +3,7 @@ import { fromStringBinary } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
+  canonicalName,
   columnName,
   encodeShown,
   fieldTypeIn,
@@ -135,6 +136,15 @@ export class TableTypes {
     for (const name of missingFields(cells, this.saved)) {
       if (!(await table.exists(row, { columns: [parseColumn(name)] }))) throw lacksField(name);
     }
+  }
+
+  /** Throws UsageError if a delete of these columns would leave a row without a required field. */
+  checkDelete(columns: readonly string[]): void {
+    const needed = columns.find((column) => this.saved.required.has(canonicalName(column)));
+    if (needed === undefined) return;
+    throw new UsageError(
+      `cannot delete ${needed}: it is a required field, so delete the whole row`,
+    );
   }
 
   /** Returns the scan with the conditions of --where. Throws as `require` and `withConditions` do. */

@@ -120,6 +120,8 @@ test.each([
   [['count', 't', '--where', 'docs:list is null'], 'unknown operator'],
   [['count', 't', '--where', 'docs:list ! = 1'], 'unknown operator'],
   [['count', 't', '--where', 'seen > 2024-01-01'], 'name one key'],
+  [['count', 't', '--where', '!d:tmep'], 'has no type'],
+  [['delete', 't', '[a, 2026-03-14]', 'd:owner'], 'required field'],
   [['put', 'copy', '[z, 2026-03-14]', 'd:temp', '5'], 'required field d:owner'],
   [['put', 't', '[a, 2026-03-14]', 'seen:x', 'soon'], 'not a date'],
   [['append', 't', '[a, 2026-03-14]', 'd:firmware', 'x'], 'has a default'],
