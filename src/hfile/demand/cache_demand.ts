@@ -7,11 +7,8 @@ import type { Clock } from '../../io/index.ts';
 /** Data blocks are cached up to this size whatever the rate of reads. */
 export const MODEST_CACHE_BYTES: number = 8 * 1024 * 1024;
 const WINDOW_MS = 1000;
-/**
- * If more bytes than this miss within one window, the cache uses its whole budget from then on. These
- * are about 7,000 blocks, which take a fifth of a core. A loop of gets misses several times as many.
- */
-const MISSED_BYTES_MAX = 32 * 1024 * 1024;
+/** If more bytes than this miss within one window, the cache uses its whole budget from then on. */
+const MISSED_BYTES_MAX = 16 * 1024 * 1024;
 /**
  * A read through the thread pool costs at least this many synchronous reads from the page cache.
  */
