@@ -77,12 +77,13 @@ final class AnyHBase {
     return bytes == null ? new byte[0] : bytes;
   }
 
-  /** From 3.0.0-beta-2 on, only ExtendedCell has the method. */
+  /** From 3.0.0-beta-2 on, only ExtendedCell has the method. Before, not every cell is one. */
   private static Method findTypeByte() {
+    Method ofCell = find(Cell.class, "getTypeByte");
     try {
-      return Class.forName(HBASE + "ExtendedCell").getDeclaredMethod("getTypeByte");
-    } catch (ReflectiveOperationException e) {
-      return find(Cell.class, "getTypeByte");
+      return ofCell != null ? ofCell : find(Class.forName(HBASE + "ExtendedCell"), "getTypeByte");
+    } catch (ClassNotFoundException e) {
+      throw new IllegalStateException("cannot read a cell's type with this HBase client", e);
     }
   }
 

@@ -27,6 +27,7 @@ import org.apache.hadoop.hbase.filter.ByteArrayComparable;
 import org.apache.hadoop.hbase.filter.Filter;
 import org.apache.hadoop.hbase.filter.FilterBase;
 import org.apache.hadoop.hbase.filter.FilterList;
+import org.apache.hadoop.hbase.filter.KeyOnlyFilter;
 import org.apache.hadoop.hbase.filter.RowFilter;
 import org.apache.hadoop.hbase.filter.SkipFilter;
 import org.apache.hadoop.hbase.filter.WhileMatchFilter;
@@ -157,6 +158,12 @@ public class OwnFiltersTest {
     Filter even = new RowFilter(CompareOperator.EQUAL, new Even());
     assertEquals("2=7 4=7 6=7", scan(new FilterList(even, new Own('t')), false));
     assertEquals("6=8 4=8 2=8", scan(new FilterList(even, new Own('r')), true));
+  }
+
+  @Test
+  void runsBesideAKeyOnlyFilter() throws IOException {
+    Result row = table.get(get(1, new FilterList(new Own('c'), new KeyOnlyFilter())));
+    assertEquals(0, row.value().length);
   }
 
   @Test
