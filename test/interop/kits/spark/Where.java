@@ -51,7 +51,7 @@ public class Where {
       boolean wasCalled =
           Thread.getAllStackTraces().keySet().stream()
               .anyMatch(thread -> thread.getName().equals("cellar-filters"));
-      System.out.println((wasCalled ? "pushed down: " : "not pushed down: ") + keys);
+      System.out.println((wasCalled ? "pushed down: " : "filtered by Spark: ") + keys);
     }
     System.exit(0);
   }
