@@ -55,7 +55,15 @@ const API_FILES = [
 ];
 
 /** Parts of `Env`, of the folder lock and of the HTTP API, which only Cellar calls. */
-const INTERNAL = ['constructor', 'nowMs', 'monotonicMs', 'setAddress', 'followRows', 'commitOf'];
+const INTERNAL = [
+  'constructor',
+  'nowMs',
+  'monotonicMs',
+  'setAddress',
+  'followRows',
+  'touchedRows',
+  'commitOf',
+];
 
 test.each(API_FILES)('every method of %s is on some page', (file) => {
   const manual = PAGES.map(textOf).join('\n');
