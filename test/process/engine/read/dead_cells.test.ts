@@ -1,6 +1,7 @@
 /** The work of repeated reads and of counts, measured in the cells and rows that they touch. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { BlockCursor } from '../../../../src/hfile/index.ts';
+import { RowBlock } from '../../../../src/hfile/rows/row_block.ts';
 import { BaseFilter, open } from '../../../../src/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { CellBatch } from '../../../../src/region/index.ts';
@@ -11,6 +12,7 @@ const DECODERS = [
   [SlabCell, 'load'],
   [BlockCursor, 'start'],
   [BlockCursor, 'stepInEntry'],
+  [RowBlock, 'readPlain'],
 ];
 
 /** Returns the calls of the methods during `work`: by default, the cells that cursors stood on. */
