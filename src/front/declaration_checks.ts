@@ -14,8 +14,8 @@ import {
 } from '../model/index.ts';
 import type { FieldType, KeyPart, PortableTable, RecordTypes } from '../model/index.ts';
 import type { Result, SavedTypes, TableSchema, ValueType } from '../model/index.ts';
-import { RecordReads } from './record_reads.ts';
-import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
+import { RecordReads } from './records/record_reads.ts';
+import { savedNameOf, type Field, type RecordSchema } from './records/record_schema.ts';
 import { allOf, presenceFilter } from './value_filters.ts';
 
 /** The rows, and the keys of each map, that must decode before an existing table gets new types. */

@@ -32,9 +32,10 @@ import type {
   TableSchema,
 } from '../model/index.ts';
 import { checkDeclaration } from './declaration_checks.ts';
-import { RecordSchema } from './record_schema.ts';
-import { watchRecords } from './record_watch.ts';
-import { recordsOf, tableView } from './typed_table.ts';
+import { RecordSchema } from './records/record_schema.ts';
+import { watchRecords } from './records/record_watch.ts';
+import { recordsOf } from './records/records.ts';
+import { tableView } from './typed_table.ts';
 
 /** The argument of {@link declareTable}. */
 export interface TableDeclaration<F, K = Bytes> {

@@ -25,29 +25,14 @@ import type {
 import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
 import { countKept, readKept, scanKept } from './kept_results.ts';
 import { readPage } from './pages.ts';
-import { runBatch } from './record_batch.ts';
-import { RecordReads, type FilterUse, type ReadPlan } from './record_reads.ts';
-import { RecordSchema } from './record_schema.ts';
-import { RecordWrites, notFound } from './record_writes.ts';
+import { runBatch } from './records/record_batch.ts';
+import type { FilterUse, ReadPlan } from './records/record_reads.ts';
+import { RecordSchema } from './records/record_schema.ts';
+import { notFound } from './records/record_writes.ts';
+import { recordsOf, type Records } from './records/records.ts';
 import { WRITE_IF_FOUND, type GuardedWrite, type GuardingTable } from './transaction_table.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
-
-/** What all views of one typed table share. */
-export interface Records {
-  readonly schema: RecordSchema;
-  readonly reads: RecordReads;
-  readonly writes: RecordWrites;
-  /** On Apache HBase, the gets of a transaction take no filter. */
-  readonly isOnHBase: boolean;
-}
-
-export const recordsOf = (schema: RecordSchema, isOnHBase: boolean = false): Records => ({
-  schema,
-  reads: new RecordReads(schema),
-  writes: new RecordWrites(schema),
-  isOnHBase,
-});
 
 /**
  * Returns a view of a table that encodes and decodes these columns, and reads no others. The table

@@ -30,8 +30,11 @@ export function prefixRanges(prefix: Uint8Array): ByteRanges {
   return [[['>=', prefix], ...(end.length === 0 ? [] : [['<', end] as const])]];
 }
 
-export const liesIn = (ranges: ByteRanges, value: Uint8Array): boolean =>
-  ranges.some((tests) => tests.every((test) => passes(test, value)));
+/** Returns whether a row without the column passes: by its default, or else if no value is asked for. */
+export function passesIfAbsent(ranges: ByteRanges, defaultBytes: Uint8Array | null): boolean {
+  if (defaultBytes === null) return ranges === NO_VALUE;
+  return ranges.some((tests) => tests.every((test) => passes(test, defaultBytes)));
+}
 
 function passes([relation, bytes]: ByteTest, value: Uint8Array): boolean {
   const order = compareBytes(value, bytes);

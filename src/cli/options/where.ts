@@ -2,7 +2,7 @@
 import { Option } from 'commander';
 import { fromStringBinary } from '../../cell/index.ts';
 import { singleColumnValueExcludeFilter } from '../../filter/index.ts';
-import { ANY_VALUE, NO_VALUE, hasSeveralProperties, liesIn } from '../../front/index.ts';
+import { ANY_VALUE, NO_VALUE, hasSeveralProperties, passesIfAbsent } from '../../front/index.ts';
 import { prefixRanges, rangeFilter, withFilters } from '../../front/index.ts';
 import {
   canonicalName,
@@ -55,10 +55,9 @@ export function withConditions(
       throw new UsageError(`--where '${text}': ${(cause as Error).message}`, { cause });
     }
   });
-  const filters = tests.map(({ name, column, ranges }) => {
-    const fallback = saved.defaults.get(name);
-    return rangeFilter(column, ranges, fallback ? liesIn(ranges, fallback) : ranges === NO_VALUE);
-  });
+  const filters = tests.map(({ name, column, ranges }) =>
+    rangeFilter(column, ranges, passesIfAbsent(ranges, saved.defaults.get(name) ?? null)),
+  );
   // A filter sees only the columns that are read, so those beyond --columns are read and left out.
   const { families } = normalizeRead({ columns: scan.columns ?? [] });
   const added = tests

@@ -142,7 +142,7 @@ export function builtInTypeOf(codec: Codec<unknown>): FieldType | null {
 /** Returns the name under which a table saves a codec. Throws IllegalArgumentException. */
 export function fieldTypeOf(codec: Codec<unknown>): FieldType {
   const type = builtInTypeOf(codec);
-  // These two cannot be told from others by their `columnType`.
+  // Their `columnType` is that of another codec: binary, and long.
   if (type === 'msgpack' || type === 'date') return type;
   return codec.columnType === undefined ? 'custom' : toValueType(codec.columnType);
 }

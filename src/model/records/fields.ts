@@ -14,7 +14,7 @@ export interface RequiredField<T> {
 export interface DefaultField<T> {
   readonly kind: 'default';
   readonly codec: Codec<T>;
-  /** The encoded default. Each record decodes it anew, so that records share no object. */
+  /** The encoded default. Each record decodes it again, so that records share no object. */
   readonly bytes: Uint8Array;
 }
 

@@ -12,9 +12,9 @@ import {
   typedTable,
   withDefault,
 } from '../../../src/index.ts';
-import { RecordReads } from '../../../src/front/record_reads.ts';
-import { RecordSchema } from '../../../src/front/record_schema.ts';
-import { RecordWrites } from '../../../src/front/record_writes.ts';
+import { RecordReads } from '../../../src/front/records/record_reads.ts';
+import { RecordSchema } from '../../../src/front/records/record_schema.ts';
+import { RecordWrites } from '../../../src/front/records/record_writes.ts';
 
 const { date, double, int, long, text } = codecs;
 const fields = {

@@ -1,8 +1,13 @@
 /** Checks the writes of a typed table, and converts them for the table beneath. */
-import { toStringBinary } from '../cell/index.ts';
-import { familyFilter, firstKeyOnlyFilter, mustPassOne, qualifierFilter } from '../filter/index.ts';
-import { isPlainObject } from '../io/index.ts';
-import { copyArgument, hiddenMembersOf, withOption } from '../model/argument_copy.ts';
+import { toStringBinary } from '../../cell/index.ts';
+import {
+  familyFilter,
+  firstKeyOnlyFilter,
+  mustPassOne,
+  qualifierFilter,
+} from '../../filter/index.ts';
+import { isPlainObject } from '../../io/index.ts';
+import { copyArgument, hiddenMembersOf, withOption } from '../../model/argument_copy.ts';
 import {
   IllegalArgumentException,
   RecordNotFoundException,
@@ -13,16 +18,16 @@ import {
   shown,
   splitColumn,
   toArgumentBytes,
-} from '../model/index.ts';
-import type { Bytes, Condition, DeleteSpec, FilterSpec, Mutation } from '../model/index.ts';
-import type { MutationOptions, ReadOptions, ReplaceOptions } from '../model/index.ts';
-import type { UpdateOptions, Value, Values } from '../model/index.ts';
-import { encodeWithCodec, type RankedRecord } from '../model/records/record_encoder.ts';
+} from '../../model/index.ts';
+import type { Bytes, Condition, DeleteSpec, FilterSpec, Mutation } from '../../model/index.ts';
+import type { MutationOptions, ReadOptions, ReplaceOptions } from '../../model/index.ts';
+import type { UpdateOptions, Value, Values } from '../../model/index.ts';
+import { encodeWithCodec, type RankedRecord } from '../../model/records/record_encoder.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
-import type { GuardedWrite } from './transaction_table.ts';
-import { allOf, presenceFilter } from './value_filters.ts';
+import type { GuardedWrite } from '../transaction_table.ts';
+import { allOf, isPlain, presenceFilter } from '../value_filters.ts';
 
 const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'] as const;
 const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability', 'nonce']);
@@ -240,7 +245,7 @@ const isGiven = (record: object, name: string): boolean =>
 function entriesOf(part: FieldPart, value: unknown): [FieldPart, unknown][] {
   if (!isWholeMap(part)) return [[part, value]];
   // A Map has no members, and would be written as an empty one.
-  if (typeof value !== 'object' || value === null || !isPlainObject(value)) {
+  if (!isPlain(value)) {
     throw new IllegalArgumentException(
       `The map ${part.field.name} must be a plain object, not ${shown(value)}`,
     );

@@ -1,19 +1,18 @@
 /** The batch of a typed table, whose operations are encoded and decoded one by one. */
-import { failed, sendBatch } from '../model/conveniences.ts';
-import { IllegalArgumentException, checkOptionNames, requireObject } from '../model/index.ts';
-import type { Bytes, ColumnCodecs, Mutation, Operation, OperationOutcome } from '../model/index.ts';
-import type { Result, TypedOperation, TypedOutcome } from '../model/index.ts';
-import type { RecordReads } from './record_reads.ts';
-import type { RecordSchema } from './record_schema.ts';
-import { notFound, type RecordWrites } from './record_writes.ts';
+import { failed, sendBatch } from '../../model/conveniences.ts';
+import { IllegalArgumentException, checkOptionNames, requireObject } from '../../model/index.ts';
+import type {
+  Bytes,
+  ColumnCodecs,
+  Mutation,
+  Operation,
+  OperationOutcome,
+} from '../../model/index.ts';
+import type { Result, TypedOperation, TypedOutcome } from '../../model/index.ts';
+import { notFound } from './record_writes.ts';
+import type { Records } from './records.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
-
-interface Records {
-  readonly schema: RecordSchema;
-  readonly reads: RecordReads;
-  readonly writes: RecordWrites;
-}
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
 export function runBatch(

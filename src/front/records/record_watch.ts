@@ -1,11 +1,11 @@
 /** The `watch` of a declared table: gives the events of `watch_rows.ts` their types. */
-import { hiddenMembersOf } from '../model/argument_copy.ts';
-import { IllegalArgumentException, checkOptionNames, justAfter } from '../model/index.ts';
-import { normalizeScan, toRow } from '../model/index.ts';
-import type { PortableConnection, WatchEvent, WatchOptions } from '../model/index.ts';
+import { hiddenMembersOf } from '../../model/argument_copy.ts';
+import { IllegalArgumentException, checkOptionNames, justAfter } from '../../model/index.ts';
+import { normalizeScan, toRow } from '../../model/index.ts';
+import type { PortableConnection, WatchEvent, WatchOptions } from '../../model/index.ts';
 import type { RecordSchema } from './record_schema.ts';
-import type { Records } from './typed_table.ts';
-import { watchRows, type RowEvent } from './watch_rows.ts';
+import type { Records } from './records.ts';
+import { watchRows, type RowEvent } from '../watch_rows.ts';
 
 const BOUNDS = ['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive'];
 const OPTION_NAMES: ReadonlySet<string> = new Set([...BOUNDS, 'row', 'where', 'select', 'signal']);

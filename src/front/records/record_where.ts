@@ -1,6 +1,6 @@
 /** Checks the option `where` of a typed read, and turns it into HBase's filters. */
 import { isDeepStrictEqual } from 'node:util';
-import { toError } from '../io/index.ts';
+import { toError } from '../../io/index.ts';
 import {
   BUILT_IN_CODECS,
   IllegalArgumentException,
@@ -11,13 +11,13 @@ import {
   shown,
   shownTypeOf,
   toValueBytes,
-} from '../model/index.ts';
-import type { ByteRanges, Codec, FieldType, FilterSpec, Order, Result } from '../model/index.ts';
-import { decodeCell } from '../model/records/row_codec.ts';
+} from '../../model/index.ts';
+import type { ByteRanges, Codec, FieldType, FilterSpec, Order, Result } from '../../model/index.ts';
+import { decodeCell } from '../../model/records/row_codec.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
-import { ANY_VALUE, NO_VALUE, hasSeveralProperties, isPlain, liesIn } from './value_filters.ts';
-import { prefixRanges, rangeFilter } from './value_filters.ts';
+import { ANY_VALUE, NO_VALUE, hasSeveralProperties, isPlain } from '../value_filters.ts';
+import { passesIfAbsent, prefixRanges, rangeFilter } from '../value_filters.ts';
 
 const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
   ['gt', '>'],
@@ -79,8 +79,7 @@ function testOf(part: FieldPart, name: string, operand: unknown): ValueTest {
     return Buffer.from(toValueBytes(codec.encode(value)));
   };
   const within = (ranges: ByteRanges, keeps: ValueTest['keeps'] = null): ValueTest => {
-    const { defaultBytes } = field;
-    const ifAbsent = defaultBytes === null ? ranges === NO_VALUE : liesIn(ranges, defaultBytes);
+    const ifAbsent = passesIfAbsent(ranges, field.defaultBytes);
     return { part, filter: rangeFilter(column, ranges, ifAbsent), ifAbsent, keeps };
   };
   const compared = shownTypeOf(type ?? 'custom');

@@ -1,17 +1,17 @@
 /** The fields and key of a typed table, prepared once. Its reads and writes are built on them. */
-import { toUtf8 } from '../cell/index.ts';
-import { copyArgument } from '../model/argument_copy.ts';
-import { columnName, familyOfName, type RecordTypes } from '../model/column_types/attribute.ts';
-import { boundOfParts, type BoundSides } from '../model/column_types/key_parts.ts';
-import { IllegalArgumentException } from '../model/errors.ts';
-import { prepareColumns } from '../model/read_spec.ts';
-import type { Bytes, ScanOptions } from '../model/requests.ts';
-import { closest, requireArray, requireObject, shown } from '../model/values.ts';
-import { fieldTypeOf, isCodec, type Codec } from '../model/records/codecs.ts';
-import { isFieldRule, type FieldRule, type Fields } from '../model/records/fields.ts';
-import type { OrderedKey } from '../model/records/ordered_key.ts';
-import { RecordEncoder } from '../model/records/record_encoder.ts';
-import { RowCodec } from '../model/records/row_codec.ts';
+import { toUtf8 } from '../../cell/index.ts';
+import { copyArgument } from '../../model/argument_copy.ts';
+import { columnName, familyOfName, type RecordTypes } from '../../model/column_types/attribute.ts';
+import { boundOfParts, type BoundSides } from '../../model/column_types/key_parts.ts';
+import { IllegalArgumentException } from '../../model/errors.ts';
+import { prepareColumns } from '../../model/read_spec.ts';
+import type { Bytes, ScanOptions } from '../../model/requests.ts';
+import { closest, requireArray, requireObject, shown } from '../../model/values.ts';
+import { fieldTypeOf, isCodec, type Codec } from '../../model/records/codecs.ts';
+import { isFieldRule, type FieldRule, type Fields } from '../../model/records/fields.ts';
+import type { OrderedKey } from '../../model/records/ordered_key.ts';
+import { RecordEncoder } from '../../model/records/record_encoder.ts';
+import { RowCodec } from '../../model/records/row_codec.ts';
 
 export interface Field {
   /** The record's property. */

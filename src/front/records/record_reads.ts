@@ -6,8 +6,8 @@ import {
   mustPassAll,
   mustPassOne,
   testedColumns,
-} from '../filter/index.ts';
-import { hiddenMembersOf, withOption } from '../model/argument_copy.ts';
+} from '../../filter/index.ts';
+import { hiddenMembersOf, withOption } from '../../model/argument_copy.ts';
 import {
   IllegalArgumentException,
   checkOptionNames,
@@ -16,17 +16,17 @@ import {
   normalizeRead,
   requireArray,
   splitColumn,
-} from '../model/index.ts';
-import type { Column, FieldVersion, FilterSpec } from '../model/index.ts';
-import type { ReadOptions, Result, RowShape, ScanOptions, TypedRow } from '../model/index.ts';
-import { InPlaceReader } from '../model/records/in_place.ts';
-import { decodeCell } from '../model/records/row_codec.ts';
-import { selects } from '../mutation/index.ts';
+} from '../../model/index.ts';
+import type { Cell, Column, FieldVersion, FilterSpec } from '../../model/index.ts';
+import type { ReadOptions, Result, RowShape, ScanOptions, TypedRow } from '../../model/index.ts';
+import { InPlaceReader } from '../../model/records/in_place.ts';
+import { decodeCell } from '../../model/records/row_codec.ts';
+import { selects } from '../../mutation/index.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
 import type { ValueTest } from './record_where.ts';
-import { presenceFilter, rowFilterOf, withFilters } from './value_filters.ts';
+import { presenceFilter, rowFilterOf, withFilters } from '../value_filters.ts';
 
 const HISTORY_NAMES: ReadonlySet<string> = new Set(['versions', 'timeRange', 'asOf']);
 const CELL_OPTIONS = ['batch', 'storeLimit', 'storeOffset', 'ts', 'familyTimeRanges'] as const;
@@ -111,10 +111,9 @@ export class RecordReads {
 
   /** Returns a plan that finds the same records, and reads as little of them as it can. */
   planToFind(given: Query | undefined, use: FilterUse): ReadPlan {
-    const plan = this.plan(given, use);
     const isNarrow = this.#schema.required.length > 0 || given?.where !== undefined;
-    if (!isNarrow || given?.columns !== undefined || given?.filter !== undefined) return plan;
-    return this.plan({ ...(given && hiddenMembersOf(given)), ...given, select: [] }, use);
+    const isAsGiven = !isNarrow || given?.columns !== undefined || given?.filter !== undefined;
+    return this.plan(isAsGiven ? given : withOption<Query, 'select'>(given, 'select', []), use);
   }
 
   /** Plans a read of all fields, or of the selected ones. */
@@ -274,10 +273,12 @@ function addParts(
   result: Result,
   hasDefaults: boolean,
 ): Values {
+  // `Result#cells` decodes the whole row at each call.
+  const cells = parts.some(isWholeMap) ? result.cells : [];
   for (const part of parts) {
     const { field, key, column } = part;
     const { name, codec } = field;
-    if (isWholeMap(part)) record[name] = decodeMap(field, result);
+    if (isWholeMap(part)) record[name] = decodeMap(field, cells, result);
     else if (key !== null) {
       const map = Object.hasOwn(record, name) ? (record[name] as Values) : (record[name] = {});
       const bytes = result.value(column);
@@ -291,9 +292,9 @@ function addParts(
   return record;
 }
 
-function decodeMap({ name, codec }: Field, result: Result): Values {
+function decodeMap({ name, codec }: Field, cells: readonly Cell[], result: Result): Values {
   const map: Values = {};
-  for (const { family, qualifier, value } of result.cells) {
+  for (const { family, qualifier, value } of cells) {
     if (family !== name) continue;
     const key = decodeCell(codecs.text, qualifier, `a key of ${name}`, result);
     // A column's newest version comes first.

@@ -1,0 +1,19 @@
+/** The state that all views of one typed table share. */
+import { RecordReads } from './record_reads.ts';
+import type { RecordSchema } from './record_schema.ts';
+import { RecordWrites } from './record_writes.ts';
+
+export interface Records {
+  readonly schema: RecordSchema;
+  readonly reads: RecordReads;
+  readonly writes: RecordWrites;
+  /** On Apache HBase, the gets of a transaction take no filter. */
+  readonly isOnHBase: boolean;
+}
+
+export const recordsOf = (schema: RecordSchema, isOnHBase: boolean = false): Records => ({
+  schema,
+  reads: new RecordReads(schema),
+  writes: new RecordWrites(schema),
+  isOnHBase,
+});
