@@ -44,17 +44,4 @@ export class RegionVersion {
   needsHistory(high: number, low: number): boolean {
     return isLess(high, low, this.#newestDropHigh, this.#newestDropLow);
   }
-
-  /**
-   * Keeps the version's files on disk until the returned function is called, once. Call it while
-   * the version is current. A cursor pins its own file, so a reader that opens all its cursors
-   * before its first wait needs no other pin. The pin does not retain the memstores.
-   */
-  pin(): () => void {
-    const { files } = this;
-    for (const file of files) file.hold();
-    return () => {
-      for (const file of files) file.released();
-    };
-  }
 }

@@ -56,15 +56,16 @@ describe('versions', () => {
     ),
   );
 
-  test('a pinned version keeps its files until the release', () =>
+  test('a held file of a replaced version stays until the release', () =>
     onStore(1, async (store, env) => {
       await putAndFlush(store, 'a');
       const version = store.server.catalog.get('t').regions[0]!.current;
-      const { path } = version.files[0]!.info;
-      const release = version.pin();
+      const file = version.files[0]!;
+      const { path } = file.info;
+      file.hold();
       await store.admin.compact('t', { major: true });
       expect(await env.fs.stat(path)).not.toBeNull();
-      release();
+      file.released();
       await env.timers.sleep(100);
       expect(await env.fs.stat(path)).toBeNull();
     }));
