@@ -60,7 +60,7 @@ export function DownloadDialog({
 }): JSX.Element {
   const [kind, setKind] = useState<keyof typeof FILES>('CSV');
   const isTyped = hasCodecs(view.saved);
-  const [form, setForm] = useState<'Records' | 'Cells'>(isTyped ? 'Records' : 'Cells');
+  const [form, setForm] = useState<'Records' | 'Cells'>('Cells');
   const [progress, setProgress] = useState('');
   const stop = useMemo(() => new AbortController(), []);
   useEffect(() => () => stop.abort(), []);
@@ -100,7 +100,7 @@ export function DownloadDialog({
       </p>
       <Choice label="File" value={kind} options={['CSV', 'JSON lines']} onChange={setKind} />
       {isTyped && (
-        <Choice label="Rows as" value={form} options={['Records', 'Cells']} onChange={setForm} />
+        <Choice label="Rows as" value={form} options={['Cells', 'Records']} onChange={setForm} />
       )}
       <p class="muted" role="status">
         {progress}

@@ -4,8 +4,8 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { declareTable, mapOf, typedTable } from '../../../src/front/index.ts';
-import { codecs, orderedKey, readColumnTypes } from '../../../src/model/index.ts';
+import { declareTable, typedTable } from '../../../src/front/index.ts';
+import { codecs, mapOf, orderedKey, readColumnTypes } from '../../../src/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
 
@@ -56,8 +56,9 @@ async function downloaded(page: Page, click: () => Promise<void>) {
   return { name: file.suggestedFilename(), bytes: readFileSync(await file.path()) };
 }
 
-async function downloadRows(page: Page, kind: string) {
+async function downloadRows(page: Page, kind: string, form?: string) {
   await button(page, 'Download rows').click();
+  if (form !== undefined) await dialog(page).getByLabel('Rows as').selectOption(form);
   await dialog(page).getByLabel('File').selectOption(kind);
   return (await downloaded(page, () => confirm(page, 'Download'))).bytes.toString();
 }
@@ -354,6 +355,9 @@ test('keys of several parts and dates are shown, and taken in prefixes, bounds a
   await keys(page).toEqual(['[web, 1]']);
   await firstRow(page).toEqual(['500', '2030-12-31T00:00:00.000Z']);
   expect(await downloadRows(page, 'CSV')).toBe(
+    'row,d:euros,d:expires\n4web\\x00+\\x80\\x00\\x00\\x01,500,2030-12-31T00:00:00.000Z\n',
+  );
+  expect(await downloadRows(page, 'CSV', 'Records')).toBe(
     '_row,euros,expires\n"[web, 1]",500,2030-12-31T00:00:00.000Z\n',
   );
   const scan = async (prefix: string) => {
