@@ -116,7 +116,9 @@ class ServerProcess:
             except queue.Empty:
                 error = f"no response after {_START_SECONDS_MAX} s"
         if error is not None:
-            raise CellarError(f"cannot {command} Cellar: {error}; its output:\n{self.output()}")
+            raise CellarError(
+                f"Cellar's command '{command}' failed: {error}; its output:\n{self.output()}"
+            )
 
     def stop(self) -> None:
         """Stops the server and waits until its ports are free. Kills one that does not stop."""

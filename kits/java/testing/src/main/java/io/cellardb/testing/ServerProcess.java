@@ -203,7 +203,7 @@ final class ServerProcess {
     }
     if (!outcome.endsWith("\"error\":null}")) {
       throw new IOException(
-          "cannot " + command + " Cellar: " + outcome + "; its output:\n" + output());
+          "Cellar's command '" + command + "' failed: " + outcome + "; its output:\n" + output());
     }
   }
 
