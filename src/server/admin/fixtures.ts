@@ -2,6 +2,7 @@
  * Bringing a store back between tests: to nothing, or to what it held when a fixture was named. A fixture is a snapshot of all
  * tables, so nothing is copied, and naming it or returning to it takes milliseconds.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../io/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -31,7 +32,8 @@ interface Fixture {
   readonly snapshot: string | null;
   readonly tables: readonly string[];
   readonly disabled: ReadonlySet<string>;
-  readonly namespaces: readonly string[];
+  /** The attributes of each namespace. */
+  readonly namespaces: ReadonlyMap<string, Record<string, string>>;
   /** The snapshots that were there before it. */
   readonly snapshots: readonly string[];
 }
@@ -71,7 +73,10 @@ export class Fixtures {
     if (snapshot !== null) await admin.snapshot(snapshot, tables);
     const disabled = new Set<string>();
     for (const table of tables) if (!(await admin.isEnabled(table))) disabled.add(table);
-    const namespaces = await admin.listNamespaces();
+    const namespaces = new Map<string, Record<string, string>>();
+    for (const one of await admin.listNamespaces()) {
+      namespaces.set(one, await admin.describeNamespace(one));
+    }
     const time = this.#clock?.now() ?? REAL_TIME;
     this.#byName.set(name, { time, snapshot, tables, disabled, namespaces, snapshots });
   }
@@ -98,9 +103,12 @@ export class Fixtures {
       await this.#disable(table);
       if (!kept.has(table)) await admin.dropTable(table);
     }
-    for (const namespace of fixture.namespaces) {
-      if ((await admin.listNamespaces()).includes(namespace)) continue;
-      await admin.createNamespace(namespace);
+    const existing = await admin.listNamespaces();
+    for (const [namespace, attributes] of fixture.namespaces) {
+      if (!existing.includes(namespace)) await admin.createNamespace(namespace, attributes);
+      else if (!isDeepStrictEqual(await admin.describeNamespace(namespace), attributes)) {
+        await admin.alterNamespace(namespace, attributes);
+      }
     }
     if (fixture.snapshot !== null) await admin.restoreSnapshot(fixture.snapshot);
     for (const table of fixture.tables) {
@@ -110,7 +118,7 @@ export class Fixtures {
     }
     const ofFixtures = [...this.#byName.keys()].map(snapshotNameOf);
     await this.#deleteSnapshots(new Set([...fixture.snapshots, ...ofFixtures]));
-    await this.#dropNamespaces(new Set(fixture.namespaces));
+    await this.#dropNamespaces(new Set(fixture.namespaces.keys()));
   }
 
   async #empty(): Promise<void> {

@@ -63,6 +63,20 @@ test('to a fixture, again and again', async () => {
   }
 });
 
+test("a reset restores namespaces' attributes, also of one that was dropped", async () => {
+  const { admin } = server.connection;
+  await admin.createNamespace('altered', { owner: 'ada' });
+  await admin.createNamespace('dropped', { owner: 'bob' });
+  await server.keepFixture('start');
+  await admin.alterNamespace('altered', { team: 'red' });
+  await admin.alterNamespace('default', { team: 'blue' });
+  await admin.dropNamespace('dropped');
+  await server.reset('start');
+  expect(await admin.describeNamespace('altered')).toEqual({ owner: 'ada' });
+  expect(await admin.describeNamespace('dropped')).toEqual({ owner: 'bob' });
+  expect(await admin.describeNamespace('default')).toEqual({});
+});
+
 test('a fixture may be empty, and must be named before', async () => {
   await server.keepFixture('empty');
   await fill('t', 1);
