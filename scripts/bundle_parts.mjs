@@ -8,7 +8,7 @@ export const PROGRAM_PARTS = {
   shell: under('dist/cli/shell/(?!ruby)\\w+'),
   // A server's health check asks whether replication is stalled.
   tools: under(
-    'dist/(?:check|rootdir)',
+    'dist/(?:check|rootdir|transfer)',
     'dist/io/bucket/s3_\\w+',
     'dist/migration/(?!shipment|following)\\w+',
     'dist/backup/(?!common|schedule)\\w+',
@@ -21,7 +21,7 @@ export const LIBRARY_PARTS = {
   client: under('dist/(?:client|wire)'),
   tools: under(
     'dist/backup(?!/schedule/settings)',
-    'dist/(?:migration|check|rootdir|tasks)',
+    'dist/(?:migration|check|rootdir|tasks|transfer)',
     'dist/io/bucket/s3_\\w+',
   ),
   filters: under('dist/filter'),

@@ -385,7 +385,8 @@ export type {
   TlsOptions,
   TestHooks,
 } from './server/index.ts';
-export { BackupException, ExportFormatException, diffMoments, diffStores } from './backup/index.ts';
+export { BackupException, ExportFormatException } from './backup/index.ts';
+export { diffMoments, diffStores } from './transfer/index.ts';
 export { InterruptedIOException } from './work/index.ts';
 export {
   listBackups,
@@ -398,6 +399,11 @@ export {
 export type {
   BackupOptions,
   BackupSummary,
+  RestoreOptions,
+  RestoreReport,
+  VerifyReport,
+} from './backup/index.ts';
+export type {
   Difference,
   ExportManifest,
   ExportOptions,
@@ -406,11 +412,8 @@ export type {
   ImportOptions,
   ImportedTable,
   ReadOnlyOptions,
-  RestoreOptions,
-  RestoreReport,
   TableDifference,
-  VerifyReport,
-} from './backup/index.ts';
+} from './transfer/index.ts';
 export { Backups } from './embedded/index.ts';
 export type { ServerBackups } from './embedded/index.ts';
 export { UnsupportedFormatException } from './codec/index.ts';

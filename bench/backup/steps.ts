@@ -16,6 +16,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type * as BackupModule from '../../src/backup/index.ts';
+import type * as TransferModule from '../../src/transfer/index.ts';
 import type * as EngineModule from '../../src/engine/index.ts';
 import type * as IoModule from '../../src/io/index.ts';
 import { ROOT } from '../common/peers.ts';
@@ -98,7 +99,10 @@ export const rowsOf = (megabytes: number): number =>
 
 /** Runs one step; answers its figures. */
 export async function runStep(config: StepConfig): Promise<StepResult> {
-  const backup = await built<typeof BackupModule>('backup');
+  const backup = {
+    ...(await built<typeof BackupModule>('backup')),
+    ...(await built<typeof TransferModule>('transfer')),
+  };
   const { openEngine: open } = await built<typeof EngineModule>('engine');
   const { realEnv } = await built<typeof IoModule>('io');
   const env = realEnv();
@@ -120,7 +124,7 @@ export async function runStep(config: StepConfig): Promise<StepResult> {
 }
 
 interface Tools {
-  readonly backup: typeof BackupModule;
+  readonly backup: typeof BackupModule & typeof TransferModule;
   readonly env: IoModule.Env;
   readonly at: (name: string) => string;
   readonly times: Times;
@@ -247,7 +251,9 @@ async function exported(
   for (let round = 1; round <= config.rounds; round++) {
     rmSync(out, { recursive: true, force: true });
     await timed(times, `export ${format}`, () =>
-      backup.exportTables(store, env, ['t'], out, { format: format as BackupModule.ExportFormat }),
+      backup.exportTables(store, env, ['t'], out, {
+        format: format as TransferModule.ExportFormat,
+      }),
     );
   }
 }

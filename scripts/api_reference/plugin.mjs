@@ -9,7 +9,7 @@ const TOPICS = Object.entries({
   'Typed records': /^model\/(records|column_types)|^front\/(declare|typed)_table/,
   Filters: /filter|^cell\/cell_source/,
   Transactions: /transactions|txn|exactly_once/,
-  Backups: /backup|^embedded\/served/,
+  Backups: /backup|^transfer|^embedded\/served/,
   'Change feed': /^model\/change/,
   'Explaining reads': /^model\/explain/,
   'Opening a store': /^(embedded|engine|shared|io)\/|^client\/cellar\/shared/,

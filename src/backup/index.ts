@@ -1,6 +1,5 @@
 /**
- * Backups, and the other ways in which data leaves and enters a store. docs/architecture.md has the
- * rules.
+ * Backups and restores. docs/architecture.md has the rules.
  *
  *     storage    one interface to a folder or a bucket; only `io/bucket` knows AWS's SDK
  *     chain      the format of a backup, and how backups form chains and timelines
@@ -8,22 +7,11 @@
  *     restore    chooses a chain, and builds tables from it
  *     manage     verifies, merges, prunes and deletes backups, and holds the leases of readers
  *     schedule   the option `backup`, whose jobs `schedule.ts` starts
- *     views      forks, diffs, and read-only views, whose writes `io/view_fs.ts` keeps in memory
- *     transfer   exports, imports and WAL replays, by ordinary reads and writes
- *     formats    the files of exports
- *     snapshot   exports a table snapshot in HBase's layout
  *     common     checked files, locks and errors
  */
 export * from './common/errors.ts';
 export { absoluteDest } from './storage/index.ts';
-export { exportTables } from './transfer/export.ts';
-export type { ExportOptions } from './transfer/export.ts';
-export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts';
-export type { ExportedTable, ExportFormat, ExportManifest } from './formats/export_manifest.ts';
-export { importTables } from './transfer/import.ts';
-export type { ImportOptions, ImportedTable } from './transfer/import.ts';
-export { verifyExport } from './formats/verify_export.ts';
-export type { Fault, VerifyOptions, VerifyReport } from './formats/verify_export.ts';
+export type { Fault, VerifyOptions, VerifyReport } from './common/verification.ts';
 export { createBackup } from './create/create_backup.ts';
 export { describeOwner, reconcile } from './create/own_backups.ts';
 export type { BackupOwner } from './create/own_backups.ts';
@@ -44,24 +32,8 @@ export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
 export { restoreIfMissing } from './restore/if_missing.ts';
 export { planRestore } from './restore/dry_run.ts';
-export { openReadOnly, throwForFolder, viewOfFolder } from './views/read_only.ts';
-export type { ReadOnlyConnection, ReadOnlyOptions } from './views/read_only.ts';
-export { exportSnapshot } from './snapshot/export_snapshot.ts';
-export type { ExportedSnapshot } from './snapshot/export_snapshot.ts';
-export { forkStore } from './views/fork.ts';
-export type { ForkOptions, ForkReport } from './views/fork.ts';
-export { diffMoments, diffStores } from './views/diff.ts';
-export type { DiffOptions, Difference, TableDifference } from './views/diff.ts';
 export { keepLog } from './create/log_keeping.ts';
 export type { LogKeeping, SegmentSum } from './create/log_keeping.ts';
-export {
-  logOfBackups,
-  logOfServer,
-  replayInto,
-  replayToHFiles,
-  withLogSource,
-} from './transfer/wal_replay.ts';
-export type { LogSource, ReplayOptions, ReplayReport } from './transfer/wal_replay.ts';
 export { BackupSchedule } from './schedule/schedule.ts';
 export { BACKUP_WARNING } from './schedule/job.ts';
 export { warnOfNoSchedule } from './schedule/target.ts';

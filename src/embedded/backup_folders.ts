@@ -3,17 +3,16 @@
  * overload with an `Env` comes last, because `Parameters<typeof f>` describes the last one.
  */
 import * as backup from '../backup/index.ts';
+import * as transfer from '../transfer/index.ts';
 import type {
   Backup,
   BackupSet,
-  ExportManifest,
-  ReadOnlyConnection,
-  ReadOnlyOptions,
   RestoreOptions,
   RestoreReport,
   VerifyOptions,
   VerifyReport,
 } from '../backup/index.ts';
+import type { ExportManifest, ReadOnlyConnection, ReadOnlyOptions } from '../transfer/index.ts';
 import { isDate, isPlainObject } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { DataLayout } from '../manifest/index.ts';
@@ -122,7 +121,7 @@ export function openReadOnly(
 ): Promise<ReadOnlyConnection>;
 export function openReadOnly(...given: unknown[]): Promise<ReadOnlyConnection> {
   // Released programs, which pass an Env, may give `asOf` both here and to their reads.
-  const open = typeof given[0] === 'string' ? openWithoutIgnoring : backup.openReadOnly;
+  const open = typeof given[0] === 'string' ? openWithoutIgnoring : transfer.openReadOnly;
   return callWithEnv('openReadOnly', open, given, [
     folderParameter('a data folder or of backups'),
     optionsParameter<ReadOnlyOptions>(READ_ONLY_RULES),
@@ -137,7 +136,7 @@ async function openWithoutIgnoring(
   if (options.asOf !== undefined && (await env.fs.stat(new DataLayout(dir).manifest)) !== null) {
     throw new IllegalArgumentException(`${dir} is a data folder: pass asOf to each read instead`);
   }
-  return backup.openReadOnly(env, dir, options);
+  return transfer.openReadOnly(env, dir, options);
 }
 
 /**
@@ -219,7 +218,7 @@ export function verifyExport(
   options?: VerifyOptions,
 ): Promise<VerifyReport & { readonly manifest: ExportManifest }>;
 export function verifyExport(...given: unknown[]): Promise<VerifyReport> {
-  return callWithEnv('verifyExport', backup.verifyExport, given, [
+  return callWithEnv('verifyExport', transfer.verifyExport, given, [
     folderParameter('an export'),
     VERIFY_OPTIONS,
   ]);

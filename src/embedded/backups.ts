@@ -1,25 +1,21 @@
 /** Exports, imports, backups, restores and forks of an open store, on its connection. */
-import {
-  createBackup,
-  exportTables,
-  forkStore,
-  importTables,
-  restoreIntoServer,
-  summaryOf,
-} from '../backup/index.ts';
+import { createBackup, restoreIntoServer, summaryOf } from '../backup/index.ts';
+import { exportTables, forkStore, importTables } from '../transfer/index.ts';
 import { managerOf } from '../tasks/index.ts';
 import type {
   BackupOptions,
   BackupSummary,
+  RestoreOptions,
+  RestoreReport,
+} from '../backup/index.ts';
+import type {
   ExportManifest,
   ExportOptions,
   ForkOptions,
   ForkReport,
   ImportOptions,
   ImportedTable,
-  RestoreOptions,
-  RestoreReport,
-} from '../backup/index.ts';
+} from '../transfer/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { machineOf } from '../io/index.ts';
 

@@ -1,5 +1,5 @@
 /** The tasks that need only a connection, and so also run against a server or a cluster. */
-import { exportTables, importTables } from '../backup/index.ts';
+import { exportTables, importTables } from '../transfer/index.ts';
 import { notOnHBase } from '../client/index.ts';
 import type { RemoteConnection } from '../client/index.ts';
 import type { Env } from '../io/index.ts';

@@ -3,6 +3,11 @@ import type {
   BackupOptions,
   BackupOwner,
   BackupSummary,
+  LogKeeping,
+  RestoreOptions,
+  RestoreReport,
+} from '../backup/index.ts';
+import type {
   DiffOptions,
   Difference,
   ExportManifest,
@@ -12,12 +17,9 @@ import type {
   ForkReport,
   ImportOptions,
   ImportedTable,
-  LogKeeping,
   ReplayOptions,
   ReplayReport,
-  RestoreOptions,
-  RestoreReport,
-} from '../backup/index.ts';
+} from '../transfer/index.ts';
 import type { VacuumPlan } from '../engine/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import type {

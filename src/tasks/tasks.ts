@@ -3,19 +3,21 @@ import { resolve } from 'node:path';
 import {
   createBackup,
   describeOwner,
+  keepLog,
+  reconcile,
+  restoreIntoServer,
+  summaryOf,
+} from '../backup/index.ts';
+import {
   diffMoments,
   exportSnapshot,
   forkStore,
-  keepLog,
-  reconcile,
   replayInto,
   replayToHFiles,
-  restoreIntoServer,
-  summaryOf,
   withLogSource,
-} from '../backup/index.ts';
+} from '../transfer/index.ts';
 import { Work, scanBytes } from '../work/index.ts';
-import type { ReplayReport } from '../backup/index.ts';
+import type { ReplayReport } from '../transfer/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { isAbsolutePath, isBucketUrl, machineOf } from '../io/index.ts';
 import type { Env } from '../io/index.ts';

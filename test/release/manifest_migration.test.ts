@@ -1,6 +1,6 @@
 /** The migration of a store of 0.1.0 from manifest format 1 to 2, on the simulated disk. */
 import { describe, expect, test } from 'vitest';
-import { openReadOnly } from '../../src/backup/index.ts';
+import { openReadOnly } from '../../src/transfer/index.ts';
 import { Work } from '../../src/work/index.ts';
 import { crc32c, putU32 } from '../../src/cell/index.ts';
 import { checkFolder, repairFolder } from '../../src/check/index.ts';

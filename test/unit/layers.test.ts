@@ -12,7 +12,7 @@ const WINGS: Readonly<Record<string, readonly string[]>> = {
   protocol: ['wire', 'client', 'budget', 'gateway'],
   storage: ['wal', 'hfile', 'manifest', 'rootdir', 'check', 'tso', 'region'],
   core: ['engine', 'txn', 'feed'],
-  tools: ['work', 'backup', 'migration', 'tasks'],
+  tools: ['work', 'backup', 'transfer', 'migration', 'tasks'],
   entry: ['embedded', 'server', 'shared', 'cli', 'testing', 'level'],
 };
 const LAYERS = Object.values(WINGS).flat();
@@ -37,20 +37,8 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'api',
     'index.ts',
   ],
-  backup: [
-    'common',
-    'storage',
-    'chain',
-    'formats',
-    'create',
-    'manage',
-    'schedule',
-    'restore',
-    'views',
-    'transfer',
-    'snapshot',
-    'index.ts',
-  ],
+  backup: ['common', 'storage', 'chain', 'create', 'manage', 'schedule', 'restore', 'index.ts'],
+  transfer: ['formats', 'views', 'tables', 'snapshot', 'index.ts'],
   server: [
     'errors.ts',
     'net',
@@ -202,10 +190,12 @@ describe('layers', () => {
     ]);
   });
 
-  test('txn and backup do not touch the stores of a region', () => {
+  test('txn, backup and transfer do not touch the stores of a region', () => {
     const stores =
       /\b(?:RegionVersion|formerStores|liveStore)\b|egions?(?:\[\w+\]!?)?\.(?:stores|current)\b/;
-    const files = sourceFiles().filter((file) => ['txn', 'backup'].includes(layerOf(file)));
+    const files = sourceFiles().filter((file) =>
+      ['txn', 'backup', 'transfer'].includes(layerOf(file)),
+    );
     expect(files.filter((file) => stores.test(codeOf(file)))).toEqual([]);
   });
 
@@ -221,7 +211,7 @@ describe('layers', () => {
       unknown: 'wire client budget gateway',
     },
     { layers: 'work', unknown: 'txn feed' },
-    { layers: 'migration', unknown: 'backup' },
+    { layers: 'migration', unknown: 'backup transfer' },
   ])('$layers: no import of $unknown', ({ layers, unknown }) => {
     const found = relativeImports()
       .filter(({ file }) => layers.split(' ').includes(layerOf(file)))

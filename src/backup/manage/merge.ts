@@ -12,7 +12,7 @@ import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 import type { Draft } from '../storage/index.ts';
-import type { VerifyOptions } from '../formats/verify_export.ts';
+import type { VerifyOptions } from '../common/verification.ts';
 import { groupParts, joinParts } from './join_parts.ts';
 import type { PlacedPart } from './join_parts.ts';
 import { listReaders } from './readers.ts';

@@ -4,7 +4,7 @@ import { Work } from '../../work/index.ts';
 import { listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import type { BackupOwner } from '../create/own_backups.ts';
-import type { VerifyOptions } from '../formats/verify_export.ts';
+import type { VerifyOptions } from '../common/verification.ts';
 import type { DeleteOptions } from './delete.ts';
 import { readMarks } from '../chain/marks.ts';
 import { planExpiry } from './expiry.ts';

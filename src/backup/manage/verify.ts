@@ -12,7 +12,7 @@ import { logOfPart } from '../chain/part_log.ts';
 import { keysOf, storedFault } from '../chain/entries.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
-import type { Fault, VerifyOptions, VerifyReport } from '../formats/verify_export.ts';
+import type { Fault, VerifyOptions, VerifyReport } from '../common/verification.ts';
 import { vanishedError } from './readers.ts';
 import { transactionFaults } from './verify_transactions.ts';
 import { storageOf } from '../storage/index.ts';

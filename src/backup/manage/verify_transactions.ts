@@ -5,7 +5,7 @@ import type { Backup, BackedFile, PreparedName } from '../chain/format.ts';
 import { chainOf } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { BackupException } from '../common/errors.ts';
-import type { Fault } from '../formats/verify_export.ts';
+import type { Fault } from '../common/verification.ts';
 import type { Work } from '../../work/index.ts';
 import { storageOf } from '../storage/index.ts';
 

@@ -1,6 +1,6 @@
 /** `cellar check`: verifies a data folder or a running server, and with `--repair` salvages a folder. */
 import type { Command } from 'commander';
-import { throwForFolder, viewOfFolder } from '../../backup/index.ts';
+import { throwForFolder, viewOfFolder } from '../../transfer/index.ts';
 import { Work } from '../../work/index.ts';
 import { toStringBinary } from '../../cell/index.ts';
 import { checkFolder, repairFolder } from '../../check/index.ts';

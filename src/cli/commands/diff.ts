@@ -1,8 +1,8 @@
 /** `cellar diff`: what changed in a table between two moments, or what differs between two stores or backups. */
 import type { Command } from 'commander';
-import { diffStores, openReadOnly } from '../../backup/index.ts';
+import { diffStores, openReadOnly } from '../../transfer/index.ts';
 import { Work, scanBytes } from '../../work/index.ts';
-import type { Difference, TableDifference } from '../../backup/index.ts';
+import type { Difference, TableDifference } from '../../transfer/index.ts';
 import type { EmbeddedConnection } from '../../engine/index.ts';
 import type { AsOf } from '../../model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';

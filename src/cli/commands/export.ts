@@ -1,14 +1,14 @@
 /** `cellar export`, `cellar import` and `cellar verify`, in the words of HBase's Export and Import. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../cell/index.ts';
-import { EXPORT_FORMATS } from '../../backup/index.ts';
+import { EXPORT_FORMATS } from '../../transfer/index.ts';
 import type {
   ExportFormat,
   ExportManifest,
   ExportOptions,
   ImportedTable,
   ImportOptions,
-} from '../../backup/index.ts';
+} from '../../transfer/index.ts';
 import type { AsOf } from '../../model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';

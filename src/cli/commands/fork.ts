@@ -1,7 +1,7 @@
 /** `cellar fork`: a writable copy of a store; `cellar at`: a command on a folder or backup that is only read. */
 import type { Command } from 'commander';
-import { openReadOnly } from '../../backup/index.ts';
-import type { ForkOptions } from '../../backup/index.ts';
+import { openReadOnly } from '../../transfer/index.ts';
+import type { ForkOptions } from '../../transfer/index.ts';
 import type { EmbeddedConnection } from '../../engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf } from '../../model/index.ts';

@@ -1,7 +1,8 @@
 /** `cellar wal`: look into the log, check it, keep it, replay it. */
 import type { Command } from 'commander';
-import { replayToHFiles, withLogSource } from '../../backup/index.ts';
-import type { LogKeeping, ReplayOptions, ReplayReport } from '../../backup/index.ts';
+import { replayToHFiles, withLogSource } from '../../transfer/index.ts';
+import type { LogKeeping } from '../../backup/index.ts';
+import type { ReplayOptions, ReplayReport } from '../../transfer/index.ts';
 import { FileNotFoundException, FolderLockedException, StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { DataLayout, logBoundsOf, readManifest } from '../../manifest/index.ts';

@@ -5,15 +5,13 @@
 import { describe, expect, test } from 'vitest';
 import {
   createBackup,
-  exportTables,
-  importTables,
   listBackups,
   mergeBackups,
   restoreBackup,
   restoreIntoServer,
   verifyBackups,
-  verifyExport,
 } from '../../../src/backup/index.ts';
+import { exportTables, importTables, verifyExport } from '../../../src/transfer/index.ts';
 import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';

@@ -6,14 +6,12 @@
 import { expect, test } from 'vitest';
 import {
   createBackup,
-  exportTables,
-  importTables,
   listBackups,
   restoreBackup,
   verifyBackups,
-  verifyExport,
 } from '../../../src/backup/index.ts';
-import type { ExportFormat, ExportManifest } from '../../../src/backup/index.ts';
+import { exportTables, importTables, verifyExport } from '../../../src/transfer/index.ts';
+import type { ExportFormat, ExportManifest } from '../../../src/transfer/index.ts';
 import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';

@@ -1,5 +1,5 @@
 /** A store's whole life with names that some file system folds or forbids. */
-import { readExportManifest } from '../../../src/backup/formats/export_manifest.ts';
+import { readExportManifest } from '../../../src/transfer/formats/export_manifest.ts';
 import { expect } from 'vitest';
 import { restoreBackup } from '../../../src/backup/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';

@@ -2,8 +2,8 @@
  * Fuzz targets for the readers of files. Checksums are recomputed over each input: otherwise no
  * mutation would get past them to the parser.
  */
-import { readResult, MessageFault } from '../../../src/backup/formats/result_message.ts';
-import { readSequenceFile } from '../../../src/backup/formats/sequence_file.ts';
+import { readResult, MessageFault } from '../../../src/transfer/formats/result_message.ts';
+import { readSequenceFile } from '../../../src/transfer/formats/sequence_file.ts';
 import { crc32c } from '../../../src/cell/index.ts';
 import { Codecs } from '../../../src/codec/index.ts';
 import { BlockCache, HFileReader, describeHFile, verifyRange } from '../../../src/hfile/index.ts';

@@ -1,6 +1,6 @@
 /** Forks, exports and imports. */
-import { EXPORT_MARKER } from '../../../src/backup/formats/export_manifest.ts';
-import { verifyExport } from '../../../src/backup/index.ts';
+import { EXPORT_MARKER } from '../../../src/transfer/formats/export_manifest.ts';
+import { verifyExport } from '../../../src/transfer/index.ts';
 import { filtered, overlaid, type Content } from './content.ts';
 import { check, isPlain, STORES, type Draw, type World } from './world.ts';
 

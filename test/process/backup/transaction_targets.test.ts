@@ -1,6 +1,7 @@
 /** Where prepared transactions of backups come back to: new folders, stores at work, forks; renamed, in part, broken off. */
 import { describe, expect, test } from 'vitest';
-import { forkStore, listBackups, restoreBackup, summaryOf } from '../../../src/backup/index.ts';
+import { listBackups, restoreBackup, summaryOf } from '../../../src/backup/index.ts';
+import { forkStore } from '../../../src/transfer/index.ts';
 import { BackupException } from '../../../src/backup/common/errors.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { RowLockedByTransaction } from '../../../src/model/index.ts';

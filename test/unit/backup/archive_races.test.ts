@@ -1,6 +1,6 @@
 /** The log is given up while somebody comes to need it; two stores change while they are compared. */
 import { expect, test } from 'vitest';
-import { diffStores } from '../../../src/backup/index.ts';
+import { diffStores } from '../../../src/transfer/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { onStore } from '../../support/transactions.ts';

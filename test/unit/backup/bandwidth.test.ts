@@ -1,11 +1,7 @@
 /** The limit of bytes a second, on a machine whose clock is simulated: how many bytes went by when. */
 import { expect, test } from 'vitest';
-import {
-  createBackup,
-  exportTables,
-  restoreBackup,
-  verifyBackups,
-} from '../../../src/backup/index.ts';
+import { createBackup, restoreBackup, verifyBackups } from '../../../src/backup/index.ts';
+import { exportTables } from '../../../src/transfer/index.ts';
 import type { WorkOptions } from '../../../src/work/index.ts';
 import { loadCrc32 } from '../../../src/codec/fast_crc.ts';
 import { openEngine } from '../../../src/engine/index.ts';

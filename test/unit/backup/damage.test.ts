@@ -6,13 +6,13 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   createBackup,
-  exportTables,
   listBackups,
   mergeBackups,
   restoreBackup,
   restoreIntoServer,
   verifyBackups,
 } from '../../../src/backup/index.ts';
+import { exportTables } from '../../../src/transfer/index.ts';
 import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';

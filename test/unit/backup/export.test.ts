@@ -5,8 +5,8 @@ import {
   importTables,
   readExportManifest,
   verifyExport,
-} from '../../../src/backup/index.ts';
-import type { ExportFormat } from '../../../src/backup/index.ts';
+} from '../../../src/transfer/index.ts';
+import type { ExportFormat } from '../../../src/transfer/index.ts';
 import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';

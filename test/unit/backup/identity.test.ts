@@ -3,9 +3,7 @@ import { describe, expect, test } from 'vitest';
 import {
   deleteBackups,
   listBackups,
-  logOfBackups,
   mergeBackups,
-  openReadOnly,
   planRestore,
   pruneBackups,
   prunedIds,
@@ -14,6 +12,7 @@ import {
   type BackupOptions,
   type RestoreOptions,
 } from '../../../src/backup/index.ts';
+import { logOfBackups, openReadOnly } from '../../../src/transfer/index.ts';
 import { writeBackup } from '../../support/backup_manifest.ts';
 import { recordOf } from '../../../src/backup/create/classify.ts';
 import { open, type StoreConnection } from '../../../src/embedded/index.ts';

@@ -1,6 +1,6 @@
 /** Imports and replays write what was asked for, where it was asked for, or nothing. */
 import { expect, test } from 'vitest';
-import { replayInto, withLogSource } from '../../../src/backup/transfer/wal_replay.ts';
+import { replayInto, withLogSource } from '../../../src/transfer/tables/wal_replay.ts';
 import { contentOf, onStore } from '../../support/transactions.ts';
 
 test('the table that is named is written, not that of the export', () =>

@@ -1,6 +1,6 @@
 /** An import goes on only behind cells that are there. */
 import { expect, test } from 'vitest';
-import type { ImportOptions } from '../../../src/backup/index.ts';
+import type { ImportOptions } from '../../../src/transfer/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
 import { onStore, openOn } from '../../support/transactions.ts';

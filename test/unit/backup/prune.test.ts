@@ -5,13 +5,13 @@ import {
   describeOwner,
   listBackups,
   mergeBackups,
-  openReadOnly,
   pruneBackups,
   prunedIds,
   reconcile,
   restoreBackup,
   verifyBackups,
 } from '../../../src/backup/index.ts';
+import { openReadOnly } from '../../../src/transfer/index.ts';
 import type { BackupOptions } from '../../../src/backup/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';

@@ -1,6 +1,7 @@
 /** Backups, exports, the feed and transactions, each stopped at the worst place while the store changes under it. */
 import { describe, expect, test, vi } from 'vitest';
-import { createBackup, exportTables, forkStore } from '../../../src/backup/index.ts';
+import { createBackup } from '../../../src/backup/index.ts';
+import { exportTables, forkStore } from '../../../src/transfer/index.ts';
 import type { Change } from '../../../src/model/change.ts';
 import { changesOf } from '../../../src/feed/change_feed.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';

@@ -6,8 +6,11 @@ import {
   ResultWriter,
   keyValueOf,
   readResult,
-} from '../../../src/backup/formats/result_message.ts';
-import { SequenceFileWriter, readSequenceFile } from '../../../src/backup/formats/sequence_file.ts';
+} from '../../../src/transfer/formats/result_message.ts';
+import {
+  SequenceFileWriter,
+  readSequenceFile,
+} from '../../../src/transfer/formats/sequence_file.ts';
 import { toStringBinary, u64 } from '../../../src/cell/index.ts';
 import { StoreException, memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';

@@ -1,6 +1,6 @@
 /** Public reports about exports and transactions: those that no other test is about. */
 import { expect, test } from 'vitest';
-import { exportTables, importTables } from '../../../src/backup/index.ts';
+import { exportTables, importTables } from '../../../src/transfer/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Cell, Connection } from '../../../src/model/index.ts';

@@ -1,6 +1,6 @@
 /** Snapshots in HBase's layout, read back by our reader of it. HBase reads them in test/interop. */
 import { describe, expect, test } from 'vitest';
-import { exportSnapshot } from '../../../src/backup/index.ts';
+import { exportSnapshot } from '../../../src/transfer/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { readHBaseTable } from '../../../src/rootdir/index.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';

@@ -1,7 +1,8 @@
 /** Work that is stopped, and begun again at once, or elsewhere at the same time: nobody harms another's output. */
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { loadCrc32 } from '../../../src/codec/fast_crc.ts';
-import { restoreBackup, verifyExport } from '../../../src/backup/index.ts';
+import { restoreBackup } from '../../../src/backup/index.ts';
+import { verifyExport } from '../../../src/transfer/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { FolderLockedException, simEnv } from '../../../src/io/index.ts';

@@ -1,7 +1,7 @@
 /** Forks, folders and backups opened in place, differences, replay of the log. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { createBackup } from '../../../src/backup/index.ts';
 import {
-  createBackup,
   diffMoments,
   diffStores,
   forkStore,
@@ -10,8 +10,8 @@ import {
   openReadOnly,
   replayInto,
   replayToHFiles,
-} from '../../../src/backup/index.ts';
-import type { Difference, TableDifference } from '../../../src/backup/index.ts';
+} from '../../../src/transfer/index.ts';
+import type { Difference, TableDifference } from '../../../src/transfer/index.ts';
 import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';

@@ -1,6 +1,6 @@
 /** `cellar verify` of a folder that holds an export and backups. */
 import { expect, test } from 'vitest';
-import { readExportManifest } from '../../../src/backup/index.ts';
+import { readExportManifest } from '../../../src/transfer/index.ts';
 import { openEngine } from '../../../src/engine/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
-import { openSource, readCells } from '../../../src/backup/formats/import_source.ts';
+import { openSource, readCells } from '../../../src/transfer/formats/import_source.ts';
 import { HFileWriter } from '../../../src/hfile/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { MessageWriter } from '../../../src/wire/index.ts';

@@ -1,6 +1,6 @@
 /** Reads as tasks end when they are to stop, also where one region is large and nothing of it is found. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { diffMoments, exportTables } from '../../../src/backup/index.ts';
+import { diffMoments, exportTables } from '../../../src/transfer/index.ts';
 import { InterruptedIOException, Work } from '../../../src/work/index.ts';
 import { runTask } from '../../../src/tasks/index.ts';
 import type { Task } from '../../../src/tasks/index.ts';

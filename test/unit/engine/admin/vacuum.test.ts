@@ -1,6 +1,6 @@
 /** `admin.vacuum`, judged by a search of every file for a deleted key and value. */
 import { describe, expect, test } from 'vitest';
-import { openReadOnly } from '../../../../src/backup/index.ts';
+import { openReadOnly } from '../../../../src/transfer/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';

@@ -45,7 +45,7 @@ import { PackedCell } from '../../region/index.ts';
 import { SKIP_WAL } from '../../mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { LeftOutMarkers } from './markers.ts';
-import { entryFault } from '../common/checked_file.ts';
+import { entryFault } from '../../backup/common/checked_file.ts';
 import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import { openSource, readCells } from '../formats/import_source.ts';

@@ -5,13 +5,17 @@
 import type { Logger, BackupHost, RegionServer } from '../../engine/index.ts';
 import { IoException } from '../../io/index.ts';
 import { requireWholeLedger } from '../../txn/index.ts';
-import type { BackedFile, BackedRecord, Backup } from '../chain/format.ts';
-import { preparedReaderOf, splitLedger, stagedRecords } from '../create/backup_transactions.ts';
-import { requireFolder } from '../common/errors.ts';
-import { isVacant } from '../common/store_place.ts';
-import { buildStore, restoreFrom, withManager } from '../restore/restore.ts';
-import { withState } from '../create/store_state.ts';
-import type { StoreState } from '../create/store_state.ts';
+import type { BackedFile, BackedRecord, Backup } from '../../backup/chain/format.ts';
+import {
+  preparedReaderOf,
+  splitLedger,
+  stagedRecords,
+} from '../../backup/create/backup_transactions.ts';
+import { requireFolder } from '../../backup/common/errors.ts';
+import { isVacant } from '../../backup/common/store_place.ts';
+import { buildStore, restoreFrom, withManager } from '../../backup/restore/restore.ts';
+import { withState } from '../../backup/create/store_state.ts';
+import type { StoreState } from '../../backup/create/store_state.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
 /** The options of {@link Backups.fork}. */

@@ -13,7 +13,7 @@ import type {
 } from '../../model/index.ts';
 import { hasMobReference } from '../../mutation/index.ts';
 import { PackedCell } from '../../region/index.ts';
-import { ExportFormatException } from '../common/errors.ts';
+import { ExportFormatException } from '../../backup/common/errors.ts';
 
 const PUT = 4;
 const DELETE = 8;

@@ -11,9 +11,9 @@ import { IoException, parentOf } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
 import { SnapshotExistsException } from '../../model/index.ts';
-import { ensureDurableFolder, syncFolders } from '../common/checked_file.ts';
-import { lockWithin } from '../common/folder_lock.ts';
-import { newFoldersOf } from '../common/new_folders.ts';
+import { ensureDurableFolder, syncFolders } from '../../backup/common/checked_file.ts';
+import { lockWithin } from '../../backup/common/folder_lock.ts';
+import { newFoldersOf } from '../../backup/common/new_folders.ts';
 import type { Work } from '../../work/index.ts';
 
 const STAGING = '.cellar-snapshot.tmp';

@@ -3,8 +3,8 @@ import { gunzipChunks } from '../../codec/index.ts';
 import { CorruptionException, StoreException, type Env } from '../../io/index.ts';
 import { TextReader, announcedSeparator, detectDialect, isBlank } from '../../text/index.ts';
 import { readLines, readRecords, type TextRecord } from '../../text/index.ts';
-import { chunksOf } from '../common/checked_file.ts';
-import { ExportFormatException } from '../common/errors.ts';
+import { chunksOf } from '../../backup/common/checked_file.ts';
+import { ExportFormatException } from '../../backup/common/errors.ts';
 import { MessageFault } from './result_message.ts';
 import {
   CSV_COLUMNS,

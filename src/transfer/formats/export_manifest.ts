@@ -15,9 +15,9 @@ import type { TableSchema } from '../../model/index.ts';
 import { exchangeName } from '../../manifest/index.ts';
 import { parseTableName } from '../../model/index.ts';
 import { escapeFormulas } from '../../text/index.ts';
-import type { FileEntry } from '../common/checked_file.ts';
-import { ExportFormatException } from '../common/errors.ts';
-import { leavesFolder, readSealed, writeSealed } from '../common/sealed_json.ts';
+import type { FileEntry } from '../../backup/common/checked_file.ts';
+import { ExportFormatException } from '../../backup/common/errors.ts';
+import { leavesFolder, readSealed, writeSealed } from '../../backup/common/sealed_json.ts';
 
 /** The file format of an export. `sequencefile` is that of HBase's Export tool. */
 export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';

@@ -1,33 +1,13 @@
 /** Verifies an export: its manifest, and the length, checksum and cell count of every file. */
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
-import { entryFault, requireFolder } from '../common/checked_file.ts';
-import { ExportFormatException } from '../common/errors.ts';
+import { entryFault, requireFolder } from '../../backup/common/checked_file.ts';
+import { ExportFormatException } from '../../backup/common/errors.ts';
 import { readExportManifest } from './export_manifest.ts';
 import type { ExportManifest } from './export_manifest.ts';
 import { readCells } from './import_source.ts';
 import { Work } from '../../work/index.ts';
-import type { WorkOptions } from '../../work/index.ts';
-
-/** A damaged or missing file. `what` describes the damage. */
-export interface Fault {
-  readonly path: string;
-  readonly what: string;
-}
-
-/** The result of verifying backups or an export. They are intact if `faults` is empty. */
-export interface VerifyReport {
-  readonly files: number;
-  readonly bytes: number;
-  readonly cells: number;
-  readonly faults: readonly Fault[];
-}
-
-/** The options of verifying backups or an export, and of merging backups. */
-export interface VerifyOptions extends WorkOptions {
-  /** Checks only lengths and checksums, and decodes no cells. */
-  readonly quick?: boolean;
-}
+import type { Fault, VerifyOptions, VerifyReport } from '../../backup/common/verification.ts';
 
 /** Throws CorruptionException for a damaged manifest and ExportFormatException where there is none. */
 export async function verifyExport(

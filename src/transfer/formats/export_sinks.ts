@@ -7,7 +7,7 @@ import type { CompressionName } from '../../codec/index.ts';
 import { PACKED_CELL_HEADER, familySettings } from '../../model/index.ts';
 import type { FamilySettings, Result, TableSchema } from '../../model/index.ts';
 import { PackedCell } from '../../region/index.ts';
-import { CheckedWriter, readEntry } from '../common/checked_file.ts';
+import { CheckedWriter, readEntry } from '../../backup/common/checked_file.ts';
 import { exchangeName } from '../../manifest/index.ts';
 import type { ExportedFile, ExportFormat } from './export_manifest.ts';
 import { ResultWriter } from './result_message.ts';
@@ -15,7 +15,7 @@ import { SequenceFileWriter, sequenceCodec } from './sequence_file.ts';
 import type { SequenceCodec, SequenceCompression } from './sequence_file.ts';
 import { CSV_HEADER, csvLine, jsonLine } from './text_cells.ts';
 import type { Work } from '../../work/index.ts';
-import { FileSink, SYNC_OFTEN } from '../common/file_sink.ts';
+import { FileSink, SYNC_OFTEN } from '../../backup/common/file_sink.ts';
 
 export interface ExportSink {
   /** Adds a row, or a part of one. Returns a promise to await, or null. */

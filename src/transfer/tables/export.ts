@@ -24,7 +24,7 @@ import type {
   ScanOptions,
   TableDescription,
 } from '../../model/index.ts';
-import { foldersOf, syncFolders } from '../common/checked_file.ts';
+import { foldersOf, syncFolders } from '../../backup/common/checked_file.ts';
 import {
   EXPORT_FORMATS,
   EXPORT_MARKER,

@@ -14,11 +14,11 @@ import {
 import type { Env } from '../../io/index.ts';
 import { DataLayout, STORE_ENTRIES, refuseBucket } from '../../manifest/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
-import { BACKUP_MANIFEST } from '../chain/format.ts';
-import { holdsBackups } from '../chain/chains.ts';
-import { leaseBackups } from '../manage/readers.ts';
-import { chooseForRestore } from '../restore/choose.ts';
-import { restoreNew } from '../restore/restore.ts';
+import { BACKUP_MANIFEST } from '../../backup/chain/format.ts';
+import { holdsBackups } from '../../backup/chain/chains.ts';
+import { leaseBackups } from '../../backup/manage/readers.ts';
+import { chooseForRestore } from '../../backup/restore/choose.ts';
+import { restoreNew } from '../../backup/restore/restore.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
 /** Where a view's own files lie, in a file system of its own. */

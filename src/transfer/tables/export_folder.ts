@@ -2,9 +2,9 @@
 import { IoException, isLockFileName, removeIfEmpty } from '../../io/index.ts';
 import type { Env, FolderLock } from '../../io/index.ts';
 import { refuseManagedPlace } from '../../manifest/index.ts';
-import { ensureDurableFolder } from '../common/checked_file.ts';
-import { lockWithin } from '../common/folder_lock.ts';
-import { LOST_AND_FOUND } from '../common/store_place.ts';
+import { ensureDurableFolder } from '../../backup/common/checked_file.ts';
+import { lockWithin } from '../../backup/common/folder_lock.ts';
+import { LOST_AND_FOUND } from '../../backup/common/store_place.ts';
 import type { Work } from '../../work/index.ts';
 import { EXPORT_MANIFEST, EXPORT_MARKER } from '../formats/export_manifest.ts';
 
