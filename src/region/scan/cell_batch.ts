@@ -191,11 +191,40 @@ export class CellBatch implements RowRoom {
 
   /**
    * Begins a row that is read whole or not at all. Until `releaseCuts`, `append` and `cut` return
-   * true instead of cutting it, and the reader must then drop the row.
+   * true instead of cutting it, and the reader must then drop the row. The row may have more than
+   * `cellsMax` cells if the step has room for all its parts, which `closeHeldRow` then makes.
    */
   holdCuts(isOneFamily: boolean): void {
     this.#holdsCuts = true;
     this.keepsEncoding = isOneFamily && this.form !== 'packed';
+  }
+
+  /** Returns whether a row of so many cells may stay encoded. */
+  keepsEncoded(cells: number): boolean {
+    return this.keepsEncoding && cells <= this.#cellsMax;
+  }
+
+  /** Whether a row that was read whole must be dropped, since only the matcher can cut it. */
+  get refusesHeldRow(): boolean {
+    const cells = this.openCells;
+    // After a full last part, the cells that are not returned decide whether it is marked partial.
+    return (
+      this.wouldCut || (this.cutsEarly && cells >= this.#cellsMax && cells % this.#cellsMax === 0)
+    );
+  }
+
+  /** Makes a row that was read whole a result, or one for each `cellsMax` of its cells. */
+  closeHeldRow(): void {
+    const end = this.#at;
+    const { words } = this.#chunk;
+    for (let left = this.openCells - this.#cellsMax; left > 0; left -= this.#cellsMax) {
+      this.dropRow();
+      for (; this.openCells < this.#cellsMax; this.openCells++)
+        this.#at += this.cellHeaderBytes + words.getUint32(this.#at);
+      this.closeRow(true);
+      this.setOpenRow(end - this.#openFrom, left);
+    }
+    this.closeRow(false);
   }
 
   /** Until `releaseCuts`, `isAtExaminedLimit` is true after so many further cells. */
@@ -325,8 +354,18 @@ export class CellBatch implements RowRoom {
   }
 
   #mustCut(): boolean {
-    if (this.openCells >= this.#cellsMax) return true;
-    return this.#partsAllowed && this.chargedBytes + this.#openCharge() >= this.#bytesMax;
+    if (this.openCells < this.#cellsMax) return this.#partsAllowed && this.#reachesBytesMax();
+    return !this.#holdsCuts || !this.#hasRoomForParts();
+  }
+
+  /** Returns whether no limit would end the step between the parts of the open row. */
+  #hasRoomForParts(): boolean {
+    const hasResults = this.size + this.openCells / this.#cellsMax < this.#resultsMax;
+    return hasResults && !this.#reachesBytesMax() && this.openBytes <= this.rowBytesMax;
+  }
+
+  #reachesBytesMax(): boolean {
+    return this.chargedBytes + this.#openCharge() >= this.#bytesMax;
   }
 
   #openCharge(): number {

@@ -398,7 +398,8 @@ export class MergeSource implements CellSource {
       if (this.#isBefore(order[middle]!, slot)) low = middle + 1;
       else high = middle;
     }
-    order.copyWithin(far, far + 1, low);
+    // `copyWithin` is a slow call into the runtime.
+    for (let at = far; at < low - 1; at++) order[at] = order[at + 1]!;
     return low - 1;
   }
 

@@ -79,7 +79,7 @@ export class PlainRows {
     if (!this.#isOn || !block.readPlain(entry, row)) return false;
     if (!(isVisible || this.#isVisible(stamp)) || !this.#showsTimes()) return false;
     const { qualifiers } = this.#spec!;
-    const mayKeep = batch.keepsEncoding && stamp === null;
+    const mayKeep = batch.keepsEncoded(row.cells) && stamp === null;
     const shape = mayKeep || qualifiers !== null ? this.#shapes!.of(row, block.family) : null;
     const isWhole = qualifiers === null || shape?.isWithin(qualifiers) === true;
     if (mayKeep && isWhole && shape !== null) {

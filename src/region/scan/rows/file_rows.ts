@@ -121,7 +121,7 @@ export class FileRows extends RowCursor {
     const block = this.#block!;
     const entry = this.#entry + 1;
     if (!plain.copyEntry(block, entry, this.#stamp, batch, this.#isVisible)) return false;
-    const isWhole = batch.openCells > 0 && !batch.wouldCut;
+    const isWhole = batch.openCells > 0 && !batch.refusesHeldRow;
     if (isWhole) this.#stand(block, entry);
     else batch.dropRow();
     return isWhole;

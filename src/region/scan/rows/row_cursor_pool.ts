@@ -8,8 +8,6 @@ import type { ReadMoment } from '../selection.ts';
 import { StoreRows } from './store_rows.ts';
 
 const IDLE_MAX = 8;
-/** The merge sorts its cursors by insertion. That of cell cursors is quicker for more files. */
-const FILES_MAX = 32;
 
 /** The cursors of each store of a version, which one scan uses at a time. */
 export interface RowCursors {
@@ -46,7 +44,7 @@ function open(
   const stores: StoreRows[] = [];
   for (const store of version.stores) {
     const files = store.filesAt(high, low);
-    if (files === null || files.length > FILES_MAX) return null;
+    if (files === null) return null;
     stores.push(new StoreRows(store, files, cacheBlocks));
   }
   return { stores, idle };

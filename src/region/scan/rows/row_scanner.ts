@@ -1,6 +1,6 @@
 /**
  * Scans or counts a region with row cursors, for reads without a filter. A row that they cannot
- * read, because it spans blocks, is very wide or must be cut into parts, goes to a `RegionScanner`
+ * read, because it spans blocks, is very wide or reaches a limit of the step, goes to a `RegionScanner`
  * for that row. If such rows are frequent, that scanner takes ever more rows at a time.
  */
 import {
@@ -186,9 +186,10 @@ export class RowScanner implements RegionRows {
       isRead = store.readRow(batch);
       isShown ||= store.hasShownCell;
     }
+    isRead &&= !batch.refusesHeldRow;
     batch.releaseCuts();
     batch.examined++;
-    if (!isRead || batch.wouldCut) {
+    if (!isRead) {
       batch.dropRow();
       this.#openCells(first);
       return;
@@ -221,7 +222,7 @@ export class RowScanner implements RegionRows {
     this.rowsScanned++;
     if (!isShown) this.rowsFiltered++;
     else if (--this.rowsLeft === 0) this.#hasEnded = true;
-    if (batch.openCells > 0) batch.closeRow(false);
+    if (batch.openCells > 0) batch.closeHeldRow();
   }
 
   /** Lets one store count rows up to the next row of any other. Returns false if it counted none. */
@@ -252,9 +253,7 @@ export class RowScanner implements RegionRows {
     const spec = this.#spec;
     const row = keyOf(first);
     const isFrequent = this.rowsScanned - this.#cellsEndedAt < ROWS_PER_OPENING;
-    const rows = isFrequent ? 2 * this.#cellRows || 1 : 1;
-    // A scan that names a `batch` expects wide rows, so the first one is seldom the last.
-    this.#cellRows = Math.min(spec.batch === STORE_LIMIT_NONE ? rows : Infinity, this.rowsLeft);
+    this.#cellRows = Math.min(isFrequent ? 4 * this.#cellRows || 1 : 1, this.rowsLeft);
     const range = spec.reversed ? { to: justAfter(row) } : { from: row };
     this.#cells = this.#options.openCells({ ...spec, ...range, limit: this.#cellRows }, false);
   }
@@ -289,7 +288,8 @@ export class RowScanner implements RegionRows {
     const start = readUncommitted ? (reversed ? justAfter(first) : first) : this.#checkedTo;
     const range = reversed ? { from: edge, to: start } : { from: start, to: edge };
     this.#checkedTo = edge;
-    const cells = this.#options.openCells({ ...this.#spec, ...range, limit: Infinity }, true);
+    const whole = { ...this.#spec, ...range, limit: Infinity, batch: STORE_LIMIT_NONE };
+    const cells = this.#options.openCells(whole, true);
     const matched = newBatchLike(batch);
     const state = cells.next(matched, { resultsMax: Infinity, bytesMax: Infinity });
     cells.close();

@@ -162,24 +162,28 @@ export class StoreRows {
   /** Restores the order after the cursor at `from` has moved. */
   #place(cursor: RowCursor, from: number, state: SourceState): void {
     const order = this.#order;
-    const last = this.#live - 1;
-    let at = from;
     cursor.isTied = false;
-    if (state === END) this.#live--;
-    for (; at < last; at++) {
-      const next = order[at + 1]!;
-      if (state !== END) {
-        const byRow = compareCursors(cursor, next);
-        if (byRow !== 0 && byRow < 0 !== this.#isReversed) break;
-        if (byRow === 0 && cursor.age < next.age) {
-          cursor.isTied = true;
-          break;
-        }
-        if (byRow === 0) next.isTied = true;
-      }
-      order[at] = next;
+    const to = state === END ? --this.#live : this.#findPlace(cursor, from);
+    for (let at = from; at < to; at++) order[at] = order[at + 1]!;
+    order[to] = cursor;
+  }
+
+  /**
+   * Returns the index of the last cursor that comes before this one, or else `from`, and marks the
+   * ties. A cursor mostly stays in front, so the search begins with its neighbour.
+   */
+  #findPlace(cursor: RowCursor, from: number): number {
+    let low = from + 1;
+    let high = this.#live;
+    for (let at = low; low < high; at = (low + high) >>> 1) {
+      const other = this.#order[at]!;
+      const byRow = compareCursors(cursor, other);
+      const isBefore = byRow === 0 ? cursor.age < other.age : byRow < 0 !== this.#isReversed;
+      if (byRow === 0) (isBefore ? cursor : other).isTied = true;
+      if (isBefore) high = at;
+      else low = at + 1;
     }
-    order[at] = cursor;
+    return low - 1;
   }
 
   /**
