@@ -23,7 +23,6 @@
 import { GarbageMeter, invariant } from '../io/index.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
-import { MODEST_CACHE_BYTES } from './demand/cache_demand.ts';
 import type { CacheDemand } from './demand/cache_demand.ts';
 import { SpareBlocks, memoryOf } from './rows/row_block.ts';
 import type { Memory, RowBlock } from './rows/row_block.ts';
@@ -72,6 +71,8 @@ const SLAB_BYTES_MAX = 256 * 1024;
  */
 const SLAB_SHARE = 1 / 16;
 const SLAB_BLOCKS_MIN = 4;
+/** Even a full cache has up to a slab free after an eviction. */
+const ROOM_BYTES_MIN = 2 * SLAB_BYTES_MAX;
 /** Larger blocks get their own buffers: in a slab they would waste more space than they save. */
 const SHARING_BYTES_MAX = 16 * 1024;
 
@@ -207,10 +208,12 @@ export class CacheFile {
     return this.#cache.admits(Math.imul((offset | 0) ^ this.#seed, 0x9e3779b1), sizeBytes);
   }
 
-  /** Returns whether the demand justifies so many more bytes of data blocks. */
-  mayGrowBy(bytes: number): boolean {
+  /** Returns whether budget and demand allow the uncached rest of a file with so many plain bytes. */
+  hasRoomFor(plainBytes: number): boolean {
     const cache = this.#cache;
-    return cache.demand?.isHigh !== false || cache.dataBytes + bytes < MODEST_CACHE_BYTES;
+    const lackingBytes = Math.max(plainBytes - this.sizeBytes, 0);
+    if (cache.freeBytes < lackingBytes + ROOM_BYTES_MIN) return false;
+    return cache.demand === null || cache.dataBytes + lackingBytes < cache.demand.allowedBytes;
   }
 
   /** Returns the block's entry, or null. It counts neither as a use nor as a miss. */
@@ -269,11 +272,6 @@ export class CacheFile {
 
   get budgetBytes(): number {
     return this.#cache.budgetBytes;
-  }
-
-  /** As `BlockCache#freeBytes`. */
-  get freeBytes(): number {
-    return this.#cache.freeBytes;
   }
 
   get blockCount(): number {

@@ -3,7 +3,7 @@
  * if it is plain, and else `find` hands it to the store scanner. Cursors seek only the rows that
  * `RowRuns` gives up, chiefly those that span blocks, and those of readers that are not pooled.
  */
-import { END, READY, WAIT } from '../../cell/index.ts';
+import { END, NEWEST, READY, WAIT } from '../../cell/index.ts';
 import type { CellSource, CellView, KeptBytes, SeekKey, SourceState } from '../../cell/index.ts';
 import { CHECKED } from '../../io/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
@@ -91,18 +91,20 @@ export class PointStore {
    */
   read(
     batch: CellBatch,
-    { high, low, nowMs }: ReadMoment,
+    moment: ReadMoment,
     isResumed: boolean,
     mayPause: boolean,
     passesKey: ((first: CellView) => boolean) | null,
   ): PointState {
     const { scanner } = this;
+    const { high, low, nowMs } = moment;
     const spec = this.spec!;
     this.#usedMatcher = isResumed || !this.#takeNewest(batch, spec, high, low, nowMs);
     if (!this.#usedMatcher) return READY;
     let isRefused = false;
     if (!isResumed || !this.#isInRow) {
       const found = isResumed ? this.#seek() : this.#find(spec, nowMs);
+      if (isResumed && found === READY && this.#takeLoaded(batch, spec, moment)) return READY;
       isRefused = found === READY && passesKey?.(this.#firstCell) === false;
       this.#isInRow = found === READY && !isRefused;
       if (found === WAIT) return WAIT;
@@ -148,6 +150,18 @@ export class PointStore {
     const { openBytes } = batch;
     if (!runs.copyTo(batch, spec, window)) return false;
     if (CHECKED) this.#check(batch, openBytes, spec, { high: readHigh, low: readLow, nowMs });
+    return true;
+  }
+
+  /** As `#takeNewest`, for a plain row whose block had to be loaded. That call has begun the merge. */
+  #takeLoaded(batch: CellBatch, spec: StoreScanSpec, moment: ReadMoment): boolean {
+    if (this.#usesCursors || !readsNewest(spec, true)) return false;
+    const { openBytes } = batch;
+    if (!this.runs!.copyLent(batch)) return false;
+    this.#usedMatcher = false;
+    this.#finish();
+    // A second read of the newest state would see the writes that came during the load.
+    if (CHECKED && moment.high !== NEWEST) this.#check(batch, openBytes, spec, moment);
     return true;
   }
 

@@ -65,6 +65,8 @@ export class RowRuns {
   /** The index of the next file to search, and the number of lookups that hold a run. */
   #fileAt = 0;
   #used = 0;
+  /** A memstore has cells of the row. */
+  #isInMemory = false;
   /**
    * The lookups that `lend` took from the free list: `#used` with a run, and one for the search.
    */
@@ -158,8 +160,18 @@ export class RowRuns {
       if (result === NEEDS_BLOCK) return mayRuleOutColumns(file, window) ? NEEDS_CURSORS : WAIT;
       if (result === SPANS_BLOCKS || !sink.add(lookup.openRun())) return NEEDS_CURSORS;
       this.#used++;
+      this.#foundIn = file;
     }
     return READY;
+  }
+
+  /**
+   * After `lendRest` has returned READY: appends the row if it is a plain one of a single file, by a
+   * spec that `merge` has begun. Otherwise it returns false, with batch and runs as they were.
+   */
+  copyLent(batch: CellBatch): boolean {
+    if (this.#isInMemory || this.#used !== 1) return false;
+    return this.merge.copyPlain(this.#lent[0]!, this.#foundIn!.info, batch);
   }
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
@@ -185,10 +197,12 @@ export class RowRuns {
     const memory = this.#memory;
     const { row, rowAt, rowLength } = this.#start;
     this.#fileAt = this.#used = 0;
+    this.#isInMemory = false;
     for (let i = 0; i < memory.length; i++) {
       const cursor = memory[i]!;
       if (cursor.isEmpty || cursor.seekRow(row, rowAt, rowLength, this.#hash.first) === END)
         continue;
+      this.#isInMemory = true;
       if (!sink.add(cursor)) return false;
     }
     return true;

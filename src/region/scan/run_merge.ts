@@ -112,9 +112,14 @@ export class RunMerge {
 
   /** As `add` and `copyTo`, for the only run. A plain row is copied without a cursor. */
   copyFound(found: RowLookup, file: StoreFileInfo, batch: CellBatch): boolean {
-    const isVisible = isVisibleAt(file, this.#readHigh, this.#readLow);
-    if (this.plain.copyEntry(found.block!, found.entry, found.stamp, batch, isVisible)) return true;
+    if (this.copyPlain(found, file, batch)) return true;
     return this.add(found.openRun()) && this.copyColumns(batch);
+  }
+
+  /** As `PlainRows#copyEntry`, for a row that a get has found. */
+  copyPlain(found: RowLookup, file: StoreFileInfo, batch: CellBatch): boolean {
+    const isVisible = isVisibleAt(file, this.#readHigh, this.#readLow);
+    return this.plain.copyEntry(found.block!, found.entry, found.stamp, batch, isVisible);
   }
 
   /** As `copyTo`, for a row that is known not to be plain. */

@@ -446,4 +446,28 @@ export const MUTANTS = [
     from: 'isVisibleAt(file, this.#readHigh, this.#readLow)',
     to: 'true',
   },
+  {
+    name: 'row cursors: a get that waited for a block ignores the memstore',
+    file: 'src/region/scan/row_runs.ts',
+    from: 'this.#isInMemory || this.#used !== 1',
+    to: 'this.#used !== 1',
+  },
+  {
+    name: 'row cursors: a get that waited for a block ignores older files',
+    file: 'src/region/scan/row_runs.ts',
+    from: 'this.#isInMemory || this.#used !== 1',
+    to: 'this.#isInMemory || this.#used === 0',
+  },
+  {
+    name: 'row cursors: the newer of two sources of a row is not marked as tied',
+    file: 'src/region/scan/rows/store_rows.ts',
+    from: 'if (byRow === 0) (isBefore ? cursor : other).isTied = true;',
+    to: 'if (byRow === 0 && isBefore) cursor.isTied = true;',
+  },
+  {
+    name: 'row cursors: the parts of a row are not marked partial',
+    file: 'src/region/scan/cell_batch.ts',
+    from: 'this.closeRow(true); this.setOpenRow(end',
+    to: 'this.closeRow(false); this.setOpenRow(end',
+  },
 ];
