@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { load, machine } from './common/machine.ts';
-import { embeddedField } from './embedded/field.ts';
+import { BASELINE, embeddedField } from './embedded/field.ts';
 import { describeRow } from './report/figures.ts';
 import { writePages } from './report/pages.ts';
 import { mergeRows, readResult, writeResult } from './report/results.ts';
@@ -56,7 +56,13 @@ async function runPart(part: Part, dir: string, options: Options): Promise<void>
     console.log(`${seconds()}  ${describeRow(row)}`);
     if (Object.keys(row.failures).length > 0) process.exitCode = 1;
     if (!options.save) return;
-    const rows = mergeRows(listWorkloads(part), [row], readResult(part)?.rows ?? []);
+    // The pages show one build.
+    const { [BASELINE]: _, ...samples } = row.samples;
+    const rows = mergeRows(
+      listWorkloads(part),
+      [{ ...row, samples }],
+      readResult(part)?.rows ?? [],
+    );
     writeResult(part, { ...head, rows });
   };
   try {

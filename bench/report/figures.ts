@@ -1,5 +1,6 @@
 /** Reduces a workload's samples to figures and ratios, and formats them. */
 import { spreadOf } from '../common/stats.ts';
+import { BASELINE } from '../embedded/field.ts';
 import { PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 
@@ -27,7 +28,7 @@ export function figureOf(row: Row, name: string): number | null {
 /** Returns every peer that has a figure, once and with its better setting, best first. */
 export function rankPeers(row: Row): PeerFigure[] {
   const ranked = Object.keys(row.samples)
-    .filter((name) => !name.startsWith('cellar'))
+    .filter((name) => !name.startsWith('cellar') && name !== BASELINE)
     .map((name) => ({
       name: name.split(':')[0]!,
       value: figureOf(row, name)!,
