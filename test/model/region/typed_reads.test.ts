@@ -133,8 +133,13 @@ test.each(seeds(2).flatMap((seed) => CASES.map((one) => ({ seed, one }))))(
         const parts = await table.raw.scan({ start, limit: 9, batch }).toArray();
         const whole = await table.raw.scan({ start, limit: 9 }).toArray();
         expect(parts.flatMap(({ cells }) => cells)).toEqual(whole.flatMap(({ cells }) => cells));
-        expect(parts).toHaveLength(
-          whole.reduce((sum, { size }) => sum + Math.ceil(size / batch), 0),
+        expect(parts.map(({ size, partial }) => [size, partial])).toEqual(
+          whole.flatMap(({ size }) =>
+            Array.from({ length: Math.ceil(size / batch) }, (_, at) => [
+              Math.min(batch, size - at * batch),
+              size > (at + 1) * batch,
+            ]),
+          ),
         );
         const limit = 1 + random.int(30);
         const want = now.filter(([row]) => row >= start && row < stop).slice(0, limit);

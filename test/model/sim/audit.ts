@@ -3,7 +3,7 @@ import type { RegionServer } from '../../../src/engine/region_server.ts';
 import { EmbeddedConnection } from '../../../src/engine/index.ts';
 import type { SeededRandom } from '../../../src/io/index.ts';
 import type { Scanner } from '../../../src/model/index.ts';
-import { cellsText, fromAnswer } from './cells.ts';
+import { cellsText, resultText } from './cells.ts';
 import { expectedRows, explain, physicalMs } from './checker.ts';
 import { SimFailure } from './history.ts';
 import type { Journal } from './journal.ts';
@@ -99,7 +99,7 @@ export class Audit {
         const row = workloadRow(table, random);
         const cells = table.read(version, row, options, moment);
         const got = await connection.table(name).get(row, options);
-        const is = got === null ? 'null' : cellsText(got.cells.map(fromAnswer));
+        const is = resultText(got);
         this.#compare(`row ${row} of ${name} as of ${tso}`, table, [is], [cellsText(cells)]);
       }
     }
@@ -150,6 +150,6 @@ async function rowsOf(scanner: Scanner): Promise<string[]> {
   for (;;) {
     const batch = await scanner.nextBatch();
     if (batch.length === 0) return rows;
-    for (const result of batch) rows.push(cellsText(result.cells.map(fromAnswer)));
+    for (const result of batch) rows.push(resultText(result));
   }
 }

@@ -1,6 +1,6 @@
 /** Cells as the model keeps them: plain objects, bytes as latin1 text, so that they compare and print as they are. */
 import { u16, u32, u64 } from '../../../src/cell/index.ts';
-import type { Bytes, Cell, Column, Value } from '../../../src/model/index.ts';
+import type { Bytes, Cell, Column, Result, Value } from '../../../src/model/index.ts';
 
 export const PUT = 4;
 export const DELETE = 8;
@@ -114,6 +114,22 @@ export function fromAnswer(cell: Cell): ModelCell {
     ttlMs: ttlOf(cell.tags),
     tso: cell.tso,
   };
+}
+
+/** The most frequent columns of the workload. */
+const LOOKED_UP = ['', 'p', 'q', 'q1', 'n1', 's'];
+
+/** Returns a result's cells as text, which no model gives if `value` disagrees with them. */
+export function resultText(result: Result | null): string {
+  if (result === null) return 'null';
+  // An encoded result finds values in its own way, but only until `cells` is first read.
+  const values = LOOKED_UP.map((qualifier) => result.value(`f:${qualifier}`));
+  const cells = result.cells.map(fromAnswer);
+  const wrong = LOOKED_UP.filter((qualifier, i) => {
+    const cell = cells.find((one) => one.family === 'f' && one.qualifier === qualifier);
+    return cell?.value !== (values[i] ? textOf(values[i]) : undefined);
+  });
+  return cellsText(cells) + wrong.map((one) => ` but another value of f:${one}`).join('');
 }
 
 /** The TTL tag (type 8, 8 bytes) of encoded tags; 0 for none. Any other tag is a surprise. */

@@ -1,6 +1,6 @@
 /** How a life reads, and what is recorded of it. */
 import type { AsOf, ReadOptions, Result, ScanOptions } from '../../../src/model/index.ts';
-import { cellsText, fromAnswer } from './cells.ts';
+import { resultText, textOf } from './cells.ts';
 import { physicalMs, show } from './checker.ts';
 import { SimFailure, type ReadRecord } from './history.ts';
 import { LifeCore } from './life_core.ts';
@@ -120,9 +120,13 @@ export class ReadingLife extends LifeCore {
     const rows: string[] = [];
     let fetches = 0;
     const step = record?.step ?? 0;
+    let last: Result | null = null;
     const take = (result: Result): void => {
-      checkPart(step, result, read.options);
       rows.push(resultText(result));
+      checkPart(step, result, read.options);
+      if (last !== null && last.partial !== (textOf(last.row) === textOf(result.row)))
+        throw new SimFailure(step, 'partial does not say whether the row goes on');
+      last = result;
     };
     if (read.fetch === 0) {
       for await (const result of scanner) {
@@ -243,9 +247,6 @@ export class ReadingLife extends LifeCore {
 function familiesAsked({ columns = [], families = [] }: ReadOptions): string[] {
   return [...families, ...columns].map((one) => String(one).split(':')[0]!);
 }
-
-export const resultText = (result: Result | null): string =>
-  result === null ? 'null' : cellsText(result.cells.map(fromAnswer));
 
 function checkPart(step: number, result: Result, options: ScanOptions): void {
   if (result.size !== result.cells.length)

@@ -1,9 +1,8 @@
 /** How a life writes: each request with what it asks for, what it was answered, and what could be said about that at once. */
 import type { Mutation, OperationOutcome, Result } from '../../../src/model/index.ts';
-import { cellsText, fromAnswer } from './cells.ts';
+import { resultText } from './cells.ts';
 import { show } from './checker.ts';
 import { SimFailure, type GroupRead, type Intent } from './history.ts';
-import { resultText } from './life_reads.ts';
 import { ShelvingLife } from './life_shelf.ts';
 import { nonceOf, type Write } from './operations.ts';
 
@@ -113,7 +112,7 @@ export class WritingLife extends ShelvingLife {
     intent.tso = tso;
     const tableId = this.parts.model.find(intent.table)?.id ?? null;
     intent.isForgotten = tso !== null && intent.nonce !== null && this.isForgotten(tableId, tso);
-    intent.answer = result === null ? 'null' : cellsText(result.cells.map(fromAnswer));
+    intent.answer = resultText(result);
     intent.answered = this.answered(intent.table);
     if (tso !== null) this.tell(tso, true);
     this.parts.journal.answer(() => `${intent.step} = ${tso} ${intent.answer}`);
