@@ -17,7 +17,6 @@ import type { IndexChunk } from '../index_chunk.ts';
 import type { Trailer } from '../metadata.ts';
 import type { HFileProperties } from '../properties.ts';
 import { ROW_BLOCK_BYTES } from './row_block.ts';
-import type { RowBlock } from './row_block.ts';
 import { NEEDS_SEARCH, RowIndex } from './row_index.ts';
 import type { BlockEdges } from './row_index.ts';
 import type { RowIndexBudget } from './row_index_budget.ts';
