@@ -18,7 +18,7 @@
  * processor's cache. The blocks of a slab are evicted together, since none alone frees memory.
  *
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
- * allocates nothing; it moves the block in its list only when something was added since its last move.
+ * allocates nothing; it moves the block in its list only when enough was added since its last move.
  */
 import { GarbageMeter, invariant } from '../io/index.ts';
 import type { IndexChunk } from './index_chunk.ts';
@@ -54,6 +54,11 @@ const PROBATION_SHARE = 0.1;
  * cyclically and does not fit into probation.
  */
 const STALE_FACTOR = 16;
+/**
+ * A move in a list touches three entries that are seldom in the processor's cache. A hit makes none
+ * until a 64th of the blocks has been added since the last.
+ */
+const UNMOVED_SHARE_BITS = 6;
 const IN_MEMORY_SHARE = 0.25;
 /** Every get needs index and Bloom blocks, and few need the same data block. */
 const INDEX_SHARE = 0.85;
@@ -384,7 +389,7 @@ export class BlockCache {
   }
 
   moveUp(entry: Entry): void {
-    if (entry.movedAt === this.#tick) return;
+    if (this.#tick - entry.movedAt <= this.#blockCount >> UNMOVED_SHARE_BITS) return;
     entry.list.remove(entry);
     entry.list.addFirst(entry);
     entry.movedAt = this.#tick;
