@@ -247,6 +247,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       readPoint,
       memory,
       pacer,
+      indexesOf: (tableId) => this.catalog.byId(tableId)?.current.indexes ?? null,
       onNonce: (nonce, tso) => nonces.committed(nonce, tso),
       onBroken: (error) => this.logFailed(error),
     });

@@ -374,11 +374,12 @@ class Feed {
     while (record.nextGroup(true)) {
       const isBefore = record.familyId >= BEFORE_GROUP;
       const familyId = isBefore ? record.familyId - BEFORE_GROUP : record.familyId;
-      const { name, isHidden, families } = this.#names.table(record.tableId, familyId);
+      const { name, isHidden, families, entries } = this.#names.table(record.tableId, familyId);
       if (!isHidden) hasOwn = true;
       if (isBefore) before ??= [];
-      const isWanted = !isHidden && (this.#tables === null || this.#tables.has(name));
       const family = families.get(familyId) ?? `#${familyId}`;
+      const isWanted =
+        !isHidden && !entries.has(familyId) && (this.#tables === null || this.#tables.has(name));
       if (isWanted && (isBefore || !tables.has(name))) {
         tables.set(name, {
           families: this.#names.familiesAt(record.tableId, record.tso),

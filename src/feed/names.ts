@@ -1,6 +1,6 @@
 /** Tables and families by the ids that the log has, of dropped ones too. */
 import type { Manifest, SchemaVersion } from '../manifest/index.ts';
-import { tableSettings } from '../model/index.ts';
+import { indexStateOf, recordFamiliesOf, tableSettings } from '../model/index.ts';
 import { LEDGER_TABLE } from '../txn/index.ts';
 
 export interface NamedTable {
@@ -8,6 +8,8 @@ export interface NamedTable {
   /** A table of the store's own: not for the feed. */
   readonly isHidden: boolean;
   readonly families: ReadonlyMap<number, string>;
+  /** The families that hold the entries of indexes, which are not for the feed either. */
+  readonly entries: ReadonlySet<number>;
 }
 
 export class FeedNames {
@@ -20,7 +22,8 @@ export class FeedNames {
 
   /** The families that a table had at a commit; none if it is forgotten. */
   familiesAt(id: number, tso: bigint): string[] {
-    return Object.keys(this.#schemaAt(id, tso)?.familyIds ?? {});
+    const schema = this.#schemaAt(id, tso)?.schema ?? { families: [] };
+    return recordFamiliesOf(schema).map(({ name }) => name);
   }
 
   /** Returns whether a table had CHANGE_BEFORE at a commit. */
@@ -40,13 +43,16 @@ export class FeedNames {
     if (known?.families.has(familyId) === true) return known;
     const record = this.#manifest.get('table', id);
     const families = new Map<number, string>();
-    for (const { familyIds } of record?.schemas ?? []) {
+    const entries = new Set<number>();
+    for (const { schema, familyIds } of record?.schemas ?? []) {
+      for (const family of schema.families)
+        if (indexStateOf(family) !== null) entries.add(familyIds[family.name]!);
       for (const [name, familyIdOfName] of Object.entries(familyIds)) {
         families.set(familyIdOfName, name);
       }
     }
     const name = record?.name ?? known?.name ?? `#${id}`;
-    const named = { name, isHidden: name === LEDGER_TABLE, families };
+    const named = { name, isHidden: name === LEDGER_TABLE, families, entries };
     this.#known.set(id, named);
     return named;
   }

@@ -4,6 +4,7 @@ import { realEnv, toError } from '../io/index.ts';
 import { partFormOf } from '../model/column_types/key_parts.ts';
 import {
   IllegalArgumentException,
+  IndexNotReadyException,
   SPLIT_POLICY_KEY,
   TTL_FOREVER,
   TYPES_ATTRIBUTE,
@@ -13,6 +14,7 @@ import {
   checkFamilyName,
   checkOptionNames,
   coprocessorsOf,
+  readIndexes,
   readSavedTypes,
   requireObject,
   shown,
@@ -23,22 +25,28 @@ import type {
   DeclaredTable,
   FamilySpec,
   Fields,
+  IndexProgress,
+  Indexes,
   KeyPart,
   OrderedKey,
   PortableConnection,
   PortableTable,
   RecordTypes,
+  SavedIndex,
   Table,
   TableSchema,
 } from '../model/index.ts';
 import { checkDeclaration } from './declaration_checks.ts';
+import { dropIndex, finishBuilds, requireIndexSupport } from './indexes/index_admin.ts';
+import { parseIndexes, refuseUnique, withIndexes } from './indexes/index_declaration.ts';
+import { KnownIndexes, isOnHBase } from './indexes/known_indexes.ts';
 import { RecordSchema } from './records/record_schema.ts';
 import { watchRecords } from './records/record_watch.ts';
 import { recordsOf } from './records/records.ts';
 import { tableView } from './typed_table.ts';
 
 /** The argument of {@link declareTable}. */
-export interface TableDeclaration<F, K = Bytes> {
+export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
   readonly name: string;
   /** The parts of the row key. Without them, a key is a string or bytes. */
   readonly key?: OrderedKey<K>;
@@ -53,6 +61,10 @@ export interface TableDeclaration<F, K = Bytes> {
    * If omitted, the table's setting stays.
    */
   readonly ttl?: number;
+  /** Each index by its name. A saved index that is left out here stays, until `dropIndex`. */
+  readonly indexes?: I;
+  /** Called after each step while an index is built. If it throws, the next call resumes the build. */
+  readonly onProgress?: (progress: IndexProgress) => void;
 }
 
 const MEMBERS: ReadonlySet<string> = new Set([
@@ -62,6 +74,8 @@ const MEMBERS: ReadonlySet<string> = new Set([
   'family',
   'versions',
   'ttl',
+  'indexes',
+  'onProgress',
 ]);
 const POLICIES = 'org.apache.hadoop.hbase.regionserver';
 const ENDPOINT = 'org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint';
@@ -77,10 +91,11 @@ type Retention = Partial<Record<'VERSIONS' | 'TTL', string>>;
 
 /**
  * Returns a typed table, and creates it if it is absent, ready for transactions on the first part of
- * its key. It saves the types in the table, and adds new fields. Several processes may call it at
- * once. Throws IllegalArgumentException if the key or a codec differs from the saved one or a record
- * lacks a newly required field, NoSuchColumnFamilyException if an existing table lacks the family,
- * and as `createTable` does.
+ * its key. It saves the types in the table, adds new fields, and builds new indexes. Several
+ * processes may call it at once. Throws IllegalArgumentException if the key, a codec or an index
+ * differs from the saved one or a record lacks a newly required field, DuplicateValueException if
+ * the records do not fit a new unique index, NoSuchColumnFamilyException if an existing table lacks
+ * the family, and as `createTable` does.
  *
  * @example
  * ```js
@@ -93,16 +108,21 @@ export function declareTable<
   F extends Readonly<Record<string, Codec<unknown>>>,
   K = Bytes,
   D extends PortableConnection = PortableConnection,
->(db: D, declaration: TableDeclaration<F, K>): Promise<DeclaredTable<F, K, TableOf<D>, false>>;
+  const I extends Indexes<F> = Record<never, never>,
+>(
+  db: D,
+  declaration: TableDeclaration<F, K, I>,
+): Promise<DeclaredTable<F, K, TableOf<D>, false, I>>;
 /** The same for a table with required fields, defaults or maps. */
 export function declareTable<
   F extends Fields,
   K = Bytes,
   D extends PortableConnection = PortableConnection,
->(db: D, declaration: TableDeclaration<F, K>): Promise<DeclaredTable<F, K, TableOf<D>>>;
+  const I extends Indexes<F> = Record<never, never>,
+>(db: D, declaration: TableDeclaration<F, K, I>): Promise<DeclaredTable<F, K, TableOf<D>, true, I>>;
 export async function declareTable(
   db: PortableConnection,
-  declaration: TableDeclaration<Fields, unknown>,
+  declaration: TableDeclaration<Fields, unknown, unknown>,
 ): Promise<unknown> {
   if (db?.admin === undefined) {
     throw new IllegalArgumentException(
@@ -110,13 +130,18 @@ export async function declareTable(
     );
   }
   checkOptionNames(declaration, MEMBERS, 'declareTable');
-  const { name, key, fields, family = 'd' } = declaration;
+  const { name, key, fields, family = 'd', onProgress } = declaration;
   checkFamilyName(family);
   checkFieldNames(fields, name);
   const schema = new RecordSchema(fields, key, family);
   checkMapNames(schema, name, family);
   const retention = retentionOf(declaration);
-  const isHBase = 'kind' in db && db.kind === 'hbase';
+  const isHBase = isOnHBase(db);
+  const declared = parseIndexes(name, schema, declaration.indexes);
+  if (onProgress !== undefined && typeof onProgress !== 'function')
+    throw new IllegalArgumentException(`onProgress must be a function, not ${shown(onProgress)}`);
+  if (isHBase) refuseUnique(name, declared);
+  if (declared.length > 0) await requireIndexSupport(db, name);
   const attributesFor = (
     table: TableSchema,
     types: RecordTypes,
@@ -134,20 +159,42 @@ export async function declareTable(
     const empty = withFamilies({ ...NO_SETTINGS, name, families: [] });
     const families = names.map((one) => ({ name: one, ...retention }));
     const METADATA = attributesFor(empty, schema.types());
-    await db.admin.createTable({ name, families, METADATA }, { ifNotExists: true });
+    const spec = withIndexes(empty, { METADATA, families }, { declared, isHBase, isNew: true });
+    await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
   }
+  let saved: SavedIndex[] = [];
   const update = (): Promise<boolean> =>
     alterTypes(db.admin, name, async (table) => {
       const types = await checkDeclaration(db.table(name), table, family, schema);
       const families = familyChanges(table, names, retention);
-      return { METADATA: attributesFor(withFamilies(table), types), families };
+      saved = readIndexes(table);
+      const METADATA = attributesFor(withFamilies(table), types);
+      return withIndexes(table, { METADATA, families }, { declared, isHBase });
     });
-  // HBase replaces a whole descriptor without a condition, so a concurrent alter may undo this one.
-  for (let alters = 1; (await update()) && isHBase && alters < ALTERS_MAX; alters++)
-    await realEnv().timers.sleep(SETTLE_MS);
-  const records = recordsOf(schema, isHBase);
+  const isReadyNow = (index: string): boolean =>
+    saved.some((one) => one.name === index && one.state === 'ready');
+  const indexNames = declared.map((index) => index.name);
+  for (let rounds = 1; ; rounds++) {
+    let hasAltered = await update();
+    // HBase replaces a whole descriptor without a condition, so a concurrent alter may undo this one.
+    for (let alters = 1; hasAltered && isHBase && alters < ALTERS_MAX; alters++) {
+      await realEnv().timers.sleep(SETTLE_MS);
+      hasAltered = await update();
+    }
+    if (hasAltered && saved.length + declared.length > 0)
+      saved = readIndexes(await db.admin.describeTable(name));
+    const isBuilding = saved.some(({ state }) => state === 'building');
+    if (!isBuilding && indexNames.every(isReadyNow)) break;
+    if (rounds === ALTERS_MAX)
+      throw new IndexNotReadyException(
+        `Cannot declare table ${name}: others keep dropping its indexes`,
+      );
+    await finishBuilds(db, name, saved, onProgress);
+  }
+  const records = recordsOf(schema, isHBase, new KnownIndexes(db, name, saved, indexNames));
   return Object.assign(tableView(db.table(name) as Table, records), {
     watch: (options?: object) => watchRecords(db, name, records, options),
+    dropIndex: (index: string) => dropIndex(db, name, index),
   });
 }
 
@@ -182,7 +229,11 @@ function checkMapNames({ maps }: RecordSchema, table: string, family: string): v
   }
 }
 
-function retentionOf({ name, versions, ttl }: TableDeclaration<unknown, unknown>): Retention {
+function retentionOf({
+  name,
+  versions,
+  ttl,
+}: TableDeclaration<unknown, unknown, unknown>): Retention {
   const text = (value: unknown, unit: number, most: number, rule: string): string => {
     const count = typeof value === 'number' ? value / unit : NaN;
     if (count >= 1 && (Number.isInteger(count) || count === Infinity))

@@ -22,11 +22,15 @@ interface Position {
   readonly row: Uint8Array;
 }
 
-/** Returns the page that the options name. Throws IllegalArgumentException, and as `scan` does. */
+/**
+ * Returns the page that the options name. `rowOf` returns the place of a result in the range. Throws
+ * IllegalArgumentException, and as `scan` does.
+ */
 export async function readPage<Row>(
   scan: (options: ScanOptions) => Promise<Result[]>,
   options: ScanOptions & Pick<PageOptions, 'cursor'>,
   decode: (result: Result) => Row,
+  rowOf: (result: Result) => Uint8Array = (result) => result.row,
 ): Promise<Page<Row>> {
   const {
     cursor,
@@ -48,7 +52,7 @@ export async function readPage<Row>(
   ]);
   const flags = (at?.flags ?? 0) & BACKWARD;
   const records = ahead.slice(0, limit).map(decode);
-  const onward = ahead.length > limit ? toCursor({ flags, row: ahead[limit - 1]!.row }) : null;
+  const onward = ahead.length > limit ? toCursor({ flags, row: rowOf(ahead[limit - 1]!) }) : null;
   const back = behind.length > 0 ? toCursor(opposite!) : null;
   return flags === BACKWARD
     ? { records: records.reverse(), next: back, previous: onward }

@@ -17,6 +17,7 @@ import type {
   ReadSpec,
   Result,
   ScanSpec,
+  SteadyReads,
   TimeRangeSpec,
   TransactTable,
   Values,
@@ -66,8 +67,11 @@ export interface GuardedWrite {
 
 /** The key of a method that typed tables use, and that is no part of the API. */
 export const WRITE_IF_FOUND: unique symbol = Symbol('write if found');
+export const READ_AS_ONE: unique symbol = Symbol('read as one');
 
 export interface GuardingTable extends TransactTable {
+  /** Runs the reads of an index as one operation, so that no write comes between them. */
+  [READ_AS_ONE]<T>(read: (reads: SteadyReads) => Promise<T>): Promise<T>;
   /** Checks and writes as one operation, in the order of the calls. Returns the sums of an increment. */
   [WRITE_IF_FOUND](write: GuardedWrite): Promise<bigint[]>;
 }
@@ -137,8 +141,24 @@ export function transactionTable(
     append: (row: Bytes, values: Values, options?: IncrementOptions) =>
       change({ append: row, values, options }, values, same) as Promise<never>,
     [WRITE_IF_FOUND]: (guarded) => list.add(true, () => prepareGuarded(backend, guarded)),
+    [READ_AS_ONE]: (run) =>
+      list.add(true, () => {
+        if (prefix === null) return () => run(steadyReadsIn(backend));
+        throw new IllegalArgumentException(
+          'A prefix transaction cannot read an index, whose records lie in any region: use db.transact',
+        );
+      }),
   };
 }
+
+const steadyReadsIn = (backend: TransactionBackend): SteadyReads => ({
+  getMany(rows, options) {
+    const spec = normalizeRead(options);
+    return Promise.all(rows.map(async (row) => backend.get(ownRow(row), spec)));
+  },
+  scan: (options) => backend.scan(normalizeScan(options)),
+  release: () => undefined,
+});
 
 const exists = (
   backend: TransactionBackend,

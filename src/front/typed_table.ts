@@ -1,7 +1,7 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
 import { toError } from '../io/index.ts';
 import type { CheckAndMutateResult, GroupTransaction, Scanner } from '../model/api.ts';
-import type { Table, TransactTarget } from '../model/api.ts';
+import type { PortableConnection, Table, TransactTarget } from '../model/api.ts';
 import { saveColumnTypes } from '../model/column_types/save.ts';
 import { batchWith } from '../model/conveniences.ts';
 import { IllegalArgumentException } from '../model/errors.ts';
@@ -23,6 +23,8 @@ import type {
   TypedView,
 } from '../model/records/typed_api.ts';
 import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
+import { withMaintainedWrites, withoutIndexedWrites } from './indexes/hbase_indexes.ts';
+import { IndexView } from './indexes/index_view.ts';
 import { countKept, readKept, scanKept } from './kept_results.ts';
 import { readPage } from './pages.ts';
 import { runBatch } from './records/record_batch.ts';
@@ -56,12 +58,19 @@ function viewOf(table: TypedSource, records: Records): unknown {
     : tableView(table as Table, records);
 }
 
+/** Returns the method `index` of a declared table's view. */
+function indexMethod(source: Table | GroupTransaction, { indexes, reads }: Records): object {
+  if (indexes === null) return {};
+  return { index: (name: string) => new IndexView(source, indexes, name, reads) };
+}
+
 /** Returns the reads of a typed table. `get` is not async, which would cost further promises. */
 function readerView(table: Table, records: Records): TypedReader<ColumnCodecs, unknown, Table> {
   const { schema, reads } = records;
   const reader = RECORD_READERS.get(table);
   const lean = { scan: (options: ScanOptions) => reader?.scan(options) ?? table.scan(options) };
   return {
+    ...indexMethod(table, records),
     raw: table,
     get(row, given) {
       try {
@@ -103,9 +112,11 @@ function readerView(table: Table, records: Records): TypedReader<ColumnCodecs, u
 
 /** Returns a typed table. `put` is not async, for the same reason. */
 export function tableView(table: Table, records: Records): TypedTable<ColumnCodecs, unknown> {
-  const { schema, reads, writes } = records;
+  const { schema, reads, writes, indexes } = records;
   const writeRecord = RECORD_WRITERS.get(table);
   const writable = (): Table => {
+    if (indexes !== null && indexes.maintained.length > 0)
+      return withMaintainedWrites(table, indexes, (row) => writes.guarded(row, []).needs);
     if (table.put !== undefined) return table;
     throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
   };
@@ -157,7 +168,11 @@ export function tableView(table: Table, records: Records): TypedTable<ColumnCode
       if (typeof work !== 'function') return writable().transact(target, work, options);
       return writable().transact(target, (tx) => work(transactionView(tx, records)), options);
     },
-    within: (scope: object) => viewOf(tableIn(scope, table.name), records) as never,
+    within(scope: object) {
+      const source = tableIn(scope, table.name);
+      const own = 'admin' in scope ? indexes?.on(scope as PortableConnection) : undefined;
+      return viewOf(source, own === undefined ? records : { ...records, indexes: own }) as never;
+    },
     saveTypes: async (admin) => saveColumnTypes(admin, table.name, new Map(), schema.types()),
   };
 }
@@ -167,10 +182,11 @@ export function tableView(table: Table, records: Records): TypedTable<ColumnCode
  * an error fails the transaction even if its work does not await the call.
  */
 function transactionView(
-  tx: GroupTransaction,
+  raw: GroupTransaction,
   records: Records,
 ): TypedTransaction<ColumnCodecs, unknown> {
-  const { schema, reads, writes } = records;
+  const { schema, reads, writes, indexes } = records;
+  const tx = indexes?.maintained.length ? withoutIndexedWrites(raw, indexes) : raw;
   const use: FilterUse = records.isOnHBase ? 'none' : 'needed';
   const changeRecord = (write: GuardedWrite): Promise<bigint[]> => {
     if (WRITE_IF_FOUND in tx) return (tx as GuardingTable)[WRITE_IF_FOUND](write);
@@ -179,7 +195,8 @@ function transactionView(
     );
   };
   return {
-    raw: tx,
+    ...indexMethod(raw, records),
+    raw,
     get(row, given) {
       const { options, decoder } = reads.plan(given, use);
       return tx.get(schema.row(row), options).then(decoder.toValues) as never;

@@ -6,6 +6,7 @@
  * To add a field: at the end of its struct, with `added(field, value for older records)`.
  * An older program refuses records that it does not know with NewerVersionException.
  */
+import { INDEX_ATTRIBUTE, indexStateOf, withoutEntries } from '../model/index.ts';
 import type { FamilySchema, TableSchema } from '../model/index.ts';
 import {
   added,
@@ -20,6 +21,7 @@ import {
   struct,
   text,
   u64,
+  UnknownFields,
 } from './field.ts';
 
 export type Key = string | number | bigint;
@@ -329,12 +331,41 @@ const familySchema = struct<FamilySchema>({
   configuration: texts,
 });
 
-const tableSchema = struct<TableSchema>({
+const schemaFields = {
   name: text,
   attributes: texts,
   configuration: texts,
   families: list(familySchema),
+};
+const plainSchema = struct<TableSchema>(schemaFields);
+const indexedSchema = struct<TableSchema & { indexVersion: number }>({
+  ...schemaFields,
+  indexVersion: added(count, 0),
 });
+
+/** On disk: the version of a descriptor that has the entries of an index. */
+const INDEX_VERSION = 1;
+
+/**
+ * A descriptor with entries has a further field, so releases up to 0.4.0, which would not maintain
+ * them, refuse the store. If one of them has written it, as after a restore, its indexes are unbuilt.
+ */
+const tableSchema: Field<TableSchema> = {
+  pack: (schema) =>
+    withoutEntries(schema) === schema
+      ? plainSchema.pack(schema)
+      : indexedSchema.pack({ ...schema, indexVersion: INDEX_VERSION }),
+  unpack(raw) {
+    const { indexVersion, ...schema } = indexedSchema.unpack(raw);
+    if (indexVersion > INDEX_VERSION) throw new UnknownFields(`indexes of version ${indexVersion}`);
+    if (indexVersion === INDEX_VERSION) return schema;
+    const unbuilt = (family: FamilySchema): FamilySchema =>
+      indexStateOf(family) === null
+        ? family
+        : { ...family, attributes: { ...family.attributes, [INDEX_ATTRIBUTE]: 'unbuilt' } };
+    return { ...schema, families: schema.families.map(unbuilt) };
+  },
+};
 
 const file = struct<FileRecord>({
   id: count,

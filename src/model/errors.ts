@@ -45,6 +45,20 @@ export class RecordNotFoundException extends StoreException {
   readonly retryable: boolean = false;
 }
 
+/** A write would give two records the same values in a unique index. Nothing was written. */
+export class DuplicateValueException extends DoNotRetryIOException {
+  override readonly code: string = 'DuplicateValueException';
+  /** The name of the index. */
+  readonly index: string = '';
+  /** The row key of the record that has these values. */
+  readonly key: Uint8Array = new Uint8Array(0);
+}
+
+/** An index is being built, was dropped, or was not ready at the time that is read. */
+export class IndexNotReadyException extends DoNotRetryIOException {
+  override readonly code: string = 'IndexNotReadyException';
+}
+
 /** There is no table of this name. */
 export class TableNotFoundException extends StoreException {
   readonly code: string = 'TableNotFoundException';

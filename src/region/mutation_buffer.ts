@@ -241,6 +241,30 @@ export class MutationBuffer {
     return false;
   }
 
+  /** Returns the offset of an edit's cell that has this qualifier, or -1. */
+  findCell(index: number, qualifier: Uint8Array): number {
+    const { buf } = this;
+    const { length } = qualifier;
+    const editAt = this.at[index]!;
+    const firstAt = qualifierAtOf(buf, editAt);
+    const isAt = (at: number): boolean =>
+      compareRanges(buf, at, length, qualifier, 0, length) === 0;
+    if (timestampAt(buf, editAt) - firstAt === length && isAt(firstAt)) return editAt;
+    let at = laterCellsAt(buf, editAt);
+    for (let left = this.cells[index]! - 1; left > 0; left--, at = laterCellEnd(buf, at)) {
+      if (buf[at] === length && isAt(at + LATER_HEADER_SIZE)) return at;
+    }
+    return -1;
+  }
+
+  /** Returns a view of the value of a cell that `findCell` has found. */
+  valueOfCell(index: number, at: number): Uint8Array {
+    const { buf } = this;
+    if (at !== this.at[index])
+      return buf.subarray(at + LATER_HEADER_SIZE + buf[at]!, laterCellEnd(buf, at));
+    return buf.subarray(at + KEY_AT + u32(buf, at), laterCellsAt(buf, at));
+  }
+
   /** Adds a KeyValue without tags to the last edit, if it may join it. Returns whether it did. */
   addLaterKeyValue(familyIndex: number, source: Uint8Array, sourceAt: number): boolean {
     const qualifierAt = qualifierAtOf(source, sourceAt);
@@ -339,7 +363,7 @@ export class MutationBuffer {
   /** Returns whether `ms` is the minimum timestamp of an edit. */
   hasFloor(ms: number): boolean {
     for (let i = 0; this.#hasFloors && i < this.count; i++) {
-      if (this.#floorOf(i) === ms) return true;
+      if (this.floorOf(i) === ms) return true;
     }
     return false;
   }
@@ -362,7 +386,7 @@ export class MutationBuffer {
     for (let i = 0; i < this.count; i++) {
       if (this.cells[i]! > 1 || !this.isLatest(i) || this.inheritedTtls?.has(i) === true) continue;
       const ms = this.#millisOf(i, commitMs);
-      if (this.#floorOf(i) > ms) continue;
+      if (this.floorOf(i) > ms) continue;
       const end = this.at[i]! + this.length[i]!;
       for (let at = laterCellsAt(buf, this.at[i]!) + 2; at < end; at += 2 + u16(buf, at)) {
         if (buf[at + 2] !== TAG_TTL) continue;
@@ -386,7 +410,7 @@ export class MutationBuffer {
       const ms = this.#millisOf(i, commitMs);
       const floorHigh = this.#floorHigh[i]!;
       const floorLow = this.#floorLow[i]!;
-      const floored = this.#floorOf(i) > ms;
+      const floored = this.floorOf(i) > ms;
       words.setUint32(stampAt, floored ? floorHigh : Math.floor(ms / TWO_32));
       words.setUint32(stampAt + 4, floored ? floorLow : ms >>> 0);
     }
@@ -396,7 +420,8 @@ export class MutationBuffer {
     return this.late !== null && this.late.has(index) ? commitMs + 1 : commitMs;
   }
 
-  #floorOf(index: number): number {
+  /** Returns the minimum timestamp of an edit; 0 for none. */
+  floorOf(index: number): number {
     return this.#floorHigh[index]! * TWO_32 + this.#floorLow[index]!;
   }
 

@@ -15,6 +15,7 @@ import { commitTransaction } from './commit_step.ts';
 import { Conflict, ConflictCheck, LookAgain, rowsOfGroup } from './conflicts.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { preparedPuts, recordBytes, recordPuts, slotRow } from './ledger.ts';
+import { refuseIndexed } from './load.ts';
 import type { Ledger, LedgerPut, LedgerRecord, LedgerSlot } from './ledger.ts';
 import type { TransactionMetrics } from './metrics.ts';
 import { placedGroups } from './origins.ts';
@@ -120,6 +121,8 @@ export class Decider {
       if (table.gate !== null) throw new LookAgain(table.gate);
       const known = new Set(table.families.map(({ id }) => id));
       for (const id of familyIds) if (!known.has(id)) throw new TableGone(txn);
+      // The index may be younger than the load.
+      for (const id of familyIds) refuseIndexed(table, id);
     }
   }
 

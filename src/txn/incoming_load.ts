@@ -8,7 +8,7 @@ import { invariant } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { LoadOptions, LoadResult } from '../model/index.ts';
 import type { TransactionKnobs } from './knobs.ts';
-import { encodePiece } from './load.ts';
+import { refuseIndexed, encodePiece } from './load.ts';
 import type { LoadBuffers, LoadPiece } from './load.ts';
 import type { Registry } from './registry.ts';
 import { checkSeq } from './requests.ts';
@@ -124,10 +124,14 @@ export class IncomingLoad {
     const limits = { bytesMax, rowsMax, bytesBefore: own.bytes, rowsBefore: own.rows };
     const builder = encodePiece(engine, piece, this.#options, limits, buffers);
     const batch = builder.build(this.#seq, engine.oracle.nowMs(), memory, own.cells);
+    // From here on, `discard` releases its memory.
+    own.batches.push(batch);
     this.#checksum.add(batch);
-    for (const { tableId } of batch.stores) {
+    for (const { tableId, familyId } of batch.stores) {
       const table = engine.catalog.byId(tableId);
-      if (table !== undefined) own.tables.add(table.name);
+      if (table === undefined) continue;
+      refuseIndexed(table, familyId);
+      own.tables.add(table.name);
     }
     own.rows += builder.isBinary ? this.#countRows(batch) : builder.operations;
     own.operations += builder.operations;
@@ -136,8 +140,7 @@ export class IncomingLoad {
     this.#hasUndatedMarker ||= builder.mutation.latestMarker;
     buffers.release(builder.mutation);
     // Of a repeated request only the checksum is needed.
-    if (this.txn.requests.has(this.#seq)) return memory.give([batch]);
-    own.batches.push(batch);
+    if (this.txn.requests.has(this.#seq)) return memory.give(own.batches.splice(-1));
     own.batchBytes += batch.buf.length;
     this.#checkSpace();
   }

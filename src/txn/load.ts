@@ -146,6 +146,12 @@ function encodeOperations(
   return builder;
 }
 
+/** Throws DoNotRetryIOException for an indexed family: a prepared transaction must not fail. */
+export function refuseIndexed({ current }: TableState, familyId: number): void {
+  const at = current.families.findIndex(({ id }) => id === familyId);
+  current.indexes?.refuseBypass(at, 'A two-phase transaction');
+}
+
 const familyIdsOf = (table: TableState): number[] => table.families.map(({ id }) => id);
 
 const tooLarge = ({ bytesMax }: LoadLimits): TransactionException =>

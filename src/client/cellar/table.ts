@@ -6,6 +6,7 @@ import {
   deleteRange,
   failed,
   sendBatch,
+  steadyReadsOf,
   toCheckedWrite,
   toRead,
   toRegionTransact,
@@ -19,7 +20,8 @@ import {
 } from '../../front/index.ts';
 import type { BatchRequest, WriteRequest } from '../../front/index.ts';
 import { toError } from '../../io/index.ts';
-import { DoNotRetryIOException } from '../../model/index.ts';
+import { AT_READ_POINT, DoNotRetryIOException } from '../../model/index.ts';
+import type { IndexHost } from '../../model/index.ts';
 import type { Bytes, Operation, OperationOutcome, ReadOptions, Table } from '../../model/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import { cellKeysOf, ownRow } from '../../mutation/index.ts';
@@ -101,8 +103,13 @@ export function serverTable(
       });
     });
   const reads = serverReads(invoker, name);
-  const table: ServerTable = {
+  const table: ServerTable & IndexHost = {
     ...reads,
+    fillIndex: (family) => invoker.read(target, 'fillIndex', family),
+    async [AT_READ_POINT]() {
+      const { id, tso } = await invoker.read<{ id: string; tso: bigint }>(['session'], 'pin');
+      return steadyReadsOf(reads, tso, () => void invoker.release(id));
+    },
     put: (row, values, options) =>
       write('put', [row, values, options], () => toWrite({ put: row, values, options })),
     replace: (row, values, options) =>

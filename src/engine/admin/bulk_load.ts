@@ -145,6 +145,7 @@ export class BulkLoad {
     const { move, from, within } = options;
     const { catalog, readPoint, files } = this.#deps;
     const table = catalog.writable(tableName);
+    refuseBypass(table, sources);
     const seen = table.current;
     const targets: string[] = [];
     const imported: ImportedFile[] = [];
@@ -317,6 +318,7 @@ export class BulkLoad {
           `Table ${table.name} was changed while files were loaded into it: load them again`,
         );
       }
+      refuseBypass(table, imported);
       tso = takeTso();
       const records = imported.flatMap((file) => this.#buildRecords(table, file, tso));
       return { edits: [...records, ...archive.copiesOf(records)].map((one) => put('file', one)) };
@@ -416,4 +418,9 @@ function rowsWithIntents({ intents }: TableState, imported: readonly ImportedFil
   return imported
     .flatMap(({ inspection }) => inspection.parts)
     .flatMap(({ firstRow, lastRow }) => intents?.within(firstRow, lastRow) ?? []);
+}
+
+function refuseBypass(table: TableState, files: readonly ForeignFile[]): void {
+  for (const { family } of files)
+    table.current.indexes?.refuseBypass(table.knownFamilyIndex(family), 'A bulk load');
 }

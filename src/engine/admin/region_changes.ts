@@ -136,6 +136,8 @@ export class RegionChanges {
     const { background, past, installer } = this.#deps;
     const prepare = async (): Promise<void> => {
       if (!isServed(table, [region])) return;
+      const { indexes } = table.current;
+      if (indexes !== null) throw indexes.bypass(indexes.all[0]!.entries, 'Truncating a region');
       // Replay skips what has been flushed, so the log cannot bring the rows back.
       await background.flusher.flush(table, region);
       past.floors.checkNotPinned(table);

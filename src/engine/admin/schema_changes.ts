@@ -10,12 +10,14 @@ import { Mutex } from '../../io/index.ts';
 import { put } from '../../manifest/index.ts';
 import type { Edit } from '../../manifest/index.ts';
 import {
+  INDEX_ATTRIBUTE,
   TableExistsException,
   TableNotDisabledException,
   TableNotEnabledException,
   alterSchema,
   checkNamespaceName,
   checkTexts,
+  familyOfName,
   parseTable,
   parseTableName,
   refuseNewCoprocessors,
@@ -45,6 +47,7 @@ import {
   removeNamespace,
 } from './namespaces.ts';
 import { buildAlterEdits, buildCreateEdits, buildDropEdits, tableRecordOf } from './table_edits.ts';
+import { checkIndexChange } from './index_changes.ts';
 import { refuseNewFaults } from './schema_faults.ts';
 import type { NewTable, TableEditSources } from './table_edits.ts';
 
@@ -151,6 +154,7 @@ export class SchemaChanges {
   async createTable(spec: TableSpec): Promise<void> {
     const schema = parseTable(spec, this.#defaults);
     this.#checkChange(null, schema);
+    checkIndexChange(null, schema);
     const startKeys = ['', ...splitKeysOf(spec)].map(toKey);
     const place = { schema, startKeys, enabled: true, replaces: null };
     await this.inOrder(() =>
@@ -287,7 +291,22 @@ export class SchemaChanges {
   ): Promise<void> {
     return this.inOrder(async () => {
       const table = this.#deps.catalog.get(name);
-      await this.#alter(table, next(table.schema), force);
+      const schema = next(table.schema);
+      const begun = checkIndexChange(table.schema, schema).flatMap(({ parts }) => parts);
+      const indexed = table.families.filter(({ settings }) =>
+        begun.some(({ column }) => familyOfName(column) === settings.name),
+      );
+      await this.#alter(table, schema, force, indexed);
+    });
+  }
+
+  /** Ends the build of the index in this family. Does nothing if that was dropped or has ended. */
+  markIndexReady(table: TableState, family: string): Promise<void> {
+    return this.inOrder(async () => {
+      const state = table.families[table.knownFamilyIndex(family)]?.settings.index;
+      if (table.current.droppedTso !== null || state !== 'building') return;
+      const ready = { name: family, METADATA: { [INDEX_ATTRIBUTE]: 'ready' } };
+      await this.#alter(table, withModifiedFamily(table.schema, ready, this.#defaults), false, []);
     });
   }
 
@@ -314,7 +333,13 @@ export class SchemaChanges {
     if (!this.#deps.settings.acceptCoprocessors) refuseNewCoprocessors(old, next);
   }
 
-  async #alter(table: TableState, schema: TableSchema, force: boolean): Promise<void> {
+  /** The families `indexed` get a new index, which a prepared transaction's cells would bypass. */
+  async #alter(
+    table: TableState,
+    schema: TableSchema,
+    force: boolean,
+    indexed: readonly FamilyState[],
+  ): Promise<void> {
     const { manifest, past, installer } = this.#deps;
     this.#checkChange(table.schema, schema);
     const names = new Set(schema.families.map(({ name }) => name));
@@ -326,6 +351,8 @@ export class SchemaChanges {
       control: { kind: 'alterTable', table: table.name },
       freesSpace: leaving.length > 0,
       prepare: async () => {
+        const ids = indexed.map(({ id }) => id);
+        if (ids.length > 0) await this.dropGuard(table, ids, false);
         if (leaving.length > 0) keepsHistory = await this.#prepareDrop(table, leaving, force);
         else await this.#flushAsAtClose(table);
       },

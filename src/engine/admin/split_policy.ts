@@ -3,7 +3,12 @@
  * when and where a region splits. The prefix policies also truncate manual split keys, to keep groups
  * of rows together.
  */
-import { DoNotRetryIOException, SPLIT_POLICY_KEY } from '../../model/index.ts';
+import {
+  DoNotRetryIOException,
+  ENTRY_ROW_MARK,
+  SPLIT_POLICY_KEY,
+  indexStateOf,
+} from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 
 /** Above this region count, IncreasingToUpperBoundRegionSplitPolicy uses the maximum file size. */
@@ -83,6 +88,9 @@ function buildPolicy(given: string, schema: TableSchema, sizes: SplitSizes): Spl
       ? maxFileSizeBytes
       : Math.min(maxFileSizeBytes, initial * count ** 3);
   const constant = (): number => maxFileSizeBytes;
+  // The entries of an index share their first bytes, and must not stay in one region for that.
+  const isEntry = (row: Uint8Array): boolean =>
+    row[0] === ENTRY_ROW_MARK && schema.families.some((family) => indexStateOf(family) !== null);
   switch (name) {
     case 'SteppingSplitPolicy': {
       const sizeMax = (count: number): number => (count === 1 ? initial : maxFileSizeBytes);
@@ -97,14 +105,14 @@ function buildPolicy(given: string, schema: TableSchema, sizes: SplitSizes): Spl
       return { name, isDisabled: true, sizeMax: () => Infinity, splitRow: sameRow };
     case 'KeyPrefixRegionSplitPolicy': {
       const length = prefixLengthOf(schema);
-      const splitRow = (row: Uint8Array): Uint8Array => row.slice(0, length);
+      const splitRow = (row: Uint8Array): Uint8Array => (isEntry(row) ? row : row.slice(0, length));
       return { name, isDisabled: false, sizeMax: increasing, splitRow };
     }
     case 'DelimitedKeyPrefixRegionSplitPolicy': {
       const delimiter = delimiterOf(schema);
       const splitRow = (row: Uint8Array): Uint8Array => {
         const at = Buffer.from(row.buffer, row.byteOffset, row.length).indexOf(delimiter);
-        return at < 0 ? row : row.slice(0, at);
+        return at < 0 || isEntry(row) ? row : row.slice(0, at);
       };
       return { name, isDisabled: false, sizeMax: increasing, splitRow };
     }

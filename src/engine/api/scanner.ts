@@ -77,7 +77,7 @@ export class EmbeddedScanner implements PageSource {
     const limits = { resultsMax: count, bytesMax, examinedMax: EXAMINED_MAX };
     this.#engine.checkOpen();
     if (this.#moment !== null) this.#engine.pins.renew(this.#hold!);
-    else this.#begin(await this.#engine.reads.moment(this.#spec, this.#asOf));
+    else this.beginAt(await this.#engine.reads.moment(this.#spec, this.#asOf));
     batch.takeFreeSpaceOf(this.#engine.reads.spareRoom);
     while (!this.#isClosed) {
       this.#check();
@@ -95,9 +95,10 @@ export class EmbeddedScanner implements PageSource {
     return paced(this.#engine.env.timers, this.#take());
   }
 
-  #begin(moment: ReadMoment): void {
+  /** Fixes what the scan sees. Otherwise the first `fetch` does. */
+  beginAt(moment: ReadMoment, table?: ReadableTable): void {
     const { reads } = this.#engine;
-    this.#table = reads.table(this.#tableName, this.#spec);
+    this.#table = table ?? reads.table(this.#tableName, this.#spec);
     this.#batch.rowBytesMax = this.#table.settings.maxRowSizeBytes;
     this.#hold = reads.hold(moment);
     if (this.#isClosed) this.#hold.release();

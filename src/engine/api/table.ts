@@ -19,13 +19,13 @@ import {
 } from '../../front/index.ts';
 import type { ReadRequest, WriteRequest } from '../../front/index.ts';
 import { paced, toError } from '../../io/index.ts';
-import { requireArray } from '../../model/index.ts';
+import { AT_READ_POINT, requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import { preparedSpecOf } from '../../model/read_spec.ts';
 import { RECORD_READERS } from '../../model/records/in_place.ts';
 import { RECORD_WRITERS, RankedRecord } from '../../model/records/record_encoder.ts';
-import type { BatchOptions } from '../../model/index.ts';
+import type { BatchOptions, FillStep, IndexHost, SteadyReads } from '../../model/index.ts';
 import type {
   Amounts,
   Bytes,
@@ -77,9 +77,10 @@ import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
 import type { BatchTarget } from './batch.ts';
 import { explainRead } from './explain.ts';
+import { ReadPointReads, fillIndex } from './index_host.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
-export class EmbeddedTable implements Table {
+export class EmbeddedTable implements Table, IndexHost {
   readonly name: string;
   readonly #engine: RegionServer;
   readonly #durability: number;
@@ -397,6 +398,16 @@ export class EmbeddedTable implements Table {
   async count(options?: ScanOptions, check?: () => void): Promise<number> {
     this.#engine.checkOpen();
     return this.#paced(this.#engine.reads.count(this.name, toScan(options), check));
+  }
+
+  /** @internal */
+  [AT_READ_POINT](): SteadyReads {
+    return new ReadPointReads(this.#engine, this.name);
+  }
+
+  /** @internal */
+  fillIndex(family: string): Promise<FillStep | null> {
+    return this.#paced(this.#engine.track(() => fillIndex(this.#engine, this.name, family)));
   }
 
   async explain(target: ExplainTarget): Promise<ReadExplanation> {

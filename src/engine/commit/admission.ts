@@ -10,6 +10,7 @@ import {
   StoreClosedException,
 } from '../../model/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
+import type { TableIndexes } from '../state/table_indexes.ts';
 import type { MemstoreBudget, RegionCells } from './memstore_budget.ts';
 import type { RecentPuts } from './recent_puts.ts';
 import { NATIVE_TIMING } from './row_times.ts';
@@ -37,6 +38,8 @@ export interface AdmissionDependencies {
   readonly pacer: WritePacer;
   readonly rowTimes: RowTimes;
   readonly recentPuts: RecentPuts;
+  /** Returns the indexes of a table, or null. */
+  readonly indexesOf: (tableId: number) => TableIndexes | null;
 }
 
 export interface AdmitOptions {
@@ -100,7 +103,7 @@ export class Admission {
 
   /**
    * As `admit` for the fast paths, which cannot wait: after false, the write goes through
-   * `lockedCommit`. `timing` is that of its `CommitOptions`.
+   * `lockedCommit`. So does a write that changes an index. `timing` is that of its `CommitOptions`.
    */
   tryAdmit(
     region: Region,
@@ -113,6 +116,18 @@ export class Admission {
 
   /** As `tryAdmit`, for a commit of several regions. */
   tryAdmitParts(parts: readonly RegionCells[], timing: Timing, isThrottledAfter: boolean): boolean {
+    for (const { region, mutation } of parts) {
+      if (this.#deps.indexesOf(region.tableId)?.isTouchedBy(mutation) === true) return false;
+    }
+    return this.tryAdmitIndexed(parts, timing, isThrottledAfter);
+  }
+
+  /** As `tryAdmitParts`, for a commit that has the entries of its indexes. */
+  tryAdmitIndexed(
+    parts: readonly RegionCells[],
+    timing: Timing,
+    isThrottledAfter: boolean,
+  ): boolean {
     const { rowTimes, recentPuts } = this.#deps;
     if ((recentPuts.waitFor(parts, timing) ?? rowTimes.admit(parts, timing)) !== null) return false;
     return this.#obstacle(parts, isThrottledAfter) === null;

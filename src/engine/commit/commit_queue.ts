@@ -8,13 +8,13 @@ import type { Env } from '../../io/index.ts';
 import { cutDeadRanges } from '../../region/index.ts';
 import type { MutationBuffer, OldCells, Region } from '../../region/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL } from '../../wal/index.ts';
-import { FSYNC_WAL, SKIP_WAL } from '../../mutation/index.ts';
+import { ASYNC_WAL, FSYNC_WAL, SKIP_WAL } from '../../mutation/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import type { RecordHead } from '../../wal/index.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { FamilyState, TableState } from '../state/table_state.ts';
 import { Admission } from './admission.ts';
-import type { AdmissionLog } from './admission.ts';
+import type { AdmissionDependencies, AdmissionLog } from './admission.ts';
 import { Indexer } from './indexer.ts';
 import type { MemstoreBudget, RegionCells } from './memstore_budget.ts';
 import { RecentPuts } from './recent_puts.ts';
@@ -44,6 +44,8 @@ export interface CommitPart extends RegionCells {
   readonly table: TableState;
   /** No two cells have the same key (see MutationBuffer.settle). Default false. */
   readonly distinct?: boolean;
+  /** It changes an index. Without the WAL, a crash could keep a record and lose its entry. */
+  readonly needsLog?: boolean;
 }
 
 export interface CommitOptions {
@@ -73,6 +75,7 @@ export interface CommitDependencies {
   readonly readPoint: ReadPoint;
   readonly memory: MemstoreBudget;
   readonly pacer: WritePacer;
+  readonly indexesOf: AdmissionDependencies['indexesOf'];
   /** Called in the step of each commit that has a nonce. */
   readonly onNonce: (nonce: Uint8Array, tso: bigint) => void;
   /** Called if a step throws. It must stop all writes. */
@@ -108,7 +111,7 @@ export class CommitQueue {
   };
 
   constructor(deps: CommitDependencies) {
-    const { env, log, clock, readPoint, memory, pacer } = deps;
+    const { env, log, clock, readPoint, memory, pacer, indexesOf } = deps;
     this.#deps = deps;
     this.#log = log;
     this.#clock = clock;
@@ -118,7 +121,7 @@ export class CommitQueue {
     this.pacer = pacer;
     const rowTimes = (this.rowTimes = new RowTimes(clock));
     const recentPuts = (this.recentPuts = new RecentPuts(clock, readPoint, rowTimes));
-    this.admission = new Admission({ log, clock, memory, pacer, rowTimes, recentPuts });
+    this.admission = new Admission({ log, clock, memory, pacer, rowTimes, recentPuts, indexesOf });
   }
 
   /** Commits with cells since the store was opened. */
@@ -181,8 +184,10 @@ export class CommitQueue {
   }
 
   /** Commits several regions' parts as one: one TSO, one log record. */
-  commitParts(parts: readonly CommitPart[], options: CommitOptions): void {
+  commitParts(parts: readonly CommitPart[], given: CommitOptions): void {
     invariant(parts.length > 0, 'a commit has parts');
+    const isRaised = given.durability === SKIP_WAL && parts.some(({ needsLog }) => needsLog);
+    const options = isRaised ? { ...given, durability: ASYNC_WAL } : given;
     try {
       this.#clock.next();
       const ms = this.rowTimes.choose(parts, options.timing);

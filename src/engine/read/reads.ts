@@ -9,6 +9,7 @@ import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import {
+  IndexNotReadyException,
   NotInMemoryException,
   STORE_LIMIT_NONE,
   SnapshotInFuture,
@@ -187,7 +188,7 @@ export class Reads {
     moment: ReadMoment = this.#momentReached(spec),
     form: ResultForm = 'encoded',
   ): Result | null | Promise<Result | null> {
-    checkFamilies(table, spec);
+    checkFamilies(table, spec, region);
     region.readRequests++;
     const cached = this.readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
@@ -414,12 +415,13 @@ export class Reads {
     tally: ScanTally | null = null,
     counts: boolean = false,
   ): RegionRows | null {
-    const cut = cutToRegion(spec, region);
-    if (cut === null) return null;
+    const range = cutToRegion(spec, region);
+    if (range === null) return null;
     region.readRequests++;
     const seen = this.#past.seenAt(table, region, joinHalves(moment.high, moment.low));
-    checkFamilies(seen.table, cut);
+    checkFamilies(seen.table, range, seen.region);
     const { stores, current } = seen.region;
+    const cut = withoutEntries(range, stores);
     const openCells = (rows: ScanSpec, isChecker: boolean): RegionScanner =>
       this.#openCells(stores, rows, moment, tally, isChecker);
     const needsCells = cut.filter !== null || tally !== null || stores !== current.stores;
@@ -544,10 +546,26 @@ function readableStores(
   });
 }
 
-/** Throws NoSuchColumnFamilyException. */
-function checkFamilies(table: ReadableTable, spec: ReadSpec): void {
+/** Throws NoSuchColumnFamilyException and, with a region, IndexNotReadyException for its entries. */
+function checkFamilies(table: ReadableTable, spec: ReadSpec, region?: ReadableRegion): void {
   if (spec.families === null) return;
-  for (const { family } of spec.families) table.familyIndex(family);
+  for (const { family } of spec.families) {
+    const at = table.familyIndex(family);
+    if ((region?.stores[at]?.settings.index ?? 'ready') === 'ready') continue;
+    throw new IndexNotReadyException(`The index in family ${family} of ${table.name} is not ready`);
+  }
+}
+
+/** A scan sees the entries of an index only if it names their family. */
+function withoutEntries(spec: ScanSpec, stores: readonly ReadableFamily[]): ScanSpec {
+  const isOfRecords = ({ settings }: ReadableFamily): boolean => settings.index === undefined;
+  if (spec.families !== null || stores.every(isOfRecords)) return spec;
+  const families = stores.filter(isOfRecords).map(({ settings: { name: family } }) => ({
+    family,
+    qualifiers: null,
+    timeRange: spec.familyTimeRanges.get(family) ?? spec.timeRange,
+  }));
+  return { ...spec, families };
 }
 
 /** The existing cell that a read-modify-write builds on. */

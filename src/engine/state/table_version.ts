@@ -9,6 +9,7 @@ import type { Column, FamilySettings, TableSchema, TableSettings } from '../../m
 import { durabilityNumber } from '../../mutation/index.ts';
 import { regionIndexOf } from '../../region/index.ts';
 import type { Region } from '../../region/index.ts';
+import { TableIndexes } from './table_indexes.ts';
 
 export interface FamilyState {
   /** Unique in the store and never reused: a family that is dropped and added again has another. */
@@ -55,6 +56,8 @@ export class TableVersion {
   readonly regions: readonly Region[];
   /** Each family's durability number, its own or the table's; 0 for the server's default. */
   readonly familyDurability: readonly number[];
+  /** Null if its writes maintain none. */
+  readonly indexes: TableIndexes | null;
   readonly #indexByName: ReadonlyMap<string, number>;
   readonly #columns = new Map<string, ResolvedColumn>();
 
@@ -67,6 +70,8 @@ export class TableVersion {
     this.enabled = fields.enabled;
     this.droppedTso = fields.droppedTso;
     this.regions = fields.regions;
+    const hasEntries = this.families.some(({ settings }) => settings.index !== undefined);
+    this.indexes = hasEntries ? TableIndexes.of(this.schema) : null;
     this.#indexByName = new Map(this.families.map((family, i) => [family.settings.name, i]));
     this.familyDurability = this.families.map(({ settings }) => {
       const own = durabilityNumber(settings.durability);

@@ -6,6 +6,7 @@
  */
 import { OperationList, transactionTable } from '../../front/index.ts';
 import type { TransactRegion, TransactRequest, WorkOutcome } from '../../front/index.ts';
+import { DuplicateValueException } from '../../model/index.ts';
 import type { TransactTable } from '../../model/index.ts';
 import type { RegionBounds } from '../../mutation/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
@@ -150,10 +151,19 @@ export class Attempt {
       if (test.found.size > 0 || !mayCommit()) return lossOf(test);
       if (this.#isFree() && queue.admission.tryAdmitParts(this.#encode(), NATIVE_TIMING, true)) {
         this.#throttle = queue.pacer.takeDeferredWait();
-        return this.#apply();
+        return this.#apply(this.#parts);
       }
     }
-    return rows.commitInOrder(this.written, wait, () => this.#plan(test, mayCommit));
+    return rows
+      .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit))
+      .catch(async (error: unknown) => {
+        if (!(error instanceof DuplicateValueException)) throw error;
+        // The work may have found the value free, and would act otherwise now.
+        const outcome = await this.checkReads();
+        if (outcome.state === 'lost') return outcome;
+        await this.#engine.readPoint.whenAllApplied();
+        throw error;
+      });
   }
 
   #isFree(): boolean {
@@ -179,7 +189,7 @@ export class Attempt {
       obstacle: () => test.update(),
       commit: (parts) => {
         if (parts.length === 0 || !this.#isCurrent()) return STALE;
-        return test.found.size > 0 || !mayCommit() ? lossOf(test) : this.#apply();
+        return test.found.size > 0 || !mayCommit() ? lossOf(test) : this.#apply(parts);
       },
     };
   }
@@ -202,12 +212,12 @@ export class Attempt {
     return parts;
   }
 
-  #apply(): CommitOutcome {
+  #apply(parts: readonly CommitPart[]): CommitOutcome {
     const { queue, readPoint } = this.#engine;
     const { label } = this.#request;
     for (const { mutation } of this.#parts)
       this.#leastMs = Math.max(this.#leastMs, mutation.leastMs);
-    queue.commitParts(this.#parts, {
+    queue.commitParts(parts, {
       durability: this.#durability,
       nonce: this.nonce,
       label,

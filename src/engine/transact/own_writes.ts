@@ -75,6 +75,8 @@ export class OwnWrites {
   readonly #snapshot: Snapshot;
   readonly #table: TableState;
   readonly #writes: Write[] = [];
+  /** The entries of `addEntry`, and the `mapKeyOf` of their rows. */
+  #entries: { readonly writes: Set<Write>; readonly rows: Set<string> } | null = null;
   readonly #loaded: readonly (Memstore | null)[] | null;
   /** By index of the family. They hold the first `#indexed` writes. */
   readonly #families: (OwnFamily | undefined)[] = [];
@@ -129,7 +131,8 @@ export class OwnWrites {
   over(region: Region, key: string | null): OverlaidStore[] | null {
     const loaded = this.#loaded;
     if (loaded !== null) return region.stores.map((store, i) => overlay(store, loaded[i]));
-    if (key === null ? this.isEmpty : !this.rows.rows.has(key)) return null;
+    if (key === null ? this.isEmpty : !this.rows.rows.has(key) && !this.#entries?.rows.has(key))
+      return null;
     this.#indexAll();
     return region.stores.map((store, i) => this.#families[i]?.over(region, store) ?? store);
   }
@@ -181,6 +184,15 @@ export class OwnWrites {
     // The delete of a row has no cells yet, and gets a marker in each family.
     const bytes = mutation.to - mutation.from || mutation.row.length * this.#table.families.length;
     this.#add(this.#newWrite(mutation, null), bytes);
+  }
+
+  /** Shows the entry of an index to the transaction's reads. The commit makes its own entries. */
+  addEntry(put: CallerMutation): void {
+    const write = this.#newWrite(put, null);
+    this.#snapshot.memory.take(2 * (put.to - put.from) + WRITE_OVERHEAD_BYTES);
+    this.#writes.push(write);
+    (this.#entries ??= { writes: new Set(), rows: new Set() }).writes.add(write);
+    this.#entries.rows.add(mapKeyOf(put.row));
   }
 
   /** Discards the earlier writes in the scope of a replace, and adds its delete and its put. */
@@ -239,6 +251,7 @@ export class OwnWrites {
   ): number {
     let strongest = 0;
     for (const write of this.#writes) {
+      if (this.#entries?.writes.has(write) === true) continue;
       const { mutation } = write;
       const buffer = bufferOf(mutation.row);
       const from = buffer.count;

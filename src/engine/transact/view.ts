@@ -2,13 +2,13 @@
  * One table as a transaction sees it: the table at the transaction's snapshot, under its own
  * writes. It records what was read, which the commit checks for conflicts.
  */
-import { END, WAIT, mapKeyOf, u32 } from '../../cell/index.ts';
+import { END, NO_BYTES, WAIT, mapKeyOf, u32 } from '../../cell/index.ts';
 import { newestOf } from '../../front/index.ts';
 import type { TransactionBackend } from '../../front/index.ts';
 import { andThen, paced } from '../../io/index.ts';
-import { forExistence } from '../../model/index.ts';
+import { forExistence, isEntryFamily } from '../../model/index.ts';
 import type { Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
-import { afterOwnWrites, checkCells, checkRow } from '../../mutation/index.ts';
+import { afterOwnWrites, checkCells, checkRow, toByteMutation } from '../../mutation/index.ts';
 import type { CallerMutation, RegionBounds, Replacement } from '../../mutation/index.ts';
 import { CellBatch } from '../../region/index.ts';
 import type { Memstore, OverlaidStore, Region, RegionRows } from '../../region/index.ts';
@@ -37,6 +37,9 @@ export class TransactView implements TransactionBackend {
   readonly #truncations: number;
   /** True if the view was opened or read after DDL had changed the table since the snapshot. */
   #isStale: boolean;
+  /** In a table with indexes: the rows that were written since `#whenIndexed` last ran. */
+  #unindexed: Map<string, Uint8Array> | null = null;
+  #indexing: Promise<void> | null = null;
 
   /** `loaded` has the cells of a two-phase transaction, by index of the family. */
   constructor(
@@ -91,7 +94,7 @@ export class TransactView implements TransactionBackend {
   }
 
   #read(row: Uint8Array, spec: ReadSpec, seesOwn: boolean): Result | null | Promise<Result | null> {
-    const wait = this.#whenInstalled();
+    const wait = this.#whenInstalled() ?? this.#whenIndexed(spec);
     if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn));
     const { table, writes } = this;
     const { engine, moment, memory } = this.#snapshot;
@@ -115,7 +118,7 @@ export class TransactView implements TransactionBackend {
     for (const { family } of prepared.families ?? []) table.familyIndex(family);
     const spec = this.#bounds === null ? prepared : cutToRegion(prepared, this.#bounds);
     if (spec === null || spec.limit === 0) return [];
-    await this.#whenInstalled();
+    await (this.#whenIndexed(spec) ?? this.#whenInstalled());
     const { from, to } = spec;
     memory.take(2 * (from.length + to.length) + READ_OVERHEAD_BYTES);
     const range = { from, to, key: `${mapKeyOf(from)} ${mapKeyOf(to)}` };
@@ -179,6 +182,7 @@ export class TransactView implements TransactionBackend {
   }
 
   write(mutation: CallerMutation): void {
+    this.#noteWrite(mutation);
     this.writes.addBlind(mutation);
   }
 
@@ -188,6 +192,7 @@ export class TransactView implements TransactionBackend {
     const replacement = afterOwnWrites(given, writes.mutationsOf(given.row));
     const stored = await this.#read(given.row, scopeToRead(table, replacement), false);
     const plan = await drive(prepareReplace(engine, table, replacement, stored, moment));
+    this.#noteWrite(given);
     writes.addReplacement(replacement, plan);
   }
 
@@ -199,8 +204,35 @@ export class TransactView implements TransactionBackend {
       const { familyIndex, qualifier } = columnAt(table, cells, at + 4);
       columns.push([table.families[familyIndex]!.settings.name, qualifier]);
     }
+    this.#noteWrite(mutation);
     const old = this.get(row, newestOf(columns, timeRange));
     return andThen(old, (result) => this.writes.addDelta(mutation, result));
+  }
+
+  #noteWrite({ row }: CallerMutation): void {
+    if (this.table.current.indexes !== null)
+      (this.#unindexed ??= new Map()).set(mapKeyOf(row), row);
+  }
+
+  /** Returns the wait of a read of entries for those of the transaction's own records, or null. */
+  #whenIndexed({ families }: ReadSpec): Promise<void> | null {
+    if (this.#unindexed === null && this.#indexing === null) return null;
+    if (families?.some(({ family }) => isEntryFamily(family)) !== true) return null;
+    return (this.#indexing ??= this.#addOwnEntries().finally(() => (this.#indexing = null)));
+  }
+
+  async #addOwnEntries(): Promise<void> {
+    const { indexes } = this.table.current;
+    for (const key of indexes === null ? [] : this.#unindexed!.values()) {
+      const record = await this.#read(key, indexes!.spec, true);
+      for (const { entries } of indexes!.all) {
+        const put = record && entries.rowOfRecord(record);
+        const { family, isUnique } = entries.index;
+        const values = [{ family, qualifier: isUnique ? key : NO_BYTES, value: key }];
+        if (put !== null) this.writes.addEntry(toByteMutation({ put, values }));
+      }
+    }
+    this.#unindexed = null;
   }
 
   #checkBounds(row: Uint8Array): void {

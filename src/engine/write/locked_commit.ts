@@ -15,8 +15,11 @@ import type { CommitPart, CommitQueue } from '../commit/commit_queue.ts';
 import { NATIVE_TIMING } from '../commit/row_times.ts';
 import { readOld } from '../read/old_values.ts';
 import type { Reads } from '../read/reads.ts';
+import { drive } from '../read/steps.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { TableVersion } from '../state/table_version.ts';
+import { IndexWriter } from './index_writer.ts';
+import type { Fill, IndexDependencies } from './index_writer.ts';
 
 /** A table and the version of it that an operation works with. */
 export interface SeenTable {
@@ -42,6 +45,7 @@ export const isIntended = (table: TableState, row: Uint8Array): boolean =>
 export interface CommitDependencies {
   readonly queue: CommitQueue;
   readonly reads: Pick<Reads, 'readers'>;
+  readonly indexing: IndexDependencies;
 }
 
 /** A row to lock, in the region that held it when the write was planned. */
@@ -62,13 +66,15 @@ export interface WritePlan<T> extends Omit<AdmitOptions, 'control'> {
   readonly rows: readonly LockedRow[];
   /** The caller checks write intents itself, because some of them are its own. */
   readonly ownsIntents: boolean;
+  /** The records of `rows` get their entries in an index that is being built. */
+  readonly fill?: Fill | undefined;
   /** Runs under the row locks. Returns the cells by region, or no parts if nothing is written. */
   prepare(): readonly CommitPart[] | Promise<readonly CommitPart[]>;
   /** Runs after admission. Returns a further wait of the caller's own, or null. */
   obstacle?(): Promise<void> | null;
   /**
    * Runs synchronously after validation, also when there are no parts. Checks the caller's own
-   * conflicts, commits and returns the result. A returned promise is awaited without the locks.
+   * conflicts, commits `parts`, which now include the entries of indexes, and returns the result. A returned promise is awaited without the locks.
    */
   commit(parts: readonly CommitPart[]): T | Promise<T>;
 }
@@ -105,10 +111,18 @@ export async function lockedCommit<T>(
     }
     const rows = distinctRows(plan.rows);
     const waits = requestLocks(rows);
+    let indexing: Indexing | null = null;
     try {
       for (const wait of waits) await wait;
       if (!plan.tables.every(hasSameVersion)) continue;
-      const parts = await prepareParts(deps, plan, rows);
+      let parts = await prepareParts(deps, plan, rows);
+      if (parts !== null && (plan.fill !== undefined || parts.some(changesIndex))) {
+        indexing = {
+          writer: new IndexWriter(deps.indexing, plan.timing ?? NATIVE_TIMING),
+          rows: [],
+        };
+        parts = await addEntries(plan, parts, indexing);
+      }
       if (parts === null) continue;
       if (recentPuts.ms === recentMs) {
         const wait = recentPuts.waitFor(parts, plan.timing ?? NATIVE_TIMING);
@@ -128,8 +142,40 @@ export async function lockedCommit<T>(
       const throttle = plan.isThrottledAfter === true ? pacer.takeDeferredWait() : null;
       return throttle === null ? result : throttle.then(() => result);
     } finally {
+      for (const { region, row } of indexing?.rows ?? []) region.locks.release(row);
+      indexing?.writer.release();
       for (const { region, row } of rows) region.locks.release(row);
     }
+  }
+}
+
+/** The entries of one attempt, and the rows of entries that it has locked. */
+interface Indexing {
+  readonly writer: IndexWriter;
+  rows: readonly LockedRow[];
+}
+
+const changesIndex = ({ table, mutation }: CommitPart): boolean =>
+  table.current.indexes?.isTouchedBy(mutation) === true;
+
+/** Returns the parts and their entries, or null if a table has changed. Throws as `IndexWriter` does. */
+async function addEntries(
+  plan: WritePlan<unknown>,
+  parts: readonly CommitPart[],
+  indexing: Indexing,
+): Promise<readonly CommitPart[] | null> {
+  const { writer } = indexing;
+  const isCurrent = (): boolean => plan.tables.every(hasSameVersion);
+  try {
+    for (const part of parts.filter(changesIndex)) await drive(writer.maintain(part));
+    if (plan.fill !== undefined) await drive(writer.fill(plan.fill));
+    if (!isCurrent()) return null;
+    for (const wait of requestLocks((indexing.rows = distinctRows(writer.claims)))) await wait;
+    await drive(writer.checkClaims());
+    return writer.withParts(parts);
+  } catch (error) {
+    if (isCurrent()) throw error;
+    return null;
   }
 }
 

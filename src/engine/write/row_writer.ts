@@ -13,7 +13,7 @@ import type { Turns } from '../commit/turns.ts';
 import { HeldWrites } from './held_writes.ts';
 import type { Env } from '../../io/index.ts';
 import { SharedOptions } from '../commit/commit_options.ts';
-import type { CommitOptions, CommitQueue } from '../commit/commit_queue.ts';
+import type { CommitOptions, CommitPart, CommitQueue } from '../commit/commit_queue.ts';
 import type { Reads } from '../read/reads.ts';
 import type { Catalog } from '../state/catalog.ts';
 import { highOf, lowOf, mapKeyOf } from '../../cell/index.ts';
@@ -111,7 +111,13 @@ export class RowWriter {
     this.#env = deps.env;
     this.#catalog = deps.catalog;
     this.#queue = deps.queue;
-    this.#commitDeps = { queue: deps.queue, reads: deps.reads };
+    const indexing = {
+      reads: deps.reads,
+      rowTimes: deps.queue.rowTimes,
+      take: () => this.take(),
+      release: (buffer: MutationBuffer) => this.release(buffer),
+    };
+    this.#commitDeps = { queue: deps.queue, reads: deps.reads, indexing };
     this.#readPoint = deps.readPoint;
     this.#held = new HeldWrites(deps.turns);
     this.#queues = new RowQueues(deps.env);
@@ -331,7 +337,9 @@ export class RowWriter {
           return prepared.writes ? [{ table, region, mutation }] : [];
         },
         // Wrapped, so that the buffer is released before the wait for the read point.
-        commit: () => ({ answer: this.#finish(table, region, mutation, operation, prepared) }),
+        commit: (parts) => ({
+          answer: this.#finish(table, region, mutation, operation, prepared, parts),
+        }),
       };
     };
     try {
@@ -358,11 +366,13 @@ export class RowWriter {
     mutation: MutationBuffer,
     operation: RowOperation<T>,
     prepared: Prepared<T>,
+    parts?: readonly CommitPart[],
   ): Promise<T> {
     if (!prepared.writes) return this.whenReadsVisible(prepared.answer);
     const options = prepared.options();
     const { leastMs } = mutation;
-    this.#queue.commit(table, region, mutation, options, prepared.distinct);
+    if (parts?.[0]!.needsLog === true) this.#queue.commitParts(parts, options);
+    else this.#queue.commit(table, region, mutation, options, prepared.distinct);
     const answer = prepared.answer(this.#readPoint.appliedHigh, this.#readPoint.appliedLow);
     const { omitsTso } = operation;
     const done = omitsTso ? this.whenReadsVisible(answer) : this.whenCommitted(options, answer);

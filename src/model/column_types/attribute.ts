@@ -16,7 +16,8 @@
  *     "required":{"d:owner":true},"defaults":{"d:firmware":"unknown"},"maps":{"metrics":"double"}
  *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
- * when an operator chooses that type.
+ * when an operator chooses that type. Version 3 has `indexes` (indexes/definition.ts), and is written
+ * only while there is one, so that no earlier release declares such a table.
  *
  * A name is the row key, a family (the default of its columns) or `family:qualifier`, with the
  * qualifier as `toStringBinary`. Unknown members and unknown types are ignored, and survive a change.
@@ -31,7 +32,8 @@ import { isValueType, type ValueType } from './values.ts';
 /** Stored in tables: these never change. */
 export const TYPES_ATTRIBUTE = 'CELLAR_TYPES';
 export const ROW_KEY_NAME = 'HBASE_ROW_KEY';
-const VERSION = 2;
+const DATE_VERSION = 2;
+const VERSION = 3;
 
 /**
  * A member of `alterTable`'s spec: the change fails with ConstraintException unless the attribute
@@ -90,6 +92,7 @@ interface Stored extends Partial<Readonly<Record<(typeof MEMBERS_BY_NAME)[number
   readonly columns: Readonly<Record<string, unknown>>;
   readonly key?: unknown;
   readonly declared?: unknown;
+  readonly indexes?: unknown;
 }
 
 export const columnName = (family: string, qualifier: Uint8Array): string =>
@@ -122,7 +125,7 @@ export const hasCodecs = ({ fields, maps }: SavedTypes): boolean => fields.size 
 export function readColumnTypes(table: TypesHolder): ColumnTypes {
   const stored = parse(table);
   const isKnown = (type: unknown): boolean =>
-    isValueType(type) && (type !== 'date' || stored?.version === VERSION);
+    isValueType(type) && (type !== 'date' || stored!.version >= DATE_VERSION);
   const entries = entriesOf(stored?.columns, table);
   return new Map(entries.filter((entry): entry is [string, ValueType] => isKnown(entry[1])));
 }
@@ -227,8 +230,23 @@ export function changedTypesText(
     return JSON.stringify({ ...old, columns, fields, key: isSameKey ? record.key : [] });
   }
   if (Object.keys(columns).length === 0 && Object.keys(old).length === 2) return null;
-  const version = shown.some(([, type]) => type === 'date') ? VERSION : old.version;
-  return JSON.stringify({ ...old, version, columns });
+  const version = shown.some(([, type]) => type === 'date') ? DATE_VERSION : 1;
+  return JSON.stringify({ ...old, version: Math.max(version, old.version), columns });
+}
+
+/** Returns the stored indexes by name. Never throws. */
+export function readIndexMember(table: TypesHolder): Readonly<Record<string, unknown>> {
+  const stored = parse(table);
+  return stored?.version === VERSION && isRecord(stored.indexes) ? stored.indexes : {};
+}
+
+/** Returns the text of readable types with these stored indexes in place of their own. */
+export function withIndexMember(text: string, indexes: Readonly<Record<string, unknown>>): string {
+  const { indexes: _, ...old } = JSON.parse(text) as Stored;
+  if (Object.keys(indexes).length > 0) return JSON.stringify({ ...old, version: VERSION, indexes });
+  if (old.version !== VERSION) return text;
+  const version = Object.values(old.columns).includes('date') ? DATE_VERSION : 1;
+  return JSON.stringify({ ...old, version });
 }
 
 /**
@@ -241,11 +259,12 @@ export function withCurrentTypes(
 ): Readonly<Record<string, string>> {
   const stored = parse(table);
   if (stored === null || stored.version > VERSION) return table.attributes;
+  const rename = (name: string): string => {
+    const family = familyOfName(name);
+    return (renamed.get(family) ?? family) + name.slice(family.length);
+  };
   const move = (types: Stored['columns']): object => {
-    const moved = Object.entries(types).map(([name, type]) => {
-      const family = familyOfName(name);
-      return [(renamed.get(family) ?? family) + name.slice(family.length), type] as const;
-    });
+    const moved = Object.entries(types).map(([name, type]) => [rename(name), type] as const);
     return Object.fromEntries(moved.filter(([name]) => isNameOf(table, name)));
   };
   const members = MEMBERS_BY_NAME.map((name): [string, unknown] => {
@@ -253,7 +272,17 @@ export function withCurrentTypes(
     return [name, isRecord(member) ? move(member) : member];
   });
   const text = JSON.stringify({ ...stored, ...Object.fromEntries(members) });
-  return { ...table.attributes, [TYPES_ATTRIBUTE]: text };
+  const indexes = Object.entries(readIndexMember(table)).flatMap(([name, index]) => {
+    if (!isRecord(index) || !Array.isArray(index['on'])) return [];
+    const on = index['on'].map(
+      (part: unknown[]) => [rename(String(part?.[0])), part?.[1]] as const,
+    );
+    return on.every(([column]) => isNameOf(table, column))
+      ? [[name, { ...index, on }] as const]
+      : [];
+  });
+  const kept = withIndexMember(text, Object.fromEntries(indexes));
+  return { ...table.attributes, [TYPES_ATTRIBUTE]: kept };
 }
 
 /** Returns null if the attribute is absent or damaged. */
@@ -267,7 +296,7 @@ function parse({ attributes }: TypesHolder): Stored | null {
   if (!isRecord(value) || typeof value['version'] !== 'number') return null;
   const { version, columns } = value;
   if (version > VERSION) return { version, columns: {} };
-  return [1, VERSION].includes(version) && isRecord(columns)
+  return [1, DATE_VERSION, VERSION].includes(version) && isRecord(columns)
     ? { ...value, version, columns }
     : null;
 }

@@ -1,4 +1,5 @@
 /** What the engine acts on: a descriptor's attributes as numbers and words, with HBase's defaults filled in. */
+import { indexStateOf } from '../indexes/definition.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from './attributes.ts';
 import { BLOCK_SIZE_MAX, PREFIX_LENGTH } from './sanity.ts';
 import {
@@ -26,6 +27,7 @@ export function familySettings(schema: FamilySchema): FamilySettings {
     ttlSeconds: Math.min(TTL_FOREVER, Number(text('TTL'))),
     keepDeletedCells: word('KEEP_DELETED_CELLS') as KeepDeletedCells,
     newVersionBehavior: isTrue('NEW_VERSION_BEHAVIOR'),
+    index: indexStateOf(schema) ?? undefined,
     blockSizeBytes: blockSize(Number(text('BLOCKSIZE'))),
     compression: word('COMPRESSION'),
     dataBlockEncoding: word('DATA_BLOCK_ENCODING'),

@@ -2,6 +2,7 @@
  * Table and family descriptors. Attributes keep HBase's names and text values, so that a descriptor
  * is returned as it was given.
  */
+import type { IndexState } from '../indexes/definition.ts';
 
 /** The stored description of a column family. Attributes have HBase's names and text values. */
 export interface FamilySchema {
@@ -59,6 +60,8 @@ export interface FamilySettings {
   readonly ttlSeconds: number;
   readonly keepDeletedCells: KeepDeletedCells;
   readonly newVersionBehavior: boolean;
+  /** The state of the index whose entries it holds. */
+  readonly index?: IndexState | undefined;
   readonly blockSizeBytes: number;
   readonly compression: string;
   readonly dataBlockEncoding: string;

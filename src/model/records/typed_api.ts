@@ -29,6 +29,7 @@ import type {
 } from '../requests.ts';
 import type { Codec } from './codecs.ts';
 import type { MapField, NamesOf, RecordOf, RequiredField, ValueOfField } from './fields.ts';
+import type { IndexReadOptions, IndexScanOptions, IndexValues } from './index_types.ts';
 import type { KeyPrefix } from './ordered_key.ts';
 import type { FieldName, FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
 import type { Projection, Selected, Selection, ValueName } from './query_types.ts';
@@ -313,13 +314,57 @@ export interface TypedTable<C, K = Bytes, T extends PortableTable = Table, R = f
   saveTypes(admin: TypesAdmin): Promise<void>;
 }
 
+/** Options that may have a `select`. */
+type Selecting<Options, S> = Options & Pick<Projection<S, undefined>, 'select'>;
+
+/**
+ * The reads through an index whose fields have the values `V`. They yield records in the order of
+ * those values, and then of their keys. A record that lacks one of the fields is not in the index.
+ * They throw IndexNotReadyException, and as the reads of the table do.
+ */
+export interface TableIndex<C, K, V, R = true> {
+  /** Returns the first record that has these values, with its key; null if there is none. */
+  get<S extends Selection<C> = undefined>(
+    values: V,
+    options?: Selecting<IndexReadOptions<C>, S>,
+  ): Promise<TypedRow<C, K, Read<C, R, S>> | null>;
+  /** Returns a scan that yields the records of a range of the index. */
+  scan<S extends Selection<C> = undefined>(
+    options?: Selecting<IndexScanOptions<C, V>, S>,
+  ): TypedScan<TypedRow<C, K, Read<C, R, S>>>;
+  /** Returns one page of a scan, as {@link TypedReader.page} does. */
+  page<S extends Selection<C> = undefined>(
+    options?: Selecting<IndexScanOptions<C, V>, S> & Pick<PageOptions, 'cursor'>,
+  ): Promise<Page<TypedRow<C, K, Read<C, R, S>>>>;
+  /** Returns the number of records that this scan would yield. */
+  count(options?: IndexScanOptions<C, V>): Promise<number>;
+}
+
+/** A view of a table that has the indexes `I`. */
+export interface IndexedView<C, K, R, I> {
+  /** Returns the reads through a declared index. Throws IllegalArgumentException for another name. */
+  index<N extends keyof I & string>(
+    name: N,
+  ): TableIndex<C, K, I[N] extends { readonly on: infer On } ? IndexValues<C, On> : never, R>;
+}
+
 /** A typed table as {@link declareTable} returns it. */
 export interface DeclaredTable<
   C,
   K = Bytes,
   T extends PortableTable = Table,
   R = true,
-> extends TypedTable<C, K, T, R> {
+  I = Record<never, never>,
+>
+  extends TypedTable<C, K, T, R>, IndexedView<C, K, R, I> {
+  /** Returns this table as a `db.transact`, a pin or another connection sees it. */
+  within<S extends TypedSource>(scope: {
+    table(name: string): S;
+  }): TypedView<C, K, S, R> & IndexedView<C, K, R, I>;
+  /** Returns this table as another handle of it sees it. */
+  within<S extends TypedSource>(table: S): TypedView<C, K, S, R> & IndexedView<C, K, R, I>;
+  /** Drops a saved index, declared here or not, with its entries. Returns false if there is none. */
+  dropIndex(name: string): Promise<boolean>;
   /**
    * Yields the current records of a key or a range, then `ready`, then their changes. Expiry yields
    * no event. Throws UnsupportedOperationException on Apache HBase, StoreClosedException once the

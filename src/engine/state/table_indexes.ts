@@ -1,0 +1,109 @@
+/** The indexes that the writes of a table maintain, as of one descriptor. */
+import { ROW_AT, TYPE_DELETE_FAMILY, TYPE_DELETE_FAMILY_VERSION } from '../../cell/index.ts';
+import { compareRanges, equalBytes, rowLengthAt } from '../../cell/index.ts';
+import { DoNotRetryIOException, ENTRY_PREFIX_LENGTH, ENTRY_ROW_MARK } from '../../model/index.ts';
+import { IndexEntries, normalizeRead, readIndexes } from '../../model/index.ts';
+import type { ReadSpec, TableSchema } from '../../model/index.ts';
+import type { MutationBuffer } from '../../region/index.ts';
+
+/** A column of one or more indexes. */
+export interface WatchedColumn {
+  readonly familyIndex: number;
+  readonly family: string;
+  readonly qualifier: Uint8Array;
+}
+
+export interface MaintainedIndex {
+  readonly entries: IndexEntries;
+  /** That of its entries. */
+  readonly familyIndex: number;
+  /** The position of each part in `TableIndexes#columns`. */
+  readonly columns: readonly number[];
+  /** Reads its entries. */
+  readonly spec: ReadSpec;
+}
+
+export class TableIndexes {
+  readonly all: readonly MaintainedIndex[];
+  readonly columns: readonly WatchedColumn[];
+  /** Reads all of `columns`. */
+  readonly spec: ReadSpec;
+  readonly #table: string;
+
+  /** Returns null if no index of the table is building or ready. */
+  static of(schema: TableSchema): TableIndexes | null {
+    const built = readIndexes(schema).filter(({ state }) => state !== 'unbuilt');
+    const entries = built.map((index) => new IndexEntries(index));
+    return entries.length === 0 ? null : new TableIndexes(schema, entries);
+  }
+
+  private constructor(schema: TableSchema, indexes: readonly IndexEntries[]) {
+    const indexOf = (name: string): number => schema.families.findIndex((one) => one.name === name);
+    const columns: WatchedColumn[] = [];
+    const positionOf = ({ family, qualifier }: Omit<WatchedColumn, 'familyIndex'>): number => {
+      const at = columns.findIndex(
+        (one) => one.family === family && equalBytes(one.qualifier, qualifier),
+      );
+      return at >= 0 ? at : columns.push({ familyIndex: indexOf(family), family, qualifier }) - 1;
+    };
+    this.all = indexes.map((entries) => ({
+      entries,
+      familyIndex: indexOf(entries.index.family),
+      columns: entries.columns.map(positionOf),
+      spec: normalizeRead(entries.read),
+    }));
+    this.columns = columns;
+    this.spec = normalizeRead({ columns: columns.map((one) => [one.family, one.qualifier]) });
+    this.#table = schema.name;
+  }
+
+  /** Returns whether a commit of these cells must go through `IndexWriter`. */
+  isTouchedBy(buffer: MutationBuffer): boolean {
+    for (let edit = 0; edit < buffer.count; edit++) {
+      if (this.entriesAt(buffer, edit) !== null) return true;
+      for (const column of this.columns) if (covers(buffer, edit, column)) return true;
+    }
+    return false;
+  }
+
+  /** Returns the index into whose rows or family an edit writes, or null. */
+  entriesAt(buffer: MutationBuffer, edit: number): IndexEntries | null {
+    const { buf } = buffer;
+    const at = buffer.at[edit]!;
+    const mayBeEntry = buf[at + ROW_AT] === ENTRY_ROW_MARK;
+    for (const { entries, familyIndex } of this.all) {
+      // The delete of a whole record has a marker in every family.
+      if (buffer.family[edit] === familyIndex && !isOfFamily(buffer.typeOf(edit))) return entries;
+      if (!mayBeEntry) continue;
+      const length = Math.min(rowLengthAt(buf, at), ENTRY_PREFIX_LENGTH);
+      if (compareRanges(buf, at + ROW_AT, length, entries.prefix, 0, ENTRY_PREFIX_LENGTH) === 0)
+        return entries;
+    }
+    return null;
+  }
+
+  /** Throws DoNotRetryIOException if `way` of writing this family would bypass an index. */
+  refuseBypass(familyIndex: number, way: string): void {
+    const bypassed = this.all.find(
+      (index) =>
+        index.familyIndex === familyIndex ||
+        index.columns.some((at) => this.columns[at]!.familyIndex === familyIndex),
+    );
+    if (bypassed !== undefined) throw this.bypass(bypassed.entries, way);
+  }
+
+  bypass({ index }: IndexEntries, way: string): DoNotRetryIOException {
+    return new DoNotRetryIOException(
+      `${way} would bypass index ${index.name} of table ${this.#table}. Write the records with put, delete, batch, transact or cellar load, or drop the index and declare it again afterwards`,
+    );
+  }
+}
+
+const isOfFamily = (type: number): boolean =>
+  type === TYPE_DELETE_FAMILY || type === TYPE_DELETE_FAMILY_VERSION;
+
+/** Returns whether an edit writes or deletes the column. */
+export function covers(buffer: MutationBuffer, edit: number, column: WatchedColumn): boolean {
+  if (buffer.family[edit] !== column.familyIndex) return false;
+  return isOfFamily(buffer.typeOf(edit)) || buffer.findCell(edit, column.qualifier) >= 0;
+}

@@ -1,0 +1,115 @@
+/**
+ * Works out the value that an indexed column has after a commit, by HBase's rules of timestamps.
+ *
+ * It may expect a value that turns out to be hidden or expired, because reads ignore such an entry.
+ * It never expects another value than the one that stays. For that, a cell without a timestamp must
+ * be later than all that have one, and no value may lie beneath one that expires.
+ */
+import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, equalBytes } from '../../cell/index.ts';
+import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY_VERSION } from '../../cell/index.ts';
+import { laterCellsAt } from '../../cell/index.ts';
+import { ttlOfTags } from '../../mutation/index.ts';
+import type { MutationBuffer } from '../../region/index.ts';
+import type { WatchedColumn } from '../state/table_indexes.ts';
+import type { TableState } from '../state/table_state.ts';
+import { newCellFields } from './encode_cells.ts';
+
+/** Stand for the commit's time and for the millisecond after it, in comparisons. */
+export const AT_COMMIT: number = 2 ** 64;
+const LATE: number = 2 ** 65;
+
+export interface Version {
+  readonly value: Uint8Array;
+  readonly ts: number;
+  /** 0 for none. */
+  readonly ttlMs: number;
+}
+
+export interface ColumnChange {
+  /** Null if the column is absent afterwards. */
+  readonly next: Version | null;
+  /** The commit's time must not be earlier. */
+  readonly leastMs: number;
+  /** The versions up to this timestamp must be deleted; -1 for none. */
+  readonly eraseTs: number;
+  /** Why the index could not follow the change; null if it can. */
+  readonly fault: string | null;
+}
+
+/** `edits` are those of `buffer` that cover the column in one row, in order. */
+export function changeOf(
+  buffer: MutationBuffer,
+  edits: readonly number[],
+  column: WatchedColumn,
+  old: Version | null,
+): ColumnChange {
+  let next = old;
+  let hiddenTs = -1;
+  let leastMs = old?.ts ?? 0;
+  let usesCommitTime = false;
+  const times = edits.map((edit) => timeOf(buffer, edit));
+  const putTimes = old === null ? [] : [old.ts];
+  for (const [i, edit] of edits.entries()) {
+    const [ts, type] = [times[i]!, buffer.typeOf(edit)];
+    usesCommitTime ||= ts >= AT_COMMIT;
+    leastMs = Math.max(leastMs, ts >= AT_COMMIT ? buffer.floorOf(edit) : ts + 1);
+    if (type === TYPE_PUT) {
+      putTimes.push(ts);
+      if (next === null || ts >= next.ts) next = versionOf(buffer, edit, column, ts);
+    } else if (!isOfVersion(type)) hiddenTs = Math.max(hiddenTs, ts);
+  }
+  if (next === null || next.ts <= hiddenTs)
+    return { next: null, leastMs: usesCommitTime ? leastMs : 0, eraseTs: -1, fault: null };
+  const { ts, ttlMs, value } = next;
+  let fault: string | null = null;
+  if (edits.some((edit, i) => times[i] === ts && isOfVersion(buffer.typeOf(edit))))
+    fault = 'Deleting the newest version of an indexed column';
+  if (ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value))
+    fault = 'A put with a ttl at the timestamp of the stored value';
+  const beneath = ttlMs === 0 ? [] : putTimes.filter((one) => one > hiddenTs && one < ts);
+  const eraseTs = Math.max(-1, ...beneath);
+  if (eraseTs < AT_COMMIT) leastMs = Math.max(leastMs, eraseTs + 1);
+  return { next, leastMs: usesCommitTime ? leastMs : ts, eraseTs, fault };
+}
+
+const isOfVersion = (type: number): boolean =>
+  type === TYPE_DELETE || type === TYPE_DELETE_FAMILY_VERSION;
+
+function timeOf(buffer: MutationBuffer, edit: number): number {
+  if (!buffer.isLatest(edit)) return buffer.timestampOf(edit);
+  return buffer.late?.has(edit) === true ? LATE : AT_COMMIT;
+}
+
+function versionOf(
+  buffer: MutationBuffer,
+  edit: number,
+  { qualifier }: WatchedColumn,
+  ts: number,
+): Version {
+  const at = buffer.at[edit]!;
+  const tagsAt = laterCellsAt(buffer.buf, at) + 2;
+  const tagsLength = buffer.cells[edit] === 1 ? at + buffer.length[edit]! - tagsAt : 0;
+  const ttlMs = tagsLength > 0 ? ttlOfTags(buffer.buf, tagsAt, tagsLength) : 0;
+  return { value: buffer.valueOfCell(edit, buffer.findCell(edit, qualifier)), ts, ttlMs };
+}
+
+/** Adds the marker that deletes a column's versions up to the `eraseTs` of its change. */
+export function addErasure(
+  buffer: MutationBuffer,
+  table: TableState,
+  row: Uint8Array,
+  { familyIndex, qualifier }: WatchedColumn,
+  eraseTs: number,
+): void {
+  const isLatest = eraseTs >= AT_COMMIT;
+  buffer.add({
+    ...newCellFields(),
+    familyIndex,
+    row,
+    family: table.families[familyIndex]!.settings.nameBytes,
+    qualifier,
+    timestampHigh: isLatest ? LATEST_HIGH : Math.floor(eraseTs / 2 ** 32),
+    timestampLow: isLatest ? LATEST_LOW : eraseTs >>> 0,
+    type: TYPE_DELETE_COLUMN,
+  });
+}

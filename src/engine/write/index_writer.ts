@@ -1,0 +1,309 @@
+/**
+ * Adds the entries of a table's indexes to a commit, whichever client has sent its cells.
+ *
+ * An entry belongs to one record, so the lock of that record's row protects it. A new entry of a
+ * unique index also needs the lock of its own row, which is taken after all locks of records. An
+ * entry may outlive its values, as when they expire, so whoever uses one checks it against its record.
+ */
+import { NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, TYPE_PUT } from '../../cell/index.ts';
+import { equalBytes, mapKeyOf, rowIn, toStringBinary } from '../../cell/index.ts';
+import { DuplicateValueException, TTL_FOREVER, readSavedTypes } from '../../model/index.ts';
+import { ttlOfTags } from '../../mutation/index.ts';
+import type { MutationBuffer, Region } from '../../region/index.ts';
+import type { CommitPart } from '../commit/commit_queue.ts';
+import type { RowTimes, Timing } from '../commit/row_times.ts';
+import type { Reads } from '../read/reads.ts';
+import type { Steps } from '../read/steps.ts';
+import { covers } from '../state/table_indexes.ts';
+import type { MaintainedIndex, TableIndexes } from '../state/table_indexes.ts';
+import type { TableState } from '../state/table_state.ts';
+import { newCellFields } from './encode_cells.ts';
+import { AT_COMMIT, addErasure, changeOf } from './index_values.ts';
+import type { Version } from './index_values.ts';
+
+/** A write waits for a cell that is this far ahead of the clock, as a replace does. */
+const AHEAD_MS_MAX = 1000;
+/** Covers the lead of a row's time, by which a commit shortens a TTL. */
+const TTL_MARGIN_MS = 100;
+
+export interface IndexDependencies {
+  readonly reads: Pick<Reads, 'appliedRow' | 'clock'>;
+  readonly rowTimes: RowTimes;
+  /** The pool of buffers. */
+  readonly take: () => MutationBuffer;
+  readonly release: (buffer: MutationBuffer) => void;
+}
+
+/** The new entry of a unique index. */
+export interface Claim {
+  readonly table: TableState;
+  readonly region: Region;
+  readonly row: Uint8Array;
+  readonly index: MaintainedIndex;
+  readonly key: Uint8Array;
+}
+
+/** One step of a build: the records that get their entries, and the position after them. */
+export interface Fill {
+  readonly table: TableState;
+  readonly index: MaintainedIndex;
+  readonly keys: readonly Uint8Array[];
+}
+
+/** Serves one commit. Its methods run while the rows of the records are locked. */
+export class IndexWriter {
+  readonly #parts: CommitPart[] = [];
+  readonly claims: Claim[] = [];
+  /** The entries of unique indexes that the commit deletes, with the keys of their records. */
+  #released: Set<string> | null = null;
+  readonly #deps: IndexDependencies;
+  readonly #timing: Timing;
+  readonly #cell = newCellFields();
+
+  constructor(deps: IndexDependencies, timing: Timing) {
+    this.#deps = deps;
+    this.#timing = timing;
+  }
+
+  /**
+   * Adds the entries for a part's cells, and may add markers to it. Throws DoNotRetryIOException
+   * for a write that would bypass an index, and as `IndexEntries#rowOf` does.
+   */
+  *maintain({ table, region, mutation }: CommitPart): Steps<void> {
+    const indexes = table.current.indexes!;
+    for (const [key, edits] of editsByRow(indexes, mutation)) {
+      const olds = yield* this.#read(table, region, key);
+      const nexts = [...olds];
+      const isWritten = olds.map(() => false);
+      for (const [at, column] of indexes.columns.entries()) {
+        const own = edits.filter((edit) => covers(mutation, edit, column));
+        if (own.length === 0) continue;
+        const { next, leastMs, eraseTs, fault } = changeOf(mutation, own, column, olds[at]!);
+        const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
+        if (fault !== null) throw indexes.bypass(entries, fault);
+        this.#waitFor(mutation, leastMs, { entries }, key);
+        if (eraseTs >= 0) addErasure(mutation, table, key, column, eraseTs);
+        nexts[at] = next;
+        isWritten[at] = true;
+      }
+      for (const index of indexes.all) {
+        if (!index.columns.some((at) => isWritten[at])) continue;
+        const [before, after] = [olds, nexts].map((all) => index.columns.map((at) => all[at]!));
+        this.#move(table, index, key, before!, after!);
+      }
+    }
+  }
+
+  /** Adds the entries of a build's step, and its position. Throws as `IndexEntries#rowOf` does. */
+  *fill({ table, index, keys }: Fill): Steps<void> {
+    const { columns } = table.current.indexes!;
+    for (const key of keys) {
+      const all = yield* this.#read(table, table.regionOf(key), key);
+      const versions = index.columns.map((at) => all[at]!);
+      for (const [i, version] of versions.entries()) {
+        if (version === null || version.ttlMs === 0) continue;
+        const column = columns[index.columns[i]!]!;
+        if (version.ts > 0)
+          addErasure(this.#bufferOf(table, key), table, key, column, version.ts - 1);
+      }
+      const row = index.entries.rowOf(valuesOf(versions), key);
+      if (row !== null) this.#put(table, index, row, key, versions as Version[]);
+    }
+    this.#add(table, index, index.entries.positionRow, NO_BYTES, keys.at(-1)!, 0);
+  }
+
+  /** Throws DuplicateValueException. Call it while the rows of `claims` are locked. */
+  *checkClaims(): Steps<void> {
+    const claimed = new Map<string, Uint8Array>();
+    for (const claim of this.claims) {
+      const { table, region, row, index, key } = claim;
+      if (this.claims.length > 1) {
+        const name = `${table.id} ${mapKeyOf(row)}`;
+        if (claimed.has(name)) throw duplicate(claim, claimed.get(name)!);
+        claimed.set(name, key);
+      }
+      const found = yield* this.#deps.reads.appliedRow(table, region, row, index.spec);
+      for (const { value: other } of found?.cells ?? []) {
+        if (equalBytes(other, key) || this.#released?.has(entryName(table, row, other))) continue;
+        const all = yield* this.#read(table, table.regionOf(other), other);
+        const held = storedRowOf(
+          index,
+          index.columns.map((at) => all[at]!),
+          other,
+        );
+        if (held !== null && equalBytes(held, row)) throw duplicate(claim, other);
+      }
+    }
+  }
+
+  /** Returns all parts of the commit, given the caller's own. */
+  withParts(own: readonly CommitPart[]): CommitPart[] {
+    const logged = own.map(({ table, region, mutation }) => ({
+      table,
+      region,
+      mutation,
+      needsLog: true,
+    }));
+    return [...logged, ...this.#parts];
+  }
+
+  release(): void {
+    for (const { mutation } of this.#parts.splice(0)) this.#deps.release(mutation);
+  }
+
+  /** Returns the newest applied version of each indexed column. */
+  *#read(table: TableState, region: Region, key: Uint8Array): Steps<(Version | null)[]> {
+    const { columns, spec } = table.current.indexes!;
+    const cells = (yield* this.#deps.reads.appliedRow(table, region, key, spec))?.cells;
+    return columns.map(({ family, qualifier }) => {
+      const cell = cells?.find(
+        (one) => one.family === family && equalBytes(one.qualifier, qualifier),
+      );
+      if (cell === undefined) return null;
+      const { value, ts, tags } = cell;
+      return { value, ts: Number(ts), ttlMs: ttlOfTags(tags, 0, tags.length) };
+    });
+  }
+
+  #move(
+    table: TableState,
+    index: MaintainedIndex,
+    key: Uint8Array,
+    before: readonly (Version | null)[],
+    after: readonly (Version | null)[],
+  ): void {
+    const { entries, familyIndex } = index;
+    const from = storedRowOf(index, before, key);
+    const to = entries.rowOf(valuesOf(after), key);
+    const stays = from !== null && to !== null && equalBytes(from, to);
+    if (from !== null && !stays) {
+      const { isUnique } = entries.index;
+      this.#add(table, index, from, isUnique ? key : NO_BYTES, null, 0);
+      if (isUnique) (this.#released ??= new Set()).add(entryName(table, from, key));
+    }
+    if (to === null) return;
+    const expires = (): boolean =>
+      table.families[familyIndex]!.settings.ttlSeconds !== TTL_FOREVER ||
+      before.some((version) => version!.ttlMs > 0) ||
+      after.some((version) => version!.ttlMs > 0);
+    if (!stays || expires()) this.#put(table, index, to, key, after as Version[]);
+  }
+
+  /** An entry is no older than its values and has the shortest of their TTLs, so it outlives one. */
+  #put(
+    table: TableState,
+    index: MaintainedIndex,
+    row: Uint8Array,
+    key: Uint8Array,
+    versions: readonly Version[],
+  ): void {
+    const buffer = this.#bufferOf(table, row);
+    let ttlMs = Infinity;
+    for (const version of versions) {
+      if (version.ttlMs > 0) ttlMs = Math.min(ttlMs, version.ttlMs + TTL_MARGIN_MS);
+      if (version.ts < AT_COMMIT) this.#waitFor(buffer, version.ts, index, key);
+    }
+    const { sharedMs } = this.#timing;
+    // In HBase's batch, a marker hides the later puts of its millisecond. It must not hide an entry.
+    if (sharedMs > 0) {
+      const rowMs = Math.max(sharedMs, this.#deps.rowTimes.msOf(table.id, row));
+      buffer.leastMs = Math.max(buffer.leastMs, rowMs + 1);
+    }
+    const { isUnique } = index.entries.index;
+    this.#add(table, index, row, isUnique ? key : NO_BYTES, key, ttlMs < Infinity ? ttlMs : 0);
+    if (isUnique) this.claims.push({ table, region: table.regionOf(row), row, index, key });
+  }
+
+  #waitFor(
+    buffer: MutationBuffer,
+    ms: number,
+    { entries }: Pick<MaintainedIndex, 'entries'>,
+    key: Uint8Array,
+  ): void {
+    if (ms <= buffer.leastMs) return;
+    const { rowTimes, reads } = this.#deps;
+    if (ms > rowTimes.latestMs + AHEAD_MS_MAX && ms > reads.clock.followedMs() + AHEAD_MS_MAX) {
+      throw entries.refusal(
+        key,
+        `an indexed column has the timestamp ${ms}, which is ahead of the clock`,
+      );
+    }
+    buffer.leastMs = ms;
+  }
+
+  /** Adds a cell to the index's family, or for a null value a marker. */
+  #add(
+    table: TableState,
+    { familyIndex }: MaintainedIndex,
+    row: Uint8Array,
+    qualifier: Uint8Array,
+    value: Uint8Array | null,
+    ttlMs: number,
+  ): void {
+    const buffer = this.#bufferOf(table, row);
+    const cell = this.#cell;
+    cell.familyIndex = familyIndex;
+    cell.family = table.families[familyIndex]!.settings.nameBytes;
+    cell.row = row;
+    cell.qualifier = qualifier;
+    if (value !== null) cell.type = TYPE_PUT;
+    else cell.type = qualifier.length > 0 ? TYPE_DELETE_COLUMN : TYPE_DELETE_FAMILY;
+    cell.valueLength = value?.length ?? 0;
+    cell.ttlMs = ttlMs;
+    const at = buffer.add(cell);
+    if (value !== null) buffer.buf.set(value, at);
+  }
+
+  #bufferOf(table: TableState, row: Uint8Array): MutationBuffer {
+    const region = table.regionOf(row);
+    for (const part of this.#parts) if (part.region === region) return part.mutation;
+    const mutation = this.#deps.take();
+    this.#parts.push({ table, region, mutation });
+    return mutation;
+  }
+}
+
+/** Returns each row that has edits of indexed columns, with those edits. Throws for one of entries. */
+function editsByRow(
+  indexes: TableIndexes,
+  buffer: MutationBuffer,
+): Iterable<[key: Uint8Array, edits: number[]]> {
+  const rows = new Map<string, [Uint8Array, number[]]>();
+  for (let edit = 0; edit < buffer.count; edit++) {
+    const entries = indexes.entriesAt(buffer, edit);
+    if (entries !== null) throw indexes.bypass(entries, 'A write to the entries');
+    if (!indexes.columns.some((column) => covers(buffer, edit, column))) continue;
+    const key = rowIn(buffer.buf, buffer.at[edit]!);
+    if (buffer.count === 1) return [[key, [edit]]];
+    const name = mapKeyOf(key);
+    if (rows.get(name)?.[1].push(edit) === undefined) rows.set(name, [key, [edit]]);
+  }
+  return rows.values();
+}
+
+const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] =>
+  versions.map((version) => version && version.value);
+
+/** A value that is older than the index may not fit it. It has no entry, and can be corrected. */
+function storedRowOf(
+  { entries }: MaintainedIndex,
+  versions: readonly (Version | null)[],
+  key: Uint8Array,
+): Uint8Array | null {
+  try {
+    return entries.rowOf(valuesOf(versions), key);
+  } catch {
+    return null;
+  }
+}
+
+const entryName = (table: TableState, row: Uint8Array, key: Uint8Array): string =>
+  `${table.id} ${key.length} ${mapKeyOf(key)}${mapKeyOf(row)}`;
+
+function duplicate({ table, index, key }: Claim, other: Uint8Array): DuplicateValueException {
+  const { name } = index.entries.index;
+  const form = readSavedTypes(table.schema).key;
+  const [own, holder] = [key, other].map((row) => form?.show(row) ?? `'${toStringBinary(row)}'`);
+  const text = `Record ${own} has the same values as record ${holder} in the unique index ${name} of table ${table.name}`;
+  return Object.assign(new DuplicateValueException(text), { index: name, key: Buffer.from(other) });
+}

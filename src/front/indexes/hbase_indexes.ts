@@ -1,0 +1,352 @@
+/**
+ * The indexes of a table on Apache HBase, which the client maintains by the order of its writes. It
+ * puts the new entry, writes the record if that is unchanged, and then deletes the old entry. A
+ * writer that dies between those calls leaves a stale entry, but none missing.
+ *
+ * Each write gives its entries a new *token* as their qualifier, and keeps that in the record's row
+ * of the index's family. So the condition notices a value that has changed and changed back, and no
+ * writer deletes an entry that another has just put.
+ */
+import { LATEST, NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
+import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, equalBytes, mapKeyOf } from '../../cell/index.ts';
+import { realEnv } from '../../io/index.ts';
+import { copyArgument } from '../../model/argument_copy.ts';
+import { batchWith, failed } from '../../model/conveniences.ts';
+import {
+  DoNotRetryIOException,
+  INDEX_ATTRIBUTE,
+  IllegalArgumentException,
+} from '../../model/index.ts';
+import { alterTypes, readIndexes } from '../../model/index.ts';
+import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
+import type { IndexEntries, IndexedColumn, Mutation, Operation } from '../../model/index.ts';
+import type {
+  OperationOutcome,
+  PortableConnection,
+  PortableTable,
+  Result,
+} from '../../model/index.ts';
+import {
+  MUTATE_PUT,
+  cellKeysOf,
+  isDelta,
+  isReplacement,
+  rowDeleteTs,
+  selects,
+} from '../../mutation/index.ts';
+import type { CallerMutation } from '../../mutation/index.ts';
+import { toRequest } from '../batch.ts';
+import { deleteRange } from '../delete_range.ts';
+import { WRITE_IF_FOUND } from '../transaction_table.ts';
+import type { GuardedWrite, GuardingTable } from '../transaction_table.ts';
+import { HBASE_TTL_MARGIN_MS } from './index_declaration.ts';
+import { isOutdated, type KnownIndexes } from './known_indexes.ts';
+
+const FILL_ROWS = 1000;
+const TOKEN_BYTES = 8;
+
+type Done = Extract<OperationOutcome, { ok: true }>;
+/** Returns the reads that stand for the condition of a typed table, since a transaction takes no filter. */
+type Guard = (row: Bytes) => GuardedWrite['needs'] | null;
+/** An entry by its row and its token. */
+type Entry = readonly [index: IndexEntries, row: Uint8Array, token: Uint8Array];
+
+const tokenColumn = ({ index }: IndexEntries): string => `${index.family}:`;
+const readOf = (indexes: readonly IndexEntries[]): { columns: string[] } => ({
+  columns: indexes.flatMap((one) => [tokenColumn(one), ...one.columns.map(({ name }) => name)]),
+});
+
+function entryOf(index: IndexEntries, record: Result | null): Entry[] {
+  const row = record && index.rowOfRecord(record);
+  return row === null ? [] : [[index, row, record!.value(tokenColumn(index)) ?? NO_BYTES]];
+}
+
+const putOf = ([{ index }, row, qualifier]: Entry, value: Uint8Array, options = {}): Operation => ({
+  put: row,
+  values: [{ family: index.family, qualifier, value }],
+  options,
+});
+
+/** Returns whether a mutation writes or deletes the column. */
+function covers(mutation: CallerMutation, column: IndexedColumn): boolean {
+  if (isReplacement(mutation)) return selects(mutation.scope.families, column);
+  return (
+    rowDeleteTs(mutation) !== null ||
+    cellKeysOf(mutation).some(
+      ({ family, qualifier, code }) =>
+        family === column.family &&
+        (code === TYPE_DELETE_FAMILY ||
+          code === TYPE_DELETE_FAMILY_VERSION ||
+          equalBytes(qualifier, column.qualifier)),
+    )
+  );
+}
+
+const touchedBy = (
+  indexes: readonly IndexEntries[],
+  mutations: readonly CallerMutation[],
+): IndexEntries[] =>
+  indexes.filter(({ columns }) =>
+    columns.some((column) => mutations.some((one) => covers(one, column))),
+  );
+
+const bypass = (way: string, { index }: IndexEntries, remedy: string): Error =>
+  new DoNotRetryIOException(`On Apache HBase, ${way} would bypass index ${index.name}: ${remedy}`);
+
+/** Returns the table with writes that maintain its indexes. */
+export function withMaintainedWrites<T extends PortableTable>(
+  table: T,
+  known: KnownIndexes,
+  guard: Guard = () => null,
+): T {
+  const run = async (given: Operation): Promise<Done> => {
+    const request = toRequest(given);
+    const operation = copyArgument(given);
+    const mutations = request.kind === 'get' ? [] : request.mutations;
+    const attempt = async (): Promise<Done> => {
+      const indexes = touchedBy(known.maintained, mutations);
+      if (indexes.length > 0)
+        return new IndexedWrite(table, indexes, mutations).run(operation, guard);
+      return (await table.batch([operation], { throwOnError: true }))[0] as Done;
+    };
+    return known.writeOrder.run(mapKeyOf(request.row), () =>
+      attempt().catch(async (error: unknown) => {
+        if (!isOutdated(error)) throw error;
+        await known.reload();
+        return attempt();
+      }),
+    );
+  };
+  const batch: PortableTable['batch'] = (operations, options = {}) =>
+    batchWith(options, () => Promise.all(operations.map((one) => run(one).catch(failed))));
+  const families = (): string[] => known.maintained[0]?.columns.map(({ family }) => family) ?? [];
+  const writes: Partial<PortableTable> = {
+    put: async (row, values, options) => (await run({ put: row, values, options })).tso,
+    replace: async (row, values, options) => (await run({ replace: row, values, options })).tso,
+    delete: async (row, spec) => (await run({ delete: row, spec })).tso,
+    increment: (row, amounts, options) => run({ increment: row, amounts, options }),
+    append: (row, values, options) => run({ append: row, values, options }),
+    checkAndMutate: (row, condition, action) =>
+      run({ checkAndMutate: row, condition, action }) as never,
+    batch,
+    async deleteRange(...args) {
+      const scan: PortableTable['scan'] = (range) => table.scan({ ...range, families: families() });
+      const rows = { scan, batch, mutateRows: (all: readonly Mutation[]) => table.mutateRows(all) };
+      return deleteRange({ table: rows, regions: null }, ...args);
+    },
+  };
+  return overriding(table, writes);
+}
+
+/** Returns a prefix transaction that refuses the writes of indexed columns. It may delete whole rows. */
+export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes): GroupTransaction {
+  const check = (operation: Operation): void => {
+    const request = toRequest(operation);
+    const mutations = request.kind === 'get' ? [] : request.mutations;
+    const [index] = touchedBy(
+      known.maintained,
+      mutations.filter((one) => rowDeleteTs(one) === null),
+    );
+    if (index !== undefined)
+      throw bypass('a transaction', index, 'write its fields outside of one');
+  };
+  const own = tx as GuardingTable;
+  return overriding<GuardingTable>(own, {
+    put: (row, values, options) => (
+      check({ put: row, values, options }),
+      tx.put(row, values, options)
+    ),
+    replace: (row, values, options) => (
+      check({ replace: row, values, options }),
+      tx.replace(row, values, options)
+    ),
+    delete: (row, spec) => (check({ delete: row, spec }), tx.delete(row, spec)),
+    increment: (row: Bytes, amounts: never, options?: never) => (
+      check({ increment: row, amounts }),
+      tx.increment(row, amounts, options) as never
+    ),
+    [WRITE_IF_FOUND]: (write) => (write.mutations.forEach(check), own[WRITE_IF_FOUND](write)),
+  });
+}
+
+function overriding<T extends object>(
+  target: T,
+  methods: (object & Partial<NoInfer<T>>) | Partial<PortableTable>,
+): T {
+  return new Proxy(target, {
+    get(_, name) {
+      const own: unknown = Reflect.get(Object.hasOwn(methods, name) ? methods : target, name);
+      return typeof own === 'function' ? (own.bind(target) as unknown) : own;
+    },
+  });
+}
+
+/** One write of a row that changes indexed columns. */
+class IndexedWrite {
+  readonly #table: PortableTable;
+  readonly #indexes: readonly IndexEntries[];
+  readonly #mutations: readonly CallerMutation[];
+  readonly #key: Uint8Array;
+  /** The entries that earlier attempts have put. */
+  readonly #abandoned: Entry[] = [];
+  #added: Entry[] = [];
+
+  constructor(
+    table: PortableTable,
+    indexes: readonly IndexEntries[],
+    mutations: readonly CallerMutation[],
+  ) {
+    this.#table = table;
+    this.#indexes = indexes;
+    this.#mutations = mutations;
+    this.#key = mutations[0]!.row;
+  }
+
+  async run(operation: Operation, guard: Guard): Promise<Done> {
+    for (const mutation of this.#mutations) this.#check(mutation);
+    const { value } = await this.#table.transact(this.#key, (tx) =>
+      this.#attempt(tx as GuardingTable, operation, guard),
+    );
+    const deletes = [...value.old, ...this.#abandoned].map(([{ index }, row, token]) => ({
+      delete: row,
+      spec: { columns: [[index.family, token] as Column] },
+    }));
+    // The record is written, and an entry that stays does no harm.
+    await this.#table.batch(deletes).catch(() => undefined);
+    return value.done;
+  }
+
+  /** A transaction sees only the newest versions, so it cannot tell what these writes would leave. */
+  #check(mutation: CallerMutation): void {
+    const [index] = touchedBy(this.#indexes, [mutation]);
+    const cells = cellKeysOf(mutation);
+    const hasTs =
+      (rowDeleteTs(mutation) ?? LATEST) !== LATEST || cells.some(({ ts }) => ts !== LATEST);
+    const isOfVersion = cells.some(
+      ({ code }) => ![TYPE_PUT, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY].includes(code),
+    );
+    if (index !== undefined && (hasTs || isOfVersion || (isDelta(mutation) && mutation.ttlMs > 0)))
+      throw bypass(
+        'a timestamp, a delete of one version or an increment with a ttl',
+        index,
+        'use a plain put or delete',
+      );
+  }
+
+  async #attempt(
+    tx: GuardingTable,
+    operation: Operation,
+    guard: Guard,
+  ): Promise<{ done: Done; old: Entry[] }> {
+    const key = this.#key;
+    const read = readOf(this.#indexes);
+    this.#abandoned.push(...this.#added.splice(0));
+    const before = await tx.get(key, read);
+    const done = await this.#apply(tx, operation, guard);
+    if (done.processed === false) return { done, old: [] };
+    const after = await tx.get(key, read);
+    const token = realEnv().random.bytes(TOKEN_BYTES);
+    this.#added = this.#indexes
+      .flatMap((index) => entryOf(index, after))
+      .map(([index, row]) => [index, row, token]);
+    const puts = this.#added.map((entry) => putOf(entry, key, this.#expiryOf(entry[0])));
+    await this.#table.batch(puts, { throwOnError: true });
+    for (const [index] of this.#added)
+      tx.put(key, { [tokenColumn(index)]: token }, this.#expiryOf(index));
+    return { done, old: this.#indexes.flatMap((index) => storedEntryOf(index, before)) };
+  }
+
+  /** An entry ends with the first of its values, so the TTL of any one is enough. */
+  #expiryOf(index: IndexEntries): { ttl?: number } {
+    const expiring = this.#expiring().find(([, column]) => index.columns.includes(column));
+    return expiring === undefined ? {} : { ttl: expiring[0].ttlMs + HBASE_TTL_MARGIN_MS };
+  }
+
+  #expiring(): [CallerMutation, IndexedColumn][] {
+    const puts = this.#mutations.filter(({ type, ttlMs }) => type === MUTATE_PUT && ttlMs > 0);
+    const columns = this.#indexes.flatMap((index) => index.columns);
+    return puts.flatMap((put) =>
+      columns
+        .filter((one) => covers(put, one))
+        .map((one) => [put, one] as [CallerMutation, IndexedColumn]),
+    );
+  }
+
+  async #apply(tx: GuardingTable, operation: Operation, guard: Guard): Promise<Done> {
+    const key = this.#key;
+    let list: readonly Operation[] = 'mutateRow' in operation ? operation.mutations : [operation];
+    if ('checkAndMutate' in operation) {
+      const { condition, action } = operation;
+      list = Array.isArray(action) ? action : [action as Mutation];
+      const needs = guard(key);
+      const checks = needs?.map((options) => tx.exists(key, options)) ?? [tx.check(key, condition)];
+      if ((await Promise.all(checks)).includes(false))
+        return { ok: true, tso: null, result: null, processed: false };
+    }
+    // The older value would come back, without an entry, when the new one expires.
+    const erased = this.#expiring().map(([, { name }]) => name);
+    if (erased.length > 0 && !('replace' in operation)) tx.delete(key, { columns: erased });
+    for (const one of list) {
+      if ('put' in one) tx.put(key, one.values, one.options);
+      else if ('replace' in one) tx.replace(key, one.values, one.options);
+      else if ('delete' in one) tx.delete(key, one.spec);
+      else if ('increment' in one) await tx.increment(key, one.amounts as never, one.options);
+      else if ('append' in one) await tx.append(key, one.values as never, one.options);
+      else throw new IllegalArgumentException('An action must be a mutation');
+    }
+    const changed = this.#mutations.filter(isDelta).flatMap(cellKeysOf);
+    const columns = changed.map(({ family, qualifier }): Column => [family, qualifier]);
+    const result = columns.length === 0 ? null : await tx.get(key, { columns });
+    return {
+      ok: true,
+      tso: null,
+      result,
+      ...('checkAndMutate' in operation ? { processed: true } : {}),
+    };
+  }
+}
+
+/** A value that another client has written may not fit the index. It has no entry then. */
+function storedEntryOf(index: IndexEntries, record: Result | null): Entry[] {
+  try {
+    return entryOf(index, record);
+  } catch {
+    return [];
+  }
+}
+
+/** As `IndexHost#fillIndex`. An entry gets its record's token, so the record's next writer deletes it. */
+export async function fillOnHBase(
+  db: PortableConnection,
+  name: string,
+  entries: IndexEntries,
+): Promise<FillStep | null> {
+  const table = db.table(name);
+  const { index, positionRow, prefix } = entries;
+  try {
+    const start = (await table.get(positionRow, entries.read))?.cells[0]!.value ?? '';
+    const rows = await table
+      .scan({ ...readOf([entries]), start, startInclusive: false, limit: FILL_ROWS })
+      .toArray();
+    const records = rows.filter(({ row }) => !equalBytes(row.subarray(0, prefix.length), prefix));
+    const puts = records.flatMap((one) =>
+      entryOf(entries, one).map((entry) => putOf(entry, one.row)),
+    );
+    await table.batch(puts, { throwOnError: true });
+    if (rows.length === FILL_ROWS) {
+      await table.put(positionRow, { [tokenColumn(entries)]: rows.at(-1)!.row });
+      return { rows: records.length, isDone: false };
+    }
+    await alterTypes(db.admin, name, async (described) => {
+      const isBuilding = readIndexes(described).some(
+        ({ id, state }) => id === index.id && state === 'building',
+      );
+      const ready = { name: index.family, METADATA: { [INDEX_ATTRIBUTE]: 'ready' } };
+      return { METADATA: {}, families: isBuilding ? [ready] : [] };
+    });
+    return { rows: records.length, isDone: true };
+  } catch (error) {
+    if (isOutdated(error)) return null;
+    throw error;
+  }
+}

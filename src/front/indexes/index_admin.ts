@@ -1,0 +1,199 @@
+/** Builds, rebuilds, drops and verifies the indexes of a table, on every kind of connection. */
+import { equalBytes } from '../../cell/index.ts';
+import { StoreException } from '../../io/index.ts';
+import {
+  IllegalArgumentException,
+  IndexEntries,
+  IndexNotReadyException,
+} from '../../model/index.ts';
+import { alterTypes, readIndexes } from '../../model/index.ts';
+import type { FillStep, IndexHost, IndexProgress, PortableConnection } from '../../model/index.ts';
+import type { Result, SavedIndex, SteadyReads, Table } from '../../model/index.ts';
+import { fillOnHBase } from './hbase_indexes.ts';
+import { refuseUnique, withIndexes } from './index_declaration.ts';
+import { openReads } from './index_view.ts';
+import { KnownIndexes, isOnHBase } from './known_indexes.ts';
+
+const VERIFY_ROWS = 1000;
+
+/** Called after each step. It may throw to stop the work; a build can be resumed then. */
+export type OnProgress = ((progress: IndexProgress) => void) | undefined;
+
+const hostOf = (db: PortableConnection, table: string): IndexHost =>
+  db.table(table) as unknown as IndexHost;
+
+/** Throws IllegalArgumentException unless the store maintains indexes, as releases up to 0.4.0 do not. */
+export async function requireIndexSupport(db: PortableConnection, table: string): Promise<void> {
+  if (isOnHBase(db)) return;
+  try {
+    await hostOf(db, table).fillIndex('');
+  } catch (cause) {
+    if (!(cause instanceof IllegalArgumentException) || !cause.message.includes('fillIndex'))
+      throw cause;
+    throw new IllegalArgumentException(
+      `Cannot give table ${table} an index: its server, or the holder of its folder, is of an earlier release. Upgrade that first`,
+      { cause },
+    );
+  }
+}
+
+/**
+ * Fills the indexes that are being built, from their saved positions. It drops one that the records
+ * do not fit, and then throws DuplicateValueException or IllegalArgumentException.
+ */
+export async function finishBuilds(
+  db: PortableConnection,
+  table: string,
+  indexes: readonly SavedIndex[],
+  onProgress: OnProgress,
+): Promise<void> {
+  for (const index of indexes.filter(({ state }) => state === 'building')) {
+    const fill = isOnHBase(db)
+      ? (): Promise<FillStep | null> => fillOnHBase(db, table, new IndexEntries(index))
+      : (): Promise<FillStep | null> => hostOf(db, table).fillIndex(index.family);
+    const giveUp = async (error: unknown): Promise<never> => {
+      const code = error instanceof StoreException ? error.code : '';
+      if (code === 'DuplicateValueException' || code === 'IllegalArgumentException')
+        await dropIndex(db, table, index.name, index.id);
+      throw error;
+    };
+    for (let records = 0, isDone = false; !isDone;) {
+      const step = await fill().catch(giveUp);
+      if (step === null) break;
+      ({ isDone } = step);
+      onProgress?.({ index: index.name, records: (records += step.rows), isDone });
+    }
+  }
+}
+
+/** Drops an index, if it has this id or none is given. Returns false if there was none. */
+export function dropIndex(
+  db: PortableConnection,
+  name: string,
+  index: string,
+  id?: string,
+): Promise<boolean> {
+  return alterTypes(db.admin, name, async (table) => {
+    const found = readIndexes(table).find((one) => one.name === index && one.id === (id ?? one.id));
+    if (found === undefined) return { METADATA: {} };
+    return withIndexes(table, { METADATA: {} }, { dropped: [index], isHBase: isOnHBase(db) });
+  });
+}
+
+/** Builds these indexes from the start. Throws as `finishBuilds` does, and for an unknown name. */
+export async function rebuildIndexes(
+  db: PortableConnection,
+  name: string,
+  rebuilt: readonly string[],
+  onProgress?: OnProgress,
+): Promise<void> {
+  if (rebuilt.length === 0) return;
+  await requireIndexSupport(db, name);
+  const isHBase = isOnHBase(db);
+  await alterTypes(db.admin, name, async (table) => {
+    const known = KnownIndexes.of(db, name, table);
+    const indexes = rebuilt.map((one) => known.entriesOf(one).index);
+    if (isHBase) refuseUnique(name, indexes);
+    return withIndexes(table, { METADATA: {} }, { rebuilt, isHBase });
+  });
+  const saved = readIndexes(await db.admin.describeTable(name));
+  await finishBuilds(
+    db,
+    name,
+    saved.filter((one) => rebuilt.includes(one.name)),
+    onProgress,
+  );
+}
+
+/** Builds the unbuilt indexes of a table that was copied. On Apache HBase, unique ones stay unbuilt. */
+export async function buildCopiedIndexes(db: PortableConnection, name: string): Promise<void> {
+  const saved = readIndexes(await db.admin.describeTable(name));
+  const wanted = saved.filter(({ isUnique }) => !(isUnique && isOnHBase(db)));
+  await finishBuilds(db, name, wanted, undefined);
+  await rebuildIndexes(
+    db,
+    name,
+    wanted.flatMap((one) => (one.state === 'unbuilt' ? one.name : [])),
+  );
+}
+
+export interface IndexReport {
+  /** The rows that have all fields of the index. */
+  readonly records: number;
+  /** Those among them that lack their entry. Reads through the index would miss them. */
+  readonly missing: number;
+  /** The entries that no record needs. Reads ignore them. */
+  readonly stale: number;
+}
+
+/** Compares an index with its records, at one read point if the store has one. */
+export async function verifyIndex(
+  db: PortableConnection,
+  table: string,
+  name: string,
+  onProgress?: OnProgress,
+): Promise<IndexReport> {
+  const entries = KnownIndexes.of(db, table, await db.admin.describeTable(table)).entriesOf(name);
+  if (entries.index.state !== 'ready')
+    throw new IndexNotReadyException(
+      `Cannot verify index ${name} of table ${table}: it is ${entries.index.state}`,
+    );
+  const reads = await openReads(db.table(table) as Table, undefined);
+  try {
+    let [records, missing, found] = [0, 0, 0];
+    const columns = entries.columns.map((column) => column.name);
+    for await (const page of pagesOf(reads, { columns })) {
+      const whole = page.filter((record) => entries.rowOfRecord(record) !== null);
+      let lacking = await withoutEntry(reads, entries, whole);
+      // On Apache HBase, a writer may have moved an entry since the scan.
+      if (lacking.length > 0) {
+        const again = await reads.getMany(
+          lacking.map(({ row }) => row),
+          { columns },
+        );
+        lacking = await withoutEntry(
+          reads,
+          entries,
+          again.filter((record) => record !== null),
+        );
+      }
+      records += whole.length;
+      missing += lacking.length;
+      onProgress?.({ index: name, records, isDone: false });
+    }
+    const all = { ...entries.read, prefix: entries.startOf([]) };
+    for await (const page of pagesOf(reads, all)) for (const entry of page) found += entry.size;
+    return { records, missing, stale: Math.max(0, found - records + missing) };
+  } finally {
+    reads.release();
+  }
+}
+
+async function* pagesOf(reads: SteadyReads, options: object): AsyncGenerator<Result[]> {
+  for (let start: Uint8Array | string = ''; ;) {
+    const page: Result[] = await reads.scan({
+      ...options,
+      start,
+      startInclusive: false,
+      limit: VERIFY_ROWS,
+    });
+    yield page;
+    if (page.length < VERIFY_ROWS) return;
+    start = page.at(-1)!.row;
+  }
+}
+
+async function withoutEntry(
+  reads: SteadyReads,
+  entries: IndexEntries,
+  all: readonly Result[],
+): Promise<Result[]> {
+  const records = all.filter((record) => entries.rowOfRecord(record) !== null);
+  const found = await reads.getMany(
+    records.map((record) => entries.rowOfRecord(record)!),
+    entries.read,
+  );
+  return records.filter(
+    ({ row }, i) => found[i]?.cells.some(({ value }) => equalBytes(value, row)) !== true,
+  );
+}

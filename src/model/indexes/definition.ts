@@ -1,0 +1,121 @@
+/**
+ * The indexes that a table records. The web console bundles this file, so it uses no Node API.
+ *
+ * Their definitions are a member of the saved types (column_types/attribute.ts), which then have
+ * version 3. A part is the canonical name of a column, and its type with or without ` desc`:
+ *
+ *     "indexes":{"byOwner":{"on":[["d:owner","text"],["d:at","date desc"]],"unique":false,"id":"1f03a2c4"}}
+ *
+ * The entries of an index are the column family `_x<id>`, whose attribute CELLAR_INDEX says
+ * `building` or `ready`. An index without that family, or with another word there, is *unbuilt*: no
+ * write maintains it. A copy of a table that leaves those families out is therefore consistent.
+ * Each build has a new random id, so that no reader takes the entries of one for those of another.
+ */
+import { readIndexMember, type TypesHolder } from '../column_types/attribute.ts';
+
+/** Stored in tables: these never change. */
+export const INDEX_ATTRIBUTE = 'CELLAR_INDEX';
+export const INDEXED_TYPES = [
+  'text',
+  'binary',
+  'int',
+  'long',
+  'double',
+  'date',
+  'boolean',
+] as const;
+const ID = /^[\da-f]{8}$/;
+
+export type IndexedType = (typeof INDEXED_TYPES)[number];
+export type IndexState = 'unbuilt' | 'building' | 'ready';
+
+export interface IndexPart {
+  /** The canonical name. */
+  readonly column: string;
+  readonly type: IndexedType;
+  readonly isDescending: boolean;
+}
+
+export interface IndexDefinition {
+  readonly name: string;
+  readonly parts: readonly IndexPart[];
+  readonly isUnique: boolean;
+}
+
+export interface SavedIndex extends IndexDefinition {
+  readonly id: string;
+  /** The family of its entries. */
+  readonly family: string;
+  readonly state: IndexState;
+}
+
+interface Family {
+  readonly name: string;
+  readonly attributes?: Readonly<Record<string, string>>;
+}
+
+/** The part of a table's descriptor that its indexes depend on. */
+export interface IndexHolder extends TypesHolder {
+  readonly families: readonly Family[];
+}
+
+export const entryFamilyOf = (id: string): string => `_x${id}`;
+
+/** Returns whether a family has the name of an index's. */
+export const isEntryFamily = (name: string): boolean =>
+  name.startsWith('_x') && ID.test(name.slice(2));
+
+/** Returns the state of the index whose entries a family holds; null for any other family. */
+export function indexStateOf({ name, attributes }: Family): IndexState | null {
+  const word = attributes?.[INDEX_ATTRIBUTE];
+  if (word === undefined || !isEntryFamily(name)) return null;
+  return word === 'building' || word === 'ready' ? word : 'unbuilt';
+}
+
+/** Returns the families that hold no entries. */
+export const recordFamiliesOf = <F extends Family>(table: { families: readonly F[] }): F[] =>
+  table.families.filter((family) => indexStateOf(family) === null);
+
+/** Returns the descriptor of a copy that gets only the records. Its indexes are unbuilt. */
+export const withoutEntries = <T extends IndexHolder>(table: T): T =>
+  table.families.some((family) => indexStateOf(family) !== null)
+    ? { ...table, families: recordFamiliesOf(table) }
+    : table;
+
+/** Returns the table's indexes, without damaged ones. Never throws. */
+export function readIndexes(table: IndexHolder): SavedIndex[] {
+  return Object.entries(readIndexMember(table)).flatMap(([name, stored]) => {
+    const { on, unique, id } = Object(stored) as Record<string, unknown>;
+    const parts = Array.isArray(on) ? on.map(parsePart) : [];
+    if (typeof id !== 'string' || !ID.test(id) || parts.length === 0) return [];
+    if (!parts.every((part) => part !== null)) return [];
+    const family = entryFamilyOf(id);
+    const found = table.families.find((one) => one.name === family);
+    const state = (found && indexStateOf(found)) ?? 'unbuilt';
+    return [{ name, parts, isUnique: unique === true, id, family, state }];
+  });
+}
+
+function parsePart(stored: unknown): IndexPart | null {
+  const [column, form] = Array.isArray(stored) ? (stored as unknown[]) : [];
+  if (typeof column !== 'string' || !column.includes(':')) return null;
+  const type = INDEXED_TYPES.find((one) => form === one || form === `${one} desc`);
+  return type === undefined ? null : { column, type, isDescending: form !== type };
+}
+
+/** Returns an index as the saved types hold it. */
+export const storedIndex = ({ parts, isUnique }: IndexDefinition, id: string): object => ({
+  on: parts.map(({ column, type, isDescending }) => [column, isDescending ? `${type} desc` : type]),
+  unique: isUnique,
+  id,
+});
+
+export const isSameDefinition = (a: IndexDefinition, b: IndexDefinition): boolean =>
+  JSON.stringify(storedIndex(a, '')) === JSON.stringify(storedIndex(b, ''));
+
+/** Returns the parts as a declaration names them, such as `at desc`. */
+export const partNamesOf = ({ parts }: IndexDefinition): string[] =>
+  parts.map(
+    ({ column, isDescending }) =>
+      column.slice(column.indexOf(':') + 1) + (isDescending ? ' desc' : ''),
+  );

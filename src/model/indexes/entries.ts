@@ -1,0 +1,158 @@
+/**
+ * The entries of an index. A record that has all of the index's columns has one, in this row of the
+ * index's family:
+ *
+ *     0xFF · the id, 4 bytes · 'k' · each value · the record's key, unless the index is unique
+ *
+ *     type             value
+ *     int, long, date  big-endian, with the sign bit inverted
+ *     double           the sign bit inverted, or all bits if it is negative; -0 is 0, and NaN is last
+ *     boolean          0 or 1
+ *     text, binary     the bytes with 0 as 1 1 and with 1 as 1 2, and then 0
+ *
+ * A descending value has all its bits inverted. The forms of key_parts.ts would not do: they cannot
+ * hold every value of a field. The entry's value is the record's key. In a unique index its
+ * qualifier is that key too, so every entry belongs to one record. Otherwise the qualifier is
+ * empty, or on Apache HBase the token of a write. The row that has 'p' for 'k' holds the position of
+ * a build.
+ */
+import { ROW_LENGTH_MAX, toStringBinary, unescapedBytes } from '../../cell/index.ts';
+import { familyOfName } from '../column_types/attribute.ts';
+import { sizeOfType } from '../column_types/values.ts';
+import { IllegalArgumentException } from '../errors.ts';
+import { prepareColumns } from '../read_spec.ts';
+import type { Result } from '../result.ts';
+import type { IndexPart, SavedIndex } from './definition.ts';
+
+/** On disk: these never change. */
+export const ENTRY_ROW_MARK = 0xff;
+export const ENTRY_PREFIX_LENGTH = 5;
+const ENTRY_TAG = 0x6b;
+const POSITION_TAG = 0x70;
+const SIGN = 0x80;
+
+export interface IndexedColumn extends IndexPart {
+  readonly family: string;
+  readonly qualifier: Uint8Array;
+  /** Its name in a read. */
+  readonly name: string;
+  /** The length of each value, or null if that varies. */
+  readonly size: number | null;
+}
+
+export class IndexEntries {
+  readonly index: SavedIndex;
+  readonly columns: readonly IndexedColumn[];
+  /** The options that read the entries. */
+  readonly read: { readonly columns: readonly string[] };
+  /** The first bytes of all its rows. */
+  readonly prefix: Uint8Array;
+  readonly positionRow: Uint8Array;
+  readonly #plainColumn: string;
+
+  constructor(index: SavedIndex) {
+    this.index = index;
+    this.columns = index.parts.map((part) => {
+      const family = familyOfName(part.column);
+      const qualifier = Buffer.from(unescapedBytes(part.column.slice(family.length + 1)));
+      const name = `${family}:${qualifier.toString()}`;
+      return { ...part, family, qualifier, name, size: sizeOfType(part.type) };
+    });
+    this.#plainColumn = `${index.family}:`;
+    this.read = { columns: prepareColumns([index.family]) };
+    this.prefix = Buffer.concat([Buffer.of(ENTRY_ROW_MARK), Buffer.from(index.id, 'hex')]);
+    this.positionRow = Buffer.concat([this.prefix, Buffer.of(POSITION_TAG)]);
+  }
+
+  /**
+   * Returns the row of a record's entry, or null if one of its values is. Throws
+   * IllegalArgumentException for a value of another type, or if the values are too long.
+   */
+  rowOf(values: readonly (Uint8Array | null)[], key: Uint8Array): Uint8Array | null {
+    if (values.includes(null)) return null;
+    const row = this.#join(values as Uint8Array[], key, !this.index.isUnique);
+    // A scan goes on at the row that is one byte longer.
+    if (row.length < ROW_LENGTH_MAX) return row;
+    throw this.refusal(key, `its values and key take ${row.length} bytes, which is too many`);
+  }
+
+  /** As `rowOf`, for a result that has the record's indexed columns. */
+  rowOfRecord(record: Result, key: Uint8Array = record.row): Uint8Array | null {
+    return this.rowOf(
+      this.columns.map(({ name }) => record.value(name)),
+      key,
+    );
+  }
+
+  /** Returns the keys of the records that a row of entries names. */
+  keysOf(entry: Result): Uint8Array[] {
+    const plain = this.index.isUnique ? null : entry.value(this.#plainColumn);
+    if (plain !== null) return [plain];
+    const keys = entry.cells.map(({ value }) => value);
+    // The entries that differ only in their token are of one record.
+    return this.index.isUnique ? keys : keys.slice(0, 1);
+  }
+
+  /** Returns the first bytes of the rows whose values begin with these, which are encoded as in cells. */
+  startOf(values: readonly Uint8Array[]): Uint8Array {
+    return this.#join(values, this.prefix, false);
+  }
+
+  refusal(key: Uint8Array, reason: string): IllegalArgumentException {
+    return new IllegalArgumentException(
+      `Cannot put record '${toStringBinary(key)}' into index ${this.index.name}: ${reason}`,
+    );
+  }
+
+  #join(values: readonly Uint8Array[], key: Uint8Array, hasKey: boolean): Uint8Array {
+    let length = ENTRY_PREFIX_LENGTH + 1 + (hasKey ? key.length : 0);
+    for (let i = 0; i < values.length; i++) {
+      const [{ size, column, type }, value] = [this.columns[i]!, values[i]!];
+      if (size !== null && value.length !== size)
+        throw this.refusal(key, `${column} has ${value.length} bytes, but a ${type} has ${size}`);
+      length += size ?? escapedLength(value);
+    }
+    const row = Buffer.allocUnsafe(length);
+    for (let i = 0; i < ENTRY_PREFIX_LENGTH; i++) row[i] = this.prefix[i]!;
+    row[ENTRY_PREFIX_LENGTH] = ENTRY_TAG;
+    let at = ENTRY_PREFIX_LENGTH + 1;
+    for (let i = 0; i < values.length; i++) {
+      const column = this.columns[i]!;
+      const end = (column.size === null ? writeEscaped : writeFixed)(row, at, values[i]!, column);
+      for (; column.isDescending && at < end; at++) row[at]! ^= 0xff;
+      at = end;
+    }
+    for (let i = 0; at < length; i++) row[at++] = key[i]!;
+    return row;
+  }
+}
+
+function escapedLength(value: Uint8Array): number {
+  let length = value.length + 1;
+  for (let i = 0; i < value.length; i++) if (value[i]! < 2) length++;
+  return length;
+}
+
+/** Returns the offset after the value, as `writeFixed` does. */
+function writeEscaped(row: Buffer, from: number, value: Uint8Array): number {
+  let at = from;
+  for (let i = 0; i < value.length; i++) {
+    const byte = value[i]!;
+    if (byte < 2) row[at++] = 1;
+    row[at++] = byte < 2 ? byte + 1 : byte;
+  }
+  row[at] = 0;
+  return at + 1;
+}
+
+function writeFixed(row: Buffer, at: number, value: Uint8Array, { type }: IndexPart): number {
+  const end = at + value.length;
+  for (let i = at; i < end; i++) row[i] = value[i - at]!;
+  const number = type === 'double' ? row.readDoubleBE(at) : null;
+  if (number === 0) row[at] = 0;
+  if (type === 'boolean') row[at] = Number(value[0] !== 0);
+  else if (Number.isNaN(number)) row.fill(0xff, at, end);
+  else if (number !== null && number < 0) for (let i = at; i < end; i++) row[i]! ^= 0xff;
+  else row[at]! ^= SIGN;
+  return end;
+}

@@ -1,0 +1,60 @@
+/** The public types of indexes. `C` stands for a table's fields, and `I` for its indexes. */
+import type { EntryOf, FieldRule, NamesOf, RequiredField } from './fields.ts';
+import type { KeyPrefix } from './ordered_key.ts';
+import type { AsOf } from '../requests.ts';
+import type { WhereOption } from './query_types.ts';
+
+/** The name of a field that is no map and has no default. */
+type IndexableName<C> = Exclude<keyof C, NamesOf<C, Exclude<FieldRule, RequiredField<unknown>>>> &
+  string;
+
+/** One index of a declaration. */
+export interface IndexDeclaration<C> {
+  /** The fields by which it sorts. Add ` desc` to a name for the descending order. */
+  readonly on: readonly (IndexableName<C> | `${IndexableName<C>} desc`)[];
+  /** No two records may have the same values in these fields. Default false. */
+  readonly unique?: boolean;
+}
+
+/** The indexes of a declaration by name. */
+export type Indexes<C> = Readonly<Record<string, IndexDeclaration<C>>>;
+
+/** The type of the field that the part `P` names. */
+type PartValue<C, P> = EntryOf<
+  C[(P extends keyof C ? P : P extends `${infer N} desc` ? N : never) & keyof C]
+>;
+
+/** The values of the parts `On`. */
+export type IndexValues<C, On> = { readonly [N in keyof On]: PartValue<C, On[N]> };
+
+/** The options of every read through an index. */
+export interface IndexReadOptions<C> extends WhereOption<C> {
+  /** The time to read at. One before the index was ready is refused. */
+  readonly asOf?: AsOf;
+}
+
+/**
+ * A range of an index. Each bound is the first of its values `V`, and includes or excludes all
+ * records that begin with them.
+ */
+export interface IndexScanOptions<C, V> extends IndexReadOptions<C> {
+  readonly prefix?: KeyPrefix<V>;
+  readonly start?: KeyPrefix<V>;
+  /** Default true. */
+  readonly startInclusive?: boolean;
+  readonly stop?: KeyPrefix<V>;
+  /** Default false. */
+  readonly stopInclusive?: boolean;
+  /** Reads against the order of the index, so that `start` is the upper end. */
+  readonly reversed?: boolean;
+  /** The most records to return. */
+  readonly limit?: number | undefined;
+}
+
+/** The progress of an index's build. */
+export interface IndexProgress {
+  readonly index: string;
+  /** The records that this process has indexed so far. */
+  readonly records: number;
+  readonly isDone: boolean;
+}
