@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { readSavedTypes } from '../../src/model/column_types/attribute.ts';
+import { readIndexes } from '../../src/model/indexes/definition.ts';
 import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
 import type { Loaded, Query } from '../common/api.ts';
@@ -23,6 +24,9 @@ import type { Edit, View } from './view.ts';
 const PAGE_SIZES = ['25', '50', '100', '500'];
 /** The grid shows the start of wide rows and long values; the row's panel shows more. */
 const GRID_CUT = { max_cells: 100, max_value_bytes: 200 };
+/** No index can have this name. */
+const BY_KEY = 'row key';
+const NO_RANGE = { prefix: '', start: '', stop: '', after: '', columns: '' };
 
 interface Props {
   readonly table: string;
@@ -49,6 +53,8 @@ export function Rows(props: Props): JSX.Element {
     parameters,
     types,
     saved,
+    indexes:
+      schema.data === null ? [] : readIndexes(schema.data).filter(({ state }) => state === 'ready'),
     key,
     formatOf: (column) => formatOf(parameters, types, column),
     version,
@@ -63,7 +69,9 @@ export function Rows(props: Props): JSX.Element {
         <ScanForm view={view} rows={rows ?? []} onScan={refresh} />
         <AsOfSlider view={view} />
       </div>
-      {parameters['explain'] !== undefined && scan !== null && <Explain view={view} scan={scan} />}
+      {parameters['explain'] !== undefined && scan !== null && !('index' in scan) && (
+        <Explain view={view} scan={scan} />
+      )}
       <div class="with-panel">
         <section class="card results" aria-label="Results" aria-busy={!hasTypes || page.isLoading}>
           {error === null && <Pager view={view} page={page} />}
@@ -103,6 +111,14 @@ function Toolbar({ view, names, isAdmin }: Props & { view: View }): JSX.Element 
         options={names}
         onChange={(name) => navigate(linkTo('rows', { table: name }))}
       />
+      {view.indexes.length > 0 && (
+        <Choice
+          label="Order"
+          value={view.parameters['index'] ?? BY_KEY}
+          options={[BY_KEY, ...view.indexes.map(({ name }) => name)]}
+          onChange={(name) => view.change({ ...NO_RANGE, index: name === BY_KEY ? '' : name })}
+        />
+      )}
       <Choice
         label="Values as"
         value={commonFormat(view.parameters)}
@@ -112,6 +128,7 @@ function Toolbar({ view, names, isAdmin }: Props & { view: View }): JSX.Element 
       <button
         class="push"
         aria-pressed={explains}
+        disabled={view.parameters['index'] !== undefined}
         onClick={() => view.change({ explain: explains ? '' : 'on' }, true)}
       >
         Explain

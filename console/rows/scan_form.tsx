@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { familyOfName } from '../../src/model/column_types/attribute.ts';
+import { partNamesOf } from '../../src/model/indexes/definition.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
 import { visibleKey } from '../common/keys.ts';
 import { Field, submitted, valuesOf } from '../common/widgets.tsx';
@@ -18,7 +19,9 @@ interface Props {
 
 export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
   const { prefix, start, stop, columns, filter, reversed } = view.parameters;
-  const parts = view.key === null ? '' : '[…] ';
+  const index = view.indexes.find(({ name }) => name === view.parameters['index']);
+  const keyName = index === undefined ? view.key?.name : `[${partNamesOf(index).join(', ')}]`;
+  const parts = keyName === undefined ? '' : '[…] ';
   const form = useRef<HTMLFormElement>(null);
   const [draft, setDraft] = useState(EMPTY_DRAFT);
   const [isBuilding, setBuilding] = useState(false);
@@ -29,20 +32,17 @@ export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
   const use = (built: string): void => {
     const values = valuesOf(form.current!);
     const tested = draft.conditions.map(({ column }) => columnParameter(visibleKey(column)));
-    scan({ ...values, filter: built, columns: withColumns(values['columns']!, tested) });
+    scan({ ...values, filter: built, columns: withColumns(values['columns'] ?? '', tested) });
   };
   return (
     <>
       <form class="scan" ref={form} onSubmit={(event) => scan(submitted(event))} aria-label="Scan">
-        <Field
-          label="Prefix"
-          name="prefix"
-          value={prefix}
-          hint={view.key?.name ?? 'text or \\x00'}
-        />
+        <Field label="Prefix" name="prefix" value={prefix} hint={keyName ?? 'text or \\x00'} />
         <Field label="Start row" name="start" value={start} hint={`${parts}inclusive`} />
         <Field label="Stop row" name="stop" value={stop} hint={`${parts}exclusive`} />
-        <Field label="Columns" name="columns" value={columns} hint="f, g:q" />
+        {index === undefined && (
+          <Field label="Columns" name="columns" value={columns} hint="f, g:q" />
+        )}
         <Field
           label="Filter"
           name="filter"

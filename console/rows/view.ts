@@ -2,6 +2,7 @@
 import { toStringBinary } from '../../src/cell/string_binary.ts';
 import type { KeyRole, KeyText } from '../../src/model/column_types/key_text.ts';
 import type { ColumnTypes, SavedTypes } from '../../src/model/column_types/attribute.ts';
+import type { SavedIndex } from '../../src/model/indexes/definition.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';
@@ -26,6 +27,8 @@ export interface View {
   /** The types that the table records. */
   readonly types: ColumnTypes;
   readonly saved: SavedTypes;
+  /** Those that can be read. */
+  readonly indexes: readonly SavedIndex[];
   /** Null unless the table has saved a key of parts. */
   readonly key: KeyText | null;
   /** Returns the format that the URL chooses for a column, or else the table's type for it. */
@@ -45,7 +48,11 @@ export function parseRow(text: string, key: KeyText | null, role: KeyRole): stri
 
 /** Returns the scan of the page that the URL describes. Throws as `parseRow` does. */
 export function scanOf({ parameters, key }: Pick<View, 'parameters' | 'key'>): Query {
-  const { after, filter, as_of, reversed, limit = '50' } = parameters;
+  const { after, filter, as_of, reversed, limit = '50', index } = parameters;
+  if (index !== undefined) {
+    const { prefix, start, stop } = parameters;
+    return { index, prefix, start, stop, after, filter, as_of, reversed, limit };
+  }
   // In this route, `start` is the lower bound in both directions.
   const [prefix, start, stop] = (['prefix', 'start', 'stop'] as const).map(
     (role) => parameters[role] && parseRow(parameters[role], key, role),

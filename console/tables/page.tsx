@@ -13,6 +13,7 @@ import { linkTo, navigate } from '../common/route.ts';
 import { Card, Facts, Field, List, Problem } from '../common/widgets.tsx';
 import { CreateTable } from './create.tsx';
 import { Files } from './files.tsx';
+import { Indexes } from './indexes.tsx';
 import { Regions } from './regions.tsx';
 import { Types } from './types.tsx';
 
@@ -79,6 +80,7 @@ function Table({ table, isAdmin }: { table: string; isAdmin: boolean }): JSX.Ele
       {schema.data !== null && (
         <Types schema={schema.data} onChanged={isAdmin ? schema.reload : null} />
       )}
+      {schema.data !== null && <Indexes table={table} schema={schema.data} />}
       {regions.data !== null && <Regions table={table} regions={regions.data.regions} />}
       {files.data !== null && <Files files={files.data.files} />}
     </div>

@@ -3,7 +3,7 @@ import { Help, type Command, type Option } from 'commander';
 import { CONNECTION_GROUP } from './targets/connect_options.ts';
 
 const GROUPS: Readonly<Record<string, string>> = {
-  'Tables:': 'create list describe alter types exists drop disable enable truncate namespace',
+  'Tables:': 'create list describe alter types index exists drop disable enable truncate namespace',
   'Rows:': 'put incr append get scan count delete explain shell',
   'Files in and out:': 'load export import bulkload',
   'To and from a cluster:': 'push pull',

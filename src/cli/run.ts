@@ -23,6 +23,7 @@ import { addChangesCommand } from './commands/changes.ts';
 import { addCompletionCommand } from './commands/completion.ts';
 import { addConfigCommands } from './commands/config.ts';
 import { addDataCommands } from './commands/data.ts';
+import { addIndexCommand } from './commands/indexes/manage.ts';
 import { addDiffCommand } from './commands/diff.ts';
 import { addExplainCommand } from './commands/explain.ts';
 import { addExportCommands } from './commands/export.ts';
@@ -152,6 +153,7 @@ export function programOf(
 
 function addCommands(program: Command, context: CliContext): void {
   addTableCommands(program, context);
+  addIndexCommand(program, context);
   addNamespaceCommands(program, context);
   addDataCommands(program, context);
   addExplainCommand(program, context);

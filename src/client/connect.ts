@@ -60,6 +60,7 @@ export async function connect(
     const registry = new Registry(session, parsed);
     const meta = await findMeta(op, registry);
     const cluster = new Cluster(session, registry, meta.address);
+    cluster.isCellar = meta.extension === EXTENSION_VERSION;
     const native = new HBaseConnection(cluster, limits);
     if (meta.extension === EXTENSION_VERSION && options.native !== true) {
       const authorization = authorizationOf(credentials);

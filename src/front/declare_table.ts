@@ -39,7 +39,7 @@ import type {
 import { checkDeclaration } from './declaration_checks.ts';
 import { dropIndex, finishBuilds, requireIndexSupport } from './indexes/index_admin.ts';
 import { parseIndexes, refuseUnique, withIndexes } from './indexes/index_declaration.ts';
-import { KnownIndexes, isOnHBase } from './indexes/known_indexes.ts';
+import { KnownIndexes, isNativeToCellar, isOnHBase } from './indexes/known_indexes.ts';
 import { RecordSchema } from './records/record_schema.ts';
 import { watchRecords } from './records/record_watch.ts';
 import { recordsOf } from './records/records.ts';
@@ -183,7 +183,7 @@ export async function declareTable(
     }
     if (hasAltered && saved.length + declared.length > 0)
       saved = readIndexes(await db.admin.describeTable(name));
-    const isBuilding = saved.some(({ state }) => state === 'building');
+    const isBuilding = saved.some(({ state }) => state === 'building') && !isNativeToCellar(db);
     if (!isBuilding && indexNames.every(isReadyNow)) break;
     if (rounds === ALTERS_MAX)
       throw new IndexNotReadyException(

@@ -3,7 +3,7 @@ import type { Work } from '../work/index.ts';
 import { equalBytes } from '../cell/index.ts';
 import { encodeCellBlock } from '../client/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
-import { parseTable } from '../model/index.ts';
+import { withoutEntries, parseTable } from '../model/index.ts';
 import type { Cell, ScanOptions, TableDescription } from '../model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../mutation/index.ts';
 import { isRedundant } from './compare.ts';
@@ -114,7 +114,7 @@ export class TablePull {
     const { cluster, isFollowing } = this.#run;
     // In this order, a table that is replaced between the two calls fails the next confirmation.
     this.#regions = (await sampleRegions(cluster, this.name)).regions;
-    this.#source = await cluster.admin.describeTable(this.name);
+    this.#source = withoutEntries(await cluster.admin.describeTable(this.name));
     if (!this.#source.enabled) {
       this.#refuse('it is disabled on the cluster. Enable it, or leave it out with --tables');
     }

@@ -1,5 +1,5 @@
 /** Decides what a push does to each table, and refuses it, before any table is changed. */
-import { isHiddenTable } from '../model/index.ts';
+import { withoutEntries, isHiddenTable } from '../model/index.ts';
 import { MigrationException } from './errors.ts';
 import { readFollowing } from './following.ts';
 import { nameOf } from './push_state.ts';
@@ -138,7 +138,8 @@ function findSources({ store, state, wanted }: Request, tso: bigint): Map<string
     .filter(({ createdTso, droppedTso }) => createdTso <= tso && (droppedTso ?? tso + 1n) > tso)
     .map(({ id, name, schemas }) => {
       const { schema, familyIds } = schemas.findLast((version) => version.tso <= tso)!;
-      return [name, { id, schema, familyIds }] as const;
+      // `declareTable` builds the indexes on the cluster, where entries have another form.
+      return [name, { id, schema: withoutEntries(schema), familyIds }] as const;
     });
   return new Map(sources);
 }

@@ -15,12 +15,13 @@ import {
   type ReadFlags,
   type ScanFlags,
 } from '../options/read_options.ts';
-import { WHERE_HELP, whereOption, type WhereFlags } from '../options/where.ts';
+import { WHERE_HELP, whereOption } from '../options/where.ts';
 import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { resultsOf, type Task } from '../../tasks/index.ts';
 import { addTargetOptions, targetCommand, withStore } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
+import { countIndexed, indexOption, printIndexed, type IndexFlags } from './indexes/reads.ts';
 
 export const DURABILITIES: readonly string[] = [
   'USE_DEFAULT',
@@ -95,7 +96,7 @@ function addPut(program: Command, context: CliContext): void {
           const cells = pairs.map((pair) => types.cell(key, ...pair));
           await types.checkRequired(store.table(table), key, cells);
           const options = writeOptionsOf(flags);
-          const tso = await store.table(table).put(key, cells, options);
+          const tso = await types.writable(store, table).put(key, cells, options);
           const what = cells.length === 1 ? '1 cell' : `${cells.length} cells`;
           printer.either({ table, row, cells: cells.length, tso }, `Put ${what} of row ${row}`);
         });
@@ -129,8 +130,8 @@ function addIncrement(program: Command, context: CliContext): void {
           const key = types.row(row);
           types.checkUpdate(key, column, 'increment');
           await types.checkRequired(store.table(table), key, [splitColumn(column)]);
-          const { result, tso } = await store
-            .table(table)
+          const { result, tso } = await types
+            .writable(store, table)
             .increment(key, amounts, writeOptionsOf(flags));
           const value = result?.int64(column) ?? null;
           printer.either({ table, row, value, tso }, `${value}`);
@@ -160,8 +161,8 @@ function addAppend(program: Command, context: CliContext): void {
           const key = types.row(row);
           types.checkUpdate(key, column, 'append to');
           await types.checkRequired(store.table(table), key, [splitColumn(column)]);
-          const { result, tso } = await store
-            .table(table)
+          const { result, tso } = await types
+            .writable(store, table)
             .append(key, values, writeOptionsOf(flags));
           const value = result?.value(column) ?? new Uint8Array(0);
           printer.either({ table, row, value, tso }, printer.bytes(value));
@@ -252,16 +253,18 @@ function addScan(program: Command, context: CliContext): void {
       parseCount(text, 1),
     )
     .addOption(whereOption())
+    .addOption(indexOption())
     .addHelpText('after', BYTES_HELP + WHERE_HELP)
     .action(async (table: string, _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<
-        ScanFlags & OutputFlags & WhereFlags & TargetOptions & { batch?: number }
-      >();
+      const flags = command.optsWithGlobals<IndexFlags & OutputFlags & { batch?: number }>();
+      if (flags.index !== undefined) return printIndexed(context, flags, table);
       const batch = flags.batch === undefined ? {} : { batch: flags.batch };
       await printRead(context, flags, { table, read: 'scan' }, (types) => ({
         task: 'read',
         table,
-        scan: types.where({ ...scanOptionsOf(flags, types.row), ...batch }, flags.where),
+        scan: types.ofRecords(
+          types.where({ ...scanOptionsOf(flags, types.row), ...batch }, flags.where),
+        ),
       }));
     });
 }
@@ -269,15 +272,17 @@ function addScan(program: Command, context: CliContext): void {
 function addCount(program: Command, context: CliContext): void {
   addTargetOptions(addScanOptions(program.command('count <TABLE>').description('count rows')))
     .addOption(whereOption())
+    .addOption(indexOption())
     .addHelpText('after', WHERE_HELP)
     .action(async (table: string, _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<ScanFlags & WhereFlags & TargetOptions>();
+      const flags = command.optsWithGlobals<IndexFlags>();
+      if (flags.index !== undefined) return countIndexed(context, flags, table);
       const task = async (target: Target): Promise<ReadTask> => {
         const types = await TableTypes.read(context, target, table, flags.prefix);
         return {
           task: 'read',
           table,
-          count: types.where(scanOptionsOf(flags, types.row), flags.where),
+          count: types.ofRecords(types.where(scanOptionsOf(flags, types.row), flags.where)),
         };
       };
       const done = await runOrAsk(context, flags, task, 'counting');
@@ -305,7 +310,7 @@ function addDelete(program: Command, context: CliContext): void {
       await withStore(context, flags, async (store, printer) => {
         const types = await TableTypes.read(context, store, table);
         types.checkDelete(columns);
-        const tso = await store.table(table).delete(types.row(row), spec);
+        const tso = await types.writable(store, table).delete(types.row(row), spec);
         const what = columns.length === 0 ? '' : `${columns.join(', ')} of `;
         printer.either({ table, row, tso }, `Deleted ${what}row ${row}`);
       });

@@ -1,6 +1,7 @@
 /** `cellar load`: CSV, TSV and JSON lines into a table. */
 import { Mutex } from '../../io/index.ts';
 import { Option, type Command } from 'commander';
+import { maintaining } from '../../front/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
@@ -9,10 +10,11 @@ import {
   VALUE_TYPES,
   hasCodecs,
   readSavedTypes,
+  recordFamiliesOf,
   saveColumnTypes,
   whileDisabled,
 } from '../../model/index.ts';
-import type { PortableConnection, ValueType } from '../../model/index.ts';
+import type { PortableConnection, PortableTable, ValueType } from '../../model/index.ts';
 import { separatorName } from '../../text/index.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, UsageError, type CliContext } from '../runtime/context.ts';
@@ -142,7 +144,7 @@ async function run(
   const schema = (await store.admin.tableExists(table))
     ? await store.admin.describeTable(table)
     : null;
-  const known = schema?.families.map((family) => family.name) ?? null;
+  const known = schema && recordFamiliesOf(schema).map((family) => family.name);
   const saved = readSavedTypes(schema);
   if (flags.typed === true && saved.columns.size === 0 && !hasCodecs(saved)) {
     const cause = schema === null ? 'does not exist' : 'has no saved types';
@@ -178,7 +180,7 @@ async function run(
   }
   let isRefused = true;
   try {
-    await load(target, reading, errorsMax);
+    await load(target, maintaining(store, table, schema), reading, errorsMax);
     isRefused = target.context.exitStatus === EXIT_FAILED;
   } finally {
     // The load's own error is the one to report.
@@ -210,7 +212,12 @@ async function dropIfEmpty(store: PortableConnection, table: string): Promise<vo
   await whileDisabled(store.admin, table, () => store.admin.dropTable(table));
 }
 
-async function load(target: LoadTarget, reading: LoadContext, errorsMax: number): Promise<void> {
+async function load(
+  target: LoadTarget,
+  into: PortableTable,
+  reading: LoadContext,
+  errorsMax: number,
+): Promise<void> {
   const { context, store, printer, table, flags } = target;
   const { env, stderr, progressStream } = context.io;
   const beganMs = env.clock.monotonicMs();
@@ -232,7 +239,7 @@ async function load(target: LoadTarget, reading: LoadContext, errorsMax: number)
   let figures: LoadFigures;
   try {
     figures = await loadLines(
-      store.table(table),
+      into,
       plan.lines,
       { batch: flags.batch, errorsMax },
       {

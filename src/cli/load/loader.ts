@@ -1,5 +1,9 @@
 /** Writes the lines of a file to a table in batches. Bad lines are reported and left out. */
-import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
+import {
+  DoNotRetryIOException,
+  DuplicateValueException,
+  IllegalArgumentException,
+} from '../../model/index.ts';
 import type { PortableTable } from '../../model/index.ts';
 import type { LinePut, LoadLine } from './plan.ts';
 
@@ -118,6 +122,7 @@ class Loader {
 function isOfOneLine(error: Error): boolean {
   return (
     error instanceof IllegalArgumentException ||
+    error instanceof DuplicateValueException ||
     (error instanceof DoNotRetryIOException && error.code === 'DoNotRetryIOException')
   );
 }

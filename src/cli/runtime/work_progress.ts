@@ -51,6 +51,17 @@ export function workProgress(context: CliContext, verb: string): WorkProgress {
   });
 }
 
+/** As `workProgress`, for work that counts only rows and does not know their total. */
+export function rowProgress(context: CliContext, verb: string): WorkProgress {
+  const { env, stderr, progressStream } = context.io;
+  const bar = { format: '{line}', total: 0, fields: { line: verb } };
+  const display = progressDisplay(env.clock, stderr, progressStream, bar);
+  return interruptible(context, display, ({ what, rows }) => {
+    const line = `${verb} ${what}: ${rows} rows`;
+    display.show({ done: rows, total: rows + 1, fields: () => ({ line }), line: () => line });
+  });
+}
+
 function interruptible(
   context: CliContext,
   display: ProgressDisplay | null,

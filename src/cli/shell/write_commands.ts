@@ -1,9 +1,10 @@
 /** The shell's commands that write data: put, delete, deleteall, incr and append. */
 import { isUtf8 } from 'node:buffer';
 import { InterruptedIOException } from '../../work/index.ts';
-import { deleteScanned } from '../../front/index.ts';
+import { deleteScanned, maintaining } from '../../front/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import type { Column, DeleteSpec, MutationOptions } from '../../model/index.ts';
+import { describe } from '../targets/table_types.ts';
+import type { Column, DeleteSpec, PortableTable, MutationOptions } from '../../model/index.ts';
 import { parseScan, parseShellColumn, parseShellColumns } from './read_arguments.ts';
 import { isHash, rubyString, type ShellHash } from './ruby/index.ts';
 import {
@@ -53,11 +54,18 @@ const put: ShellCommand = {
     const cell = { family, qualifier: qualifier ?? '', value: rubyString(args[3] ?? null) };
     const { number: ts, hash } = trailingArguments(args, 4, 'timestamp');
     const options = { ...mutationOptions(hash, 'put'), ...(ts === undefined ? {} : { ts }) };
-    const table = store.table(textArgument(args, 0, 'table'));
+    const table = await writable(store, textArgument(args, 0, 'table'));
     const tso = await table.put(bytesArgument(args, 1, 'row'), [cell], options);
     if (printer.json) printer.either({ tso }, '');
   },
 };
+
+/** Returns a table for writes. On Apache HBase, they must maintain its indexes themselves. */
+async function writable(store: ShellSession['store'], name: string): Promise<PortableTable> {
+  const isHBase = 'kind' in store && store.kind === 'hbase';
+  // The write reports a missing table, and needs no master.
+  return maintaining(store, name, isHBase ? await describe(store, name).catch(() => null) : null);
+}
 
 /** HBase: `delete` marks one version of a column or family, `deleteall` all up to a timestamp. */
 function deletion(name: 'delete' | 'deleteall', usage: string): ShellCommand {
@@ -70,7 +78,8 @@ function deletion(name: 'delete' | 'deleteall', usage: string): ShellCommand {
       const table = textArgument(args, 0, 'table');
       const spec = deleteSpec(args, name);
       if (isHash(args[1])) return deleteRows(session, table, args[1], spec);
-      const tso = await session.store.table(table).delete(bytesArgument(args, 1, 'row'), spec);
+      const target = await writable(session.store, table);
+      const tso = await target.delete(bytesArgument(args, 1, 'row'), spec);
       if (session.printer.json) session.printer.either({ tso }, '');
     },
   };
@@ -111,7 +120,7 @@ async function deleteRows(
   }
   const { options } = parseScan(rows, 'deleteall');
   const count = await deleteScanned(
-    { table: session.store.table(table), regions: null },
+    { table: await writable(session.store, table), regions: null },
     options,
     spec,
     'deleteall',
@@ -139,9 +148,12 @@ const incr: ShellCommand = {
     const column = columnName(args);
     const { number: amount = 1n, hash } = trailingArguments(args, 3, 'amount');
     const options = mutationOptions(hash, 'incr');
-    const { result } = await store
-      .table(textArgument(args, 0, 'table'))
-      .increment(bytesArgument(args, 1, 'row'), { [column]: amount }, options);
+    const table = await writable(store, textArgument(args, 0, 'table'));
+    const { result } = await table.increment(
+      bytesArgument(args, 1, 'row'),
+      { [column]: amount },
+      options,
+    );
     const value = result?.int64(column) ?? null;
     printer.either({ value }, `COUNTER VALUE = ${value}`);
   },
@@ -156,9 +168,8 @@ const append: ShellCommand = {
     const column = columnName(args);
     const values = { [column]: bytesArgument(args, 3, 'value') };
     const options = mutationOptions(hashArgument(args, 4), 'append');
-    const { result } = await store
-      .table(textArgument(args, 0, 'table'))
-      .append(bytesArgument(args, 1, 'row'), values, options);
+    const table = await writable(store, textArgument(args, 0, 'table'));
+    const { result } = await table.append(bytesArgument(args, 1, 'row'), values, options);
     const value = result?.value(column) ?? new Uint8Array(0);
     printer.either({ value }, `CURRENT VALUE = ${printer.bytes(value)}`);
   },

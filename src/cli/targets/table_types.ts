@@ -1,6 +1,7 @@
 /** The types that a command's table has saved, and the rows and values that are given in them. */
 import { fromStringBinary } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
+import { maintaining } from '../../front/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   canonicalName,
@@ -9,13 +10,16 @@ import {
   fieldTypeIn,
   hasCodecs,
   fitsType,
+  readIndexes,
   readSavedTypes,
+  recordFamiliesOf,
+  withoutEntries,
   shownTypeOf,
   sizeOfType,
   splitColumn,
 } from '../../model/index.ts';
 import type { BoundSides, CellInput, KeyRole, SavedTypes, TypesHolder } from '../../model/index.ts';
-import type { PortableTable, ScanOptions } from '../../model/index.ts';
+import type { IndexHolder, PortableTable, ScanOptions } from '../../model/index.ts';
 import { parseColumn } from '../options/arguments.ts';
 import { checkKey, checkRecord, lacksField, missingFields } from '../options/record_check.ts';
 import { withConditions } from '../options/where.ts';
@@ -32,6 +36,7 @@ export class TableTypes {
   /** The reason why the types are unknown for now. */
   readonly #failure: Error | null;
   readonly #exists: boolean;
+  readonly #table: IndexHolder | null;
   #isPrefixBytes = false;
 
   constructor(context: CliContext, table: TypesHolder | null, failure: Error | null = null) {
@@ -39,6 +44,7 @@ export class TableTypes {
     this.#context = context;
     this.#failure = failure;
     this.#exists = table !== null;
+    this.#table = table;
   }
 
   /**
@@ -147,6 +153,19 @@ export class TableTypes {
     );
   }
 
+  /** Returns the table for writes. On Apache HBase, they must maintain its indexes themselves. */
+  writable(store: TargetConnection, name: string): PortableTable {
+    return maintaining(store, name, this.#table);
+  }
+
+  /** Returns the scan without the entries of indexes, which Apache HBase would return as rows. */
+  ofRecords(scan: ScanOptions): ScanOptions {
+    const table = this.#table;
+    if (table === null || scan.columns !== undefined || withoutEntries(table) === table)
+      return scan;
+    return { ...scan, families: recordFamiliesOf(table).map(({ name }) => name) };
+  }
+
   /** Returns the scan with the conditions of --where. Throws as `require` and `withConditions` do. */
   where(scan: ScanOptions, conditions: readonly string[] = []): ScanOptions {
     if (conditions.length === 0) return scan;
@@ -165,7 +184,11 @@ export class TableTypes {
   }
 }
 
-async function describe(source: Target | TargetConnection, table: string): Promise<TypesHolder> {
+/** Returns a table's descriptor from any target. Throws as `describeTable` does. */
+export async function describe(
+  source: Target | TargetConnection,
+  table: string,
+): Promise<TypesHolder> {
   if ('admin' in source) {
     const remote = source as RemoteConnection;
     const store =
@@ -188,4 +211,24 @@ async function hasRows(
   const path = `/api/tables/${encodeURIComponent(table)}/rows`;
   const page = await source.api.get(`${path}?limit=1&prefix=${encodeURIComponent(prefix)}`);
   return (page['rows'] as unknown[]).length > 0;
+}
+
+/** Returns the unique indexes of these tables, or of all, as `INDEX of table TABLE`. */
+export async function uniqueIndexesOf(
+  target: Target,
+  tables?: readonly string[],
+): Promise<string[]> {
+  const listed = async (): Promise<string[]> => {
+    if (target.kind !== 'http') return target.store.admin.listTables();
+    const all = (await target.api.get('/api/tables'))['tables'] as { name: string }[];
+    return all.map(({ name }) => name);
+  };
+  const found: string[] = [];
+  for (const table of tables ?? (await listed())) {
+    // The command reports a table that does not exist.
+    const described = await describe(target, table).catch(() => null);
+    for (const { name, isUnique } of described === null ? [] : readIndexes(described))
+      if (isUnique) found.push(`${name} of table ${table}`);
+  }
+  return found;
 }

@@ -20,7 +20,7 @@ import {
 } from '../../front/index.ts';
 import type { BatchRequest, WriteRequest } from '../../front/index.ts';
 import { toError } from '../../io/index.ts';
-import { AT_READ_POINT, DoNotRetryIOException } from '../../model/index.ts';
+import { DoNotRetryIOException } from '../../model/index.ts';
 import type { IndexHost } from '../../model/index.ts';
 import type { Bytes, Operation, OperationOutcome, ReadOptions, Table } from '../../model/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
@@ -106,7 +106,7 @@ export function serverTable(
   const table: ServerTable & IndexHost = {
     ...reads,
     fillIndex: (family) => invoker.read(target, 'fillIndex', family),
-    async [AT_READ_POINT]() {
+    async atReadPoint() {
       const { id, tso } = await invoker.read<{ id: string; tso: bigint }>(['session'], 'pin');
       return steadyReadsOf(reads, tso, () => void invoker.release(id));
     },

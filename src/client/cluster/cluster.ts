@@ -26,6 +26,8 @@ export class Cluster {
   readonly locator: Locator;
   readonly work: RunningWork;
   readonly lostPuts: LostPutWarning = new LostPutWarning(null);
+  /** Whether the server is Cellar. */
+  isCellar: boolean = false;
   readonly #registry: Registry;
   #master: Address | null = null;
 

@@ -122,6 +122,11 @@ export class HBaseConnection implements ClusterConnection {
     return new HBaseTable(this.#cluster, this.#limits, name);
   }
 
+  /** @internal Whether the server is Cellar, which maintains indexes itself. */
+  get isCellar(): boolean {
+    return this.#cluster.isCellar;
+  }
+
   /** @internal See `WatchSource`. */
   touchedRows(): never {
     throw notOnHBase('watch', 'it has no change feed, so read the records again at intervals');

@@ -19,7 +19,7 @@ import {
 } from '../../front/index.ts';
 import type { ReadRequest, WriteRequest } from '../../front/index.ts';
 import { paced, toError } from '../../io/index.ts';
-import { AT_READ_POINT, requireArray } from '../../model/index.ts';
+import { requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import { preparedSpecOf } from '../../model/read_spec.ts';
@@ -180,10 +180,12 @@ export class EmbeddedTable implements Table, IndexHost {
         if (!this.#encoder.putRecord(buffer, table, row, values)) return null;
       } else if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
       else this.#encoder.delete(buffer, table, row, spec);
-      if (!queue.admission.tryAdmit(region, buffer, this.#timing, isThrottledAfter)) return null;
       const requested = toDurability(spec?.durability);
       const options = this.#byteRows.optionsOf(table, buffer, requested, this.#timing);
-      queue.commit(table, region, buffer, options, distinct);
+      if (queue.admission.tryAdmit(region, buffer, this.#timing, isThrottledAfter))
+        queue.commit(table, region, buffer, options, distinct);
+      else if (!rows.commitIndexed({ table, region, mutation: buffer }, options, isThrottledAfter))
+        return null;
       return options;
     } catch (error) {
       // As on every other path, a wrong argument is reported before an unknown table or family.
@@ -401,7 +403,7 @@ export class EmbeddedTable implements Table, IndexHost {
   }
 
   /** @internal */
-  [AT_READ_POINT](): SteadyReads {
+  atReadPoint(): SteadyReads {
     return new ReadPointReads(this.#engine, this.name);
   }
 

@@ -11,6 +11,7 @@
  */
 import type { Turns } from '../commit/turns.ts';
 import { HeldWrites } from './held_writes.ts';
+import { IndexWriter, type Claim } from './index_writer.ts';
 import type { Env } from '../../io/index.ts';
 import { SharedOptions } from '../commit/commit_options.ts';
 import type { CommitOptions, CommitPart, CommitQueue } from '../commit/commit_queue.ts';
@@ -148,6 +149,27 @@ export class RowWriter {
     if (!this.#queues.isFree(table.name, row)) return null;
     const region = table.regionOf(row);
     return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
+  }
+
+  /**
+   * Commits the cells of a free row with the entries of their indexes, synchronously. Returns false,
+   * with nothing written, if they change no index or must take the slow path; `part` is spoilt then.
+   */
+  commitIndexed(part: CommitPart, options: CommitOptions, isThrottledAfter: boolean): boolean {
+    if (part.table.current.indexes?.isTouchedBy(part.mutation) !== true) return false;
+    const writer = new IndexWriter(this.#commitDeps.indexing, options.timing);
+    const isFree = ({ region, row }: Claim): boolean => region.locks.isFree(row);
+    try {
+      if (!runsAtOnce(writer.maintain(part)) || !writer.claims.every(isFree)) return false;
+      if (!runsAtOnce(writer.checkClaims())) return false;
+      const parts = writer.withParts([part]);
+      if (!this.#queue.admission.tryAdmitIndexed(parts, options.timing, isThrottledAfter))
+        return false;
+      this.#queue.commitParts(parts, options);
+      return true;
+    } finally {
+      writer.release();
+    }
   }
 
   /** Waits until commits up to this one may be acknowledged. `durability` is their weakest, if known. */
@@ -425,4 +447,16 @@ function intendedRowOf(
 ): Uint8Array | undefined {
   if (table.intents === null) return undefined;
   return (operation.rows ?? [operation.row]).find((row) => isIntended(table, row));
+}
+
+/** Returns false if the steps would wait or throw. The slow path then does that, in its turn. */
+function runsAtOnce(steps: Steps<void>): boolean {
+  try {
+    const step = steps.next();
+    // The steps hold a reader until their block has arrived.
+    if (step.done !== true) void step.value.finally(() => steps.return()).catch(() => undefined);
+    return step.done === true;
+  } catch {
+    return false;
+  }
 }

@@ -19,7 +19,13 @@ import {
 } from '../../model/index.ts';
 import { alterTypes, readIndexes } from '../../model/index.ts';
 import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
-import type { IndexEntries, IndexedColumn, Mutation, Operation } from '../../model/index.ts';
+import type {
+  IndexEntries,
+  IndexHolder,
+  IndexedColumn,
+  Mutation,
+  Operation,
+} from '../../model/index.ts';
 import type {
   OperationOutcome,
   PortableConnection,
@@ -40,7 +46,7 @@ import { deleteRange } from '../delete_range.ts';
 import { WRITE_IF_FOUND } from '../transaction_table.ts';
 import type { GuardedWrite, GuardingTable } from '../transaction_table.ts';
 import { HBASE_TTL_MARGIN_MS } from './index_declaration.ts';
-import { isOutdated, type KnownIndexes } from './known_indexes.ts';
+import { KnownIndexes, isOutdated } from './known_indexes.ts';
 
 const FILL_ROWS = 1000;
 const TOKEN_BYTES = 8;
@@ -138,6 +144,16 @@ export function withMaintainedWrites<T extends PortableTable>(
   return overriding(table, writes);
 }
 
+/** Returns a table of this descriptor whose writes keep its indexes right. */
+export function maintaining(
+  db: PortableConnection,
+  name: string,
+  described: IndexHolder | null,
+): PortableTable {
+  const known = described && KnownIndexes.of(db, name, described);
+  return known?.maintained.length ? withMaintainedWrites(db.table(name), known) : db.table(name);
+}
+
 /** Returns a prefix transaction that refuses the writes of indexed columns. It may delete whole rows. */
 export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes): GroupTransaction {
   const check = (operation: Operation): void => {
@@ -151,28 +167,32 @@ export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes):
       throw bypass('a transaction', index, 'write its fields outside of one');
   };
   const own = tx as GuardingTable;
-  return overriding<GuardingTable>(own, {
-    put: (row, values, options) => (
-      check({ put: row, values, options }),
-      tx.put(row, values, options)
-    ),
-    replace: (row, values, options) => (
-      check({ replace: row, values, options }),
-      tx.replace(row, values, options)
-    ),
-    delete: (row, spec) => (check({ delete: row, spec }), tx.delete(row, spec)),
-    increment: (row: Bytes, amounts: never, options?: never) => (
-      check({ increment: row, amounts }),
-      tx.increment(row, amounts, options) as never
-    ),
-    [WRITE_IF_FOUND]: (write) => (write.mutations.forEach(check), own[WRITE_IF_FOUND](write)),
-  });
+  const writes: Partial<GuardingTable> = {
+    put(row, values, options) {
+      check({ put: row, values, options });
+      tx.put(row, values, options);
+    },
+    replace(row, values, options) {
+      check({ replace: row, values, options });
+      tx.replace(row, values, options);
+    },
+    delete(row, spec) {
+      check({ delete: row, spec });
+      tx.delete(row, spec);
+    },
+    increment(row: Bytes, amounts: never, options?: never) {
+      check({ increment: row, amounts });
+      return tx.increment(row, amounts, options) as never;
+    },
+    [WRITE_IF_FOUND](write) {
+      write.mutations.forEach(check);
+      return own[WRITE_IF_FOUND](write);
+    },
+  };
+  return overriding(tx, writes);
 }
 
-function overriding<T extends object>(
-  target: T,
-  methods: (object & Partial<NoInfer<T>>) | Partial<PortableTable>,
-): T {
+function overriding<T extends object>(target: T, methods: object): T {
   return new Proxy(target, {
     get(_, name) {
       const own: unknown = Reflect.get(Object.hasOwn(methods, name) ? methods : target, name);

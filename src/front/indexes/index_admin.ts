@@ -12,7 +12,7 @@ import type { Result, SavedIndex, SteadyReads, Table } from '../../model/index.t
 import { fillOnHBase } from './hbase_indexes.ts';
 import { refuseUnique, withIndexes } from './index_declaration.ts';
 import { openReads } from './index_view.ts';
-import { KnownIndexes, isOnHBase } from './known_indexes.ts';
+import { KnownIndexes, isNativeToCellar, isOnHBase } from './known_indexes.ts';
 
 const VERIFY_ROWS = 1000;
 
@@ -24,6 +24,11 @@ const hostOf = (db: PortableConnection, table: string): IndexHost =>
 
 /** Throws IllegalArgumentException unless the store maintains indexes, as releases up to 0.4.0 do not. */
 export async function requireIndexSupport(db: PortableConnection, table: string): Promise<void> {
+  if (isNativeToCellar(db)) {
+    throw new IllegalArgumentException(
+      `Cannot give table ${table} an index through HBase's protocol: connect to Cellar without the option native`,
+    );
+  }
   if (isOnHBase(db)) return;
   try {
     await hostOf(db, table).fillIndex('');
@@ -102,18 +107,6 @@ export async function rebuildIndexes(
     name,
     saved.filter((one) => rebuilt.includes(one.name)),
     onProgress,
-  );
-}
-
-/** Builds the unbuilt indexes of a table that was copied. On Apache HBase, unique ones stay unbuilt. */
-export async function buildCopiedIndexes(db: PortableConnection, name: string): Promise<void> {
-  const saved = readIndexes(await db.admin.describeTable(name));
-  const wanted = saved.filter(({ isUnique }) => !(isUnique && isOnHBase(db)));
-  await finishBuilds(db, name, wanted, undefined);
-  await rebuildIndexes(
-    db,
-    name,
-    wanted.flatMap((one) => (one.state === 'unbuilt' ? one.name : [])),
   );
 }
 

@@ -2,7 +2,7 @@
 import { afterPrefix } from '../../cell/index.ts';
 import { andThen, toError } from '../../io/index.ts';
 import { copyArgument, hiddenMembersOf } from '../../model/argument_copy.ts';
-import { AT_READ_POINT, BUILT_IN_CODECS, ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
+import { BUILT_IN_CODECS, ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
 import { IllegalArgumentException, checkOptionNames, normalizeScan } from '../../model/index.ts';
 import { requireArray, toValueBytes } from '../../model/index.ts';
 import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../model/index.ts';
@@ -12,7 +12,7 @@ import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../records/record_reads.ts';
 import { PagedScanner } from '../scanner.ts';
 import { READ_AS_ONE, type GuardingTable } from '../transaction_table.ts';
-import { IndexWalk, checkedRecords, steadyReadsOf } from './index_walk.ts';
+import { IndexWalk, checkedRecords, steadyReadsOf, type RecordRead } from './index_walk.ts';
 import type { KnownIndexes } from './known_indexes.ts';
 
 const GET_NAMES: ReadonlySet<string> = new Set(['where', 'select', 'asOf']);
@@ -27,8 +27,8 @@ type Given = Omit<ScanOptions, 'prefix' | 'start' | 'stop'> &
 type Read<T> = (reads: SteadyReads, entries: IndexEntries) => T | Promise<T>;
 
 /** A checked call. */
-export interface IndexQuery {
-  readonly plan: ReadPlan;
+export interface IndexQuery<Plan = RecordRead> {
+  readonly plan: Plan;
   /** Its rows lack the index's prefix. */
   readonly range: ScanOptions;
   readonly asOf: AsOf | undefined;
@@ -83,7 +83,7 @@ export class IndexView {
         (await new IndexWalk(reads, entries, spec, plan).toArray()).map(plan.decoder.toRow);
       return asScan(this.#read(asOf, read));
     }
-    let query: IndexQuery;
+    let query: IndexQuery<ReadPlan>;
     const open = (): PagedScanner =>
       scanIndex(
         this.#source as Table,
@@ -147,7 +147,7 @@ export class IndexView {
     given: Given | undefined,
     names: ReadonlySet<string>,
     selected?: [],
-  ): Omit<IndexQuery, 'range'> {
+  ): Omit<IndexQuery<ReadPlan>, 'range'> {
     if (given === undefined && selected === undefined)
       return { plan: this.#reads.plan(undefined), asOf: undefined };
     checkOptionNames(given ?? {}, names, 'a read through an index');
@@ -159,7 +159,11 @@ export class IndexView {
     return { plan: { ...plan, options }, asOf: asOf === 'now' ? undefined : copyArgument(asOf) };
   }
 
-  #query(given: Given | undefined, names: ReadonlySet<string>, selected?: []): IndexQuery {
+  #query(
+    given: Given | undefined,
+    names: ReadonlySet<string>,
+    selected?: [],
+  ): IndexQuery<ReadPlan> {
     const { plan, asOf } = this.#plan(given, names, selected);
     const entries = this.#known.entriesOf(this.#name);
     const all: Given = given === undefined ? {} : { ...hiddenMembersOf(given), ...given };
@@ -170,7 +174,7 @@ export class IndexView {
 }
 
 /** Returns the options of a read of some columns, with those that the check of an entry needs. */
-export const withIndexed = (options: ScanOptions, entries: IndexEntries): ScanOptions => ({
+const withIndexed = (options: ScanOptions, entries: IndexEntries): ScanOptions => ({
   ...options,
   columns: [...options.columns!, ...entries.columns.map(({ name }) => name)],
 });
@@ -232,7 +236,7 @@ export function openReads(
   asOf: AsOf | undefined,
 ): SteadyReads | Promise<SteadyReads> {
   if (asOf !== undefined && asOf !== 'now') return steadyReadsOf(table, asOf);
-  if (AT_READ_POINT in table) return (table as unknown as IndexHost)[AT_READ_POINT]();
+  if ('atReadPoint' in table) return (table as unknown as IndexHost).atReadPoint();
   return steadyReadsOf(table, undefined);
 }
 
@@ -251,7 +255,7 @@ export function readIndexPage<Row>(
   reads: SteadyReads,
   entries: IndexEntries,
   range: ScanOptions,
-  plan: ReadPlan,
+  plan: RecordRead,
   decode: (record: Result) => Row,
 ): ReturnType<typeof readPage<Row>> {
   return readPage(
@@ -282,12 +286,13 @@ export function scanIndex(
     reads = await openReads(table, asOf);
     return (walk = new IndexWalk(reads, entries, spec, plan)).next();
   };
+  const isDone = (): boolean => walk?.isDone === true;
   const fetch = async (): Promise<Result[] | null> => {
-    if (walk?.isDone === true) return null;
+    if (isDone()) return null;
     try {
       return await (walk?.next() ?? known.use(name, begin));
     } finally {
-      if (isClosed || walk?.isDone === true) release();
+      if (isClosed || isDone()) release();
     }
   };
   const close = (): void => {

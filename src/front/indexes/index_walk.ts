@@ -6,6 +6,12 @@ import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../model/
 import type { SteadyReads } from '../../model/index.ts';
 import type { ReadPlan } from '../records/record_reads.ts';
 
+/** What is read of each record, and which rows count as records. */
+export interface RecordRead {
+  readonly options: ReadPlan['options'];
+  readonly decoder: Pick<ReadPlan['decoder'], 'keeps'>;
+}
+
 /** The records of a step are in memory together. */
 const STEP_ROWS_MAX = 256;
 
@@ -28,7 +34,7 @@ export function checkedRecords(
   reads: SteadyReads,
   entries: IndexEntries,
   found: readonly (Result | null)[],
-  { options, decoder }: ReadPlan,
+  { options, decoder }: RecordRead,
 ): Result[] | Promise<Result[]> {
   const rows: Uint8Array[] = [];
   const keys: Uint8Array[] = [];
@@ -51,7 +57,7 @@ export function checkedRecords(
 export class IndexWalk {
   readonly #reads: SteadyReads;
   readonly #entries: IndexEntries;
-  readonly #plan: ReadPlan;
+  readonly #plan: RecordRead;
   readonly #isReversed: boolean;
   #from: Uint8Array;
   #to: Uint8Array;
@@ -59,7 +65,7 @@ export class IndexWalk {
   /** Grows while entries are stale or fail the conditions. */
   #stepRowsMin = 1;
 
-  constructor(reads: SteadyReads, entries: IndexEntries, range: ScanSpec, plan: ReadPlan) {
+  constructor(reads: SteadyReads, entries: IndexEntries, range: ScanSpec, plan: RecordRead) {
     this.#reads = reads;
     this.#entries = entries;
     this.#plan = plan;

@@ -10,6 +10,10 @@ import type { IndexHolder, PortableConnection, SavedIndex } from '../../model/in
 
 export const isOnHBase = (db: object): boolean => 'kind' in db && db.kind === 'hbase';
 
+/** Returns whether a connection speaks only HBase's protocol to a Cellar server. */
+export const isNativeToCellar = (db: object): boolean =>
+  isOnHBase(db) && 'isCellar' in db && db.isCellar === true;
+
 /** Returns whether the error may mean that an index has other entries now. */
 export const isOutdated = (error: unknown): boolean =>
   error instanceof StoreException &&
@@ -98,7 +102,10 @@ export class KnownIndexes {
       if (known.id !== index.id || known.state !== 'ready')
         this.#readable.set(index.name, new IndexEntries(index));
     }
-    const built = isOnHBase(this.#db) ? saved.filter(({ state }) => state !== 'unbuilt') : [];
+    const built =
+      isOnHBase(this.#db) && !isNativeToCellar(this.#db)
+        ? saved.filter(({ state }) => state !== 'unbuilt')
+        : [];
     this.maintained = built.map((index) => new IndexEntries(index));
   }
 

@@ -20,11 +20,9 @@ export interface FillStep {
   readonly isDone: boolean;
 }
 
-export const AT_READ_POINT: unique symbol = Symbol('at read point');
-
 export interface IndexHost {
   /** Returns reads at the current read point, which is pinned until their release. */
-  [AT_READ_POINT](): SteadyReads | Promise<SteadyReads>;
+  atReadPoint(): SteadyReads | Promise<SteadyReads>;
   /**
    * Gives the next records their entries in this family, and after the last makes its index ready.
    * Returns null if no index is built in that family, or the table is absent. Throws

@@ -4,7 +4,7 @@
  */
 import { ROW_AT, equalBytes, keyValueFault, u16, u32 } from '../../cell/index.ts';
 import { Shipment } from '../../migration/index.ts';
-import { DoNotRetryIOException, canonicalTableName } from '../../model/index.ts';
+import { DoNotRetryIOException, canonicalTableName, isEntryFamily } from '../../model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../../mutation/index.ts';
 import type { ByteMutation } from '../../mutation/index.ts';
 import type { Decoded } from '../../wire/admin/schema.ts';
@@ -71,7 +71,10 @@ function splitByRow(cells: Uint8Array): { rows: ByteMutation[]; markers: number 
     const rowEnd = rowAt + u16(cells, rowAt - 2);
     const row = cells.subarray(rowAt, rowEnd);
     const last = runs.at(-1);
-    if (equalBytes(cells.subarray(rowEnd + 1, rowEnd + 1 + cells[rowEnd]!), META_FAMILY)) markers++;
+    const family = cells.subarray(rowEnd + 1, rowEnd + 1 + cells[rowEnd]!);
+    // The store makes the entries of its indexes itself.
+    if (isEntryFamily(Buffer.from(family).toString('latin1'))) continue;
+    if (equalBytes(family, META_FAMILY)) markers++;
     else if (last?.to === at && equalBytes(last.row, row)) last.to = to;
     else runs.push({ row, from: at, to });
   }

@@ -64,7 +64,7 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/tables/:table/put': { body: ['row', 'cells', 'ts', 'encoding'] },
   '/api/tables/:table/regions': { query: ['encoding'] },
   '/api/tables/:table/row': { query: ['row', ...READ, ...CUT] },
-  '/api/tables/:table/rows': { query: [...PAGE, ...READ, ...CUT] },
+  '/api/tables/:table/rows': { query: [...PAGE, 'index', ...READ, ...CUT] },
   '/api/tables/:table/types': { body: ['types'] },
   '/api/transaction/begin': anywhere('label', 'namespace', 'db', 'server_id', ...BEGIN),
   '/api/transaction/check': { body: START },

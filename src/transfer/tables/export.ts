@@ -13,6 +13,8 @@ import {
   SYSTEM_NAMESPACE,
   canonicalTableName,
   familySettings,
+  readIndexes,
+  withoutEntries,
   parseTableName,
 } from '../../model/index.ts';
 import type {
@@ -142,7 +144,9 @@ async function tablesAt(
     (past?.namesAt(tso) ?? (await store.admin.listTables())).filter(isOwn);
   const described: TableDescription[] = [];
   for (const name of new Set(names)) {
-    described.push(past?.describeAt(name, tso) ?? (await store.admin.describeTable(name)));
+    described.push(
+      withoutEntries(past?.describeAt(name, tso) ?? (await store.admin.describeTable(name))),
+    );
   }
   return described;
 }
@@ -359,7 +363,12 @@ async function copyRows(
   scan: ScanOptions,
   sink: Awaited<ReturnType<typeof openSink>>,
 ): Promise<void> {
-  await using scanner = scanFor(work, store.table(part.table.name), scan);
+  // Apache HBase would return the entries of indexes too.
+  const hasEntries = scan.columns === undefined && readIndexes(part.table).length > 0;
+  const wanted = hasEntries
+    ? { ...scan, families: part.table.families.map(({ name }) => name) }
+    : scan;
+  await using scanner = scanFor(work, store.table(part.table.name), wanted);
   for (;;) {
     const results = await scanner.nextBatch(BATCH_ROWS);
     if (results.length === 0) break;

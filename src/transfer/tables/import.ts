@@ -13,6 +13,7 @@
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { TIMESTAMP_SIZE, TYPE_PUT } from '../../cell/index.ts';
+import { KnownIndexes } from '../../front/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection, withoutFaults } from '../../engine/index.ts';
 import { filterMaker, isIncluded } from '../../filter/index.ts';
@@ -287,7 +288,14 @@ class TableImport {
    * manifest leaves a doubt; without a manifest, unless `skipVerify`.
    */
   async check(): Promise<void> {
-    const { enabled, families } = await this.#describeTarget();
+    const described = await this.#describeTarget();
+    const { enabled, families } = described;
+    const [index] = KnownIndexes.of(this.#store, this.#target, described).maintained;
+    if (index !== undefined) {
+      throw new DoNotRetryIOException(
+        `cannot import into ${this.#target}: on Apache HBase that would bypass index ${index.index.name}. Drop it, and declare it again afterwards`,
+      );
+    }
     if (!enabled) {
       throw new TableNotEnabledException(`cannot import into ${this.#target}: it is disabled`);
     }

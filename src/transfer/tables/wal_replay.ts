@@ -17,6 +17,7 @@ import {
   TableNotFoundException,
   canonicalTableName,
   familySettings,
+  isEntryFamily,
   isHiddenTable,
   tableSettings,
 } from '../../model/index.ts';
@@ -281,6 +282,7 @@ class Replay {
   readonly #work: Work;
   readonly #from: bigint;
   readonly #to: bigint;
+  readonly #entries = new Set<number>();
   /** New names by table id; families by `<table id>/<family id>`. */
   readonly #tables = new Map<number, string>();
   readonly #families = new Map<string, { readonly name: string; readonly cells: CellTarget }>();
@@ -318,6 +320,9 @@ class Replay {
       this.#target.open(table, record);
       const current = record.schemas.at(-1)!;
       for (const [family, id] of Object.entries(current.familyIds)) {
+        // The target makes the entries of its indexes itself.
+        if (isEntryFamily(family)) this.#entries.add(id);
+        if (this.#entries.has(id)) continue;
         this.#families.set(`${record.id}/${id}`, {
           name: family,
           cells: target.family(table, family),
@@ -410,7 +415,7 @@ class Replay {
       const isBefore = (record.familyId & BEFORE_GROUP_BIT) !== 0;
       const target = this.#families.get(`${record.tableId}/${record.familyId}`);
       while (record.nextCell()) {
-        if (table === undefined || isBefore) continue;
+        if (table === undefined || isBefore || this.#entries.has(record.familyId)) continue;
         if (target === undefined) {
           this.#dropped++;
           continue;

@@ -5,6 +5,8 @@ import { UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
+import { uniqueIndexesOf } from '../../targets/table_types.ts';
+import type { Target } from '../../targets/target.ts';
 import { runOrAsk } from '../../targets/task.ts';
 
 const PUSH_HELP = `
@@ -55,12 +57,17 @@ type Shown = [Record<string, unknown>, string] | null;
 async function push(url: string, flags: PushFlags, context: CliContext): Promise<Shown> {
   const shared = await copyOptionsOf(url, flags, context.io);
   const options = { ...shared, cutover: flags.cutover, ...(flags.dryRun && { dryRun: true }) };
-  const report = await runOrAsk(
-    context,
-    storeFlagsOf(flags),
-    { task: 'push', url, options },
-    'pushing:',
-  );
+  const prepare = async (
+    target: Target,
+  ): Promise<{ task: 'push'; url: string; options: typeof options }> => {
+    for (const index of await uniqueIndexesOf(target, options.tables)) {
+      await context.io.stderr.write(
+        `warning: index ${index} is unique, and Apache HBase has no unique indexes: declareTable will refuse it there\n`,
+      );
+    }
+    return { task: 'push', url, options };
+  };
+  const report = await runOrAsk(context, storeFlagsOf(flags), prepare, 'pushing:');
   return report === null ? null : [{ ...report }, reportText(report)];
 }
 

@@ -41,13 +41,19 @@ export function readOptionsOf(query: Parameters, nowMs: number): ReadOptions {
   };
 }
 
+/** Returns the number of rows on a page. */
+export function limitOf(query: Parameters): number {
+  const limit = numberOf(query, 'limit') ?? PAGE_ROWS;
+  if (limit < 1 || limit > PAGE_ROWS_MAX) throw badRequest(`limit is from 1 to ${PAGE_ROWS_MAX}`);
+  return limit;
+}
+
 /** Returns the scan of one page: the rows that satisfy all of `prefix`, `start`, `stop`, `after`. */
 export function scanOptionsOf(
   query: Parameters,
   nowMs: number,
 ): ScanOptions & { readonly limit: number } {
-  const limit = numberOf(query, 'limit') ?? PAGE_ROWS;
-  if (limit < 1 || limit > PAGE_ROWS_MAX) throw badRequest(`limit is from 1 to ${PAGE_ROWS_MAX}`);
+  const limit = limitOf(query);
   const key = (name: string): Uint8Array => bytesOf(query, name) ?? NO_BYTES;
   const [prefix, after] = [key('prefix'), key('after')];
   const greater = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) > 0 ? a : b);

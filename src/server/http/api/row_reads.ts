@@ -7,14 +7,15 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { UntypedIndex } from '../../../front/index.ts';
 import { isBytes } from '../../../io/index.ts';
 import { Work, scanFor } from '../../../work/index.ts';
 import type { AsOf, Cell, Result } from '../../../model/index.ts';
 import { byteTextOf, rowOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { readOptionsOf, scanOptionsOf } from './read_options.ts';
-import { numberOf } from './request.ts';
+import { limitOf, readOptionsOf, scanOptionsOf } from './read_options.ts';
+import { badRequest, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 import type { CellJson, RowJson, RowsJson } from './shapes.ts';
 import { tableNameOf } from './tables.ts';
@@ -55,6 +56,7 @@ async function readPage(
   request: FastifyRequest,
 ): Promise<RowsJson> {
   const query = request.query as Parameters;
+  if ((textOf(query, 'index') ?? '') !== '') return readIndexPage({ connection, env }, request);
   const format = formatOf(query);
   const options = scanOptionsOf(query, env.clock.nowMs());
   const startMs = env.clock.monotonicMs();
@@ -75,6 +77,39 @@ async function readPage(
     rows,
     ...(mayGoOn ? { next_after: rows.at(-1)!.row } : {}),
     ...asOfJson(options.asOf),
+    elapsed_ms: env.clock.monotonicMs() - startMs,
+  };
+}
+
+/** The bounds are values of the index, and `after` is a cursor. */
+async function readIndexPage(
+  { connection, env }: Pick<ApiDependencies, 'connection' | 'env'>,
+  request: FastifyRequest,
+): Promise<RowsJson> {
+  const query = request.query as Parameters;
+  const [name, prefix, lower, upper, cursor] = ['index', 'prefix', 'start', 'stop', 'after'].map(
+    (one) => textOf(query, one),
+  );
+  const { columns, families, ...read } = readOptionsOf(query, env.clock.nowMs());
+  if (columns !== undefined || families !== undefined)
+    throw badRequest('a read through an index returns whole rows, so it takes no column');
+  const range = flagOf(query, 'reversed')
+    ? { reversed: true, start: upper, startInclusive: false, stop: lower, stopInclusive: true }
+    : { start: lower, stop: upper };
+  const startMs = env.clock.monotonicMs();
+  const index = await UntypedIndex.open(connection, tableNameOf(request), name!);
+  const { records, next } = await index.page({
+    ...read,
+    ...range,
+    prefix,
+    cursor,
+    limit: limitOf(query),
+  });
+  const format = formatOf(query);
+  return {
+    rows: records.map(({ row, cells }) => rowJson(row, cells, format)),
+    ...(next === null ? {} : { next_after: next }),
+    ...asOfJson(read.asOf),
     elapsed_ms: env.clock.monotonicMs() - startMs,
   };
 }

@@ -66,6 +66,9 @@ function rowSchemas(): Record<string, Schema> {
     limit: integer('Rows of a page. In JSON 1 to 1000, default 100.'),
     progress: flag('Adds a watermark to each frame.'),
     refuse_ttl: flag('Fails at a cell that has its own time to live.'),
+    index: text(
+      'Reads in the order of this index. prefix, start and stop are then its values: [ada, 7].',
+    ),
     max_cells: integer('Cells of a row at most; more_cells counts the others.'),
     max_value_bytes: integer('Longer values are cut, and their cell has a size.'),
     prefix: text('Only rows whose key starts with this.'),

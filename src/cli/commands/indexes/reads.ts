@@ -1,0 +1,73 @@
+/** `--index` of `scan` and `count`. */
+import { Option } from 'commander';
+import { UntypedIndex } from '../../../front/index.ts';
+import type { Scanner } from '../../../model/index.ts';
+import { scanOptionsOf, type ScanFlags } from '../../options/read_options.ts';
+import type { WhereFlags } from '../../options/where.ts';
+import { CellStyle } from '../../results/cell_output.ts';
+import { resultPrinter, type OutputFlags } from '../../results/output_options.ts';
+import type { CliContext, TargetConnection } from '../../runtime/context.ts';
+import { TableTypes } from '../../targets/table_types.ts';
+import { withStore, type TargetOptions } from '../../targets/target.ts';
+
+export type IndexFlags = ScanFlags & WhereFlags & TargetOptions & { readonly index?: string };
+
+export const indexOption = (): Option =>
+  new Option(
+    '--index <NAME>',
+    "read in this index's order; bounds are then its values: '[ada, 7]'",
+  ).conflicts(['raw', 'batch', 'columns', 'ts', 'timeRange']);
+
+async function openScan(
+  store: TargetConnection,
+  table: string,
+  types: TableTypes,
+  flags: IndexFlags,
+): Promise<Scanner> {
+  const { prefix, start, stop, ...rest } = flags;
+  const options = types.where(scanOptionsOf(rest, types.row), flags.where);
+  return (await UntypedIndex.open(store, table, flags.index!)).scan({
+    ...options,
+    prefix,
+    start,
+    stop,
+  });
+}
+
+/** Prints the records as `scan` prints rows. */
+export function printIndexed(
+  context: CliContext,
+  flags: IndexFlags & OutputFlags,
+  table: string,
+): Promise<void> {
+  return withStore(context, flags, async (store, printer) => {
+    const types = await TableTypes.read(context, store, table);
+    const style = new CellStyle(printer, flags.as);
+    style.useTypes(types.saved, flags.format, flags.typed ?? false);
+    const results = resultPrinter(printer, 'scan', style, flags);
+    const scanner = await openScan(store, table, types, flags);
+    let rows = 0;
+    results.begin();
+    for await (const result of scanner) {
+      results.print(result);
+      rows++;
+      if (!(await printer.flushIfFull())) return;
+    }
+    results.end(rows);
+  });
+}
+
+/** Prints the number of records as `count` does. */
+export function countIndexed(context: CliContext, flags: IndexFlags, table: string): Promise<void> {
+  return withStore(context, flags, async (store, printer) => {
+    const scanner = await openScan(
+      store,
+      table,
+      await TableTypes.read(context, store, table),
+      flags,
+    );
+    let count = 0;
+    for (let page; (page = await scanner.nextBatch()).length > 0;) count += page.length;
+    printer.either({ count, table }, `${count} row(s)`);
+  });
+}
