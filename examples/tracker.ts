@@ -6,7 +6,7 @@
  *     await tracker.report(session, 'web', 'The logo is upside down');
  *     const { issues, next } = await tracker.list('web', 'open');
  */
-import { codecs, declareTable, orderedKey, required, withDefault } from 'cellardb';
+import { DuplicateValueException, codecs, declareTable, orderedKey, required } from 'cellardb';
 import type { ServerConnection, SharedConnection, StoreConnection } from 'cellardb';
 
 export type Status = 'open' | 'closed';
@@ -21,7 +21,11 @@ const SESSION_MS = 3_600_000;
 
 /** Declares the tables, and returns the tracker's operations. Every process calls it at its start. */
 export async function openTracker(db: Database) {
-  const users = await declareTable(db, { name: 'users', fields: { email: text, name: text } });
+  const users = await declareTable(db, {
+    name: 'users',
+    fields: { email: text, name: text },
+    indexes: { byEmail: { on: ['email'], unique: true } },
+  });
   const sessions = await declareTable(db, { name: 'sessions', fields: { user: text } });
   const projects = await declareTable(db, { name: 'projects', fields: { issues: codecs.long } });
   const issues = await declareTable(db, {
@@ -29,19 +33,14 @@ export async function openTracker(db: Database) {
     key: orderedKey('text', 'int'), // project, number
     versions: 20,
     fields: {
+      project: text,
       title: text,
-      status: withDefault(codecs.text, 'open'),
+      status: text,
       author: text,
       created: required(codecs.date),
       version: required(codecs.int),
     },
-  });
-  // The two indexes change only in the transaction that changes their record.
-  const byEmail = await declareTable(db, { name: 'users_by_email', fields: { user: text } });
-  const byStatus = await declareTable(db, {
-    name: 'issues_by_status',
-    key: orderedKey('text', 'text', 'int desc'), // project, status, newest first
-    fields: { title: text },
+    indexes: { byStatus: { on: ['project', 'status'] } },
   });
 
   async function requireUser(session: string): Promise<string> {
@@ -54,10 +53,8 @@ export async function openTracker(db: Database) {
     /** Returns the id of a new user. Throws if the address is taken. */
     async signUp(address: string, name: string): Promise<string> {
       const [user, email] = [crypto.randomUUID(), address.toLowerCase()];
-      await db.transact(async (tx) => {
-        if (await byEmail.within(tx).exists(email)) throw new Error(`${email} is taken`);
-        byEmail.within(tx).put(email, { user });
-        users.within(tx).put(user, { email, name });
+      await users.put(user, { email, name }).catch((error: unknown) => {
+        throw error instanceof DuplicateValueException ? new Error(`${email} is taken`) : error;
       });
       return user;
     },
@@ -73,12 +70,8 @@ export async function openTracker(db: Database) {
     async report(session: string, project: string, title: string): Promise<number> {
       const author = await requireUser(session);
       const number = Number((await projects.increment(project, { issues: 1 })).issues);
-      await db.transact(async (tx) => {
-        issues
-          .within(tx)
-          .put([project, number], { title, author, created: new Date(), version: 1 });
-        byStatus.within(tx).put([project, 'open', number], { title });
-      });
+      const issue = { project, title, status: 'open', author, created: new Date(), version: 1 };
+      await issues.put([project, number], issue);
       return number;
     },
 
@@ -105,23 +98,21 @@ export async function openTracker(db: Database) {
         const old = await issues.within(tx).get([project, number]);
         if (old === null) throw new Error(`there is no issue ${number}`);
         if (old.version !== seen) throw new Error(`issue ${number} has changed: read it again`);
-        const { title = old.title, status = old.status } = edit;
         await issues
           .within(tx)
           .update([project, number], { title: edit.title, status: edit.status, version: seen + 1 });
-        byStatus.within(tx).delete([project, old.status, number]);
-        byStatus.within(tx).put([project, status, number], { title });
       });
     },
 
     /** Returns a page of issues, newest first. `cursor` may come straight from a URL. */
     async list(project: string, status: Status, cursor?: string | null, limit: number = 20) {
-      const { records, next, previous } = await byStatus.page({
+      const { records, next, previous } = await issues.index('byStatus').page({
         prefix: [project, status],
+        reversed: true,
         limit,
         cursor,
       });
-      const found = records.map(({ row, values }) => ({ number: row[2], title: values.title }));
+      const found = records.map(({ row, values }) => ({ number: row[1], title: values.title }));
       return { issues: found, next, previous };
     },
 

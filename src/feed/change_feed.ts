@@ -378,8 +378,9 @@ class Feed {
       if (!isHidden) hasOwn = true;
       if (isBefore) before ??= [];
       const family = families.get(familyId) ?? `#${familyId}`;
-      const isWanted =
-        !isHidden && !entries.has(familyId) && (this.#tables === null || this.#tables.has(name));
+      // The group of a row without old values names the first family, which may hold entries.
+      const isEntry = !isBefore && entries.has(familyId);
+      const isWanted = !isHidden && !isEntry && (this.#tables === null || this.#tables.has(name));
       if (isWanted && (isBefore || !tables.has(name))) {
         tables.set(name, {
           families: this.#names.familiesAt(record.tableId, record.tso),

@@ -35,11 +35,17 @@ import type {
   SavedIndex,
   Table,
   TableSchema,
+  TypesChange,
 } from '../model/index.ts';
 import { checkDeclaration } from './declaration_checks.ts';
-import { dropIndex, finishBuilds, requireIndexSupport } from './indexes/index_admin.ts';
+import {
+  dropIndex,
+  finishBuilds,
+  requireIndexSupport,
+  type OnProgress,
+} from './indexes/index_admin.ts';
 import { parseIndexes, refuseUnique, withIndexes } from './indexes/index_declaration.ts';
-import { KnownIndexes, isNativeToCellar, isOnHBase } from './indexes/known_indexes.ts';
+import { KnownIndexes, isOnHBase } from './indexes/known_indexes.ts';
 import { RecordSchema } from './records/record_schema.ts';
 import { watchRecords } from './records/record_watch.ts';
 import { recordsOf } from './records/records.ts';
@@ -162,40 +168,58 @@ export async function declareTable(
     const spec = withIndexes(empty, { METADATA, families }, { declared, isHBase, isNew: true });
     await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
   }
-  let saved: SavedIndex[] = [];
-  const update = (): Promise<boolean> =>
-    alterTypes(db.admin, name, async (table) => {
-      const types = await checkDeclaration(db.table(name), table, family, schema);
-      const families = familyChanges(table, names, retention);
-      saved = readIndexes(table);
-      const METADATA = attributesFor(withFamilies(table), types);
-      return withIndexes(table, { METADATA, families }, { declared, isHBase });
-    });
-  const isReadyNow = (index: string): boolean =>
-    saved.some((one) => one.name === index && one.state === 'ready');
   const indexNames = declared.map((index) => index.name);
-  for (let rounds = 1; ; rounds++) {
-    let hasAltered = await update();
-    // HBase replaces a whole descriptor without a condition, so a concurrent alter may undo this one.
-    for (let alters = 1; hasAltered && isHBase && alters < ALTERS_MAX; alters++) {
-      await realEnv().timers.sleep(SETTLE_MS);
-      hasAltered = await update();
-    }
-    if (hasAltered && saved.length + declared.length > 0)
-      saved = readIndexes(await db.admin.describeTable(name));
-    const isBuilding = saved.some(({ state }) => state === 'building') && !isNativeToCellar(db);
-    if (!isBuilding && indexNames.every(isReadyNow)) break;
-    if (rounds === ALTERS_MAX)
-      throw new IndexNotReadyException(
-        `Cannot declare table ${name}: others keep dropping its indexes`,
-      );
-    await finishBuilds(db, name, saved, onProgress);
-  }
+  const saved = await settle(db, { name, indexNames, onProgress }, async (table) => {
+    const types = await checkDeclaration(db.table(name), table, family, schema);
+    const families = familyChanges(table, names, retention);
+    const METADATA = attributesFor(withFamilies(table), types);
+    return withIndexes(table, { METADATA, families }, { declared, isHBase });
+  });
   const records = recordsOf(schema, isHBase, new KnownIndexes(db, name, saved, indexNames));
   return Object.assign(tableView(db.table(name) as Table, records), {
     watch: (options?: object) => watchRecords(db, name, records, options),
     dropIndex: (index: string) => dropIndex(db, name, index),
   });
+}
+
+/**
+ * Alters a table as `plan` says, and builds the indexes that are named or that it has renewed. Others
+ * may be another program's, whose build must not delay this one's start. Returns all.
+ */
+async function settle(
+  db: PortableConnection,
+  { name, indexNames, onProgress }: { name: string; indexNames: string[]; onProgress: OnProgress },
+  plan: (table: TableSchema) => Promise<TypesChange>,
+): Promise<SavedIndex[]> {
+  let saved: SavedIndex[] = [];
+  let first: SavedIndex[] | null = null;
+  const update = (): Promise<boolean> =>
+    alterTypes(db.admin, name, (table) => {
+      saved = readIndexes(table);
+      first ??= saved;
+      return plan(table);
+    });
+  const isBuilt = (index: string): boolean =>
+    saved.some((one) => one.name === index && one.state === 'ready');
+  for (let rounds = 0; rounds < ALTERS_MAX; rounds++) {
+    let hasAltered = await update();
+    // HBase replaces a whole descriptor without a condition, so a concurrent alter may undo this one.
+    for (let alters = 1; hasAltered && isOnHBase(db) && alters < ALTERS_MAX; alters++) {
+      await realEnv().timers.sleep(SETTLE_MS);
+      hasAltered = await update();
+    }
+    if (hasAltered && saved.length + indexNames.length > 0)
+      saved = readIndexes(await db.admin.describeTable(name));
+    const isOwn = (one: SavedIndex): boolean =>
+      indexNames.includes(one.name) ||
+      first!.some((old) => old.name === one.name && old.id !== one.id);
+    const building = saved.filter((one) => one.state === 'building' && isOwn(one));
+    if (building.length === 0 && indexNames.every(isBuilt)) return saved;
+    await finishBuilds(db, name, building, onProgress);
+  }
+  throw new IndexNotReadyException(
+    `Cannot declare table ${name}: others keep dropping its indexes`,
+  );
 }
 
 /** The tables of a connection. Those of a connection of unknown type, such as `any`, are portable. */

@@ -141,14 +141,19 @@ export function transactionTable(
     append: (row: Bytes, values: Values, options?: IncrementOptions) =>
       change({ append: row, values, options }, values, same) as Promise<never>,
     [WRITE_IF_FOUND]: (guarded) => list.add(true, () => prepareGuarded(backend, guarded)),
-    [READ_AS_ONE]: (run) =>
-      list.add(true, () => {
-        if (prefix === null) return () => run(steadyReadsIn(backend));
-        throw new IllegalArgumentException(
-          'A prefix transaction cannot read an index, whose records lie in any region: use db.transact',
-        );
-      }),
+    [READ_AS_ONE]: (run) => list.add(true, () => prepareIndexRead(backend, prefix, run)),
   };
+}
+
+function prepareIndexRead<T>(
+  backend: TransactionBackend,
+  prefix: PrefixScope | null,
+  run: (reads: SteadyReads) => Promise<T>,
+): () => Promise<T> {
+  if (prefix === null) return () => run(steadyReadsIn(backend));
+  throw new IllegalArgumentException(
+    'A prefix transaction cannot read an index, whose records lie in any region: use db.transact',
+  );
 }
 
 const steadyReadsIn = (backend: TransactionBackend): SteadyReads => ({

@@ -107,7 +107,14 @@ export class IndexWriter {
           addErasure(this.#bufferOf(table, key), table, key, column, version.ts - 1);
       }
       const row = index.entries.rowOf(valuesOf(versions), key);
-      if (row !== null) this.#put(table, index, row, key, versions as Version[]);
+      if (row !== null)
+        this.#put(
+          table,
+          index,
+          row,
+          key,
+          versions.filter((one) => one !== null),
+        );
     }
     this.#add(table, index, index.entries.positionRow, NO_BYTES, keys.at(-1)!, 0);
   }

@@ -17,7 +17,7 @@ const PROJECTS = {
   rpc: [
     ...API,
     'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
-    'test/process/{client/declared_tables,client/queries,cli/typed_tables}.test.ts',
+    'test/process/{client/declared_tables,client/queries,client/indexes,cli/typed_tables}.test.ts',
     'test/unit/client/copying.test.ts',
     KEYS,
   ],

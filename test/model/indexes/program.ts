@@ -23,7 +23,7 @@ const plain = (records) => records.map(({ row, values }) => ({ row, values }));
 const codeOf = (promise) =>
   Promise.resolve(promise).then(
     () => null,
-    (error) => error.code ?? Promise.reject(error),
+    (error) => error.code ?? assert.ifError(error),
   );
 
 export class IndexRunner {
@@ -204,7 +204,7 @@ class Program {
   }
 
   /** Each connection has rows of its own, so only the winner of a unique value is left open. */
-  async burst(meanwhile = () => undefined) {
+  async burst(meanwhile: () => Promise<unknown> = async () => undefined) {
     const r = this.#r;
     const hot = r.oneIn(3);
     const calls = this.#handles.flatMap((table, i) => {
@@ -356,7 +356,7 @@ class Program {
 
   crash() {
     const site = this.#site;
-    return this.burst(() => (this.#r.oneIn(2) ? site.crash() : undefined)).then(async () => {
+    return this.burst(async () => (this.#r.oneIn(2) ? site.crash() : undefined)).then(async () => {
       // After a takeover this process holds the folder. Another process is to hold it again.
       if (this.#way === 'openShared') await site.reopen().then(() => this.#attach());
     });

@@ -1,0 +1,25 @@
+/** Runs programs on the sources beside this file, and reports as the simulator does for its mutants. */
+import { parseArgs } from 'node:util';
+import * as cellar from '../../../src/index.ts';
+import { TestMachine } from '../../../src/testing/index.ts';
+import { useClock } from '../programs/clock.ts';
+import { IndexRunner } from './program.ts';
+
+export async function main(args: string[], print: (line: string) => void): Promise<number> {
+  const { values } = parseArgs({ args, options: { seeds: { type: 'string' } }, strict: false });
+  const runner = new IndexRunner('open', { ...cellar, TestMachine }, null);
+  useClock('frozen');
+  for (let seed = 1; seed <= Number(values.seeds); seed++) {
+    try {
+      await runner.run(seed);
+    } catch (error) {
+      if (error.code !== 'ERR_ASSERTION') throw error;
+      const steps = error.message.split('after: ').at(-1).split(', ');
+      print(`FAILED seed ${seed} step ${steps.length} (of ${steps.length} steps)`);
+      print(`SimFailure: the model differs after ${steps.at(-1)}`);
+      return 1;
+    }
+  }
+  await runner.close();
+  return 0;
+}

@@ -1,0 +1,196 @@
+/** Indexes that are not unique behave alike on every backend, Apache HBase included. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { verifyIndex } from '../../../src/front/index.ts';
+import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
+import { seeded } from '../../../src/io/index.ts';
+import { cancelPush, pullTables, pushStore } from '../../../src/migration/index.ts';
+import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
+import { TIMEOUT, sides } from '../../support/migration.ts';
+
+const { int, long, text } = codecs;
+const fields = { owner: required(text), n: int, hits: long, note: text };
+const indexes = { byOwner: { on: ['owner', 'n desc'] }, byHits: { on: ['hits'] } };
+const rowsOf = async (scan) => (await scan.toArray()).map(({ row }) => row);
+
+/** Compares both indexes with a scan of the table, which is sorted here. */
+async function expectAgreement(table) {
+  const all = await table.scan().toArray();
+  const byOwner = all
+    .filter(({ values }) => values.n !== undefined)
+    .sort(({ values: a }, { values: b }) => a.owner.localeCompare(b.owner) || b.n - a.n);
+  const byHits = all
+    .filter(({ values }) => values.hits !== undefined)
+    .sort((a, b) => Number(a.values.hits - b.values.hits));
+  expect(await table.index('byOwner').scan().toArray()).toEqual(byOwner);
+  expect(await table.index('byHits').scan().toArray()).toEqual(byHits);
+}
+
+/** Returns a connection whose process dies at a random call: that call and all later ones fail. */
+function mortal(db, random) {
+  let callsLeft = 1 + random.int(12);
+  const live = () => {
+    if (--callsLeft < 0) throw new Error('killed');
+  };
+  const table = (name) => {
+    const own = db.table(name);
+    const dying = {
+      name,
+      scan: (options) => own.scan(options),
+      batch: async (...args) => (live(), own.batch(...args)),
+      transact: (row, work) => own.transact(row, (tx) => work(tx).then((value) => (live(), value))),
+    };
+    return dying;
+  };
+  return { kind: db.kind, admin: db.admin, table };
+}
+
+function write(table, random) {
+  const [row, n] = [`r${random.int(3)}`, random.int(2)];
+  const values = { owner: `o${random.int(2)}`, n };
+  const writes = [
+    () => table.put(row, values),
+    () => table.put(row, values),
+    () => table.update(row, { n }),
+    () => table.update(row, { note: 'x' }, { remove: ['n'] }),
+    () => table.replace(row, values),
+    () => table.increment(row, { hits: n === 0 ? 1 : -1 }),
+    () => table.delete(row),
+  ];
+  return writes[random.int(writes.length)]().catch((error) => {
+    if (!/RecordNotFound|TransactionConflict/.test(error.code)) throw error;
+  });
+}
+
+const backends = BACKENDS.filter(({ name }) => name !== 'Cellar server, native');
+describe.each(backends)('$name', TIMEOUT, ({ open, isNative }) => {
+  const prefix = uniqueName();
+  let db, close;
+  let tables = 0;
+  const nextName = () => `${prefix}_${tables++}`;
+  beforeAll(async () => void ({ db, close } = await open()));
+  afterAll(() => dropAll(db, prefix).then(close), 120_000);
+
+  test('an index is built, follows every write in the order of the calls, and is dropped', async () => {
+    const name = nextName();
+    const plain = await declareTable(db, { name, fields });
+    const puts = Array.from({ length: 1200 }, (_, n) => ({
+      put: `k${n}`,
+      values: { owner: 'zoe', n },
+    }));
+    await plain.batch(puts, { throwOnError: true });
+    const table = await declareTable(db, { name, fields, indexes });
+    const byOwner = table.index('byOwner');
+    expect(await byOwner.count({ prefix: ['zoe'], start: ['zoe', 99] })).toBe(100);
+    await Promise.all([
+      table.put('a', { owner: 'ada', n: 1 }),
+      table.update('a', { n: 2 }),
+      table.update('a', { note: 'x' }),
+      table.put('k7', { owner: 'ada' }),
+      table.batch([{ delete: 'k8' }, { replace: 'k9', values: { owner: 'ada', n: 0 } }]),
+    ]);
+    expect(await table.increment('a', { hits: 3 })).toEqual({ hits: 3n });
+    await expect(table.update('none', { n: 1 })).rejects.toMatchObject({
+      code: 'RecordNotFoundException',
+    });
+    expect(await table.deleteRange({ prefix: 'k11' })).toBe(111);
+    const first = await byOwner.page({ prefix: ['ada'], limit: 2, select: ['note'] });
+    expect(first.records.map(({ row, values }) => [row, values])).toEqual([
+      ['k7', {}],
+      ['a', { note: 'x' }],
+    ]);
+    expect((await byOwner.page({ prefix: ['ada'], cursor: first.next })).records).toHaveLength(1);
+    expect(await rowsOf(byOwner.scan({ where: { note: 'x' }, reversed: true }))).toEqual(['a']);
+    expect((await table.index('byHits').get([3n])).row).toBe('a');
+    await expectAgreement(table);
+    expect(await verifyIndex(db, name, 'byOwner')).toEqual({ records: 1089, missing: 0, stale: 0 });
+
+    await table.put('a', { owner: 'brief', n: 5 }, { ttl: 300 });
+    await expect.poll(() => table.get('a'), { timeout: 10_000 }).toBeNull();
+    await expectAgreement(table);
+
+    expect(await plain.dropIndex('byHits')).toBe(true);
+    await table.put('b', { owner: 'bo', n: 1, hits: 1n });
+    await expect(table.index('byHits').count()).rejects.toThrow('it was dropped');
+    expect(await rowsOf(byOwner.scan({ prefix: ['bo'] }))).toEqual(['b']);
+  });
+
+  test('concurrent writers of the same records leave no entry missing, even if some die', async () => {
+    const name = nextName();
+    const table = await declareTable(db, { name, fields, indexes });
+    let deaths = 0;
+    for (let round = 0; round < 15; round++) {
+      const writer = async (seed) => {
+        const random = seeded(100 * round + seed);
+        // Another connection's view has its own order of writes, as another process has.
+        const own =
+          isNative && seed % 2 === 0
+            ? table.within(mortal(db, random))
+            : table.within(isNative ? db.withOptions({}) : db);
+        try {
+          for (let i = 0; i < 6; i++) await write(own, random);
+        } catch (error) {
+          if (error.message !== 'killed') throw error;
+          deaths++;
+        }
+      };
+      await Promise.all([0, 1, 2, 3, 4].map(writer));
+      await expectAgreement(table);
+    }
+    expect(deaths > 0).toBe(isNative);
+  });
+
+  test.runIf(isNative)('refuses unique indexes, and the writes that it cannot follow', async () => {
+    const name = nextName();
+    const unique = { one: { on: ['owner'], unique: true } };
+    await expect(declareTable(db, { name, fields, indexes: unique })).rejects.toThrow('no unique');
+    const table = await declareTable(db, { name, fields, indexes });
+    await table.put('a', { owner: 'ada', n: 1 });
+    await table.transact('a', (tx) => tx.update('a', { note: 'x' }));
+    await expect(table.transact('a', (tx) => tx.update('a', { n: 2 }))).rejects.toThrow('bypass');
+    await expect(table.put('a', { owner: 'bo' }, { ts: 5 })).rejects.toThrow('bypass');
+    await table.raw.put('b', { 'd:owner': 'bo', 'd:n': codecs.int.encode(1) });
+    expect(await verifyIndex(db, name, 'byOwner')).toEqual({ records: 2, missing: 1, stale: 0 });
+  });
+});
+
+test("HBase's protocol maintains the indexes of a Cellar server, also within one batch", async () => {
+  await using server = await startServer();
+  await using db = await connect(`hbase+rpc://${server.addresses.rpc}`);
+  const one = { one: { on: ['note'], unique: true } };
+  const table = await declareTable(db, { name: 't', fields, indexes: { ...indexes, ...one } });
+  const native = table.within(db.native);
+  await native.batch(
+    [0, 1, 0, 1, 0].map((n) => ({ put: 'a', values: { owner: 'ada', n, note: 'x' } })),
+  );
+  await native.increment('a', { hits: 1 });
+  await expect(native.put('b', { owner: 'bo', note: 'x' })).rejects.toThrow('unique index one');
+  await expectAgreement(table);
+  expect(await table.index('byOwner').count()).toBe(1);
+  await expect(declareTable(db.native, { name: 'u', fields, indexes })).rejects.toThrow('native');
+});
+
+test(
+  `a push and a pull carry the definitions${HBASE_URL ? ', on Apache HBase' : ''}`,
+  TIMEOUT,
+  async () => {
+    await using s = await sides();
+    await using cluster = await connect(s.url);
+    const declaration = { name: s.name, fields, indexes };
+    const tables = [s.name];
+    const local = await declareTable(s.store, declaration);
+    await local.put('a', { owner: 'ada', n: 1, hits: 1n });
+    await pushStore(s.store, s.url, { tables, cutover: false });
+    await local.put('b', { owner: 'bo', n: 2 });
+    await local.delete('a');
+    await pushStore(s.store, s.url, { tables });
+    await expect(local.within(cluster).index('byOwner').count()).rejects.toThrow('not built');
+    const pushed = await declareTable(cluster, declaration);
+    await pushed.put('c', { owner: 'cy', n: 3, hits: 2n });
+    expect(await rowsOf(pushed.index('byOwner').scan())).toEqual(['b', 'c']);
+    await cancelPush(s.store);
+    await pullTables(s.store, s.url, { tables, replace: true });
+    const pulled = await declareTable(s.store, declaration);
+    expect(await rowsOf(pulled.index('byOwner').scan())).toEqual(['b', 'c']);
+    expect(await pulled.raw.count()).toBe(2);
+  },
+);
