@@ -4,7 +4,7 @@
  */
 import { packBackupDetail } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { invariant, isBucketUrl } from '../../io/index.ts';
+import { invariant } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -16,7 +16,6 @@ import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
 import { preparedReaderOf } from './backup_transactions.ts';
 import {
-  checkDestination,
   claimKey,
   draftTag,
   newKey,
@@ -99,7 +98,7 @@ export async function createBackup(
     }
     // An abandoned rename, or a request that failed, may still publish it. The next survey settles
     // the record.
-    const unrecord = scheduled === null && !isBucketUrl(dest) ? [() => forget(engine, id)] : [];
+    const unrecord = scheduled === null && storage.folder !== null ? [() => forget(engine, id)] : [];
     await undo(engine, [() => draft.discard(), ...unrecord, removeFolders]);
     throw error;
   } finally {
@@ -120,12 +119,13 @@ async function planBackup(
   if (incremental && (link || standalone)) {
     throw new IllegalArgumentException('link and standalone are for full backups');
   }
-  if (link && isBucketUrl(dest)) {
+  const storage = storageOf(env, dest);
+  if (link && storage.folder === null) {
     throw new IllegalArgumentException('link needs a folder of backups: a bucket has no links');
   }
   requireWholeLedger(engine);
   const work = new Work(env, options);
-  await checkDestination(engine, dest);
+  await storage.checkPlace(engine.layout.dir);
   const tables = options.tables === undefined ? null : tableNames(engine, options.tables);
   const survey = await surveyBackups(engine, dest);
   if (scheduled !== null) requireKey(dest, survey.key, scheduled.key);
@@ -140,7 +140,7 @@ async function planBackup(
     preparedAsOf: preparedReaderOf(engine),
     work,
     id,
-    draft: storageOf(env, dest).draft(id, await draftTag(engine)),
+    draft: storage.draft(id, await draftTag(engine)),
     options,
     closingEdit: (body) =>
       put('backup', {

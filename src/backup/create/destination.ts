@@ -1,47 +1,14 @@
 /** The folder that a store backs up into: its key, its unfinished backups and the next id. */
 import { crc32 } from 'node:zlib';
 import type { BackupHost } from '../../engine/index.ts';
-import { IoException, isBucketUrl } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import {
   BACKUPS_KEY_FILE as KEY_FILE,
-  refuseManagedPlace,
   resolvePlace,
 } from '../../manifest/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
 import { crcText } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
-
-/**
- * A URL of remote storage, also after `path.join` or `path.resolve` has made a path of it, or with
- * the quotes or spaces that a file of environment variables can leave.
- */
-const URL_AS_PATH = /(?:^|\/)[\s"']*(?:s3[an]?|minio|gc?s|r2|b2|az|abfss?|hdfs|sftp|https?):\//i;
-
-/** Throws IoException or IllegalArgumentException if backups must not be written to `dest`. */
-export async function checkDestination({ env, layout }: BackupHost, dest: string): Promise<void> {
-  if (isBucketUrl(dest)) return;
-  const stat = await env.fs.stat(dest);
-  // Such backups would stay on the machine that they were meant to leave. Existing ones go on.
-  if (stat === null) refuseUrlAsPath(dest);
-  if (stat !== null && !stat.isDirectory) throw new IoException(`${dest} is a file`, dest);
-  const [place, own] = [await resolvePlace(env.fs, dest), await resolvePlace(env.fs, layout.dir)];
-  if (place === own || place.startsWith(`${own}/`)) {
-    throw new IllegalArgumentException(
-      `backups of ${layout.dir} must be outside it, not in ${dest}`,
-    );
-  }
-  await refuseManagedPlace(env.fs, dest, 'back up to');
-}
-
-/** Throws IllegalArgumentException if the path was meant as a URL, which may hold a secret. */
-export function refuseUrlAsPath(dest: string): void {
-  if (!URL_AS_PATH.test(dest)) return;
-  throw new IllegalArgumentException(
-    'cannot back up to this URL: give a folder, or s3://BUCKET/PREFIX with two slashes and no quote or space before it; AWS_ENDPOINT_URL names a server other than AWS',
-  );
-}
 
 /** Returns the folder's key, or null if no store has used it for backups yet. */
 export async function readKey(env: Env, dest: string): Promise<string | null> {
@@ -67,7 +34,8 @@ export async function claimKey(env: Env, dest: string, key: string): Promise<str
 
 /** Undoes `claimKey`, also one that failed. In a bucket another store may have the key by now. */
 export async function removeKey(env: Env, dest: string): Promise<void> {
-  if (!isBucketUrl(dest)) await storageOf(env, dest).remove(KEY_FILE);
+  const storage = storageOf(env, dest);
+  if (storage.folder !== null) await storage.remove(KEY_FILE);
 }
 
 /**

@@ -6,7 +6,7 @@
 import { highOf, lowOf } from '../../cell/index.ts';
 import { backupFolder, locationKey } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import { CorruptionException, IoException, isBucketUrl } from '../../io/index.ts';
+import { CorruptionException, IoException } from '../../io/index.ts';
 import { resolvePlace } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
 import { LogReader, controlOf } from '../../wal/index.ts';
@@ -110,7 +110,7 @@ async function isSeparateFolder(
   const folder = backupFolder({ location });
   try {
     if ((await readKey(env, folder)) !== locationKey({ location })) return false;
-    if (isBucketUrl(folder) || isBucketUrl(dest)) return true;
+    if ([folder, dest].some((one) => storageOf(env, one).folder === null)) return true;
     return (await resolvePlace(env.fs, folder)) !== (await resolvePlace(env.fs, dest));
   } catch (error) {
     if (!(error instanceof IoException)) throw error;

@@ -7,7 +7,7 @@
  * A restore must also work from a medium that is read only or full, or that a dead host has locked.
  * A reader that cannot take a lease therefore reads without one, as every reader of a bucket does.
  */
-import { FileNotFoundException, IoException, isBucketUrl } from '../../io/index.ts';
+import { FileNotFoundException, IoException } from '../../io/index.ts';
 import type { Env, FolderLock } from '../../io/index.ts';
 import { Work } from '../../work/index.ts';
 import { hasVanished, holdsBackups, listBackups } from '../chain/chains.ts';
@@ -15,6 +15,7 @@ import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { BackupException } from '../common/errors.ts';
 import { lockWithin } from '../common/folder_lock.ts';
+import { storageOf } from '../storage/index.ts';
 
 const LEASE_PREFIX = '.reading-';
 /** Long enough for a deletion. A merge takes longer, but looks for readers again at its end. */
@@ -39,7 +40,7 @@ export async function leaseBackups<C extends Choice>(
   dest: string,
   choose: (set: BackupSet) => C | Promise<C>,
 ): Promise<Lease<C>> {
-  if (isBucketUrl(dest)) {
+  if (storageOf(env, dest).folder === null) {
     return { choice: await choose(await listBackups(env, dest)), release: () => Promise.resolve() };
   }
   const name = LEASE_PREFIX + Buffer.from(env.random.bytes(8)).toString('hex');
@@ -126,8 +127,8 @@ export async function sweepLeases(env: Env, dest: string): Promise<void> {
   }
 }
 
-async function leasesIn({ fs }: Env, dest: string): Promise<string[]> {
-  const names = isBucketUrl(dest) ? [] : await fs.list(dest);
+async function leasesIn(env: Env, dest: string): Promise<string[]> {
+  const names = storageOf(env, dest).folder === null ? [] : await env.fs.list(dest);
   return names.filter((name) => name.startsWith(LEASE_PREFIX)).map((name) => `${dest}/${name}`);
 }
 

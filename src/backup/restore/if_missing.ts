@@ -15,9 +15,8 @@ import {
 } from '../../manifest/index.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
-import { refuseUrlAsPath } from '../create/destination.ts';
 import { BACKUP_WARNING } from '../schedule/job.ts';
-import { storageOf } from '../storage/index.ts';
+import { refuseUrlAsPath, storageOf } from '../storage/index.ts';
 import { restoreBackup } from './restore.ts';
 
 const MANIFEST = 'manifest';

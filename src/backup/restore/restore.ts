@@ -8,7 +8,7 @@
  */
 import { openRegionServer } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { IoException, invariant, isBucketUrl } from '../../io/index.ts';
+import { IoException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
 import type { Backup } from '../chain/format.ts';
@@ -38,7 +38,7 @@ export async function restoreBackup(
   dir: string,
   options: RestoreOptions = {},
 ): Promise<RestoreReport> {
-  if (!isBucketUrl(dest)) await requireExisting(env, dest);
+  if (storageOf(env, dest).folder !== null) await requireExisting(env, dest);
   const stat = await env.fs.stat(dir);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dir} is a file`, dir);
   if (await isVacant(env, dir)) {

@@ -7,10 +7,8 @@ import {
   CorruptionException,
   DiskFullException,
   FileNotFoundException,
-  FolderLockedException,
   IoException,
   UnusableBucketException,
-  isBucketUrl,
   overriding,
   within,
 } from '../../io/index.ts';
@@ -30,6 +28,7 @@ import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
 import { TargetIo } from './target_io.ts';
+import { BucketLockedException } from '../storage/bucket_lock.ts';
 
 /** The clock and the WAL's growth are looked at this often, whatever the interval. */
 const POLL_MS = 1000;
@@ -313,7 +312,7 @@ export class BackupSchedule {
     void job.run((context) =>
       work(context).catch((error: unknown) => {
         // The lock of a bucket outlasts a killed holder for a while. The job runs again later.
-        if (error instanceof FolderLockedException && isBucketUrl(error.path)) return;
+        if (error instanceof BucketLockedException) return;
         if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
         throw error;
       }),

@@ -7,14 +7,13 @@
  */
 import { backupDetail, backupFolder, locationKey, warnOwner } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import { isBucketUrl } from '../../io/index.ts';
 import { settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, Manifest } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
 import { BACKUP_WARNING } from './job.ts';
 import { storageOf } from '../storage/index.ts';
-import { checkDestination, claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
+import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
 import { findRestorable, linkChains } from './policy.ts';
 import type { Chain } from './policy.ts';
 import { TARGET_PREFIX } from './settings.ts';
@@ -38,12 +37,13 @@ interface Remembered {
 
 /** Throws IllegalArgumentException if `to` can never take the store's backups, and IoException. */
 export async function checkTarget(engine: BackupHost, to: string): Promise<void> {
-  if (isBucketUrl(to)) return void (await storageOf(engine.env, to).prepare());
+  const storage = storageOf(engine.env, to);
+  if (storage.folder === null) return void (await storage.prepare());
   const { fs } = engine.env;
   const refusal = (why: string): Error =>
     new IllegalArgumentException(`cannot back up to ${to}: ${why}`);
   if ((await fs.stat(to))?.isDirectory === false) throw refusal('it is a file');
-  await checkDestination(engine, to);
+  await storage.checkPlace(engine.layout.dir);
   // The backups and that store would compete for the folder's lock.
   if ((await fs.stat(`${to}/manifest/CURRENT`)) !== null) throw refusal('it holds a store');
 }

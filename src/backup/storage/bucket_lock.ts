@@ -15,6 +15,9 @@ const EXPIRY_MS = 120_000;
 const REST_MS = 1000;
 const CONTENT: Uint8Array = Uint8Array.of(10);
 
+/** The holder of the lock may be dead. */
+export class BucketLockedException extends FolderLockedException {}
+
 interface LockOptions {
   readonly bucket: Bucket;
   readonly url: string;
@@ -38,7 +41,7 @@ export async function withBucketLock<T>(
     }
     if (clock.monotonicMs() >= untilMs) {
       const message = `another process is merging or deleting backups in ${url}: try again later`;
-      throw new FolderLockedException(message, url, { pid: 0, address: null });
+      throw new BucketLockedException(message, url, { pid: 0, address: null });
     }
     await timers.sleep(REST_MS + random.int(REST_MS));
     work.check();

@@ -22,6 +22,7 @@ const nameOf = (key: string): string => key.split('/', 1)[0]!;
 const manifestKey = (id: string): string => `${id}/${BACKUP_MANIFEST}`;
 
 export class BucketStorage implements BackupStorage {
+  readonly folder = null;
   readonly #env: Env;
   readonly #url: string;
   readonly #bucket: Bucket;
@@ -78,6 +79,10 @@ export class BucketStorage implements BackupStorage {
         sideBySide(keys, REQUESTS_AT_ONCE, (key) => this.#download(work, key, `${dir}/${key}`)),
       [Symbol.asyncDispose]: () => fs.remove(dir),
     };
+  }
+
+  checkPlace(): Promise<void> {
+    return Promise.resolve();
   }
 
   async prepare(): Promise<() => Promise<void>> {

@@ -1,7 +1,8 @@
 /** Backups in a folder. A backup is written as `.partial-<tag><id>`, and renamed when it is whole. */
-import { CrossDeviceException, FileNotFoundException, parentOf } from '../../io/index.ts';
+import { CrossDeviceException, FileNotFoundException, IoException, parentOf } from '../../io/index.ts';
 import type { ChunkReader, Env, Sink } from '../../io/index.ts';
-import { BACKUP_MANIFEST } from '../../manifest/index.ts';
+import { BACKUP_MANIFEST, refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
+import { IllegalArgumentException } from '../../model/index.ts';
 import type { Work } from '../../work/index.ts';
 import {
   copyChecked,
@@ -19,36 +20,50 @@ import type { BackupStorage, Change, Draft, FoundDraft, Intent, Mirror } from '.
 
 const PARTIAL = '.partial-';
 const DELETING = `${PARTIAL}delete-`;
+/**
+ * A URL, also after `path.join` or `path.resolve` has made a path of it, or with the quotes or
+ * spaces that a file of environment variables can leave.
+ */
+const URL_AS_PATH =
+  /(?:^|[/\\])[\s"']*(?:[a-z][\w+.-]+:\/\/|s3:|(?:s3[an]|minio|gc?s|r2|b2|az|abfss?|hdfs|sftp|https?):[/\\])/i;
+
+/** Throws IllegalArgumentException if the path was meant as a URL, which may hold a secret. */
+export function refuseUrlAsPath(dest: string): void {
+  if (!URL_AS_PATH.test(dest)) return;
+  throw new IllegalArgumentException(
+    'cannot back up to this URL: give a folder, or s3://BUCKET/PREFIX with two slashes and no quote or space before it; AWS_ENDPOINT_URL names a server other than AWS',
+  );
+}
 
 export class FolderStorage implements BackupStorage {
+  readonly folder: string;
   readonly #env: Env;
-  readonly #dir: string;
 
   constructor(env: Env, dir: string) {
     this.#env = env;
-    this.#dir = dir;
+    this.folder = dir;
   }
 
   async list(): Promise<string[] | null> {
     const { fs } = this.#env;
-    return (await fs.stat(this.#dir))?.isDirectory === true ? fs.list(this.#dir) : null;
+    return (await fs.stat(this.folder))?.isDirectory === true ? fs.list(this.folder) : null;
   }
 
   async has(id: string): Promise<boolean> {
-    return (await this.#env.fs.stat(`${this.#dir}/${id}`))?.isDirectory === true;
+    return (await this.#env.fs.stat(`${this.folder}/${id}`))?.isDirectory === true;
   }
 
   async sizes(keys: readonly string[]): Promise<(number | null)[]> {
     const sizes = [];
     for (const key of keys) {
-      sizes.push((await this.#env.fs.stat(`${this.#dir}/${key}`))?.sizeBytes ?? null);
+      sizes.push((await this.#env.fs.stat(`${this.folder}/${key}`))?.sizeBytes ?? null);
     }
     return sizes;
   }
 
   async read(key: string): Promise<Uint8Array | null> {
     try {
-      return await this.#env.fs.readFile(`${this.#dir}/${key}`);
+      return await this.#env.fs.readFile(`${this.folder}/${key}`);
     } catch (error) {
       // A path that leads through a file fails in other ways.
       if (error instanceof FileNotFoundException || (await this.sizes([key]))[0] === null) {
@@ -59,22 +74,34 @@ export class FolderStorage implements BackupStorage {
   }
 
   scan(work: Work, key: string, use: ChunkReader): Promise<void> {
-    return eachChunk(work, `${this.#dir}/${key}`, use);
+    return eachChunk(work, `${this.folder}/${key}`, use);
   }
 
   copyOut(work: Work, key: string, to: string, expected: FileFacts | null): Promise<FileFacts> {
-    return copyChecked(work, `${this.#dir}/${key}`, to, expected);
+    return copyChecked(work, `${this.folder}/${key}`, to, expected);
   }
 
   mirror(): Promise<Mirror> {
     const done = (): Promise<void> => Promise.resolve();
-    return Promise.resolve({ dir: this.#dir, fetch: done, [Symbol.asyncDispose]: done });
+    return Promise.resolve({ dir: this.folder, fetch: done, [Symbol.asyncDispose]: done });
+  }
+
+  async checkPlace(storeDir: string): Promise<void> {
+    const [{ fs }, dest] = [this.#env, this.folder];
+    const stat = await fs.stat(dest);
+    // Such backups would stay on the machine that they were meant to leave. Existing ones go on.
+    if (stat === null) refuseUrlAsPath(dest);
+    if (stat !== null && !stat.isDirectory) throw new IoException(`${dest} is a file`, dest);
+    if (`${await resolvePlace(fs, dest)}/`.startsWith(`${await resolvePlace(fs, storeDir)}/`)) {
+      throw new IllegalArgumentException(`backups of ${storeDir} must be outside it, not in ${dest}`);
+    }
+    await refuseManagedPlace(fs, dest, 'back up to');
   }
 
   async prepare(): Promise<() => Promise<void>> {
-    const undo = await newFoldersOf(this.#env, this.#dir);
+    const undo = await newFoldersOf(this.#env, this.folder);
     try {
-      await ensureDurableFolder(this.#env, this.#dir);
+      await ensureDurableFolder(this.#env, this.folder);
       return undo;
     } catch (error) {
       await Promise.allSettled([undo()]);
@@ -84,34 +111,34 @@ export class FolderStorage implements BackupStorage {
 
   async write(name: string, bytes: Uint8Array, ifAbsent = false): Promise<void> {
     if (ifAbsent && (await this.read(name)) !== null) return;
-    await replaceFile(this.#env, `${this.#dir}/${name}`, bytes);
+    await replaceFile(this.#env, `${this.folder}/${name}`, bytes);
   }
 
   async remove(name: string): Promise<void> {
-    for (const one of [`${name}.new`, name]) await this.#env.fs.remove(`${this.#dir}/${one}`);
+    for (const one of [`${name}.new`, name]) await this.#env.fs.remove(`${this.folder}/${one}`);
   }
 
   draft(id: string, tag: string): Draft {
-    return new FolderDraft(this.#env, this.#dir, `${PARTIAL}${tag}${id}`, id);
+    return new FolderDraft(this.#env, this.folder, `${PARTIAL}${tag}${id}`, id);
   }
 
   async removeDrafts(isAbandoned: (draft: FoundDraft) => boolean): Promise<void> {
     for (const name of (await this.list()) ?? []) {
       if (!name.startsWith(PARTIAL)) continue;
       const draft = { label: name.slice(PARTIAL.length), isStale: name.startsWith(DELETING) };
-      if (isAbandoned(draft)) await this.#env.fs.remove(`${this.#dir}/${name}`);
+      if (isAbandoned(draft)) await this.#env.fs.remove(`${this.folder}/${name}`);
     }
   }
 
   async removeBackups(ids: readonly string[]): Promise<void> {
     // A process that was killed may have published their replacement without syncing its name.
-    if (ids.length > 0) await this.#env.fs.syncFolder(this.#dir);
+    if (ids.length > 0) await this.#env.fs.syncFolder(this.folder);
     for (const id of ids) if (await this.has(id)) await this.#removeBackup(id);
   }
 
   async exclusive<T>(work: Work, _: Intent, change: Change<T>): Promise<T> {
-    await requireFolder(this.#env, this.#dir);
-    const lock = await lockWithin(work, this.#dir, LOCK_WAIT_MS);
+    await requireFolder(this.#env, this.folder);
+    const lock = await lockWithin(work, this.folder, LOCK_WAIT_MS);
     try {
       // The file system itself refuses changes once the lock is lost.
       return await change(() => undefined);
@@ -123,7 +150,7 @@ export class FolderStorage implements BackupStorage {
   /** The backup is renamed, or loses its manifest, first, so a rest is never listed as one. */
   async #removeBackup(id: string): Promise<void> {
     const { fs } = this.#env;
-    const [dir, deleting] = [`${this.#dir}/${id}`, `${this.#dir}/${DELETING}${id}`];
+    const [dir, deleting] = [`${this.folder}/${id}`, `${this.folder}/${DELETING}${id}`];
     try {
       await fs.rename(dir, deleting);
     } catch (error) {
@@ -133,7 +160,7 @@ export class FolderStorage implements BackupStorage {
       await fs.syncFolder(dir);
       await fs.remove(dir);
     }
-    await fs.syncFolder(this.#dir);
+    await fs.syncFolder(this.folder);
     await fs.remove(deleting);
   }
 }

@@ -6,6 +6,7 @@ import { BucketStorage } from './bucket_storage.ts';
 import { FolderStorage } from './folder_storage.ts';
 import type { BackupStorage } from './storage.ts';
 
+export { refuseUrlAsPath } from './folder_storage.ts';
 export type * from './storage.ts';
 
 /** Returns the storage at `dest`, without I/O. Throws IllegalArgumentException for a bad URL. */

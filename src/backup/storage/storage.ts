@@ -13,6 +13,8 @@ import type { FileFacts } from '../common/checked_file.ts';
 
 /** Every method throws IoException if the storage fails. That never passes for an absent file. */
 export interface BackupStorage {
+  /** Its path if it is on a file system, and so has links and locks that end with their process. */
+  readonly folder: string | null;
   /**
    * Returns the names of the backups and notes, among others, sorted; null for an absent folder. In a
    * schedule they may be an interval old, unless `isFresh`.
@@ -31,6 +33,8 @@ export interface BackupStorage {
   /** Returns a folder in which files can be read at any offset. */
   mirror(work: Work): Promise<Mirror>;
 
+  /** Throws IllegalArgumentException or IoException if the store in `storeDir` may not write here. */
+  checkPlace(storeDir: string): Promise<void>;
   /** Makes the storage ready for writes. Returns a function that removes the new, empty folders. */
   prepare(): Promise<() => Promise<void>>;
   /** Writes a note atomically and durably. With `ifAbsent`, within `exclusive`, an old one stays. */
