@@ -150,7 +150,7 @@ export function chainOf(set: BackupSet, backup: Backup): Backup[] {
 }
 
 /** Returns the backups that depend on this one, directly or not. */
-export function dependentsOf(set: BackupSet, backup: BackupIds): Backup[] {
+export function dependentsOf(set: Pick<BackupSet, 'backups'>, backup: BackupIds): Backup[] {
   const found: Backup[] = [];
   for (const other of set.backups) {
     const parents = [backup, ...found];

@@ -98,7 +98,8 @@ export async function createBackup(
     }
     // An abandoned rename, or a request that failed, may still publish it. The next survey settles
     // the record.
-    const unrecord = scheduled === null && storage.folder !== null ? [() => forget(engine, id)] : [];
+    const unrecord =
+      scheduled === null && storage.folder !== null ? [() => forget(engine, id)] : [];
     await undo(engine, [() => draft.discard(), ...unrecord, removeFolders]);
     throw error;
   } finally {

@@ -2,10 +2,7 @@
 import { crc32 } from 'node:zlib';
 import type { BackupHost } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
-import {
-  BACKUPS_KEY_FILE as KEY_FILE,
-  resolvePlace,
-} from '../../manifest/index.ts';
+import { BACKUPS_KEY_FILE as KEY_FILE, resolvePlace } from '../../manifest/index.ts';
 import { crcText } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';

@@ -1,12 +1,10 @@
-/** Decides which chains a schedule deletes, so that `keep` holds both ways. It does no I/O. */
-import { invariant } from '../../io/index.ts';
+/** The retention of a schedule, so that `keep` holds both ways. It does no I/O. */
 import { physicalMsOf } from '../../tso/index.ts';
 import { firstTso } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { Timelines, isMarked, timelineOf } from '../chain/timelines.ts';
 import type { Marks } from '../chain/timelines.ts';
-import { chainsNewestFirst, listPruned, newestStates, takeHeld } from './prune_plan.ts';
-import type { Chain, PruneFacts, PrunePlan, SpareReason, SparedChain } from './prune_plan.ts';
+import type { Chain, PruneFacts, Retention, SparedChain } from './prune_plan.ts';
 
 const NAMED_MAX = 10;
 
@@ -20,55 +18,40 @@ export interface Expiry {
   readonly isRecorded: (id: string) => boolean;
 }
 
-type Facts = Pick<PruneFacts, 'set' | 'readers' | 'damage'> & { readonly marks: Marks };
+type Facts = Pick<PruneFacts, 'set' | 'damage'> & { readonly marks: Marks };
 
-/** Returns the plan. It may be carried out once every chain in `replacedBy` has been verified. */
-export function planExpiry({ set, readers, damage, marks }: Facts, rule: Expiry): PrunePlan {
+/** Returns the retention of the store's line. It keeps every backup that was taken by hand. */
+export function retainByExpiry({ set, damage, marks }: Facts, rule: Expiry): Retention {
   const line = new Timelines(set.backups, marks).lineTo(rule.timeline);
   const isOwn = ownership(line, rule);
-  const unreadable = set.broken.filter(({ id }) => rule.isRecorded(id));
-  const kept: Chain[] = [];
-  /** The chains that stay and can replace others, the newest first. */
-  const sound: Chain[] = [];
-  const spared: SparedChain[] = [];
-  const replaced = new Map<Chain, readonly Chain[]>();
-  const judge = (chain: Chain, covering: Chain): SpareReason | Chain[] => {
-    // A backup that cannot be read just now may continue this very chain.
-    if (unreadable.some(({ id }) => id > chain.at(-1)!.id)) return { reason: 'damage' };
-    const { holders, tables } = findHolders(chain, sound);
-    if (tables.length > 0) return { reason: 'last-backup', tables };
-    const read = chain.find(({ id }) => readers.has(id));
-    if (read !== undefined) return { reason: 'being-read', reader: readers.get(read.id)! };
-    return [...new Set([sound[0]!, covering, ...holders])];
-  };
-  for (const chain of chainsNewestFirst({ ...set, backups: line })) {
+  const isSound = (chain: Chain): boolean =>
+    chain[0]!.kind === 'full' && !chain[0]!.linked && !chain.some(({ id }) => damage.has(id));
+  const judge: Retention['judge'] = (chain, newer, spare) => {
     // A staging copy passes for a successor at first, and must not impose its shorter `keep`.
     const isInherited = timelineOf(chain[0]!) !== rule.timeline;
     const keepMs = Math.max(rule.keepMs, isInherited ? (chain.at(-1)!.keepMs ?? 0) : 0);
     const isOld = (tso: bigint): boolean => physicalMsOf(tso) < rule.nowMs - keepMs;
-    const covering = sound.find(([full]) => isOld(firstTso(full!)) && full!.all);
-    const byHand = chain.slice(0, chain.findLastIndex(({ takenBy }) => takenBy === 'hand') + 1);
-    const isExpired = covering !== undefined && isOld(chain.at(-1)!.toTso);
-    const isDue = isExpired && chain.every(isOwn);
-    if (isExpired && !isDue && isInherited && isMarked(chain)) {
-      spared.push({ reason: 'other-copy', chain });
+    const holders = newer.filter(isSound);
+    const covering = holders.find(([full]) => isOld(firstTso(full!)) && full!.all);
+    if (covering === undefined || !isOld(chain.at(-1)!.toTso)) return null;
+    if (!chain.every(isOwn)) {
+      if (isInherited && isMarked(chain)) spare({ reason: 'other-copy', chain });
+      return null;
     }
-    if (isDue && byHand.some(({ takenBy }) => takenBy !== 'hand')) {
-      spared.push({ reason: 'by-hand', chain: byHand });
+    const staying = chain.slice(0, chain.findLastIndex(({ takenBy }) => takenBy === 'hand') + 1);
+    if (staying.some(({ takenBy }) => takenBy !== 'hand')) {
+      spare({ reason: 'by-hand', chain: staying });
     }
-    const verdict = isDue && byHand.length < chain.length ? judge(chain, covering) : null;
-    if (Array.isArray(verdict)) replaced.set(chain, verdict);
-    else if (verdict !== null) spared.push({ ...verdict, chain });
-    kept.push(Array.isArray(verdict) ? byHand : chain);
-    const isIntact = chain[0]!.kind === 'full' && !chain.some(({ id }) => damage.has(id));
-    if (!Array.isArray(verdict) && isIntact && !chain[0]!.linked) sound.push(chain);
-  }
-  const damaged = [...damage].map(([id, what]) => ({ id, what }));
-  const pruned = listPruned(replaced, kept);
-  for (const { id, takenBy } of pruned.flatMap(({ backups }) => backups)) {
-    invariant(takenBy !== 'hand', 'a schedule deletes no backup that was taken by hand', id);
-  }
-  return { pruned, spared, damaged };
+    const successors = [holders[0]!, covering];
+    return staying.length < chain.length ? { successors, holders, staying } : null;
+  };
+  return {
+    backups: line,
+    unreadable: set.broken.filter(({ id }) => rule.isRecorded(id)),
+    judge,
+    split: (own) => [{ own, counts: () => true }],
+    listDamage: () => [...damage].map(([id, what]) => ({ id, what })),
+  };
 }
 
 /** Returns a warning that names the chains which stay beyond `keep` until an operator acts. */
@@ -101,14 +84,4 @@ function ownership(
     if (backup.takenBy !== undefined) return hasRecord || timelineOf(backup) !== timeline;
     return hasRecord && (backup.storeDir ?? storeDir) === storeDir;
   };
-}
-
-/** Returns the newer chains that have the chain's tables, and the tables that none has. */
-function findHolders(
-  chain: Chain,
-  newer: readonly Chain[],
-): { readonly holders: Chain[]; readonly tables: string[] } {
-  const wanted = newestStates(chain);
-  const holders = newer.filter((other) => takeHeld(wanted, other));
-  return { holders, tables: [...wanted.keys()].sort() };
 }

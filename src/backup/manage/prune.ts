@@ -7,10 +7,10 @@ import type { BackupOwner } from '../create/own_backups.ts';
 import type { VerifyOptions } from '../common/verification.ts';
 import type { DeleteOptions } from './delete.ts';
 import { readMarks } from '../chain/marks.ts';
-import { planExpiry } from './expiry.ts';
+import { retainByExpiry } from './expiry.ts';
 import type { Expiry } from './expiry.ts';
 import { placesOf } from './places.ts';
-import { planPrune, prunedIds } from './prune_plan.ts';
+import { planPrune, prunedIds, retainByRule } from './prune_plan.ts';
 import type { PruneFacts, PrunePlan, PruneRule } from './prune_plan.ts';
 import { listReaders } from './readers.ts';
 import { verifyBackup } from './verify.ts';
@@ -36,13 +36,15 @@ export async function pruneBackups(
   const verified = new Set<string>();
   const damage = new Map<string, string>();
   const prove = async (): Promise<PrunePlan> => {
-    let folder = await readFolder(env, dest);
+    const folder = await readFolder(env, dest);
     for (;;) {
       const facts = { ...folder, owner: options.owner ?? null, damage };
-      const plan =
+      const retention =
         'timeline' in rule
-          ? planExpiry({ ...facts, marks: await readMarks(env, dest) }, rule)
-          : planPrune(facts, rule);
+          ? retainByExpiry({ ...facts, marks: await readMarks(env, dest) }, rule)
+          : retainByRule(facts, rule);
+      // A reader may have come during the last verification.
+      const plan = planPrune(retention, await listReaders(env, dest));
       const needed = new Set(plan.pruned.flatMap(({ replacedBy }) => replacedBy.flat()));
       const unproved = [...needed].filter(({ id }) => !verified.has(id));
       if (unproved.length === 0) return plan;
@@ -52,8 +54,6 @@ export async function pruneBackups(
         if (fault === undefined) verified.add(backup.id);
         else damage.set(backup.id, `${fault.path}: ${fault.what}`);
       }
-      // A reader may have come during the verification.
-      folder = { ...folder, readers: await listReaders(env, dest) };
     }
   };
   // Most is verified before the lock is taken, so that backups can be published meanwhile.
@@ -70,7 +70,7 @@ export async function pruneBackups(
 async function readFolder(env: Env, dest: string): Promise<Omit<PruneFacts, 'owner' | 'damage'>> {
   const set = await listBackups(env, dest);
   const vacated = await findVacated(env, set);
-  return { set, vacated, readers: await listReaders(env, dest), nowMs: env.clock.nowMs() };
+  return { set, vacated, nowMs: env.clock.nowMs() };
 }
 
 async function findVacated({ fs }: Env, { backups }: BackupSet): Promise<Set<string>> {

@@ -1,12 +1,14 @@
-/** Decides which chains a prune deletes and what replaces each. It does no I/O. */
+/**
+ * Decides which chains a prune deletes and what replaces each. It does no I/O. A `Retention` says
+ * which chains are due: an operator's rule, or a schedule's (expiry.ts). The safeguards are shared.
+ */
 import { invariant } from '../../io/index.ts';
 import { withoutLeap } from '../../tso/index.ts';
 import { dependentsOf, hasTables, isBackupOf } from '../chain/chains.ts';
 import type { BackupSet, BrokenBackup } from '../chain/chains.ts';
-import { timelineOf } from '../chain/timelines.ts';
 import type { Backup } from '../chain/format.ts';
-import type { BackupOwner, StorePlace } from '../create/own_backups.ts';
-import { placesOf } from './places.ts';
+import type { BackupOwner } from '../create/own_backups.ts';
+import { isOfOwner, isOfSameCopy, splitByPlace } from './places.ts';
 import type { Readers } from './readers.ts';
 
 /** What `prune` keeps: so many of the newest chains, or those that reach into the last `ageMs`. */
@@ -21,7 +23,6 @@ export interface PruneFacts {
   readonly nowMs: number;
   /** The store whose chains may go; null for every store. */
   readonly owner: BackupOwner | null;
-  readonly readers: Readers;
   /** The damage that has been found, by id. The plan takes all other backups to be intact. */
   readonly damage: ReadonlyMap<string, string>;
   /** The paths of data folders, named in backups, at which nothing is found now. */
@@ -58,97 +59,129 @@ export interface PrunePlan {
   readonly damaged: readonly BrokenBackup[];
 }
 
-type Verdict = 'kept' | SpareReason | Pick<PrunedChain, 'replacedBy'>;
-
-/** Returns the plan. It may be carried out once every chain in `replacedBy` has been verified. */
-export function planPrune(facts: PruneFacts, rule: PruneRule): PrunePlan {
-  const { set, owner } = facts;
-  // No store is open, so the newest backup has the last known time.
-  const knownMs = set.backups.reduce((ms, { createdMs }) => Math.max(ms, createdMs), 0);
-  const oldestMs = 'ageMs' in rule ? withoutLeap(facts.nowMs, knownMs) - rule.ageMs : Infinity;
-  const count = 'chains' in rule ? Math.max(1, rule.chains) : 1;
-  const kept: Chain[] = [];
-  const spared: SparedChain[] = [];
-  const replaced = new Map<Chain, readonly Chain[]>();
-  const surveyed = owner === null ? null : new Set([...owner.ids, ...owner.otherIds]);
-  for (const chain of chainsNewestFirst(set)) {
-    if (owner !== null && chain[0]!.storeId !== owner.storeId) continue;
-    const isOld = chain.every(({ createdMs }) => createdMs < oldestMs);
-    // A running store may have extended or merged the chain since it named its backups.
-    const isSurveyed = chain.every(({ id }) => surveyed?.has(id) ?? true);
-    const verdict = isOld && isSurveyed ? judge(facts, chain, kept, count) : 'kept';
-    if (verdict !== 'kept' && 'replacedBy' in verdict) replaced.set(chain, verdict.replacedBy);
-    else kept.push(chain);
-    if (verdict !== 'kept' && 'reason' in verdict) spared.push({ ...verdict, chain });
-  }
-  const damaged = kept
-    .filter((chain) => isInScope(facts, chain))
-    .flatMap((chain) => damageIn(facts, chain));
-  return {
-    pruned: listPruned(replaced, kept),
-    spared,
-    damaged: [...unreadable(facts), ...damaged],
-  };
+/** A chain that the rule has no place for. */
+interface Due {
+  /** The chains that take its place in the rule. */
+  readonly successors: readonly Chain[];
+  /** The intact, newer chains that may hold the state of its tables. */
+  readonly holders: readonly Chain[];
+  /** Its first backups, if they stay in any case. */
+  readonly staying?: Chain;
 }
 
-/** Returns the backups of the replaced chains, without those that a kept chain has too. */
-export function listPruned(
-  replaced: ReadonlyMap<Chain, readonly Chain[]>,
-  kept: readonly Chain[],
-): PrunedChain[] {
+/** What one kind of prune keeps. */
+export interface Retention {
+  /** The backups that it judges. */
+  readonly backups: readonly Backup[];
+  /** The store's backups whose manifests cannot be read. */
+  readonly unreadable: readonly BrokenBackup[];
+  /** Returns null for a chain that stays, and may give `spare` a reason. `newer` stay too. */
+  judge(chain: Chain, newer: readonly Chain[], spare: (one: SparedChain) => void): Due | null;
+  /** Splits a chain's backups by their writers, and says which others each may rely on. */
+  split(chain: Chain): { readonly own: Chain; readonly counts: (other: Backup) => boolean }[];
+  listDamage(kept: readonly Chain[]): BrokenBackup[];
+}
+
+/** Returns the plan. It may be carried out once every chain in `replacedBy` has been verified. */
+export function planPrune(retention: Retention, readers: Readers): PrunePlan {
+  const kept: Chain[] = [];
+  /** As `kept`, without the remains of pruned chains. */
+  const whole: Chain[] = [];
+  const spared: SparedChain[] = [];
+  const replaced = new Map<Chain, readonly Chain[]>();
+  for (const chain of chainsNewestFirst(retention.backups)) {
+    const due = retention.judge(chain, whole, (one) => spared.push(one));
+    const verdict = due === null ? null : findReplacement(retention, readers, chain, due);
+    if (Array.isArray(verdict)) replaced.set(chain, verdict);
+    else whole.push(chain);
+    if (verdict !== null && !Array.isArray(verdict)) spared.push({ ...verdict, chain });
+    kept.push(Array.isArray(verdict) ? (due!.staying ?? []) : chain);
+  }
   // After an interrupted merge, two full backups share their incremental ones.
   const settled = new Set(kept.flat());
-  return [...replaced].map(([chain, replacedBy]) => {
-    const isReplaced = replacedBy.length > 0 && replacedBy.every((one) => kept.includes(one));
+  const pruned = [...replaced].map(([chain, replacedBy]) => {
+    const isReplaced = replacedBy.length > 0 && replacedBy.every((one) => whole.includes(one));
     invariant(isReplaced, 'a pruned chain is replaced by chains that stay', chain[0]!.id);
     const backups = chain.filter((backup) => !settled.has(backup)).reverse();
     for (const backup of backups) settled.add(backup);
     return { backups, replacedBy };
   });
+  return { pruned, spared, damaged: retention.listDamage(whole) };
 }
 
 /** Returns the ids of the backups that a plan deletes, in the order of their deletion. */
 export const prunedIds = ({ pruned }: PrunePlan): string[] =>
   pruned.flatMap(({ backups }) => backups.map(({ id }) => id));
 
-/** Returns the chains in the reverse order of their last backups in the set. */
-export function chainsNewestFirst(set: BackupSet): Chain[] {
-  const known = new Set(set.backups.flatMap(({ id, replaces }) => [id, ...replaces]));
-  const rankOf = (chain: Chain): number => set.backups.indexOf(chain.at(-1)!);
-  const chains = set.backups
+/** Returns the chains in the reverse order of their last backups. */
+function chainsNewestFirst(backups: readonly Backup[]): Chain[] {
+  const known = new Set(backups.flatMap(({ id, replaces }) => [id, ...replaces]));
+  const rankOf = (chain: Chain): number => backups.indexOf(chain.at(-1)!);
+  const chains = backups
     .filter(({ parentId }) => parentId === null || !known.has(parentId))
-    .map((first) => [first, ...dependentsOf(set, first)])
+    .map((first) => [first, ...dependentsOf({ backups }, first)])
     .reverse();
   chains.sort((a, b) => rankOf(b) - rankOf(a));
   return chains;
 }
 
-/** Decides on a chain, given the newer ones that stay, of which `count` must outrank it. */
-function judge(facts: PruneFacts, chain: Chain, newer: readonly Chain[], count: number): Verdict {
-  const ofStore = newer.filter(([first]) => first!.storeId === chain[0]!.storeId);
-  if (outranking(ofStore, chain).length < count) return 'kept';
-  const ofCopy = ofStore.filter((other) => isOfSameCopy(facts, chain, other));
-  if (!isInScope(facts, chain)) return { reason: 'other-copy' };
-  if (outranking(ofCopy, chain).length < count) {
-    const inScope = ofStore.filter((other) => isInScope(facts, other));
-    return outranking(inScope, chain).length < count ? 'kept' : { reason: 'other-copy' };
-  }
-  const intact = ofCopy.filter((other) => damageIn(facts, other).length === 0);
-  const successors = outranking(intact, chain).slice(0, count);
-  if (successors.length < count) return { reason: 'damage' };
+/** Returns the chains that replace a due one, or why it stays. */
+function findReplacement(
+  retention: Retention,
+  readers: Readers,
+  chain: Chain,
+  { successors, holders: candidates }: Due,
+): SpareReason | Chain[] {
   // A later backup whose manifest cannot be read just now may continue this very chain, and have
   // the last state of a table.
-  if (unreadable(facts).some(({ id }) => id > chain.at(-1)!.id)) return { reason: 'damage' };
-
-  const candidates = [...successors, ...intact];
-  const { tables } = findNewerStates(facts, chain, candidates);
+  if (retention.unreadable.some(({ id }) => id > chain.at(-1)!.id)) return { reason: 'damage' };
+  const { tables } = findNewerStates(retention, chain, candidates);
   if (tables.length > 0) return { reason: 'last-backup', tables };
   const asSafe = candidates.filter(([first]) => chain[0]!.linked || !first!.linked);
-  const { holders, tables: onlyLinked } = findNewerStates(facts, chain, asSafe);
+  const { holders, tables: onlyLinked } = findNewerStates(retention, chain, asSafe);
   if (onlyLinked.length > 0) return { reason: 'last-independent' };
-  const read = chain.find(({ id }) => facts.readers.has(id));
-  if (read !== undefined) return { reason: 'being-read', reader: facts.readers.get(read.id)! };
-  return { replacedBy: [...new Set([...successors, ...holders])] };
+  const read = chain.find(({ id }) => readers.has(id));
+  if (read !== undefined) return { reason: 'being-read', reader: readers.get(read.id)! };
+  return [...new Set([...successors, ...holders])];
+}
+
+/** Returns the retention of `backup prune`. */
+export function retainByRule(facts: PruneFacts, rule: PruneRule): Retention {
+  const { set, owner, vacated } = facts;
+  // No store is open, so the newest backup has the last known time.
+  const knownMs = set.backups.reduce((ms, { createdMs }) => Math.max(ms, createdMs), 0);
+  const oldestMs = 'ageMs' in rule ? withoutLeap(facts.nowMs, knownMs) - rule.ageMs : Infinity;
+  const count = 'chains' in rule ? Math.max(1, rule.chains) : 1;
+  const surveyed = owner === null ? null : new Set([...owner.ids, ...owner.otherIds]);
+  const unreadable = set.broken.filter(({ id }) => owner?.ids.includes(id) ?? true);
+  const isInScope = (chain: Chain): boolean =>
+    owner === null || isOfOwner(vacated, set.backups, owner, chain);
+  const judge: Retention['judge'] = (chain, newer, spare) => {
+    const isOutranked = (by: readonly Chain[]): boolean => outranking(by, chain).length >= count;
+    const ofStore = newer.filter(([first]) => first!.storeId === chain[0]!.storeId);
+    const isOld = chain.every(({ createdMs }) => createdMs < oldestMs);
+    // A running store may have extended or merged the chain since it named its backups.
+    const isSurveyed = chain.every(({ id }) => surveyed?.has(id) ?? true);
+    if (!isOld || !isSurveyed || !isOutranked(ofStore)) return null;
+    const ofCopy = ofStore.filter((other) => isOfSameCopy(vacated, chain, other));
+    const intact = ofCopy.filter((other) => damageIn(facts, other).length === 0);
+    const successors = outranking(intact, chain).slice(0, count);
+    if (!isInScope(chain) || (!isOutranked(ofCopy) && isOutranked(ofStore.filter(isInScope)))) {
+      spare({ reason: 'other-copy', chain });
+    } else if (isOutranked(intact)) return { successors, holders: [...successors, ...intact] };
+    else if (isOutranked(ofCopy)) spare({ reason: 'damage', chain });
+    return null;
+  };
+  return {
+    backups: set.backups.filter(({ storeId }) => storeId === (owner?.storeId ?? storeId)),
+    unreadable,
+    judge,
+    split: (chain) => splitByPlace(vacated, chain),
+    listDamage: (kept) => [
+      ...unreadable,
+      ...kept.filter(isInScope).flatMap((chain) => damageIn(facts, chain)),
+    ],
+  };
 }
 
 /** Returns the chains that were asked for all tables of `chain`. A merge's sources do not count. */
@@ -163,37 +196,28 @@ function outranking(newer: readonly Chain[], chain: Chain): Chain[] {
 
 /** Returns the candidates that hold as new a state of the chain's tables, and the tables left over. */
 function findNewerStates(
-  facts: PruneFacts,
+  retention: Retention,
   chain: Chain,
   candidates: readonly Chain[],
 ): { readonly holders: Chain[]; readonly tables: string[] } {
   const holders: Chain[] = [];
   const tables: string[] = [];
-  // A copy of the data folder may have continued a chain. Its tables are not the original's.
-  for (const place of placesOf(chain)) {
-    const isHere = (other: StorePlace): boolean => isSameFolder(facts, place, other);
-    const counts = (backup: Backup): boolean =>
-      placesOf([backup]).every(isHere) || chain.some(({ id }) => isBackupOf(backup, id));
-    const wanted = newestStates(chain.filter((backup) => placesOf([backup]).some(isHere)));
+  for (const { own, counts } of retention.split(chain)) {
+    const wanted = newestStates(own);
     for (const candidate of candidates) {
-      if (takeHeld(wanted, candidate.filter(counts))) holders.push(candidate);
+      if (wanted.size === 0) break;
+      const states = newestStates(candidate.filter(counts));
+      const held = [...wanted].filter(([table, tso]) => (states.get(table) ?? 0n) >= tso);
+      for (const [table] of held) wanted.delete(table);
+      if (held.length > 0) holders.push(candidate);
     }
     tables.push(...wanted.keys());
   }
   return { holders, tables: [...new Set(tables)].sort() };
 }
 
-/** Removes the states that the chain holds, or has newer, from `wanted`. Returns whether any. */
-export function takeHeld(wanted: Map<string, bigint>, chain: Chain): boolean {
-  if (wanted.size === 0) return false;
-  const states = newestStates(chain);
-  const held = [...wanted].filter(([table, tso]) => (states.get(table) ?? 0n) >= tso);
-  for (const [table] of held) wanted.delete(table);
-  return held.length > 0;
-}
-
 /** Returns, by name, the last TSO as of which the chain has each table. */
-export function newestStates(chain: Chain): Map<string, bigint> {
+function newestStates(chain: Chain): Map<string, bigint> {
   const states = new Map<string, bigint>();
   for (const { catalog, toTso } of chain.flatMap(({ parts }) => parts)) {
     for (const { record } of catalog.tables) {
@@ -205,40 +229,9 @@ export function newestStates(chain: Chain): Map<string, bigint> {
   return states;
 }
 
-/** Returns whether every data folder that wrote into `chain` also wrote into `newer`. */
-function isOfSameCopy(facts: PruneFacts, chain: Chain, newer: Chain): boolean {
-  if (timelineOf(chain[0]!) !== timelineOf(newer[0]!)) return false;
-  const later = placesOf(newer);
-  return placesOf(chain).every((place) => later.some((other) => isSameFolder(facts, place, other)));
-}
-
-function isInScope(facts: PruneFacts, chain: Chain): boolean {
-  const { owner } = facts;
-  if (owner === null) return true;
-  const ids = new Set(owner.ids);
-  // The sources that an interrupted merge has left have no records of their own.
-  const recorded = facts.set.backups.filter(({ id }) => ids.has(id));
-  for (const id of recorded.flatMap(({ replaces }) => replaces)) ids.add(id);
-  // Earlier releases, which wrote no path, kept no record of a standalone backup either.
-  const isRecorded = ({ id, storeDir }: Backup): boolean => storeDir === undefined || ids.has(id);
-  return (
-    chain.every(isRecorded) && placesOf(chain).every((place) => isSameFolder(facts, place, owner))
-  );
-}
-
-/** A copy has another inode or another path. A folder that was renamed has left its old path. */
-function isSameFolder({ vacated }: PruneFacts, earlier: StorePlace, later: StorePlace): boolean {
-  if (earlier.storeInode === undefined) return earlier.storeDir === later.storeDir;
-  if (earlier.storeInode !== later.storeInode) return false;
-  return earlier.storeDir === later.storeDir || vacated.has(earlier.storeDir ?? '');
-}
-
 function damageIn({ damage }: PruneFacts, chain: Chain): BrokenBackup[] {
   const { id, parentId } = chain[0]!;
   if (parentId !== null)
     return [{ id, what: `it depends on ${parentId}, which is missing or damaged` }];
   return chain.filter(({ id }) => damage.has(id)).map(({ id }) => ({ id, what: damage.get(id)! }));
 }
-
-const unreadable = ({ set, owner }: PruneFacts): BrokenBackup[] =>
-  set.broken.filter(({ id }) => owner?.ids.includes(id) ?? true);

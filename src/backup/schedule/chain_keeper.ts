@@ -20,7 +20,7 @@ import { deleteRetired, graceOf } from '../manage/removal.ts';
 import { type JobContext, forAutomaticBackup } from './job.ts';
 import type { Lineage } from './lineage.ts';
 import { findForks, needsNewChain, chooseMerged } from './policy.ts';
-import type { Chain, Increment } from './policy.ts';
+import type { RecordedChain, Increment } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import type { Target } from './target.ts';
 
@@ -144,7 +144,7 @@ export class ChainKeeper {
   }
 
   /** Returns the backup to continue, or null. It looks once for the files of each chain. */
-  async #findEnd({ engine }: JobContext): Promise<Chain[number] | null> {
+  async #findEnd({ engine }: JobContext): Promise<RecordedChain[number] | null> {
     const chain = this.#target.growingChain();
     if (chain === null || !this.#isOnTimeline(chain)) return null;
     for (const { id } of chain[0]!.id === this.#seenChainId ? [] : chain) {
@@ -161,7 +161,7 @@ export class ChainKeeper {
   }
 
   /** A copy of a data folder also has records of the chains that its original goes on with. */
-  #isOnTimeline([full]: Chain): boolean {
+  #isOnTimeline([full]: RecordedChain): boolean {
     const backup = this.#lineage.find(full!.id);
     const { timeline, set } = this.#lineage;
     if (backup !== undefined) return timelineOf(backup) === timeline;
@@ -275,7 +275,7 @@ export class ChainKeeper {
     return false;
   }
 
-  async #readIncrements({ engine }: JobContext, chain: Chain): Promise<KnownIncrement[]> {
+  async #readIncrements({ engine }: JobContext, chain: RecordedChain): Promise<KnownIncrement[]> {
     const increments: KnownIncrement[] = [];
     for (const { id } of chain.slice(1)) {
       const backup =

@@ -14,7 +14,7 @@ const CHAINS_FEW = 16;
 const LAG_GRACE_MS = 30_000;
 
 /** A full backup of all tables, and the incremental ones that follow it without a gap. */
-export type Chain = readonly BackupRecord[];
+export type RecordedChain = readonly BackupRecord[];
 
 /** An incremental backup. */
 export interface Increment {
@@ -27,12 +27,12 @@ export interface Increment {
 }
 
 /** Returns the chains among one folder's complete backups, in the order of their ends. */
-export function linkChains(records: readonly BackupRecord[]): Chain[] {
+export function linkChains(records: readonly BackupRecord[]): RecordedChain[] {
   const ordered = records.toSorted((a, b) => Number(a.toTso - b.toTso));
   // Not by TSO: a full backup may end at that of an incremental one which was taken meanwhile. Of
   // two followers, the later one replaced the earlier.
   const followers = new Map(ordered.map((record) => [closingId(record.parentId ?? ''), record]));
-  const follow = (full: BackupRecord): Chain => {
+  const follow = (full: BackupRecord): RecordedChain => {
     const chain = [full];
     for (let next; (next = followers.get(closingId(chain.at(-1)!.id))) !== undefined;)
       chain.push(next);
@@ -45,7 +45,7 @@ export function linkChains(records: readonly BackupRecord[]): Chain[] {
 }
 
 /** Returns the ids of the chain's backups that one outside it follows, as after two at once. */
-export function findForks(chain: Chain, records: readonly BackupRecord[]): string[] {
+export function findForks(chain: RecordedChain, records: readonly BackupRecord[]): string[] {
   const ids = new Set(chain.map(({ id }) => id));
   const others = records.filter(({ id }) => !ids.has(id));
   const parents = new Set(others.map(({ parentId }) => closingId(parentId ?? '')));
@@ -54,7 +54,7 @@ export function findForks(chain: Chain, records: readonly BackupRecord[]): strin
 
 /** Returns the newest backup that a restore reaches without a damaged one, or null. */
 export function findRestorable(
-  chains: readonly Chain[],
+  chains: readonly RecordedChain[],
   isDamaged: (id: string) => boolean,
 ): BackupRecord | null {
   let newest: BackupRecord | null = null;

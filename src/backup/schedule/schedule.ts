@@ -15,29 +15,24 @@ import {
 import type { Timer } from '../../io/index.ts';
 import type { BackupStatus } from '../../model/index.ts';
 import { BackupException } from '../common/errors.ts';
-import { describeSpared, planExpiry } from '../manage/expiry.ts';
-import { prunedIds } from '../manage/prune_plan.ts';
+import { describeSpared, retainByExpiry } from '../manage/expiry.ts';
+import type { Expiry } from '../manage/expiry.ts';
+import { planPrune, prunedIds } from '../manage/prune_plan.ts';
 import { deleteRetired } from '../manage/removal.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
 import { BACKUP_WARNING, Job } from './job.ts';
 import type { JobContext } from './job.ts';
 import { Lag } from './lag.ts';
-import { Lineage, MARK_EVERY_MS } from './lineage.ts';
+import { Lineage } from './lineage.ts';
+import { CHECK_EVERY_MS, planAfterBackup, planPoll } from './plan.ts';
+import type { JobName, ScheduleState } from './plan.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
 import { TargetIo } from './target_io.ts';
 import { BucketLockedException } from '../storage/bucket_lock.ts';
 
-/** The clock and the WAL's growth are looked at this often, whatever the interval. */
-const POLL_MS = 1000;
-const HOUR_MS = 3_600_000;
-const CHECK_EVERY_MS: number = 24 * HOUR_MS;
-/** The least time between two checks, and before a prune that deleted too little is repeated. */
-const REPEAT_MS: number = HOUR_MS;
-/** A backup is taken early at this share of the WAL's limit, so a working target never meets it. */
-const EARLY_SHARE = 0.25;
 const OPEN_WAIT_MS = 2000;
 const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
@@ -48,15 +43,17 @@ export class BackupSchedule {
   readonly #target: Target;
   readonly #lineage: Lineage;
   readonly #keeper: ChainKeeper;
-  readonly #jobs: Readonly<Record<'backup' | 'mark' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
+  readonly #jobs: Readonly<Record<JobName, Job>>;
   readonly #lag: Lag;
   #timer: Timer | null = null;
-  /** The monotonic time and the WAL's byte count at the start of the last backup. */
-  #lastBackup = { atMs: -Infinity, logBytes: 0 };
-  #lastPrune = { atMs: -Infinity, expired: new Set<string>() };
+  /** The monotonic time at which each job last began. */
+  readonly #beganMs = { backup: -Infinity, mark: -Infinity, prune: -Infinity, check: -Infinity };
+  /** The WAL's byte count at the start of the last backup. */
+  #logBytes = 0;
+  /** The backups that had expired after the last backup, and those that the last prune met. */
+  #expired: readonly string[] = [];
+  #pruned = new Set<string>();
   #spared: readonly string[] = [];
-  #lastMarkAtMs = -Infinity;
-  #lastCheckAtMs = -Infinity;
   /** Damage is suspected, or may have been repaired since it was found. */
   #isCheckWanted: boolean;
   /** The findings that have been logged and still hold. */
@@ -136,9 +133,7 @@ export class BackupSchedule {
   #poll(): void {
     if (this.#closedTso !== null) return;
     const { env, archive, log } = this.#engine;
-    const { everyMs, logBytesMax } = this.settings;
-    const dueInMs = (): number => this.#lastBackup.atMs + everyMs - env.clock.monotonicMs();
-    const limitBytes = archive.resolveLimit(logBytesMax);
+    const limitBytes = archive.resolveLimit(this.settings.logBytesMax);
     this.#keeper.limitRenewal(limitBytes);
     if (this.#keeper.holdsEndedChain) {
       const reason = `the folder is too slow: more than ${limitBytes} bytes of WAL waited for it`;
@@ -146,26 +141,62 @@ export class BackupSchedule {
     }
     this.#measureLag();
     void this.#lag.save();
-    const isEarly = log!.metrics.bytes - this.#lastBackup.logBytes > EARLY_SHARE * limitBytes;
-    if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((context) => this.#backUp(context));
-    this.#markIfDue();
-    const waitMs = Math.min(POLL_MS, dueInMs() > 0 ? Math.ceil(dueInMs()) : everyMs / 4);
+    const logShare = (log!.metrics.bytes - this.#logBytes) / limitBytes;
+    const state = {
+      sinceMs: this.#sinceMs(),
+      logShare,
+      hasTimeline: this.#lineage.timeline !== null,
+    };
+    const { job, waitMs } = planPoll(state, this.settings);
+    if (job !== null) void this.#run(job);
     this.#timer?.cancel();
     this.#timer = env.timers.after(waitMs, () => this.#poll());
   }
 
-  /** Each interval sees to the mark, so this job runs only if the interval is long. */
-  #markIfDue(): void {
-    const atMs = this.#engine.env.clock.monotonicMs();
-    const ageMs = atMs - Math.max(this.#lastMarkAtMs, this.#lastBackup.atMs);
-    if (ageMs < MARK_EVERY_MS || this.#lineage.timeline === null) return;
-    this.#lastMarkAtMs = atMs;
-    this.#io.refresh();
+  #sinceMs(): ScheduleState['sinceMs'] {
+    const nowMs = this.#engine.env.clock.monotonicMs();
+    const { backup, mark, prune, check } = this.#beganMs;
+    return {
+      backup: nowMs - backup,
+      mark: nowMs - mark,
+      prune: nowMs - prune,
+      check: nowMs - check,
+    };
+  }
+
+  /** Starts a job unless it is under way. If it meets damage, a check follows. */
+  #run(name: JobName): Promise<void> {
+    return this.#jobs[name].run((context) =>
+      this.#work(name, context).catch((error: unknown) => {
+        if (name !== 'merge' && name !== 'renew' && name !== 'prune') throw error;
+        // The lock of a bucket outlasts a killed holder for a while. The job runs again later.
+        if (error instanceof BucketLockedException) return;
+        if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
+        throw error;
+      }),
+    );
+  }
+
+  async #work(name: JobName, context: JobContext): Promise<void> {
+    if (name === 'renew') return this.#keeper.renew(context, this.#confirmedMs());
+    if (name === 'merge') {
+      // A prune would have to verify the merged backups again, and then under the folder's lock.
+      await this.#jobs.prune.settled();
+      return this.#keeper.merge(context);
+    }
+    if (name === 'prune' || name === 'check') await this.#target.identify(context.engine);
+    else this.#io.refresh();
+    this.#beganMs[name] = this.#engine.env.clock.monotonicMs();
+    if (name === 'backup') return this.#backUp(context);
+    if (name === 'check') return this.#check(context);
+    if (name === 'prune') {
+      this.#pruned = new Set(this.#expired);
+      const rule = this.#expiry();
+      return rule === null ? undefined : this.#keeper.prune(context, rule);
+    }
     this.#lineage.markSoon();
-    void this.#jobs.mark.run(async (context) => {
-      await this.#keeper.mark(context);
-      this.#logFindings();
-    });
+    await this.#keeper.mark(context);
+    this.#logFindings();
   }
 
   #measureLag(): ReturnType<Lag['measure']> {
@@ -200,12 +231,13 @@ export class BackupSchedule {
   }
 
   async #backUp(context: JobContext): Promise<void> {
-    const { env, log, background } = this.#engine;
-    this.#lastBackup = { atMs: env.clock.monotonicMs(), logBytes: log!.metrics.bytes };
-    this.#io.refresh();
+    const { log, background } = this.#engine;
+    this.#logBytes = log!.metrics.bytes;
+    let hasFailed = true;
     try {
       await this.#keeper.backUp(context);
       this.#jobs.mark.warning = null;
+      hasFailed = false;
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();
@@ -213,18 +245,22 @@ export class BackupSchedule {
         await deleteRetired(context.engine.env, this.settings.to, 0);
       throw error;
     } finally {
-      // Also after a failure: a prune may free the space that the backup lacked.
-      if (!context.isStopped()) await this.#pruneIfDue();
-      if (!context.isStopped()) this.#checkIfDue();
+      if (!context.isStopped()) await this.#followBackup(context, hasFailed);
       this.#logFindings();
     }
-    if (context.isStopped() || this.#engine.confirmedClock.isInDoubt) return;
-    this.#start(this.#jobs.merge, async (next) => {
-      // A prune would have to verify the merged backups again, and then under the folder's lock.
-      await this.#jobs.prune.settled();
-      await this.#keeper.merge(next);
-    });
-    this.#start(this.#jobs.renew, (next) => this.#keeper.renew(next, this.#confirmedMs()));
+  }
+
+  async #followBackup({ isStopped }: JobContext, hasFailed: boolean): Promise<void> {
+    const { confirmedClock, oracle } = this.#engine;
+    const { remembered } = this.#target;
+    const expired = await this.#findExpired();
+    const mayCheck = remembered !== null && (this.#closedTso === null || this.#mayWaitForCheck());
+    const ageMs = Math.abs(oracle.nowMs() - (remembered?.check?.endMs ?? remembered?.sinceMs ?? 0));
+    const checkAgeMs = !mayCheck ? null : this.#isCheckWanted ? Infinity : ageMs;
+    const { isInDoubt } = confirmedClock;
+    const state = { sinceMs: this.#sinceMs(), isInDoubt, expired, checkAgeMs };
+    if (isStopped()) return;
+    for (const job of planAfterBackup(state, this.settings, hasFailed)) void this.#run(job);
   }
 
   /** The backups tell which times earlier processes saw, also those whose data folder is gone. */
@@ -233,58 +269,40 @@ export class BackupSchedule {
     return this.#engine.confirmedClock.confirmedMs(seenMs);
   }
 
-  async #pruneIfDue(): Promise<void> {
+  /** Returns the rule of a prune, or null if nothing may be deleted now. */
+  #expiry(): Expiry | null {
     const { confirmedClock, manifest } = this.#engine;
-    const { prune } = this.#jobs;
-    const { set, marks, timeline, storeDir } = this.#lineage;
-    if (timeline === null || confirmedClock.isInDoubt) return;
-    await confirmedClock.save();
-    const rule = {
-      nowMs: this.#confirmedMs(),
-      keepMs: this.settings.keepMs,
-      timeline,
-      storeDir,
-      isRecorded: (id: string) => manifest.get('backup', id) !== undefined,
-    };
-    const plan = planExpiry({ set, marks, readers: new Map(), damage: new Map() }, rule);
-    const expired = prunedIds(plan);
-    this.#spared = describeSpared(set.dir, plan.spared);
-    if (expired.length === 0) prune.warning = null;
-    if (expired.length === 0 || prune.isRunning) return;
-    const atMs = this.#engine.env.clock.monotonicMs();
-    // A reader, or damage in a newer chain, may hold a prune up for long.
-    const isRepeat = expired.every((id) => this.#lastPrune.expired.has(id));
-    const restMs = Math.min(REPEAT_MS, this.settings.keepMs / 2);
-    if (isRepeat && atMs - this.#lastPrune.atMs < restMs) return;
-    this.#start(prune, async (context) => {
-      await this.#target.identify(context.engine);
-      this.#lastPrune = { atMs, expired: new Set(expired) };
-      await this.#keeper.prune(context, rule);
-    });
+    const { timeline, storeDir } = this.#lineage;
+    if (timeline === null || confirmedClock.isInDoubt) return null;
+    const isRecorded = (id: string): boolean => manifest.get('backup', id) !== undefined;
+    const { keepMs } = this.settings;
+    return { nowMs: this.#confirmedMs(), keepMs, timeline, storeDir, isRecorded };
   }
 
-  #checkIfDue(): void {
-    const { env, oracle } = this.#engine;
-    const { remembered } = this.#target;
-    if (remembered === null || (this.#closedTso !== null && !this.#mayWaitForCheck())) return;
-    const ageMs = Math.abs(oracle.nowMs() - (remembered.check?.endMs ?? remembered.sinceMs));
-    // A short `keep` must not let the last intact chain expire before damage is noticed.
-    const everyMs = Math.min(CHECK_EVERY_MS, this.settings.keepMs / 2);
-    if (ageMs < everyMs && !this.#isCheckWanted) return;
-    if (env.clock.monotonicMs() - this.#lastCheckAtMs < Math.min(REPEAT_MS, everyMs)) return;
-    void this.#jobs.check.run(async (context) => {
-      await this.#target.identify(context.engine);
-      this.#lastCheckAtMs = env.clock.monotonicMs();
-      if (remembered.unfinished === undefined) {
-        await this.#target.saveUnfinished({ sinceMs: oracle.nowMs(), waitedMs: 0 });
-      }
-      const findings = await findDamage(context, this.#target);
-      // A disk that went away meanwhile would make every backup look damaged.
-      await this.#target.identify(context.engine);
-      await this.#target.saveCheck(findings, oracle.nowMs());
-      this.#isCheckWanted = false;
-      this.#logFindings();
-    });
+  async #findExpired(): Promise<ScheduleState['expired']> {
+    if (this.#expiry() !== null) await this.#engine.confirmedClock.save();
+    const rule = this.#expiry();
+    if (rule === null) return 'none';
+    const { set, marks } = this.#lineage;
+    const plan = planPrune(retainByExpiry({ set, marks, damage: new Map() }, rule), new Map());
+    this.#spared = describeSpared(set.dir, plan.spared);
+    this.#expired = prunedIds(plan);
+    if (this.#expired.length === 0) this.#jobs.prune.warning = null;
+    if (this.#expired.length === 0) return 'none';
+    return this.#expired.every((id) => this.#pruned.has(id)) ? 'known' : 'new';
+  }
+
+  async #check(context: JobContext): Promise<void> {
+    const { oracle } = this.#engine;
+    if (this.#target.remembered!.unfinished === undefined) {
+      await this.#target.saveUnfinished({ sinceMs: oracle.nowMs(), waitedMs: 0 });
+    }
+    const findings = await findDamage(context, this.#target);
+    // A disk that went away meanwhile would make every backup look damaged.
+    await this.#target.identify(context.engine);
+    await this.#target.saveCheck(findings, oracle.nowMs());
+    this.#isCheckWanted = false;
+    this.#logFindings();
   }
 
   /** A check that is too long for `closeTimeout` may delay one close a day. */
@@ -307,18 +325,6 @@ export class BackupSchedule {
       .catch((err: unknown) => logger.warn({ err }, 'failed to record an unfinished check'));
   }
 
-  /** Starts a job. If it meets damage, a check follows, which finds out what can be restored. */
-  #start(job: Job, work: (context: JobContext) => Promise<void>): void {
-    void job.run((context) =>
-      work(context).catch((error: unknown) => {
-        // The lock of a bucket outlasts a killed holder for a while. The job runs again later.
-        if (error instanceof BucketLockedException) return;
-        if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
-        throw error;
-      }),
-    );
-  }
-
   async #settled(): Promise<void> {
     // In order, because the backup starts the others.
     for (const job of Object.values(this.#jobs)) await job.settled();
@@ -337,7 +343,7 @@ export class BackupSchedule {
       await backup.settled();
       this.#keeper.retryNow();
       this.#lineage.markSoon();
-      if (!isOver) await backup.run((context) => this.#backUp(context));
+      if (!isOver) await this.#run('backup');
       await this.#settled();
     };
     await within(env.timers, closeTimeoutMs, finish(), undefined);

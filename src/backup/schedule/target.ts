@@ -15,7 +15,7 @@ import { BACKUP_WARNING } from './job.ts';
 import { storageOf } from '../storage/index.ts';
 import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
 import { findRestorable, linkChains } from './policy.ts';
-import type { Chain } from './policy.ts';
+import type { RecordedChain } from './policy.ts';
 import { TARGET_PREFIX } from './settings.ts';
 
 /** What a check found. */
@@ -103,14 +103,14 @@ export class Target {
   }
 
   /** Returns the chains in which no damage is known, in the order of their ends. */
-  intactChains(): Chain[] {
+  intactChains(): RecordedChain[] {
     return linkChains(this.records()).filter(
       (chain) => !chain.some(({ id }) => this.#isDamaged(id)),
     );
   }
 
   /** Returns the chain that the next backup continues, or null if that must be a full one. */
-  growingChain(): Chain | null {
+  growingChain(): RecordedChain | null {
     const newest = this.records()
       .sort((a, b) => Number(b.toTso - a.toTso))
       .find((record) => backupDetail(record).all && backupDetail(record).standalone !== true);

@@ -1,5 +1,10 @@
 /** Backups in a folder. A backup is written as `.partial-<tag><id>`, and renamed when it is whole. */
-import { CrossDeviceException, FileNotFoundException, IoException, parentOf } from '../../io/index.ts';
+import {
+  CrossDeviceException,
+  FileNotFoundException,
+  IoException,
+  parentOf,
+} from '../../io/index.ts';
 import type { ChunkReader, Env, Sink } from '../../io/index.ts';
 import { BACKUP_MANIFEST, refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -93,7 +98,9 @@ export class FolderStorage implements BackupStorage {
     if (stat === null) refuseUrlAsPath(dest);
     if (stat !== null && !stat.isDirectory) throw new IoException(`${dest} is a file`, dest);
     if (`${await resolvePlace(fs, dest)}/`.startsWith(`${await resolvePlace(fs, storeDir)}/`)) {
-      throw new IllegalArgumentException(`backups of ${storeDir} must be outside it, not in ${dest}`);
+      throw new IllegalArgumentException(
+        `backups of ${storeDir} must be outside it, not in ${dest}`,
+      );
     }
     await refuseManagedPlace(fs, dest, 'back up to');
   }

@@ -144,7 +144,7 @@ export const OPERATOR_MUTANTS = [
   {
     name: 'prune takes a copy for its original',
     theme: 'deleting',
-    file: 'src/backup/manage/prune_plan.ts',
+    file: 'src/backup/manage/places.ts',
     from: 'return earlier.storeDir === later.storeDir;',
     to: 'return true;',
   },
@@ -194,8 +194,8 @@ export const OPERATOR_MUTANTS = [
     name: 'a quiet store keeps its chain for good',
     theme: 'weeks',
     file: 'src/backup/schedule/schedule.ts',
-    from: '>= nowMs ? nowMs : 0',
-    to: '>= nowMs ? 0 : 0',
+    from: 'renew(context, this.#confirmedMs())',
+    to: 'renew(context, 0)',
   },
   {
     name: 'the schedule prunes backups by hand',
