@@ -3,7 +3,7 @@ import path from 'node:path';
 import { absoluteDest } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { isBucketUrl } from '../io/index.ts';
-import type { FileSystem } from '../io/index.ts';
+import type { FileSystem, S3Options } from '../io/index.ts';
 import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
 import { parseAmount } from './named_options.ts';
 
@@ -33,6 +33,8 @@ export interface BackupScheduleOptions {
    * fails if `to` cannot be read, or if a restore would have to ask which backups to use.
    */
   readonly restoreIfMissing?: boolean | undefined;
+  /** AWS's SDK for a bucket. Default: the installed package, which a bundle does not find. */
+  readonly s3?: S3Options | undefined;
 }
 
 const NAMES: ReadonlySet<string> = new Set([
@@ -42,6 +44,7 @@ const NAMES: ReadonlySet<string> = new Set([
   'closeTimeout',
   'logBytesMax',
   'restoreIfMissing',
+  's3',
 ]);
 /** The minimums also catch a number that was meant as seconds or days. */
 const EVERY_MS_MIN = 100;
@@ -57,6 +60,7 @@ export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem):
       `backup.restoreIfMissing must be true or false, not ${shown(given.restoreIfMissing)}`,
     );
   }
+  if (given.s3 !== undefined) checkS3(given.s3);
   return {
     to: parseDestination(to, fs),
     everyMs: parseAtLeast('every', 'ms', every, EVERY_MS_MIN),
@@ -68,6 +72,16 @@ export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem):
         : parseAtLeast('logBytesMax', 'bytes', logBytesMax, LOG_BYTES_MIN),
     restoreIfMissing: given.restoreIfMissing === true,
   };
+}
+
+function checkS3(s3: S3Options): void {
+  checkOptionNames(s3, new Set(['sdk', 'client']), 'backup.s3');
+  const hasMethod = (value: unknown, name: string): boolean =>
+    typeof (value as Record<string, unknown> | null)?.[name] === 'function';
+  if (hasMethod(s3.sdk, 'S3') && (s3.client === undefined || hasMethod(s3.client, 'send'))) return;
+  throw new IllegalArgumentException(
+    'backup.s3 must have the module @aws-sdk/client-s3 as sdk, and may have an S3Client as client',
+  );
 }
 
 /** Returns one spelling, because the store remembers its folders of backups by their paths. */

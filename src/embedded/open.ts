@@ -20,7 +20,7 @@ import {
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { toTransact } from '../front/index.ts';
 import type { WatchedRows } from '../front/index.ts';
-import { FolderLockedException, RealFs, realEnv } from '../io/index.ts';
+import { FolderLockedException, RealFs, overriding, realEnv } from '../io/index.ts';
 import { settingsUnder } from '../manifest/index.ts';
 import { IllegalArgumentException, requireObject } from '../model/index.ts';
 import type {
@@ -215,6 +215,11 @@ export async function openStore(
   requireObject(options, 'Options of open');
   const { transactions, backup, ...engineOptions } = options;
   const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
+  if (backup?.s3 !== undefined) {
+    const env = realEnv({ s3: backup.s3 });
+    engineOptions.env =
+      options.env === undefined ? env : overriding(options.env, { buckets: env.buckets! });
+  }
   if (backup?.restoreIfMissing === true) {
     await restoreMissing(dir!, schedule!.to, engineOptions).catch(adviseSharing);
   }

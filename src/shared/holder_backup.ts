@@ -15,7 +15,8 @@ export async function askForBackups(
   const socket = await dialHolder(record, 'backUp', stop, false);
   if (socket === null) return null;
   stop.addEventListener('abort', () => socket.destroy());
-  socket.write(`${JSON.stringify(option)}\n`);
+  // The holder uses its own SDK.
+  socket.write(`${JSON.stringify({ ...option, s3: undefined })}\n`);
   const response = await readLine(socket);
   socket.destroy();
   return JSON.parse(response ?? 'null') as string | null;

@@ -21,6 +21,7 @@ import {
   newKey,
   nextId,
   readKey,
+  refreshKey,
   removeAbandoned,
   removeKey,
   requireKey,
@@ -175,6 +176,8 @@ async function publish(
   if (hasKey) requireKey(dest, knownKey, key);
   try {
     const location = locationOf(engine, dest, knownKey ?? (await claimKey(env, dest, key)));
+    // A bucket's rule that expires old objects must not reach the key before it reaches a chain.
+    if (parent === null && knownKey !== null) await refreshKey(env, dest, knownKey);
     // Backups may have been taken, merged or deleted since the plan.
     const survey = await surveyBackups(engine, dest);
     if (parent !== null) await requireChain(engine, survey, parent);

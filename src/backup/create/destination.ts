@@ -29,6 +29,12 @@ export async function claimKey(env: Env, dest: string, key: string): Promise<str
   return (await readKey(env, dest)) ?? key;
 }
 
+/** Writes a bucket's key again, which resets its age. */
+export async function refreshKey(env: Env, dest: string, key: string): Promise<void> {
+  const storage = storageOf(env, dest);
+  if (storage.folder === null) await storage.write(KEY_FILE, Buffer.from(key, 'latin1'));
+}
+
 /** Undoes `claimKey`, also one that failed. In a bucket another store may have the key by now. */
 export async function removeKey(env: Env, dest: string): Promise<void> {
   const storage = storageOf(env, dest);

@@ -27,15 +27,9 @@ export class BucketCache {
         return new Map([...listing].filter(([key]) => key.startsWith(prefix)));
       },
       get: (key) => this.#get(bucket, key),
-      put: async (key, bytes, ifAbsent) => {
-        const etag = await this.#changing(bucket.put(key, bytes, ifAbsent));
-        if (etag === null) this.expire();
-        else {
-          this.#contents.set(key, { etag, bytes });
-          this.#add(key, bytes.length, etag);
-        }
-        return etag;
-      },
+      getCurrent: (key) => bucket.getCurrent(key),
+      put: (key, bytes, ifAbsent) => this.#put(key, bytes, bucket.put(key, bytes, ifAbsent)),
+      swap: (key, bytes, etag) => this.#put(key, bytes, bucket.swap(key, bytes, etag)),
       upload: (key) => this.#upload(bucket.upload(key), key),
       delete: async (key) => {
         await this.#changing(bucket.delete(key));
@@ -67,6 +61,20 @@ export class BucketCache {
     if (bytes === null) this.expire();
     else this.#contents.set(key, { etag, bytes });
     return bytes;
+  }
+
+  async #put(
+    key: string,
+    bytes: Uint8Array,
+    request: Promise<string | null>,
+  ): Promise<string | null> {
+    const etag = await this.#changing(request);
+    if (etag === null) this.expire();
+    else {
+      this.#contents.set(key, { etag, bytes });
+      this.#add(key, bytes.length, etag);
+    }
+    return etag;
   }
 
   #upload(sink: Sink, key: string): Sink {

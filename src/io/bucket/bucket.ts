@@ -4,7 +4,7 @@ import { IoException } from '../errors.ts';
 /** A request failed, or its reply was lost. It says nothing about the objects in the bucket. */
 export class BucketException extends IoException {}
 
-/** The bucket cannot be used until a package is installed, or its server is replaced. */
+/** The bucket cannot be used until a package is installed. */
 export class UnusableBucketException extends BucketException {}
 
 export interface StoredObject {
@@ -13,6 +13,19 @@ export interface StoredObject {
   readonly modifiedMs: number;
   /** Changes with the content. */
   readonly etag: string;
+}
+
+export interface Versioned {
+  readonly bytes: Uint8Array;
+  readonly etag: string;
+}
+
+/** AWS's SDK as a program has loaded it, which a bundle needs. */
+export interface S3Options {
+  /** The module `@aws-sdk/client-s3`. */
+  readonly sdk: object;
+  /** The program's own `S3Client`, with its endpoint and credentials. Default: a new one. */
+  readonly client?: object | undefined;
 }
 
 /** A file or object that is written from its start to its end, one call at a time. */
@@ -30,14 +43,21 @@ export type ChunkReader = (chunk: Uint8Array) => Promise<void>;
 
 /** Keys are relative to the prefix. Every method throws BucketException. */
 export interface Bucket {
-  /** Throws UnusableBucketException if the server ignores conditional writes. */
-  probe(): Promise<void>;
+  /** Returns whether the server honors conditional writes. It writes an object to find out. */
+  probe(): Promise<boolean>;
   /** Returns the objects whose keys begin with `prefix`. `isFresh` bypasses any cache. */
   list(prefix: string, isFresh?: boolean): Promise<ReadonlyMap<string, StoredObject>>;
   /** Returns a small object, or null if it is absent. */
   get(key: string): Promise<Uint8Array | null>;
   /** Writes a small object and returns its ETag, or null if it exists and `ifAbsent` is set. */
   put(key: string, bytes: Uint8Array, ifAbsent?: boolean): Promise<string | null>;
+  /** As `get`, with the ETag, and never from a cache. */
+  getCurrent(key: string): Promise<Versioned | null>;
+  /**
+   * As `put`, if the object has this ETag or, for null, is absent. Otherwise it returns null, and so
+   * may the retry of a write that took effect. It needs a server that passes the probe.
+   */
+  swap(key: string, bytes: Uint8Array, etag: string | null): Promise<string | null>;
   /** Passes an object of any size to `use`. Returns false if it is absent. */
   download(key: string, use: ChunkReader): Promise<boolean>;
   /** Begins an object of any size, which appears when it is finished. */

@@ -1,9 +1,17 @@
 /** Buckets of Amazon S3, and of the servers that have its API. */
 import type { Readable } from 'node:stream';
 import type { S3 } from '@aws-sdk/client-s3';
-import { BucketException, UnusableBucketException, untilAborted } from './bucket.ts';
-import type { Bucket, ChunkReader, OpenBucket, Sink, StoredObject } from './bucket.ts';
-import { createClient, requestFailure, statusOf } from './s3_client.ts';
+import { BucketException, untilAborted } from './bucket.ts';
+import type {
+  Bucket,
+  ChunkReader,
+  OpenBucket,
+  S3Options,
+  Sink,
+  StoredObject,
+  Versioned,
+} from './bucket.ts';
+import { createClient, md5Of, quoteServer, requestFailure, statusOf } from './s3_client.ts';
 import type { Call } from './s3_client.ts';
 import { S3Upload } from './s3_upload.ts';
 import type { SpareBuffers } from './s3_upload.ts';
@@ -13,19 +21,22 @@ const PROBE_KEY = '.cellar-probe';
 const CHUNK_BYTES: number = 1 << 20;
 /** Attempts in a row that bring no byte. The SDK does not retry once a reply has begun. */
 const DOWNLOAD_ATTEMPTS_MAX = 3;
+/** Attempts of a conditional write that meets another, which the SDK does not retry. */
+const CONFLICTS_MAX = 3;
 
 /** What the buckets of one environment share. */
 interface Session {
   readonly stallMs: number;
+  readonly given: S3Options | undefined;
   client: Promise<S3> | null;
-  /** The URLs whose server has passed the probe. */
-  readonly probed: Set<string>;
+  /** The results of the probes, by URL. */
+  readonly probed: Map<string, boolean>;
   readonly spare: SpareBuffers;
 }
 
 /** Returns the `buckets` of an `Env`. A request is repeated after `stallMs` without a byte. */
-export function s3Buckets(stallMs: number = 20_000): OpenBucket {
-  const session: Session = { stallMs, client: null, probed: new Set(), spare: [] };
+export function s3Buckets(stallMs: number = 20_000, given?: S3Options): OpenBucket {
+  const session: Session = { stallMs, given, client: null, probed: new Map(), spare: [] };
   return (url, signal) => new S3Bucket(session, url, signal);
 }
 
@@ -46,15 +57,23 @@ class S3Bucket implements Bucket {
     this.#signal = signal;
   }
 
-  async probe(): Promise<void> {
-    if (this.#session.probed.has(this.#url)) return;
-    const isWritten = async (): Promise<boolean> =>
-      (await this.#put(PROBE_KEY, Uint8Array.of(10), true)) !== null;
-    if ((await isWritten()) && (await isWritten())) {
-      await Promise.allSettled([this.delete(PROBE_KEY)]);
-      throw this.#unusable('ignores');
+  async probe(): Promise<boolean> {
+    const { probed } = this.#session;
+    if (probed.has(this.#url)) return probed.get(this.#url)!;
+    const content = Uint8Array.of(10);
+    const isRefused = async (etag: string | null): Promise<boolean> =>
+      (await this.swap(PROBE_KEY, content, etag)) === null;
+    let honors = false;
+    try {
+      const keepsObject = (await isRefused(null)) || (await isRefused(null));
+      honors = keepsObject && (await isRefused(`"${'0'.repeat(32)}"`));
+    } catch (error) {
+      if (!(error instanceof NoConditions)) throw error;
+      // The caller also relies on the probe to find out that it may not write.
+      await this.#put(PROBE_KEY, content, {});
     }
-    this.#session.probed.add(this.#url);
+    probed.set(this.#url, honors);
+    return honors;
   }
 
   async list(prefix: string): Promise<Map<string, StoredObject>> {
@@ -79,14 +98,25 @@ class S3Bucket implements Bucket {
   }
 
   async get(key: string): Promise<Uint8Array | null> {
-    const chunks: Uint8Array[] = [];
-    const keep: ChunkReader = (chunk) => Promise.resolve(void chunks.push(Buffer.from(chunk)));
-    return (await this.download(key, keep)) ? Buffer.concat(chunks) : null;
+    return (await this.getCurrent(key))?.bytes ?? null;
+  }
+
+  async getCurrent(key: string): Promise<Versioned | null> {
+    const first = await this.#open(key, {});
+    if (first === null) return null;
+    const pieces: Buffer[] = [];
+    for await (const piece of this.#resuming(key, first)) pieces.push(piece);
+    return { bytes: Buffer.concat(pieces), etag: first.etag };
   }
 
   async put(key: string, bytes: Uint8Array, ifAbsent = false): Promise<string | null> {
-    await this.probe();
-    return this.#put(key, bytes, ifAbsent);
+    if (ifAbsent && (await this.probe())) return this.swap(key, bytes, null);
+    // Without conditions, only a writer at the same instant goes unnoticed.
+    return ifAbsent && (await this.get(key)) !== null ? null : this.#put(key, bytes, {});
+  }
+
+  swap(key: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
+    return this.#put(key, bytes, etag === null ? { IfNoneMatch: '*' } : { IfMatch: etag });
   }
 
   async download(key: string, use: ChunkReader): Promise<boolean> {
@@ -107,14 +137,25 @@ class S3Bucket implements Bucket {
     );
   }
 
-  #put(key: string, Body: Uint8Array, ifAbsent: boolean): Promise<string | null> {
-    const IfNoneMatch = ifAbsent ? '*' : undefined;
+  #put(
+    key: string,
+    Body: Uint8Array,
+    condition: { IfNoneMatch?: string; IfMatch?: string },
+  ): Promise<string | null> {
+    const request = { Body, ContentMD5: md5Of(Body), ...condition };
     return this.#send('write', key, async (s3, object, options) => {
-      try {
-        return (await s3.putObject({ ...object, Body, IfNoneMatch }, options)).ETag ?? '';
-      } catch (error) {
-        if (ifAbsent && statusOf(error) === 412) return null;
-        throw ifAbsent && statusOf(error) === 501 ? this.#unusable('refuses') : error;
+      for (let attempts = 1; ; attempts++) {
+        try {
+          return (await s3.putObject({ ...object, ...request }, options)).ETag ?? '';
+        } catch (error) {
+          const [status, { name }] = [statusOf(error), error as Error];
+          if (Object.keys(condition).length === 0) throw error;
+          if (status === 412 || name === 'NoSuchKey') return null;
+          if (status === 501 || name === 'NotImplemented') {
+            throw new NoConditions(`${this.#url} takes no conditional writes`, this.#url);
+          }
+          if (status !== 409 || attempts === CONFLICTS_MAX) throw error;
+        }
       }
     });
   }
@@ -157,21 +198,24 @@ class S3Bucket implements Bucket {
     try {
       // The SDK heeds the signal neither between two attempts nor while it seeks credentials.
       return await untilAborted(abortSignal, async () => {
-        const s3 = await (session.client ??= createClient(this.#url, session.stallMs));
-        return call(s3, object, abortSignal === undefined ? {} : { abortSignal });
+        const s3 = await (session.client ??= createClient(
+          this.#url,
+          session.stallMs,
+          session.given,
+        ));
+        try {
+          return await call(s3, object, abortSignal === undefined ? {} : { abortSignal });
+        } catch (error) {
+          throw requestFailure(error, action, `${this.#url}/${key}`, await quoteServer(error, s3));
+        }
       });
     } catch (error) {
       throw requestFailure(error, action, `${this.#url}/${key}`);
     }
   }
-
-  #unusable(verb: string): UnusableBucketException {
-    return new UnusableBucketException(
-      `cannot write to ${this.#url}: its server ${verb} conditional writes (If-None-Match), which keep two stores from overwriting each other's files; upgrade it and @aws-sdk/client-s3, or use another server`,
-      this.#url,
-    );
-  }
 }
+
+class NoConditions extends BucketException {}
 
 const stalled = (): Error => Object.assign(new Error('the reply stalled'), { code: 'ETIMEDOUT' });
 

@@ -1,5 +1,6 @@
 /** Uploads an object of unknown size in bounded memory: by one request if it is small, else in parts. */
 import type { Sink } from './bucket.ts';
+import { md5Of } from './s3_client.ts';
 import type { Call } from './s3_client.ts';
 
 /** S3 takes at most 10,000 parts, of at least 5 MiB. */
@@ -42,8 +43,8 @@ export class S3Upload implements Sink {
 
   async finish(): Promise<void> {
     if (this.#id === undefined) {
-      const Body = this.#buf.subarray(0, this.#length);
-      await this.#send((s3, object, options) => s3.putObject({ ...object, Body }, options));
+      const body = bodyOf(this.#buf, this.#length);
+      await this.#send((s3, object, options) => s3.putObject({ ...object, ...body }, options));
       return this.#recycle([this.#buf]);
     }
     await this.#sendPart();
@@ -95,7 +96,7 @@ export class S3Upload implements Sink {
     ).UploadId;
     const buf = this.#buf;
     const PartNumber = this.#parts.push({ PartNumber: this.#parts.length + 1 });
-    const part = { UploadId: this.#id, PartNumber, Body: buf.subarray(0, this.#length) };
+    const part = { UploadId: this.#id, PartNumber, ...bodyOf(buf, this.#length) };
     const sent = this.#send(async (s3, object, options) => {
       const { ETag } = await s3.uploadPart({ ...object, ...part }, options);
       this.#parts[PartNumber - 1] = { PartNumber, ETag };
@@ -107,4 +108,9 @@ export class S3Upload implements Sink {
     this.#buf =
       this.#sending.length < PARTS_AT_ONCE ? Buffer.alloc(0) : await this.#sending.shift()!;
   }
+}
+
+function bodyOf(buf: Buffer, length: number): { Body: Buffer; ContentMD5: string } {
+  const Body = buf.subarray(0, length);
+  return { Body, ContentMD5: md5Of(Body) };
 }

@@ -2,7 +2,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir, totalmem } from 'node:os';
-import type { OpenBucket } from '../bucket/bucket.ts';
+import type { OpenBucket, S3Options } from '../bucket/bucket.ts';
 import { s3Buckets } from '../bucket/s3_bucket.ts';
 import type { Clock, Env, Executor, Random, Timer, Timers } from '../env.ts';
 import { InlineExecutor } from '../inline_executor.ts';
@@ -84,6 +84,8 @@ const makeTempFolder = (): Promise<string> =>
 
 /** The options of {@link realEnv}. */
 export interface RealEnvOptions {
+  /** AWS's SDK for buckets, as in the option `backup`. Default: the installed package. */
+  readonly s3?: S3Options | undefined;
   /** Threads for background jobs, started at the first job; 0 runs jobs on the calling thread. By default 2. */
   readonly workersMax?: number;
 }
@@ -106,7 +108,7 @@ export function realEnv(options: RealEnvOptions = {}): Env {
     random: new RealRandom(),
     timers: new RealTimers(),
     executor,
-    buckets: (url, signal) => (buckets ??= s3Buckets())(url, signal),
+    buckets: (url, signal) => (buckets ??= s3Buckets(undefined, options.s3))(url, signal),
     newTempFolder: async () => env.fs.absolute!(await makeTempFolder()),
     // Without a limit, Node reports 0, undefined or a huge number, depending on its version.
     memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity),

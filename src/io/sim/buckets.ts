@@ -22,6 +22,8 @@ export class MemoryBuckets {
   before: ((request: BucketRequest) => BucketFault | Promise<BucketFault>) | null = null;
   /** The server's clock. */
   clock: Pick<Clock, 'nowMs'>;
+  /** The result of a probe. */
+  hasConditions = true;
   #writes = 0;
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
@@ -39,7 +41,12 @@ export class MemoryBuckets {
     return {
       get,
       put,
-      probe: () => Promise.resolve(),
+      probe: () => Promise.resolve(this.hasConditions),
+      getCurrent: (key) => send('get', key, (url) => this.objects.get(url) ?? null),
+      swap: (key, bytes, etag) =>
+        send('put', key, (url) =>
+          (this.objects.get(url)?.etag ?? null) === etag ? this.set(url, bytes) : null,
+        ),
       list: (prefix) => send('list', prefix, (url) => this.#list(root, url)),
       delete: (key) => send('delete', key, (url) => void this.objects.delete(url)),
       download: async (key, use) => {
