@@ -29,10 +29,16 @@ export interface BackupScheduleOptions {
    */
   readonly logBytesMax?: number | string | undefined;
   /**
-   * If the data folder holds no store, `open` first restores the newest backup, if there is one. It
-   * fails if `to` cannot be read, or if a restore would have to ask which backups to use.
+   * If the data folder holds no store, `open` waits until the last one has stopped, and restores its
+   * newest backup. It fails if `to` cannot be read or written, and `close` rejects if commits are
+   * left behind. See docs/containers.md.
    */
   readonly restoreIfMissing?: boolean | undefined;
+  /**
+   * With `restoreIfMissing`: how long a start waits after the last store was killed. It waits ten
+   * times as long for one that is running. Default: 30 seconds.
+   */
+  readonly lease?: number | string | undefined;
   /** AWS's SDK for a bucket. Default: the installed package, which a bundle does not find. */
   readonly s3?: S3Options | undefined;
 }
@@ -44,11 +50,13 @@ const NAMES: ReadonlySet<string> = new Set([
   'closeTimeout',
   'logBytesMax',
   'restoreIfMissing',
+  'lease',
   's3',
 ]);
 /** The minimums also catch a number that was meant as seconds or days. */
 const EVERY_MS_MIN = 100;
 const KEEP_MS_MIN = 1000;
+const LEASE_MS_MIN = 1000;
 const LOG_BYTES_MIN: number = 1 << 20;
 
 /** Returns the settings, with an absolute path. Throws IllegalArgumentException. */
@@ -71,6 +79,9 @@ export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem):
         ? null
         : parseAtLeast('logBytesMax', 'bytes', logBytesMax, LOG_BYTES_MIN),
     restoreIfMissing: given.restoreIfMissing === true,
+    ...(given.lease === undefined
+      ? {}
+      : { leaseMs: parseAtLeast('lease', 'ms', given.lease, LEASE_MS_MIN) }),
   };
 }
 

@@ -21,7 +21,8 @@ interface Holder {
  */
 export async function inheritBackups(store: Holder, isTakeover: boolean): Promise<void> {
   const { manifest } = store.server;
-  await adopt(store, isTakeover ? loadSchedule(manifest) : null);
+  const settings = isTakeover ? loadSchedule(manifest) : null;
+  await adopt(store, settings, settings?.isDiskless === true);
   if (store.backupSchedule === null && hasHadSchedule(manifest)) warnOfNoSchedule(store.server);
 }
 
@@ -38,12 +39,17 @@ export async function grantBackups(store: Holder, settings: ScheduleSettings): P
   if (to !== settings.to) throw new IllegalArgumentException(`its holder takes them to ${to}`);
 }
 
-async function adopt(store: Holder, settings: ScheduleSettings | null): Promise<void> {
+async function adopt(
+  store: Holder,
+  settings: ScheduleSettings | null,
+  isDiskless = false,
+): Promise<void> {
   const engine = store.server;
   if (settings !== null && store.backupSchedule === null) {
     store.backupSchedule = new BackupSchedule(engine, settings);
     await store.backupSchedule.start();
   }
+  if (isDiskless) store.backupSchedule?.inheritDiskless();
   // A store must open on a full disk too.
   await saveSchedule(engine.manifest, store.backupSchedule?.settings ?? null).catch(
     (err: unknown) => engine.logger.warn({ err }, 'failed to record the settings of backups'),

@@ -1,7 +1,7 @@
 /** Exports, imports, backups, restores and forks of an open store, on its connection. */
 import { createBackup, restoreIntoServer, summaryOf } from '../backup/index.ts';
 import { exportTables, forkStore, importTables } from '../transfer/index.ts';
-import { managerOf } from '../tasks/index.ts';
+import { managerOf, syncBackups } from '../tasks/index.ts';
 import type {
   BackupOptions,
   BackupSummary,
@@ -62,6 +62,15 @@ export class Backups {
   create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
     const engine = this.#connection.server;
     return engine.track(async () => summaryOf(await createBackup(engine, dest, options)));
+  }
+
+  /**
+   * Resolves when all earlier commits are restorable from the target of the option `backup`. It
+   * starts a backup at once, which concurrent callers share. Throws BackupException if that fails,
+   * or if the store has no such option.
+   */
+  sync(): Promise<void> {
+    return syncBackups(this.#connection);
   }
 
   /**

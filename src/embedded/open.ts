@@ -220,11 +220,17 @@ export async function openStore(
     engineOptions.env =
       options.env === undefined ? env : overriding(options.env, { buckets: env.buckets! });
   }
-  if (backup?.restoreIfMissing === true) {
-    await restoreMissing(dir!, schedule!.to, engineOptions).catch(adviseSharing);
-  }
+  const start =
+    backup?.restoreIfMissing === true
+      ? await restoreMissing(dir!, schedule!, engineOptions).catch(adviseSharing)
+      : null;
   const opener = user === 'holder' ? 'program' : user;
-  const engine = await openRegionServer(dir, engineOptions, opener).catch(adviseSharing);
+  const engine = await openRegionServer(dir, engineOptions, opener).catch(
+    async (error: unknown) => {
+      await start?.lease?.release();
+      return adviseSharing(error);
+    },
+  );
   try {
     const kept = keptKnobs(engine);
     for (const [name, value] of Object.entries(kept.oracle)) {
@@ -240,8 +246,10 @@ export async function openStore(
         .catch((err: unknown) => engine.logger.warn({ err }, 'failed to measure the WAL archive'));
     }
     // Before maintenance commits anything, which would hide that the backups had every commit.
-    if (schedule !== null) store.backupSchedule = new BackupSchedule(engine, schedule);
-    else if (user === 'program' && hasHadSchedule(engine.manifest)) warnOfNoSchedule(engine);
+    if (schedule !== null) {
+      const settings = { ...schedule, isDiskless: start !== null };
+      store.backupSchedule = new BackupSchedule(engine, settings, start?.lease);
+    } else if (user === 'program' && hasHadSchedule(engine.manifest)) warnOfNoSchedule(engine);
     if (user !== 'tool') {
       await saveProgramOptions(engine.settings, opener, engine.manifest, engine.logger);
       await engine.maintenance.start();
@@ -249,6 +257,7 @@ export async function openStore(
     await store.backupSchedule?.start();
     return store;
   } catch (error) {
+    await start?.lease?.release();
     await engine.close();
     throw error;
   }
@@ -263,12 +272,16 @@ function parseSchedule(
   throw new IllegalArgumentException('cannot back up a store in memory: give it a data folder');
 }
 
-async function restoreMissing(dir: string, from: string, options: OpenOptions): Promise<void> {
+async function restoreMissing(
+  dir: string,
+  from: ScheduleSettings,
+  options: OpenOptions,
+): ReturnType<typeof restoreIfMissing> {
   const { address, mustExist } = settingsOf(options);
   // The open itself refuses these paths.
-  if (mustExist || typeof dir !== 'string' || dir === '') return;
+  if (mustExist || typeof dir !== 'string' || dir === '') return null;
   const { env = realEnv({ workersMax: 0 }), logger = SILENT } = options;
-  await restoreIfMissing(env, from, dir, { address, logger });
+  return restoreIfMissing(env, from, dir, { address, logger });
 }
 
 function adviseSharing(error: unknown): never {

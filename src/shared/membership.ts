@@ -240,6 +240,8 @@ export class Membership implements SharedFolder {
   }
 
   #handOver(): void {
+    const schedule = this.#held?.store.backupSchedule;
+    if (schedule) schedule.hasSuccessor = true;
     this.#release().catch((error: unknown) => this.#warn(error, 'failed to close the store'));
     this.#findSoon();
   }

@@ -1,5 +1,5 @@
 /** Serializable jobs that the command line and the HTTP API share. */
-export { managerOf, resolvePaths, runTask, taskOf } from './tasks.ts';
+export { managerOf, syncBackups, resolvePaths, runTask, taskOf } from './tasks.ts';
 export type { Task, TaskResults, TaskWork } from './task_types.ts';
 export { isPortable, runPortableTask } from './portable_tasks.ts';
 export type { PortableTask } from './portable_tasks.ts';

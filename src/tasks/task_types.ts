@@ -73,6 +73,8 @@ export type Task =
   | { readonly task: 'vacuum-plan'; readonly table: string }
   /** Names the store and its backups in this folder, to limit a prune to them. */
   | { readonly task: 'backup-owner'; readonly dest: string }
+  /** Waits until the automatic backups have all earlier commits. */
+  | { readonly task: 'backup-sync' }
   /** Backups in this folder were deleted: the log that only they needed may go. */
   | { readonly task: 'reconcile'; readonly dest: string };
 
@@ -94,6 +96,7 @@ export interface TaskResults extends MigrationResults {
   readonly 'backup-owner': BackupOwner;
   readonly 'vacuum-plan': VacuumPlan;
   readonly maintain: MaintainResult;
+  readonly 'backup-sync': null;
   readonly reconcile: null;
 }
 

@@ -1,6 +1,8 @@
 /** Runs a task on an open store, and checks a task that came from outside. */
 import { resolve } from 'node:path';
+import type { BackupSchedule } from '../backup/index.ts';
 import {
+  BackupException,
   createBackup,
   describeOwner,
   keepLog,
@@ -43,12 +45,14 @@ export async function runTask(
   work: TaskWork,
   env: Env = machineOf(connection.server.env),
 ): Promise<TaskResults[keyof TaskResults]> {
+  // A close has its own limit for backups, and must not wait for this one.
+  if (task.task === 'backup-sync') return syncBackups(connection).then(() => null);
   return connection.server.track(() => run(connection, task, work, env));
 }
 
 async function run(
   connection: EmbeddedConnection,
-  task: Task,
+  task: Exclude<Task, { readonly task: 'backup-sync' }>,
   work: TaskWork,
   env: Env,
 ): Promise<TaskResults[keyof TaskResults]> {
@@ -90,6 +94,15 @@ async function run(
       await engine.archive.prune();
       return null;
   }
+}
+
+/** Resolves when the automatic backups have all earlier commits. Throws BackupException. */
+export async function syncBackups(connection: EmbeddedConnection): Promise<void> {
+  const { backupSchedule } = connection as { readonly backupSchedule?: BackupSchedule | null };
+  if (backupSchedule) return backupSchedule.sync();
+  throw new BackupException(
+    "this store takes no automatic backups: open it with the option 'backup'",
+  );
 }
 
 /** That of the connection, if it takes transactions. */
@@ -147,6 +160,7 @@ const KINDS: ReadonlySet<string> = new Set([
   'maintain',
   'vacuum-plan',
   'backup-owner',
+  'backup-sync',
   'reconcile',
   ...MIGRATION_KINDS,
 ]);

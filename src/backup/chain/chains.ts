@@ -245,6 +245,10 @@ function chainCovering(set: BackupSet, backups: readonly Backup[], tso: bigint):
         continue;
       }
       const last = chain.findIndex((link) => tso <= link.toTso);
+      // Between two runs, and during the restore, the state is that at the end of the first.
+      const { resumed, fromTso } = chain[last]!.parts.find((part) => tso <= part.toTso) ?? {};
+      if (resumed !== undefined && tso <= resumed.tso)
+        return chainCovering(set, [backup], fromTso!);
       return { chain: chain.slice(0, last + 1), tso };
     } catch (error) {
       if (!(error instanceof BackupException)) throw error;

@@ -6,7 +6,7 @@
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts), whole records as they were
  *
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch;
- *                     5 with ends; 6 with ancestors
+ *                     5 with ends; 6 with ancestors; 7 with leased or resumed
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
  *     storeInode      the inode of its `manifest` folder, in decimal; absent: not known
@@ -14,6 +14,8 @@
  *     branch          id, sinceTso (timelines.ts); absent in the first branch of a store's backups
  *     ancestors       of a full backup: the timelines that its own has left, the oldest first
  *     takenBy         hand, schedule; absent: not known
+ *     leased          it was taken under the target's lease (lease_note.ts)
+ *     vacuumed        its log has a vacuum, whose data the chain still holds
  *     keepMs          of an automatic backup: the `keep` of its schedule
  *     all, tables     every table, including those created later, or only the named ones
  *     linked          files are links to those of the store: to damage one is to damage both
@@ -25,6 +27,7 @@
  *       kind base     the state at toTso: files
  *       kind log      the commits in (fromTso, toTso]: log, files that the log does not carry, ranges that skipped the log
  *       catalog       tables, regions, namespaces and settings as they were at the end of the part
+ *       resumed       a store that was restored from the previous part took it (`Resumption`)
  *       ledger        the same for the transaction status table, whose files and commits are
  *                     among the others; absent: none
  *
@@ -48,7 +51,7 @@ import { storageOf } from '../storage/index.ts';
 
 export { BACKUP_MANIFEST };
 const FORMAT = 'cellar-backup';
-const VERSION_MAX = 6;
+const VERSION_MAX = 7;
 
 /**
  * Why a file is in a backup:
@@ -110,12 +113,21 @@ export interface SkippedRange {
   readonly last: bigint;
 }
 
+/** How a restored store continues its chain. Its status table begins anew, in its own WAL. */
+export interface Resumption {
+  /** The end of the restore. Up to here the store has the state of the chain's previous part. */
+  readonly tso: bigint;
+  /** For each `<table id>/<family id>` of the store, that of the previous part. */
+  readonly families: Readonly<Record<string, string>>;
+}
+
 export interface BackupPart {
   readonly kind: 'base' | 'log';
   readonly fromTso: bigint;
   readonly toTso: bigint;
   readonly catalog: BackupCatalog;
   readonly ledger?: CatalogTable;
+  readonly resumed?: Resumption;
   readonly files: readonly BackedFile[];
   /** In order; all in one folder. */
   readonly log: readonly FileEntry[];
@@ -154,13 +166,17 @@ export interface Backup {
   /** @internal Tells that folder from a copy at the same path. Only a prune needs it. */
   readonly storeInode?: string;
   /** @internal */
-  readonly places?: readonly Pick<Backup, 'storeDir' | 'storeInode'>[];
+  readonly places?: readonly Pick<Backup, 'storeDir' | 'storeInode' | 'leased'>[];
   /** @internal */
   readonly branch?: BackupBranch;
   /** @internal */
   readonly ancestors?: readonly Ancestor[];
   /** A schedule never deletes a backup that was taken by hand. Absent in earlier releases. */
   readonly takenBy?: 'hand' | 'schedule';
+  /** @internal */
+  readonly leased?: true;
+  /** @internal */
+  readonly vacuumed?: true;
   /** @internal */
   readonly keepMs?: number;
   readonly createdMs: number;
@@ -185,9 +201,11 @@ export type BackupBody = Omit<Backup, 'format' | 'version'>;
  * takes staged files for those of a table; one of version 2 forgets heuristic XA outcomes; one of
  * version 3 takes two copies of a store for one; one of version 4 restores the wrong state for the
  * id of a backup whose part was joined with others; one of version 5 takes diverged timelines for
- * one line.
+ * one line; one of version 6 ignores the lease, and mixes up the tables of a resumed chain.
  */
 export function sealedOf(body: BackupBody): Backup {
+  const isLeased = body.leased ?? body.parts.some(({ resumed }) => resumed);
+  if (isLeased) return { format: FORMAT, version: 7, ...body };
   if (body.ancestors !== undefined) return { format: FORMAT, version: 6, ...body };
   if (body.ends !== undefined) return { format: FORMAT, version: 5, ...body };
   const hasLedger = body.parts.some(({ ledger }) => ledger !== undefined);

@@ -2,13 +2,33 @@
 import { plainOf, richOf } from '../../codec/index.ts';
 import { put } from '../../manifest/index.ts';
 import type { Edit, ManifestReader } from '../../manifest/index.ts';
-import type { Ancestor, Backup } from './format.ts';
+import type { Ancestor, Backup, Resumption } from './format.ts';
 import { timelineOf } from './timelines.ts';
 
 /** A manifest setting: the id of the store from which this one was restored or forked. */
 const ORIGIN_SETTING = 'store.origin';
 /** A manifest setting: the ancestors of a store that was restored whole, in JSON. */
 const ANCESTORS_SETTING = 'store.ancestors';
+/** A manifest setting: `Resumed` in JSON. */
+const RESUMED_SETTING = 'backup.resumed';
+
+/** A store that continues the chain from which it was restored. */
+export interface Resumed extends Resumption {
+  /** The store id of that chain, which the store's own backups have too. */
+  readonly storeId: string;
+  /** The end of that chain. */
+  readonly fromTso: bigint;
+}
+
+export const putResumed = (resumed: Resumed): Edit =>
+  put('setting', { name: RESUMED_SETTING, value: JSON.stringify(plainOf(resumed)) });
+
+export const resumedOf = (manifest: ManifestReader): Resumed | null =>
+  richOf(JSON.parse(manifest.get('setting', RESUMED_SETTING)?.value ?? 'null')) as Resumed | null;
+
+/** Returns the store id in this store's backups. */
+export const backupStoreId = (manifest: ManifestReader): string =>
+  resumedOf(manifest)?.storeId ?? [...manifest.all('store')][0]?.storeId ?? '';
 
 /** Returns the edit that makes a new store the descendant of a chain, as of `tso`. */
 export function putAncestors(full: Backup, tso: bigint): Edit {

@@ -13,6 +13,8 @@ import type { Env } from '../../io/index.ts';
 import { decodeSealed, encodeSealed } from '../common/sealed_json.ts';
 import { storageOf } from '../storage/index.ts';
 import type { BackupStorage } from '../storage/index.ts';
+import { LEASE_NAME, decodeLease } from './lease_note.ts';
+import type { LeaseState } from './lease_note.ts';
 
 const PREFIX = '.retired-';
 const SEAL = { format: 'cellar-retired', version: 1 };
@@ -28,7 +30,9 @@ export interface RetiredBatch {
 export interface Contents {
   /** All names in the storage. */
   readonly names: readonly string[];
+  /** With the backups that the lease has fenced, which are due at once. */
   readonly batches: readonly RetiredBatch[];
+  readonly lease: LeaseState | null;
 }
 
 /** Returns the names in `dest` without those of retired backups, or null for an absent folder. */
@@ -51,7 +55,14 @@ export async function readContents(env: Env, dest: string): Promise<Contents | n
     if (notes.includes(null) && listings < LISTINGS_MAX) continue;
     // An interruption leaves the old note beside the new one.
     const batches = new Map(notes.flatMap((note) => note ?? []).map((one) => [one.ids[0], one]));
-    return { names, batches: [...batches.values()].sort((a, b) => a.untilMs - b.untilMs) };
+    const lease = decodeLease(
+      names.includes(LEASE_NAME) ? await storage.read(LEASE_NAME) : null,
+      dest,
+    );
+    for (const id of lease?.fenced ?? []) {
+      if (names.includes(id)) batches.set(id, { ids: [id], untilMs: 0 });
+    }
+    return { names, batches: [...batches.values()].sort((a, b) => a.untilMs - b.untilMs), lease };
   }
 }
 
@@ -59,7 +70,7 @@ export async function readContents(env: Env, dest: string): Promise<Contents | n
 export async function saveRetired(
   env: Env,
   dest: string,
-  { names, batches }: Contents,
+  { names, batches }: Omit<Contents, 'lease'>,
 ): Promise<void> {
   const storage = storageOf(env, dest);
   if (batches.length > 0) {

@@ -63,10 +63,15 @@ export class Timelines {
 
   /** Returns the other lines that descend from the same store as this timeline. */
   divergedFrom(timeline: string): Line[] {
+    return this.linesFrom(timeline).filter((line) => timelineOf(line.at(-1)!) !== timeline);
+  }
+
+  /** Returns all lines that descend from the same store as this timeline. */
+  linesFrom(timeline: string): Line[] {
     const rootOf = (one: string): string | undefined =>
       (this.ancestorsOf(one)[0]?.timeline ?? one).split('.')[0];
     return this.#ends()
-      .filter((end) => end !== timeline && rootOf(end) === rootOf(timeline))
+      .filter((end) => rootOf(end) === rootOf(timeline))
       .map((end) => this.lineTo(end));
   }
 

@@ -3,7 +3,7 @@ import type { BackupHost } from '../../engine/index.ts';
 import { listBackups } from '../chain/chains.ts';
 import type { Ancestor, Backup, BackupBody } from '../chain/format.ts';
 import { findHeldTimeline, readMarks } from '../chain/marks.ts';
-import { restoredAncestors } from '../chain/origin.ts';
+import { backupStoreId, restoredAncestors } from '../chain/origin.ts';
 import { Timelines, isMarked, timelineOf } from '../chain/timelines.ts';
 import type { Marks } from '../chain/timelines.ts';
 import { rivalIn } from './own_backups.ts';
@@ -15,8 +15,9 @@ export async function mustBranch(
   survey: Survey,
   marks: Marks,
 ): Promise<boolean> {
-  if (rivalIn(survey) !== null) return true;
-  const timeline = timelineOf(survey.last ?? engine.manifest.store);
+  if (survey.claim !== null) return false;
+  if (rivalIn(survey) !== null || (survey.isBehind && survey.last?.leased)) return true;
+  const timeline = timelineOf(survey.last ?? { storeId: backupStoreId(engine.manifest) });
   return marks.has(timeline) && (await findHeldTimeline(engine, survey.key!, marks)) !== timeline;
 }
 
@@ -25,11 +26,12 @@ export async function chooseTimeline(
   engine: BackupHost,
   survey: Survey,
   full: BackupBody,
+  isPromoted: boolean,
 ): Promise<Pick<Backup, 'branch' | 'ancestors'>> {
   const { env, manifest } = engine;
   const { dest, last, foreign } = survey;
   const marks = await readMarks(env, dest);
-  const isNew = await mustBranch(engine, survey, marks);
+  const isNew = isPromoted || (await mustBranch(engine, survey, marks));
   const restored = restoredAncestors(manifest);
   if (!isNew && last?.branch === undefined && restored.length === 0) return {};
 
@@ -40,7 +42,11 @@ export async function chooseTimeline(
   const leave = (timeline: string, tso: bigint): Ancestor => ({
     timeline,
     tso,
-    mark: marks.get(timeline) ?? null,
+    // No mark equals this one, so a copy never passes for the successor of a lease's holder.
+    mark:
+      survey.isBehind && !isPromoted && timelines.backupsOf(timeline).at(-1)?.leased
+        ? 'leased'
+        : (marks.get(timeline) ?? null),
   });
   // A repair removes the store's records of its backups, but not the memory of its mark.
   const held = await findHeldTimeline(engine, survey.key!, marks);
@@ -56,6 +62,15 @@ export async function chooseTimeline(
     const isHeir =
       usesMarks(timeline) || timelines.backupsOf(timeline).at(-1)?.storeDir === full.storeDir;
     if (isHeir) ancestors = [...restored.slice(0, -1), leave(timeline, tso)];
+  }
+  if (isPromoted) {
+    // Every line of this store ends here, whatever it has beyond the point where they parted.
+    const root = ancestors[0]?.timeline ?? restored[0]?.timeline ?? full.storeId;
+    const related = timelines.linesFrom(root).flatMap((line) => line.map(timelineOf));
+    ancestors = [...new Set(related)].map((one) =>
+      leave(one, timelines.backupsOf(one).at(-1)!.toTso),
+    );
+    if (ancestors[0]?.timeline !== root) ancestors.unshift(leave(root, 0n));
   }
   // The first one tells which lines are related, and the last one is shown to operators.
   ancestors = ancestors.filter(

@@ -33,6 +33,9 @@ import { chooseParent, requireChain } from './parent.ts';
 import { tableNames } from './store_state.ts';
 import { fullBackup, incrementalBackup } from './take.ts';
 import type { BackupOptions, Target } from './take.ts';
+import { LeaseNote } from '../chain/lease_note.ts';
+import { readContents } from '../chain/retired.ts';
+import { announce, confirm, saveClaim } from './claim.ts';
 
 /** What a schedule prescribes for its backups. */
 export interface Scheduled {
@@ -41,6 +44,7 @@ export interface Scheduled {
   /** The backup to continue, which need not be the newest while two chains overlap. */
   readonly parentId?: string;
   readonly keepMs: number;
+  readonly note: LeaseNote;
   /** Runs when the backup is written and has no name yet. */
   readonly afterCopy?: (() => Promise<void>) | undefined;
 }
@@ -50,6 +54,7 @@ interface Plan extends Target {
   /** The folder's key, or the one that it gets if it has none. */
   readonly key: string;
   readonly hasKey: boolean;
+  readonly note: LeaseNote;
   /** Null for a full backup. */
   readonly parent: Backup | null;
 }
@@ -65,9 +70,19 @@ export async function createBackup(
   options: BackupOptions = {},
   scheduled: Scheduled | null = null,
 ): Promise<Backup> {
-  const { env, archive } = engine;
   const plan = await planBackup(engine, dest, options, scheduled);
-  const { id, draft, parent, work } = plan;
+  const backup = await takeBackup(engine, plan, scheduled);
+  if (backup.leased) await confirm(engine, plan.note, plan.key);
+  return backup;
+}
+
+async function takeBackup(
+  engine: RegionServer,
+  plan: Plan,
+  scheduled: Scheduled | null,
+): Promise<Backup> {
+  const { env, archive } = engine;
+  const { id, dest, draft, parent, work } = plan;
   const storage = storageOf(env, dest);
   const removeFolders = await storage.prepare();
   let published: Backup | null = null;
@@ -121,6 +136,9 @@ async function planBackup(
   if (incremental && (link || standalone)) {
     throw new IllegalArgumentException('link and standalone are for full backups');
   }
+  if (options.promote === true && (incremental || options.tables !== undefined)) {
+    throw new IllegalArgumentException('promote is for a full backup of all tables');
+  }
   const storage = storageOf(env, dest);
   if (link && storage.folder === null) {
     throw new IllegalArgumentException('link needs a folder of backups: a bucket has no links');
@@ -152,6 +170,7 @@ async function planBackup(
     dest,
     key,
     hasKey: survey.key !== null,
+    note: scheduled?.note ?? new LeaseNote(dest),
     parent,
   };
 }
@@ -167,7 +186,7 @@ function recordAt(location: string, body: BackupBody, options: BackupOptions): B
  * within `exclusive`, and calls `record` to bring the store's manifest up to date.
  */
 async function publish(
-  { engine, dest, key, hasKey, draft, parent, options }: Plan,
+  { engine, id, dest, key, hasKey, note, draft, parent, options }: Plan,
   body: BackupBody,
 ): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
   const { env, manifest } = engine;
@@ -181,10 +200,18 @@ async function publish(
     // Backups may have been taken, merged or deleted since the plan.
     const survey = await surveyBackups(engine, dest);
     if (parent !== null) await requireChain(engine, survey, parent);
-    const placed = { ...body, ...(await locateStore(engine)) };
+    const place = await locateStore(engine);
+    const isPromoted = options.promote === true;
+    let { claim } = survey;
+    if (isPromoted && claim === null && (await readContents(env, dest))?.lease) {
+      claim = { tokens: [newKey(env)], ...place, headTso: '0' };
+      await saveClaim(manifest, key, claim);
+    }
+    if (claim !== null) await announce(engine, note, claim, { id, isPromoted });
+    const placed = { ...body, ...place, ...(claim && { leased: true as const }) };
     const timeline =
       parent === null
-        ? await chooseTimeline(engine, survey, placed)
+        ? await chooseTimeline(engine, survey, placed, isPromoted)
         : parent.branch && { branch: parent.branch };
     const whole = { ...placed, ...timeline };
     await draft.publish(encodeBackup(whole));

@@ -26,7 +26,7 @@ import type { Draft } from '../storage/index.ts';
 export interface LogCopy {
   readonly log: readonly FileEntry[];
   readonly skipped: readonly SkippedRange[];
-  readonly commits: number;
+  readonly hasVacuum: boolean;
 }
 
 export interface LogCopyOptions {
@@ -163,7 +163,7 @@ class Copy {
   #writing: Promise<void> = Promise.resolve();
   #name = '';
   #segment = 0;
-  #commits = 0;
+  #hasVacuum = false;
   /** A run of adjacent records in the reader's buffer, which is written in one piece. */
   #runFrom = 0;
   #runTo = 0;
@@ -183,7 +183,7 @@ class Copy {
         `the log has lost records at ${record.path} offset ${record.offset} (salvage): take a full backup`,
       );
     }
-    if (isAbove) this.#refuseTruncation(record);
+    if (isAbove) this.#noteControl(record);
     if (record.hasSkipped) this.#noteSkipped(record);
     // The log's own records repeat a TSO, so they are kept in a segment that has been begun.
     if (!isAbove && this.#segment !== record.segment) return null;
@@ -193,9 +193,10 @@ class Copy {
     return null;
   }
 
-  /** The rows of a truncated region would come back with a restore. */
-  #refuseTruncation(record: LogRecord): void {
+  /** Refuses the truncation of a region, whose rows would come back with a restore. */
+  #noteControl(record: LogRecord): void {
     const control = controlOf(record);
+    this.#hasVacuum ||= control?.kind === 'vacuum';
     if (control?.kind !== 'truncateRegion') return;
     const name = control.table;
     const { engine, tableIds } = this.#options;
@@ -208,7 +209,6 @@ class Copy {
 
   #take(record: LogRecord): void {
     if (record.kind < KIND_OWN_MIN && !this.#touches(record)) return;
-    if (record.kind === KIND_COMMIT) this.#commits++;
     const at = recordStart(record);
     if (this.#runTo !== at) {
       this.#endRun(record.buf);
@@ -279,7 +279,7 @@ class Copy {
   async finish(): Promise<LogCopy> {
     this.#end();
     const log = await Promise.all(this.#ended);
-    return { log, skipped: this.#skipped, commits: this.#commits };
+    return { log, skipped: this.#skipped, hasVacuum: this.#hasVacuum };
   }
 
   /** Closes the open files. The caller discards the draft. */

@@ -17,6 +17,10 @@ import { buildEdits, classify } from './classify.ts';
 import type { FolderFacts } from './classify.ts';
 import { readKey, removeAbandoned } from './destination.ts';
 import { absoluteDest, storageOf } from '../storage/index.ts';
+import { backupStoreId } from '../chain/origin.ts';
+import { readContents } from '../chain/retired.ts';
+import { findClaim } from './claim.ts';
+import type { Claim } from './claim.ts';
 
 /** A folder of backups as one store sees it. */
 export interface Survey {
@@ -33,6 +37,10 @@ export interface Survey {
   readonly foreign: readonly Backup[];
   /** The edits that make the manifest's records of this folder equal to `own`. */
   readonly edits: readonly Edit[];
+  /** Null unless the store is on the line of the folder's lease. */
+  readonly claim: Claim | null;
+  /** The lease names the end of a line, and the store is not on it. */
+  readonly isBehind: boolean;
 }
 
 export interface SurveyOptions {
@@ -48,7 +56,11 @@ export async function surveyBackups(
 ): Promise<Survey> {
   const facts = await readFacts(engine, dest, options);
   const { own, foreign } = classify(facts, await findLogged(engine, facts));
+  const claim = await findClaim(engine, facts.key);
+  const lease = claim === null ? (await readContents(engine.env, dest))?.lease : null;
   return {
+    claim,
+    isBehind: facts.ids.some((id) => closingId(id) === lease?.head),
     dest,
     key: facts.key,
     ids: facts.ids,
@@ -96,7 +108,7 @@ async function readFacts(
     movedFrom,
     // Earlier releases recorded a relative path as it was typed.
     pathPrefixes: [locationOf(engine, dest, ''), `${dest}#`],
-    unrecorded: backups.filter(({ storeId }) => storeId === manifest.store.storeId),
+    unrecorded: backups.filter(({ storeId }) => storeId === backupStoreId(manifest)),
     unreadable: broken.map(({ id }) => id),
   };
 }
@@ -132,7 +144,7 @@ export function locationOf({ env }: BackupHost, dest: string, key: string | null
 }
 
 /** The data folder that took a backup. */
-export type StorePlace = Pick<Backup, 'storeDir' | 'storeInode'>;
+export type StorePlace = Pick<Backup, 'storeDir' | 'storeInode' | 'leased'>;
 
 /** Returns the path and inode of the store's data folder, by which it differs from its copies. */
 export async function locateStore({ env, layout }: BackupHost): Promise<StorePlace> {
@@ -155,8 +167,9 @@ export async function describeOwner(engine: BackupHost, dest: string): Promise<B
   const survey = await surveyBackups(engine, dest);
   const own = new Set(survey.own.map(({ id }) => id));
   const otherIds = survey.ids.filter((id) => !own.has(id));
-  const { storeId } = engine.manifest.store;
-  return { storeId, ...(await locateStore(engine)), ids: [...own], otherIds };
+  const storeId = backupStoreId(engine.manifest);
+  const place = { ...(await locateStore(engine)), ...(survey.claim && { leased: true as const }) };
+  return { storeId, ...place, ids: [...own], otherIds };
 }
 
 /** Returns the first of these backups whose `backup.json` is intact, or null. */
@@ -174,9 +187,11 @@ export async function firstReadable(
 
 /**
  * Returns a backup by which another copy of the store has continued this store's branch, or null.
- * For a store without own backups in the folder, any backup with its id counts.
+ * For a store without own backups in the folder, any backup with its id counts. A lease keeps
+ * rivals off the timeline of its holder.
  */
-export function rivalIn({ last, foreign }: Survey): Backup | null {
+export function rivalIn({ last, foreign, claim }: Survey): Backup | null {
+  if (claim !== null) return null;
   return (
     foreign.findLast((other) => last === null || timelineOf(other) === timelineOf(last)) ?? null
   );

@@ -9,6 +9,7 @@ import { BackupException } from '../common/errors.ts';
 import { closedInLog, firstReadable, rivalIn } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
 import { storageOf } from '../storage/index.ts';
+import { ReplacedException } from './claim.ts';
 
 /**
  * Returns the store's newest backup in the folder that has the tables `wanted`. For null that is a
@@ -97,6 +98,7 @@ async function refuseEndedChainOfAll(
 
 function refuseRival(survey: Survey): void {
   const rival = rivalIn(survey);
+  if (survey.isBehind && survey.last?.leased) throw new ReplacedException(survey.dest);
   if (rival !== null) throw notTakenHere(rival, survey.dest);
 }
 

@@ -14,7 +14,6 @@ import type {
   BackupBody,
   BackupCatalog,
   BackupPart,
-  PreparedName,
   SkippedRange,
 } from '../chain/format.ts';
 import { coveringRecords, incrementalCatalog, loadedFiles } from '../chain/increments.ts';
@@ -36,6 +35,7 @@ import type { PreparedReader } from './backup_transactions.ts';
 import { copyLog } from './log_copy.ts';
 import { holdHistory, tableNames, withState } from './store_state.ts';
 import type { StoreState } from './store_state.ts';
+import { backupStoreId, resumedOf } from '../chain/origin.ts';
 
 /** The options of {@link Backups.create}. */
 export interface BackupOptions extends WorkOptions {
@@ -50,6 +50,11 @@ export interface BackupOptions extends WorkOptions {
   readonly link?: boolean;
   /** For a full backup: no incremental one will follow, so the store keeps no WAL for it. */
   readonly standalone?: boolean;
+  /**
+   * For a full backup of all tables: makes this store the line that `restoreIfMissing` restores, as
+   * after a rollback. A store that holds the target's lease then refuses writes.
+   */
+  readonly promote?: boolean;
   /** The number of files copied at a time. Default 2. */
   readonly parallel?: number;
 }
@@ -75,7 +80,7 @@ export async function fullBackup(target: Target): Promise<BackupBody> {
   const common = { id, kind: 'full', parentId: null, fromTso: 0n, createdMs } as const;
   const shell = (toTso: bigint, names: readonly string[]): BackupBody => ({
     ...common,
-    storeId: engine.manifest.store.storeId,
+    storeId: backupStoreId(engine.manifest),
     toTso,
     all,
     tables: names,
@@ -223,8 +228,7 @@ export async function incrementalBackup(target: Target, parent: Backup): Promise
     );
     const { catalog, body } = seen;
     await engine.installer.whenRecorded();
-    const { part, prepared } = await incrementalPart(target, { parent, catalog, to, logAt });
-    return { ...body, ...(prepared === null ? {} : { prepared }), parts: [part] };
+    return { ...body, ...(await incrementalPart(target, { parent, catalog, to, logAt })) };
   } finally {
     history.release();
     hold.release();
@@ -241,10 +245,19 @@ interface Increment {
 async function incrementalPart(
   target: Target,
   { parent, catalog, to, logAt }: Increment,
-): Promise<{ readonly part: BackupPart; readonly prepared: PreparedName[] | null }> {
+): Promise<Pick<Backup, 'parts' | 'prepared' | 'vacuumed'>> {
   const { engine, work } = target;
   const from = parent.toTso;
   const names = parent.all ? null : parent.tables;
+  const origin = resumedOf(engine.manifest);
+  const resumed = origin !== null && from < origin.tso ? origin : null;
+  if (resumed !== null && from !== resumed.fromTso) {
+    throw new BackupException(
+      `this store was not restored from backup ${parent.id}: take a full backup`,
+    );
+  }
+  // The parent's WAL and staged files are those of another store then.
+  const earlier = resumed === null ? parent : null;
   const tableIds = new Set(catalog.tables.map(({ record }) => record.id));
   const ledger = ledgerOf(engine, parent);
   const isNone = ledgerNames(engine).length === 0;
@@ -261,13 +274,13 @@ async function incrementalPart(
       to,
       draft: target.draft,
       dir: 'log/0',
-      startAt: parent.parts.at(-1)?.logAt ?? null,
+      startAt: earlier?.parts.at(-1)?.logAt ?? null,
       tableIds: names === null ? null : logged,
     });
     // The chain has the staged files of the transactions that were prepared at its end.
-    const known = new Set<bigint | undefined>(parent.prepared?.map(({ txnId }) => txnId));
+    const known = new Set<bigint | undefined>(earlier?.prepared?.map(({ txnId }) => txnId));
     const fresh = staged.records.filter(({ txnId }) => !known.has(txnId));
-    const loaded = loadedFiles(engine, tableIds, from, to);
+    const loaded = loadedFiles(engine, tableIds, resumed?.tso ?? from, to);
     const files = await backUpFiles(target, [...loaded, ...(ledger === null ? [] : fresh)]);
     const covering = await coveringFiles(target, copied.skipped, tableIds, to);
     const part: BackupPart = {
@@ -276,12 +289,17 @@ async function incrementalPart(
       toTso: to,
       catalog,
       ...(ledger === null ? {} : { ledger }),
+      ...(resumed && { resumed: { tso: resumed.tso, families: resumed.families } }),
       files: [...files, ...covering],
       log: copied.log,
       skipped: copied.skipped,
       ...(logAt === null ? {} : { logAt }),
     };
-    return { part, prepared: ledger === null && !isNone ? null : namesOf(prepared) };
+    return {
+      parts: [part],
+      ...((ledger !== null || isNone) && { prepared: namesOf(prepared) }),
+      ...(copied.hasVacuum && { vacuumed: true }),
+    };
   } finally {
     await staged.release();
   }

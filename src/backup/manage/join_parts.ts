@@ -46,7 +46,10 @@ const logBytesOf = ({ log }: BackupPart): number =>
 
 /** A restore takes the schemas, and the meaning of a store file, from the part that has them. */
 const canJoin = (a: BackupPart, b: BackupPart): boolean =>
-  isSmallLog(a) && isSmallLog(b) && isDeepStrictEqual(schemasOf(a), schemasOf(b));
+  isSmallLog(a) &&
+  isSmallLog(b) &&
+  b.resumed === undefined &&
+  isDeepStrictEqual(schemasOf(a), schemasOf(b));
 
 const isSmallLog = (part: BackupPart): boolean =>
   part.log.length > 0 &&
@@ -80,7 +83,8 @@ export async function joinParts(
       await appendRecords(work, `${root}/${id}`, part, writer, segment);
     }
     const entry = await writer.finish(path);
-    return { ...group.at(-1)!.part, fromTso: first.part.fromTso, log: [entry] };
+    const { fromTso, resumed } = first.part;
+    return { ...group.at(-1)!.part, fromTso, ...(resumed && { resumed }), log: [entry] };
   } catch (error) {
     await writer.abort();
     throw error;

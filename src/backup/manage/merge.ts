@@ -150,6 +150,8 @@ async function writeMerged(
       ...(first.ancestors && { ancestors: first.ancestors }),
       ...(last.keepMs && { keepMs: last.keepMs }),
       ...(takenBy && { takenBy }),
+      ...(last.leased && { leased: last.leased }),
+      ...(row.some(({ vacuumed }) => vacuumed) && { vacuumed: true as const }),
       ...(branch === undefined ? {} : { branch }),
       createdMs,
       toTso,

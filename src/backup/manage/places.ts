@@ -14,8 +14,10 @@ type Vacated = ReadonlySet<string>;
 /** Returns the folders that took the backups or those merged into them, each once. */
 export function placesOf(backups: readonly Backup[]): StorePlace[] {
   const places = new Map<string, StorePlace>();
-  for (const { storeDir, storeInode } of backups.flatMap((one) => one.places ?? [one])) {
-    if (storeDir === undefined) continue;
+  for (const { storeDir, storeInode, leased } of backups.flatMap((one) => one.places ?? [one])) {
+    // The holders of a lease take turns, so they count as one folder.
+    if (leased) places.set('', { leased });
+    if (leased === true || storeDir === undefined) continue;
     places.set(`${storeInode} ${storeDir}`, {
       storeDir,
       ...(storeInode === undefined ? {} : { storeInode }),
@@ -66,6 +68,7 @@ export function splitByPlace(
 
 /** A copy has another inode or another path. A folder that was renamed has left its old path. */
 function isSameFolder(vacated: Vacated, earlier: StorePlace, later: StorePlace): boolean {
+  if (earlier.leased ?? later.leased) return later.leased === true;
   if (earlier.storeInode === undefined) return earlier.storeDir === later.storeDir;
   if (earlier.storeInode !== later.storeInode) return false;
   return earlier.storeDir === later.storeDir || vacated.has(earlier.storeDir ?? '');

@@ -9,7 +9,7 @@ import { Timelines, linesText, storeText, timelineOf } from '../chain/timelines.
 import type { Line } from '../chain/timelines.ts';
 import { readMarks } from '../chain/marks.ts';
 import type { Backup } from '../chain/format.ts';
-import { findLostStore, originOf } from '../chain/origin.ts';
+import { backupStoreId, findLostStore, originOf } from '../chain/origin.ts';
 import { BackupException } from '../common/errors.ts';
 import { hasHadSchedule } from '../schedule/settings.ts';
 
@@ -116,13 +116,12 @@ async function ownAmong(
   linesOf: LinesOf,
 ): Promise<readonly Backup[]> {
   const place = await resolvePlace(env.fs, dir);
-  const [store] = manifest.all('store');
   const isRecorded = ({ id, replaces, toTso }: Backup): boolean =>
     [id, ...replaces].some((known) => manifest.get('backup', known)?.toTso === toTso);
   const copies = linesOf(
     backups.filter(
       (backup) =>
-        backup.storeId === store?.storeId &&
+        backup.storeId === backupStoreId(manifest) &&
         (isRecorded(backup) || (backup.storeDir ?? place) === place),
     ),
   );

@@ -17,40 +17,82 @@ import { ensureDurableFolder } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { BACKUP_WARNING } from '../schedule/job.ts';
 import { refuseUrlAsPath, storageOf } from '../storage/index.ts';
+import { Lease } from '../schedule/lease.ts';
+import type { ScheduleSettings } from '../schedule/settings.ts';
+import { listCurrent } from '../chain/retired.ts';
+import { resumeLine } from './resume.ts';
 import { restoreBackup } from './restore.ts';
 
 const MANIFEST = 'manifest';
 
+/** A run that began without a store. Its commits last only if they are backed up. */
+export interface DisklessStart {
+  /** Null if the target has none, or if the schedule is to take it. */
+  readonly lease: Lease | null;
+}
+
+type Opener = LockNote & { readonly logger: Logger };
+
+const hasStore = async ({ fs }: Env, dir: string): Promise<boolean> =>
+  (await fs.stat(`${dir}/${MANIFEST}/CURRENT`)) !== null;
+
 /**
- * Restores the newest state in `dest` into `dir`, unless that has a store or `dest` has no backup.
- * Throws as `restoreBackup` does, and IoException if `dest` cannot be listed.
+ * Returns null if `dir` has a store. Otherwise it waits for the target's lease, and restores the end
+ * of its line, if any. The caller releases the lease. Throws as `restoreBackup` does, BackupException
+ * if the lease stays held, and IoException if the target cannot be listed or written.
  */
 export async function restoreIfMissing(
   env: Env,
+  settings: ScheduleSettings,
+  dir: string,
+  opener: Opener,
+): Promise<DisklessStart | null> {
+  const dest = settings.to;
+  if (await hasStore(env, dir)) return null;
+  const isRestored = await hasStore(env, `${dir}/${RESTORED_NAME}`);
+  // A target that cannot be listed fails the start before anything is written.
+  await hasBackups(env, dest);
+  const storage = storageOf(env, dest);
+  await storage.checkPlace(dir);
+  const lease = !isRestored && (await storage.canSwap()) ? new Lease(env, settings) : null;
+  try {
+    // Another process of a shared folder may get the lease, and then makes the store.
+    await lease?.acquire(opener.logger, () => hasStore(env, dir));
+    if (lease?.isHeld === false) return { lease: null };
+    if (isRestored || (await hasBackups(env, dest))) await restore(env, dest, dir, lease, opener);
+    else {
+      // A misspelt prefix and the mount point of an absent disk both look like a first start.
+      const warning = `${dest} has no backup, so ${dir} starts empty: unless this is the first start, correct that name or mount its disk, and remove the new store`;
+      warnOwner(opener.logger, BACKUP_WARNING, warning);
+    }
+    return { lease };
+  } catch (error) {
+    await lease?.release();
+    throw error;
+  }
+}
+
+async function restore(
+  env: Env,
   dest: string,
   dir: string,
-  { logger, ...note }: LockNote & { readonly logger: Logger },
+  lease: Lease | null,
+  { logger, ...note }: Opener,
 ): Promise<void> {
   const { fs } = env;
-  const hasStore = async (at: string): Promise<boolean> =>
-    (await fs.stat(`${at}/${MANIFEST}/CURRENT`)) !== null;
-  if (await hasStore(dir)) return;
-  if (!(await hasBackups(env, dest))) {
-    // A misspelt prefix and the mount point of an absent disk both look like a first start.
-    const warning = `${dest} has no backup, so ${dir} starts empty: unless this is the first start, correct that name or mount its disk, and remove the new store`;
-    return warnOwner(logger, BACKUP_WARNING, warning);
-  }
   await refuseManagedPlace(fs, dir, 'create a store in');
   await refuseBackupPlace(fs, dir);
   await ensureDurableFolder(env, dir);
   const lock = await fs.lockFolder(dir, note);
   try {
-    if (await hasStore(dir)) return;
+    if (await hasStore(env, dir)) return;
     const restored = `${dir}/${RESTORED_NAME}`;
-    if (!(await hasStore(restored))) {
+    if (!(await hasStore(env, restored))) {
       await refuseRemains(env, dest, dir);
       logger.info({ from: dest }, 'restoring the missing store');
-      const { tso, tables } = await restoreBackup(env, dest, restored);
+      const { tso, tables } = await (lease === null
+        ? restoreBackup(env, dest, restored)
+        : resumeLine(env, lease, restored, dir));
       logger.info({ from: dest, tso: `${tso}`, tables }, 'restored the missing store');
     }
     await moveUp(env, restored, dir);
@@ -67,7 +109,7 @@ export async function restoreIfMissing(
 
 /** A damaged backup counts, so that its restore fails and no empty store takes its place. */
 async function hasBackups(env: Env, dest: string): Promise<boolean> {
-  const names = await storageOf(env, dest).list();
+  const names = await listCurrent(env, dest);
   if (names !== null) return names.some((name) => BACKUP_ID.test(name));
   refuseUrlAsPath(dest);
   if ((await env.fs.stat(parentOf(dest))) !== null) return false;

@@ -137,7 +137,8 @@ export async function restoreIntoServer(
   );
 }
 
-async function restoreInto(
+/** Restores a chosen chain into a store that is open. */
+export async function restoreInto(
   target: RestoreTarget,
   dest: string,
   choice: RestoreChoice,

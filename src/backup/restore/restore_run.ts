@@ -122,7 +122,9 @@ export class Restore {
   readonly #options: RestoreOptions;
   readonly #builder: TableBuilder;
   /** By `<table id>/<family id>`. */
-  readonly #families = new Map<string, FamilyTarget>();
+  #families = new Map<string, FamilyTarget>();
+  /** The same for each part that is restored. Each store of a chain has its own ids. */
+  readonly #familiesOf = new Map<BackupPart, Map<string, FamilyTarget>>();
   readonly #transactions: RestoredTransactions | null;
   readonly #namespaces: NewNamespaces;
   #files = 0;
@@ -193,7 +195,9 @@ export class Restore {
       await this.#checkKnown();
       for (const backup of this.#chain) {
         for (const part of backup.parts) {
-          if (part.kind === 'base' || part.fromTso < this.#tso) await this.#part(backup, part);
+          if (!this.#familiesOf.has(part)) continue;
+          this.#families = this.#familiesOf.get(part)!;
+          await this.#part(backup, part);
         }
       }
       await this.#transactions?.plan();
@@ -260,7 +264,10 @@ export class Restore {
 
   async #makeTables(): Promise<void> {
     const last = this.#lastPart();
-    const [first] = this.#chain[0]!.parts;
+    const parts = this.#chain
+      .flatMap((backup) => backup.parts)
+      .filter((part) => part.kind === 'base' || part.fromTso < this.#tso)
+      .reverse();
     const wanted = this.#options.tables?.map(canonicalTableName) ?? null;
     await refuseForgotten(this.#engine.env, this.#source.dirOf, this.#choice, wanted);
     const chosen = this.#chosen(tablesAsOf(last, this.#tso));
@@ -268,7 +275,17 @@ export class Restore {
     const enabled = await enabledAsOf(this.#engine.env, dir, last, chosen, this.#tso);
     for (const table of chosen) {
       // Prefer the full backup's region boundaries, because its files fit them.
-      const full = first!.catalog.tables.find(({ record }) => record.id === table.record.id);
+      const keys = Object.values(table.record.schemas[0]!.familyIds).map(
+        (id) => `${table.record.id}/${id}`,
+      );
+      const [key] = parts.reduce(
+        (later, { resumed }) =>
+          resumed === undefined ? later : later.flatMap((one) => resumed.families[one] ?? []),
+        keys,
+      );
+      const full = parts
+        .at(-1)!
+        .catalog.tables.find(({ record }) => key?.startsWith(`${record.id}/`));
       this.#makeTable(
         table,
         (full ?? table).regions.map(({ startKey }) => startKey),
@@ -277,6 +294,13 @@ export class Restore {
     }
     for (const [key, target] of this.#transactions?.families() ?? []) {
       this.#families.set(key, target);
+    }
+    let families = this.#families;
+    for (const part of parts) {
+      this.#familiesOf.set(part, families);
+      if (part.resumed === undefined) continue;
+      const kept = Object.entries(part.resumed.families).filter(([key]) => families.has(key));
+      families = new Map(kept.map(([key, earlier]) => [earlier, families.get(key)!]));
     }
   }
 

@@ -1,7 +1,7 @@
 /** The steps by which a schedule changes its chains: it extends, merges, renews and prunes them. */
-import { backupDetail } from '../../engine/index.ts';
+import { backupDetail, warnOwner } from '../../engine/index.ts';
 import type { ArchiveHold, RegionServer } from '../../engine/index.ts';
-import { CorruptionException, Mutex } from '../../io/index.ts';
+import { CorruptionException, Mutex, within } from '../../io/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import { backupIdsIn, takenIds } from '../chain/chains.ts';
 import { findMissing } from '../chain/entries.ts';
@@ -17,19 +17,28 @@ import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { listReaders } from '../manage/readers.ts';
 import { deleteRetired, graceOf } from '../manage/removal.ts';
-import { type JobContext, forAutomaticBackup } from './job.ts';
+import { BACKUP_WARNING, type JobContext, forAutomaticBackup } from './job.ts';
 import type { Lineage } from './lineage.ts';
 import { findForks, needsNewChain, chooseMerged } from './policy.ts';
 import type { RecordedChain, Increment } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import type { Target } from './target.ts';
+import { resumedOf } from '../chain/origin.ts';
+import { ReplacedException, confirm, readClaim } from '../create/claim.ts';
+import { storageOf } from '../storage/index.ts';
+import type { Lease } from './lease.ts';
 
-/** A full backup that failed, perhaps near its end, may take a tenth of the time in retries. */
+/**
+ * A full backup that failed, perhaps near its end, may take a tenth of the time in retries. If commits
+ * wait for it, it rests for a few intervals at most.
+ */
 const RETRY_FACTOR = 10;
 const RETRY_MS_MAX = 3_600_000;
+const RETRY_INTERVALS_MAX = 3;
+const STOP_POLL_MS = 100;
 const PRUNE_BYTES_PER_SECOND_MAX: number = 64 << 20;
 
-type KnownIncrement = Increment & Pick<Backup, 'replaces'>;
+type KnownIncrement = Increment & Pick<Backup, 'replaces'> & { readonly isVacuumed: boolean };
 
 export class ChainKeeper {
   readonly #engine: RegionServer;
@@ -38,15 +47,28 @@ export class ChainKeeper {
   /** Held by each step that changes the end of a chain, or the ids in it. */
   readonly #mutex = new Mutex();
   readonly #lineage: Lineage;
+  readonly #lease: Lease;
+  #hasWarnedOfNoLease = false;
   /** The full backup of the chain whose files this process has seen. */
   #seenChainId: string | null = null;
-  #fullFailure: { readonly error: unknown; readonly retryAtMs: number } | null = null;
+  #fullFailure: {
+    readonly error: unknown;
+    readonly atMs: number;
+    readonly retryAtMs: number;
+  } | null = null;
   /** The WAL that the full backup of a renewal needs, and the WAL's byte count at its start. */
   #renewal: { readonly hold: ArchiveHold; readonly fromBytes: number } | null = null;
   /** The parent of the incremental backup that is under way. */
   #parentId: string | null = null;
 
-  constructor(engine: RegionServer, target: Target, lineage: Lineage, settings: ScheduleSettings) {
+  constructor(
+    engine: RegionServer,
+    target: Target,
+    lineage: Lineage,
+    lease: Lease,
+    settings: ScheduleSettings,
+  ) {
+    this.#lease = lease;
     this.#engine = engine;
     this.#target = target;
     this.#lineage = lineage;
@@ -79,6 +101,15 @@ export class ChainKeeper {
       await engine.archive.limitChains(key, this.#settings.logBytesMax);
       await this.#look(context);
       const end = await this.#findEnd(context);
+      // The last backup may have been published, and its confirmation have failed.
+      const claim = readClaim(engine.manifest, key);
+      if (
+        claim !== null &&
+        end !== null &&
+        (claim.headTso !== `${end.toTso}` || this.#lease.lacksHead)
+      ) {
+        await confirm(engine, this.#lease.note, key);
+      }
       const hasAll = end !== null && end.toTso >= engine.readPoint.appliedTso;
       if (hasAll && !this.#lineage.lacksSettings(engine, end.id)) return;
       if (end !== null && (await this.#tryToExtend(context, end.id))) return;
@@ -107,6 +138,7 @@ export class ChainKeeper {
    */
   async renew(context: JobContext, nowMs: number): Promise<void> {
     if (!(await this.#mutex.run(() => this.#needsRenewal(context, nowMs)))) return;
+    await this.#compactRestored(context);
     const { archive, readPoint, log } = this.#engine;
     const hold = archive.hold(readPoint.appliedTso, `a new chain in ${this.#target.path}`);
     this.#renewal = { hold, fromBytes: log!.metrics.bytes };
@@ -135,12 +167,32 @@ export class ChainKeeper {
 
   /** Runs in an idle store too, which must notice a copy of itself, and deleted backups. */
   async #look({ engine }: JobContext): Promise<void> {
+    const { key } = this.#target.remembered!;
+    await this.#lease.resume(engine, key);
     // The status counts every record with the folder's key, so none may stay for a backup that only
     // a copy of the folder has.
     const survey = await surveyBackups(engine, this.#target.path, { replacesOriginal: true });
-    requireKey(survey.dest, survey.key, this.#target.remembered!.key);
+    requireKey(survey.dest, survey.key, key);
     await applySurvey(engine, survey);
     await this.#lineage.look(engine, survey);
+    const { restoreIfMissing, to } = this.#settings;
+    if (restoreIfMissing !== true || survey.claim !== null || this.#hasWarnedOfNoLease) return;
+    if (!(await storageOf(engine.env, to).canSwap())) {
+      this.#hasWarnedOfNoLease = true;
+      const warning = `restoreIfMissing has no lease, because the server of ${to} lacks conditional writes: stop each store before the next one starts`;
+      warnOwner(engine.logger, BACKUP_WARNING, warning);
+    } else if (this.#lineage.isAlone && !survey.isBehind) await this.#lease.adopt(engine, key);
+  }
+
+  /** A restore brings back the cells that compactions had dropped, which must not enter a new chain. */
+  async #compactRestored({ engine, isStopped }: JobContext): Promise<void> {
+    const resumed = resumedOf(engine.manifest);
+    if (resumed === null || (this.#target.growingChain()?.[0]?.toTso ?? 0n) > resumed.tso) return;
+    const compacted = engine.maintenance
+      .compactFilesUpTo(physicalMsOf(resumed.tso))
+      .then(() => true);
+    // A close has its own limit for compactions.
+    while (!isStopped() && !(await within(engine.env.timers, STOP_POLL_MS, compacted, false)));
   }
 
   /** Returns the backup to continue, or null. It looks once for the files of each chain. */
@@ -175,6 +227,7 @@ export class ChainKeeper {
       await this.#extend(context, parentId);
       return true;
     } catch (error) {
+      if (error instanceof ReplacedException) throw error;
       if (!(error instanceof BackupException || error instanceof CorruptionException)) throw error;
       this.#engine.logger.info({ reason: error.message }, 'beginning a new chain of backups');
       return false;
@@ -190,6 +243,7 @@ export class ChainKeeper {
       await createBackup(forAutomaticBackup(engine), path, options, {
         key: remembered!.key,
         keepMs,
+        note: this.#lease.note,
         parentId,
       });
     } finally {
@@ -204,20 +258,26 @@ export class ChainKeeper {
     const { path, remembered } = this.#target;
     const { clock } = engine.env;
     const startMs = clock.monotonicMs();
-    if (this.#fullFailure !== null && startMs < this.#fullFailure.retryAtMs) {
-      throw this.#fullFailure.error;
-    }
+    const restMsMax = afterCopy ? RETRY_MS_MAX : RETRY_INTERVALS_MAX * this.#settings.everyMs;
+    const failure = this.#fullFailure;
+    if (failure !== null && startMs < Math.min(failure.retryAtMs, failure.atMs + restMsMax))
+      throw failure.error;
     try {
       const { keepMs } = this.#settings;
       const options = { isStopped, parallel: 1 };
       return await createBackup(forAutomaticBackup(engine), path, options, {
         key: remembered!.key,
         keepMs,
+        note: this.#lease.note,
         afterCopy,
       });
     } catch (error) {
-      const restMs = Math.min(RETRY_FACTOR * (clock.monotonicMs() - startMs), RETRY_MS_MAX);
-      this.#fullFailure = { error, retryAtMs: startMs + restMs };
+      const atMs = clock.monotonicMs();
+      this.#fullFailure = {
+        error,
+        atMs,
+        retryAtMs: startMs + Math.min(RETRY_FACTOR * (atMs - startMs), RETRY_MS_MAX),
+      };
       throw error;
     }
   }
@@ -227,6 +287,8 @@ export class ChainKeeper {
     const chain = this.#target.growingChain();
     if (chain === null) return false;
     const increments = await this.#readIncrements(context, chain);
+    // Otherwise the next start would bring the erased data back.
+    if (this.#lease.isHeld && increments.some(({ isVacuumed }) => isVacuumed)) return true;
     const { toTso, createdMs } = chain[0]!;
     // A reader's backup has a TSO from before it was taken.
     const startMs = createdMs <= this.#engine.oracle.nowMs() ? createdMs : physicalMsOf(toTso);
@@ -285,6 +347,7 @@ export class ChainKeeper {
         bytes: sizeOf(backup),
         taken: takenIds(backup).length,
         isByHand: backup.takenBy === 'hand',
+        isVacuumed: backup.vacuumed === true,
         replaces: backup.replaces,
       });
     }

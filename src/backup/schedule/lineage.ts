@@ -13,6 +13,7 @@ import type { Line } from '../chain/timelines.ts';
 import { mustBranch } from '../create/branching.ts';
 import type { Survey } from '../create/own_backups.ts';
 import type { ScheduleSettings } from './settings.ts';
+import { adviseToPromote } from '../create/claim.ts';
 
 export const MARK_EVERY_MS = 600_000;
 
@@ -25,6 +26,10 @@ export class Lineage {
   storeDir = '';
   line: Line = [];
   warnings: readonly string[] = [];
+  /** See `Survey`. */
+  isBehind = false;
+  /** The target has no backups but those of this store's line. */
+  isAlone = false;
   readonly #restoresAtOpen: boolean;
   #markedAtMs = -Infinity;
 
@@ -59,8 +64,13 @@ export class Lineage {
     const timeline = (this.timeline = last === null || isDisplaced ? null : timelineOf(last));
     this.line = timeline === null ? [] : timelines.lineTo(timeline);
     const others = timeline === null ? [] : timelines.divergedFrom(timeline);
-    const cannotRestart = this.#restoresAtOpen && timelines.lines().length > 1;
+    const lines = timelines.lines();
+    this.isBehind = survey.isBehind;
+    this.isAlone = !isDisplaced && lines.every((line) => timelineOf(line.at(-1)!) === timeline);
+    const cannotRestart =
+      this.#restoresAtOpen && lines.length > 1 && !survey.isBehind && survey.claim === null;
     this.warnings = [
+      ...(survey.isBehind ? [describeBehind(dest)] : []),
       ...(isDisplaced ? [describeDisplaced(dest)] : []),
       ...(others.length > 0 ? [describeDiverged(dest, others)] : []),
       ...(cannotRestart ? [describeAmbiguous(dest)] : []),
@@ -106,6 +116,9 @@ export class Lineage {
 
 const describeDisplaced = (dest: string): string =>
   `this data folder was copied, moved, repaired or set back, so a restore from ${dest} may not give its rows until it has taken a new full backup`;
+
+export const describeBehind = (dest: string): string =>
+  `a start from ${dest} restores another line of backups, without the new commits of this store${adviseToPromote(dest)}`;
 
 const describeAmbiguous = (dest: string): string =>
   `restoreIfMissing will fail, because ${dest} holds the backups of several stores or copies: give each its own target`;

@@ -24,7 +24,7 @@ import { findDamage } from './find_damage.ts';
 import { BACKUP_WARNING, Job } from './job.ts';
 import type { JobContext } from './job.ts';
 import { Lag } from './lag.ts';
-import { Lineage } from './lineage.ts';
+import { Lineage, describeBehind } from './lineage.ts';
 import { CHECK_EVERY_MS, planAfterBackup, planPoll } from './plan.ts';
 import type { JobName, ScheduleState } from './plan.ts';
 import { isBehind } from './policy.ts';
@@ -32,12 +32,27 @@ import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
 import { TargetIo } from './target_io.ts';
 import { BucketLockedException } from '../storage/bucket_lock.ts';
+import { resumedOf } from '../chain/origin.ts';
+import { ReplacedException } from '../create/claim.ts';
+import { Lease } from './lease.ts';
 
 const OPEN_WAIT_MS = 2000;
+const CLOSE_RETRY_MS = 250;
+/** The time in which the next process of a shared folder takes the lease on. */
+const HAND_OVER_MS = 5000;
 const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
 export class BackupSchedule {
-  readonly settings: ScheduleSettings;
+  settings: ScheduleSettings;
+  /** Set before a close if another process is to go on with the folder, and with its lease. */
+  hasSuccessor = false;
+  readonly #lease: Lease;
+  /** A restored store has no commit of its own up to this TSO. */
+  readonly #resumed: ReturnType<typeof resumedOf>;
+  /** Whether earlier processes of this run may have left commits behind. */
+  #isInherited = false;
+  #backupCount = 0;
+  #closing: Promise<void> | null = null;
   readonly #engine: RegionServer;
   readonly #io: TargetIo;
   readonly #target: Target;
@@ -74,7 +89,8 @@ export class BackupSchedule {
     abandon(`${to} does not respond`);
   }
 
-  constructor(engine: RegionServer, settings: ScheduleSettings) {
+  /** `lease` is the one that the start has taken, if any. */
+  constructor(engine: RegionServer, settings: ScheduleSettings, lease: Lease | null = null) {
     const { to } = settings;
     const io = new TargetIo(engine.env, engine.layout.dir);
     this.settings = settings;
@@ -82,7 +98,10 @@ export class BackupSchedule {
     this.#io = io;
     this.#target = new Target(engine.manifest, to);
     this.#lineage = new Lineage(settings);
-    this.#keeper = new ChainKeeper(engine, this.#target, this.#lineage, settings);
+    this.#lease = lease ?? new Lease(engine.env, settings);
+    this.#lease.user = { io, onReplaced: () => this.#stepDown() };
+    this.#resumed = resumedOf(engine.manifest);
+    this.#keeper = new ChainKeeper(engine, this.#target, this.#lineage, this.#lease, settings);
     this.#jobs = {
       backup: new Job(engine, io, `back up to ${to}`),
       mark: new Job(engine, io, `leave a mark in ${to}`),
@@ -99,10 +118,14 @@ export class BackupSchedule {
   /** Starts the schedule, which ends when the store closes. Warns of what earlier runs have left. */
   async start(): Promise<void> {
     const engine = this.#engine;
+    if (this.#lease.isHeld) {
+      await this.#target.remember(this.#lease.key, engine.oracle.nowMs());
+      await this.#lease.resume(engine, this.#lease.key);
+    }
     for (const warning of this.#describeLag()) warnOwner(engine.logger, BACKUP_WARNING, warning);
     this.#logFindings();
     this.#timer = engine.env.timers.after(0, () => this.#poll());
-    engine.afterLastOperation = () => this.#close();
+    engine.afterLastOperation = () => (this.#closing = this.#close());
     await this.#lag.save();
   }
 
@@ -121,6 +144,58 @@ export class BackupSchedule {
         ...this.#describeLag(),
       ],
     };
+  }
+
+  /** Continues a run that an earlier holder of the shared folder began without a store. */
+  inheritDiskless(): void {
+    this.settings = { ...this.settings, isDiskless: true };
+    this.#isInherited = true;
+  }
+
+  /** Resolves when all earlier commits are restorable. Throws BackupException if a backup fails. */
+  async sync(): Promise<void> {
+    const { env } = this.#engine;
+    const { to, restoreIfMissing } = this.settings;
+    this.#engine.checkOpen();
+    const [tso, count] = [this.#lastTso(), this.#backupCount];
+    const keepAlive = env.timers.after(Infinity, () => undefined, true);
+    // A backup that is under way may end before `tso`. All who wait for it share the next.
+    while (!this.#has(tso) && this.#closing === null) {
+      const isLast = !this.#jobs.backup.isRunning || this.#backupCount > count;
+      await this.#run('backup');
+      if (isLast) break;
+    }
+    if (!this.#has(tso)) await Promise.allSettled([this.#closing]);
+    keepAlive.cancel();
+    if (restoreIfMissing === true && this.#lineage.isBehind)
+      throw new BackupException(describeBehind(to));
+    if (!this.#has(tso)) throw new BackupException(this.#describeFailure());
+  }
+
+  #has(tso: bigint): boolean {
+    return (this.#target.restorable()?.toTso ?? 0n) >= tso;
+  }
+
+  #lastTso(): bigint {
+    const tso = this.#closedTso ?? this.#engine.readPoint.appliedTso;
+    return this.#resumed !== null && tso <= this.#resumed.tso ? this.#resumed.fromTso : tso;
+  }
+
+  #describeFailure(): string {
+    const { to } = this.settings;
+    if (this.#lineage.isBehind) return describeBehind(to);
+    return this.#jobs.backup.warning ?? `failed to back up to ${to} in time`;
+  }
+
+  /** Refuses writes, which would be lost, and ends the backups. */
+  #stepDown(): void {
+    const { queue, logger } = this.#engine;
+    if (this.#lease.isReplaced) return;
+    const refusal = this.#lease.markReplaced();
+    if (this.settings.restoreIfMissing === true) queue.admission.stop(refusal);
+    const { message } = new ReplacedException(this.settings.to);
+    this.#jobs.backup.warning = `failed to back up to ${this.settings.to}: ${message}`;
+    warnOwner(logger, BACKUP_WARNING, this.#jobs.backup.warning);
   }
 
   /** Does what the clock says is due without waiting for the timer, and resolves at its end. */
@@ -168,6 +243,7 @@ export class BackupSchedule {
   #run(name: JobName): Promise<void> {
     return this.#jobs[name].run((context) =>
       this.#work(name, context).catch((error: unknown) => {
+        if (error instanceof ReplacedException && this.#lease.isHeld) this.#stepDown();
         if (name !== 'merge' && name !== 'renew' && name !== 'prune') throw error;
         // The lock of a bucket outlasts a killed holder for a while. The job runs again later.
         if (error instanceof BucketLockedException) return;
@@ -178,6 +254,7 @@ export class BackupSchedule {
   }
 
   async #work(name: JobName, context: JobContext): Promise<void> {
+    if (name === 'backup') this.#backupCount++;
     if (name === 'renew') return this.#keeper.renew(context, this.#confirmedMs());
     if (name === 'merge') {
       // A prune would have to verify the merged backups again, and then under the folder's lock.
@@ -200,8 +277,7 @@ export class BackupSchedule {
   }
 
   #measureLag(): ReturnType<Lag['measure']> {
-    const lastTso = this.#closedTso ?? this.#engine.readPoint.appliedTso;
-    return this.#lag.measure(this.#target.restorable(), lastTso);
+    return this.#lag.measure(this.#target.restorable(), this.#lastTso());
   }
 
   #describeLag(): string[] {
@@ -237,6 +313,8 @@ export class BackupSchedule {
     try {
       await this.#keeper.backUp(context);
       this.#jobs.mark.warning = null;
+      // A newcomer has come between two holders of the shared folder.
+      if (this.settings.isDiskless === true && this.#lineage.isBehind) this.#stepDown();
       hasFailed = false;
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
@@ -259,7 +337,7 @@ export class BackupSchedule {
     const checkAgeMs = !mayCheck ? null : this.#isCheckWanted ? Infinity : ageMs;
     const { isInDoubt } = confirmedClock;
     const state = { sinceMs: this.#sinceMs(), isInDoubt, expired, checkAgeMs };
-    if (isStopped()) return;
+    if (isStopped() || this.#lease.isReplaced) return;
     for (const job of planAfterBackup(state, this.settings, hasFailed)) void this.#run(job);
   }
 
@@ -332,18 +410,23 @@ export class BackupSchedule {
 
   /** The other jobs get the time too, or a short-lived program would never do them. */
   async #close(): Promise<void> {
-    const { env, readPoint } = this.#engine;
-    const { closeTimeoutMs } = this.settings;
+    const { env, readPoint, confirmedClock } = this.#engine;
+    const { closeTimeoutMs, restoreIfMissing = false, isDiskless = false } = this.settings;
     const { backup, check } = this.#jobs;
     this.#closedTso = readPoint.appliedTso;
+    const mayLose = isDiskless && (confirmedClock.hasWritten || this.#isInherited);
     this.#timer?.cancel();
     if (!this.#mayWaitForCheck()) check.end(null);
     let isOver = false;
     const finish = async (): Promise<void> => {
       await backup.settled();
-      this.#keeper.retryNow();
-      this.#lineage.markSoon();
-      if (!isOver) await this.#run('backup');
+      while (!isOver) {
+        this.#keeper.retryNow();
+        this.#lineage.markSoon();
+        await this.#run('backup');
+        if (!restoreIfMissing || this.#has(this.#lastTso()) || this.#lease.isReplaced) break;
+        await env.timers.sleep(CLOSE_RETRY_MS);
+      }
       await this.#settled();
     };
     await within(env.timers, closeTimeoutMs, finish(), undefined);
@@ -352,7 +435,13 @@ export class BackupSchedule {
     for (const job of Object.values(this.#jobs)) if (job !== check) job.end(reason);
     await this.#giveUpCheck();
     await this.#settled();
+    await this.#lease.release(this.hasSuccessor ? HAND_OVER_MS : 0);
     this.#measureLag();
     await this.#lag.save();
+    if (mayLose && (this.#lineage.isBehind || !this.#has(this.#lastTso()))) {
+      throw new BackupException(
+        `the last commits are only in ${this.#engine.layout.dir}: ${this.#describeFailure()}`,
+      );
+    }
   }
 }

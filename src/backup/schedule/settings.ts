@@ -10,6 +10,7 @@ import type { Manifest, ManifestReader } from '../../manifest/index.ts';
 const SETTING = 'backup.schedule';
 /** On disk: a target's path follows (target.ts). */
 export const TARGET_PREFIX = 'backup.target.';
+export const LEASE_MS_DEFAULT = 30_000;
 
 export interface ScheduleSettings {
   /** An absolute path. */
@@ -21,6 +22,10 @@ export interface ScheduleSettings {
   readonly logBytesMax: number | null;
   /** Absent in the settings that release 0.3.0 saved. */
   readonly restoreIfMissing?: boolean;
+  /** Absent, like the next one, in the settings of release 0.4.0 and earlier. */
+  readonly leaseMs?: number;
+  /** The run began without a store, so commits that it does not back up are lost. */
+  readonly isDiskless?: boolean;
 }
 
 /** Returns whether the store's automatic backups have ever reached a target. */

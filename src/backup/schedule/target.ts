@@ -17,6 +17,7 @@ import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts'
 import { findRestorable, linkChains } from './policy.ts';
 import type { RecordedChain } from './policy.ts';
 import { TARGET_PREFIX } from './settings.ts';
+import { readClaim } from '../create/claim.ts';
 
 /** What a check found. */
 export interface Findings {
@@ -91,9 +92,7 @@ export class Target {
     const isAccepted = known === null || records.some((record) => locationKey(record) === found);
     const key = isAccepted ? found! : known;
     requireKey(this.path, found, key);
-    if (key !== this.#remembered?.key) {
-      await this.#save({ key, sinceMs: engine.oracle.nowMs(), check: null });
-    }
+    await this.remember(key, engine.oracle.nowMs());
     return key;
   }
 
@@ -119,7 +118,11 @@ export class Target {
 
   /** Returns the newest backup that can be restored, or null. */
   restorable(): BackupRecord | null {
-    return findRestorable(linkChains(this.records()), (id) => this.#isDamaged(id));
+    const claim = readClaim(this.#manifest, this.#remembered?.key ?? null);
+    const confirmed = this.records().filter(
+      ({ toTso }) => toTso <= BigInt(claim?.headTso ?? toTso),
+    );
+    return findRestorable(linkChains(confirmed), (id) => this.#isDamaged(id));
   }
 
   /** Returns warnings of the damage that the last check found, without backups deleted since. */
@@ -148,6 +151,11 @@ export class Target {
       check: { ...findings, endMs },
       unfinished: undefined,
     });
+  }
+
+  /** Records the folder's key, unless it is known. */
+  async remember(key: string, sinceMs: number): Promise<void> {
+    if (key !== this.#remembered?.key) await this.#save({ key, sinceMs, check: null });
   }
 
   /** Records the state of a check that has not ended. */

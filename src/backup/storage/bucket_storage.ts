@@ -3,7 +3,7 @@
  * deleted first, so objects without one are a draft.
  */
 import { BucketException, FileNotFoundException, parentOf } from '../../io/index.ts';
-import type { Bucket, ChunkReader, Env, Sink } from '../../io/index.ts';
+import type { Bucket, ChunkReader, Env, Sink, Versioned } from '../../io/index.ts';
 import { BACKUP_ID, BACKUP_MANIFEST } from '../../manifest/index.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work } from '../../work/index.ts';
@@ -92,6 +92,18 @@ export class BucketStorage implements BackupStorage {
 
   async write(name: string, bytes: Uint8Array, ifAbsent = false): Promise<void> {
     await this.#bucket.put(name, bytes, ifAbsent);
+  }
+
+  canSwap(): Promise<boolean> {
+    return this.#bucket.probe();
+  }
+
+  readCurrent(name: string): Promise<Versioned | null> {
+    return this.#bucket.getCurrent(name);
+  }
+
+  swap(name: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
+    return this.#bucket.swap(name, bytes, etag);
   }
 
   remove(name: string): Promise<void> {

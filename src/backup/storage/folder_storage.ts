@@ -5,10 +5,10 @@ import {
   IoException,
   parentOf,
 } from '../../io/index.ts';
-import type { ChunkReader, Env, Sink } from '../../io/index.ts';
+import type { ChunkReader, Env, Sink, Versioned } from '../../io/index.ts';
 import { BACKUP_MANIFEST, refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import type { Work } from '../../work/index.ts';
+import { Work } from '../../work/index.ts';
 import {
   copyChecked,
   eachChunk,
@@ -25,6 +25,7 @@ import type { BackupStorage, Change, Draft, FoundDraft, Intent, Mirror } from '.
 
 const PARTIAL = '.partial-';
 const DELETING = `${PARTIAL}delete-`;
+const SWAP_WAIT_MS = 10_000;
 /**
  * A URL, also after `path.join` or `path.resolve` has made a path of it, or with the quotes or
  * spaces that a file of environment variables can leave.
@@ -119,6 +120,30 @@ export class FolderStorage implements BackupStorage {
   async write(name: string, bytes: Uint8Array, ifAbsent = false): Promise<void> {
     if (ifAbsent && (await this.read(name)) !== null) return;
     await replaceFile(this.#env, `${this.folder}/${name}`, bytes);
+  }
+
+  canSwap(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
+  async readCurrent(name: string): Promise<Versioned | null> {
+    const bytes = await this.read(name);
+    return bytes && { bytes, etag: Buffer.from(bytes).toString('latin1') };
+  }
+
+  async swap(name: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
+    await requireFolder(this.#env, this.folder);
+    // Not the folder's own lock, which a merge may hold for long.
+    const guard = `${this.folder}/${name}-lock`;
+    await this.#env.fs.ensureFolder(guard);
+    const lock = await lockWithin(new Work(this.#env, {}), guard, SWAP_WAIT_MS);
+    try {
+      if (((await this.readCurrent(name))?.etag ?? null) !== etag) return null;
+      await this.write(name, bytes);
+      return Buffer.from(bytes).toString('latin1');
+    } finally {
+      await lock.release();
+    }
   }
 
   async remove(name: string): Promise<void> {

@@ -7,7 +7,7 @@
  *
  * A key is a path below the storage's own, with '/' between its parts.
  */
-import type { ChunkReader, Sink } from '../../io/index.ts';
+import type { ChunkReader, Sink, Versioned } from '../../io/index.ts';
 import type { Work } from '../../work/index.ts';
 import type { FileFacts } from '../common/checked_file.ts';
 
@@ -39,6 +39,15 @@ export interface BackupStorage {
   prepare(): Promise<() => Promise<void>>;
   /** Writes a note atomically and durably. With `ifAbsent`, within `exclusive`, an old one stays. */
   write(name: string, bytes: Uint8Array, ifAbsent?: boolean): Promise<void>;
+  /** Returns whether `swap` works. Throws IoException if a bucket may not be written. */
+  canSwap(): Promise<boolean>;
+  /** Returns a note as it is now, or null if it is absent. */
+  readCurrent(name: string): Promise<Versioned | null>;
+  /**
+   * Writes a note if it has this ETag or, for null, is absent, and returns its new ETag. After null
+   * or an error, the note may have been written all the same.
+   */
+  swap(name: string, bytes: Uint8Array, etag: string | null): Promise<string | null>;
   /** Removes a note, if it is there. */
   remove(name: string): Promise<void>;
   /** Begins a backup. `tag` names its writer to `removeDrafts`. */

@@ -69,6 +69,7 @@ interface CreateFlags extends TargetOptions {
   readonly incremental?: boolean;
   readonly link?: boolean;
   readonly standalone?: boolean;
+  readonly promote?: boolean;
   readonly bandwidth?: number;
   readonly parallel: number;
 }
@@ -80,6 +81,7 @@ function addCreate(group: Command, context: CliContext): void {
     .option('--incremental', 'only the commits since the newest backup in BACKUPS')
     .option('--link', 'full only: link store files instead of copying them')
     .option('--standalone', 'full only: keep no log for incremental backups')
+    .option('--promote', 'full only: make this store the one that --restore-if-missing restores')
     .addHelpText('after', CREATE_HELP)
     .action(async (dest: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<CreateFlags>();
@@ -88,6 +90,7 @@ function addCreate(group: Command, context: CliContext): void {
         incremental: flags.incremental === true,
         link: flags.link === true,
         standalone: flags.standalone === true,
+        ...(flags.promote === true ? { promote: true } : {}),
         parallel: flags.parallel,
         ...(tables === undefined ? {} : { tables: tables.split(',') }),
         ...(bandwidth === undefined ? {} : { bytesPerSecondMax: bandwidth }),

@@ -9,6 +9,7 @@ export interface BackupFlags {
   readonly backupKeep?: string;
   readonly backupCloseTimeout?: string;
   readonly backupLogBytesMax?: string;
+  readonly backupLease?: string;
   readonly restoreIfMissing?: boolean;
 }
 
@@ -20,6 +21,7 @@ export function addBackupFlags(serve: Command): void {
     .option('--backup-keep <TIME>', 'how far back the store stays restorable (default: 7d)')
     .option('--backup-close-timeout <TIME>', 'how long a stop waits for backups (default: 10s)')
     .option('--backup-log-bytes-max <BYTES>', 'maximum WAL to keep while backups fail')
+    .option('--backup-lease <TIME>', 'how long a start waits after a kill (default: 30s)')
     .option('--restore-if-missing', 'if DIR holds no store, start from the newest backup');
 }
 
@@ -30,6 +32,7 @@ export function backupOptionOf(flags: BackupFlags): Pick<StoreOptions, 'backup'>
     keep: flags.backupKeep,
     closeTimeout: flags.backupCloseTimeout,
     logBytesMax: flags.backupLogBytesMax,
+    lease: flags.backupLease,
     restoreIfMissing: flags.restoreIfMissing,
   };
   if (flags.backup !== undefined) return { backup: { to: flags.backup, ...settings } };

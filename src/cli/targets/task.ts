@@ -30,6 +30,7 @@ const ENGINE_TASKS: Readonly<
 > = {
   backup: ['backup', USE_SNAPSHOTS],
   'backup-owner': ['backup', USE_SNAPSHOTS],
+  'backup-sync': ['backup', USE_SNAPSHOTS],
   'vacuum-plan': ['vacuum', 'use cellar compact --major'],
   maintain: ['maintain', 'use cellar compact --major'],
   reconcile: ['backup', USE_SNAPSHOTS],

@@ -20,6 +20,7 @@ export interface RemoteBackups extends Record<
   'import' | 'create' | 'restore' | 'fork',
   FolderTask
 > {
+  sync(): Promise<void>;
   export<T>(tables: readonly string[] | null, out: string, options?: Callbacks): Promise<T>;
 }
 
@@ -57,6 +58,7 @@ export function serverBackups(invoker: Invoker): RemoteBackups {
     import: (dir, options) => run({ task: 'import', dir: invoker.pathOf(dir) }, options),
     create: (dest, options) => run({ task: 'backup', dest: invoker.pathOf(dest) }, options),
     restore: (dest, options) => run({ task: 'restore', dest: invoker.pathOf(dest) }, options),
+    sync: async () => void (await run({ task: 'backup-sync' })),
     fork: (dir, options) => run({ task: 'fork', dir: invoker.pathOf(dir) }, options),
   };
 }

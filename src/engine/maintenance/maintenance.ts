@@ -163,6 +163,24 @@ export class Maintenance {
     warnOwner(logger, 'CellarMaintenanceWarning', text);
   }
 
+  /**
+   * Runs the chore `compact` now for each family and region with a file from up to `ms`, unless it
+   * is turned off or held. It also works while the store closes. Failures are logged, not thrown.
+   */
+  compactFilesUpTo(ms: number): Promise<void> {
+    const pass: Pass = { trigger: 'close', done: [], errors: [] };
+    return this.#runCompactions(async () => {
+      for (const store of this.#plan(pass.trigger).survey.stores) {
+        const { target, bytes, place, oldestMs, periodMs, disabledBy, heldBy } = store;
+        if (oldestMs > ms || periodMs === 0 || (disabledBy ?? heldBy) !== null) continue;
+        const chore: Chore = { kind: 'compact', target, bytes, dueMs: ms, waitsFor: null };
+        await this.#attempt(pass, [chore], () =>
+          this.#compact(pass, chore, place, () => undefined),
+        );
+      }
+    });
+  }
+
   /** Returns the use of the disk and the chores that are due, without any I/O. */
   status(): { disk: DiskUse[]; chores: Chore[] } {
     const planned = withShortages(this.#plan('timer'));

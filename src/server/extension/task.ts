@@ -8,6 +8,7 @@ const KINDS: ReadonlySet<string> = new Set([
   'export',
   'import',
   'backup',
+  'backup-sync',
   'restore',
   'fork',
   'maintain',

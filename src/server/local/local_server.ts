@@ -48,6 +48,8 @@ export class LocalServer {
   #rpc: Promise<ProtocolServer> | null = null;
   #http: ProtocolServer | null = null;
   #closing: Promise<void> | null = null;
+  /** The other processes that share the folder. */
+  #callerCount = 0;
 
   private constructor(deps: Dependencies, { onHandOver, platform }: LocalServerOptions) {
     this.#deps = deps;
@@ -112,7 +114,11 @@ export class LocalServer {
     const protocol = await (purpose === 'rpc'
       ? (this.#rpc ??= this.#startRpc())
       : (this.#http ??= this.#startHttp()));
-    return (socket) => protocol.accept(socket);
+    return (socket) => {
+      if (purpose === 'rpc') this.#callerCount++;
+      if (purpose === 'rpc') socket.once('close', () => this.#callerCount--);
+      protocol.accept(socket);
+    };
   }
 
   async #startRpc(): Promise<ProtocolServer> {
@@ -147,6 +153,8 @@ export class LocalServer {
   }
 
   async #close(): Promise<void> {
+    const { backupSchedule } = this.#deps.connection;
+    if (backupSchedule !== null) backupSchedule.hasSuccessor ||= this.#callerCount > 0;
     await removeHolderRecord(this.#deps.engine.layout.dir, this.#record);
     this.#listener.close();
     const rpc = await this.#rpc?.catch(() => null);

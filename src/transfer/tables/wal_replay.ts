@@ -149,8 +149,11 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
   for (const { id, parts } of set.backups) {
     for (const part of parts) {
       for (const { record } of part.catalog.tables) {
-        // A data folder that was put back gives the same ids to new tables.
-        if ((tables.get(record.id) ?? record).createdTso !== record.createdTso) {
+        // A data folder that was put back or restored gives the same ids to other tables.
+        if (
+          part.resumed !== undefined ||
+          (tables.get(record.id) ?? record).createdTso !== record.createdTso
+        ) {
           throw new BackupException(
             `${dest} holds backups from before and after the store was put back, whose logs are not one: move the chain to replay into a folder of its own`,
           );

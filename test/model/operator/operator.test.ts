@@ -25,6 +25,11 @@ test.each(seeds(10))('automatic backups keep their promises for weeks, seed %i',
   expect((done['restored'] ?? 0) + (done['asked'] ?? 0)).toBeGreaterThan(0);
 });
 
+test.each(seeds(5))('deploys lose no reported commit, seed %i', async (seed) => {
+  const { done } = await run(seed, OPERATOR_STEPS_DEFAULT, 'deploys');
+  expect(done['started']).toBeGreaterThan(1);
+});
+
 test('a seed replays: the same commands with the same outcomes', async () => {
   expect(await run(11, 10)).toEqual(await run(11, 10));
 });

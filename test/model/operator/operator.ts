@@ -34,6 +34,7 @@ import { expectNoOlder, newestStates } from './restorable.ts';
 import { exportTables, fork, importTable } from './transfers.ts';
 import { runWeeks } from './weeks/weeks.ts';
 import { check, World, type Command, type Draw } from './world.ts';
+import { runDeploys } from './deploys/deploys.ts';
 
 export const OPERATOR_STEPS_DEFAULT = 40;
 
@@ -128,7 +129,7 @@ export class OperatorSimulation {
     const names = Object.keys(THEMES);
     this.#seed = options.seed;
     this.#theme = options.theme ?? names[options.seed % names.length]!;
-    names.push('weeks');
+    names.push('weeks', 'deploys');
     if (!names.includes(this.#theme)) throw new Error(`the themes are ${names.join(', ')}`);
   }
 
@@ -136,6 +137,7 @@ export class OperatorSimulation {
   async run() {
     await loadModules();
     if (this.#theme === 'weeks') await runWeeks(this.#seed, this.#steps, this.journal);
+    else if (this.#theme === 'deploys') await runDeploys(this.#seed, this.#steps, this.journal);
     else await this.#giveCommands(THEMES[this.#theme]!);
     const done = Object.fromEntries(this.journal.counts);
     return { steps: this.journal.step, done, faults: {}, digest: this.journal.digest() };

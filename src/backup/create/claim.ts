@@ -1,0 +1,116 @@
+/**
+ * A data folder's part in the lease of its target (chain/lease_note.ts). A folder with a claim is on
+ * the target's line: each of its backups, also one by hand, is announced and confirmed in the lease.
+ *
+ *     setting            value
+ *     backup.claim.KEY   `Claim` in JSON, for the target with this key
+ */
+import { locationKey, backupDetail } from '../../engine/index.ts';
+import type { BackupHost } from '../../engine/index.ts';
+import { resolvePlace } from '../../manifest/index.ts';
+import type { Manifest, ManifestReader } from '../../manifest/index.ts';
+import { backupIdsIn, closingId } from '../chain/chains.ts';
+import { handOver } from '../chain/lease_note.ts';
+import type { LeaseNote, LeaseState } from '../chain/lease_note.ts';
+import { BackupException } from '../common/errors.ts';
+
+const PREFIX = 'backup.claim.';
+
+export interface Claim {
+  /** The token of the folder's last run and, since its write may have failed, the one before. */
+  readonly tokens: readonly string[];
+  readonly storeDir?: string;
+  readonly storeInode?: string;
+  /** The end of the last backup that the lease has confirmed, in decimal digits. */
+  readonly headTso: string;
+}
+
+/** Another store has taken the lease. */
+export class ReplacedException extends BackupException {
+  constructor(dest: string) {
+    super(`another store has taken over the backups in ${dest}${adviseToPromote(dest)}`);
+  }
+}
+
+export const adviseToPromote = (dest: string): string =>
+  `: give this data folder another target, or make it the line with 'cellar backup create ${dest} --promote'`;
+
+export const readClaim = (manifest: ManifestReader, key: string | null): Claim | null =>
+  JSON.parse(manifest.get('setting', `${PREFIX}${key}`)?.value ?? 'null') as Claim | null;
+
+export const saveClaim = (manifest: Manifest, key: string, claim: Claim | null): Promise<void> =>
+  manifest.saveSetting(PREFIX + key, claim && JSON.stringify(claim));
+
+/** As `readClaim`, but null for a copy of the folder at another path. */
+export async function findClaim(
+  { env, layout, manifest }: BackupHost,
+  key: string | null,
+): Promise<Claim | null> {
+  const claim = readClaim(manifest, key);
+  return claim && claim.storeDir === (await resolvePlace(env.fs, layout.dir)) ? claim : null;
+}
+
+export const isRecorded = ({ manifest }: BackupHost, id: string): boolean =>
+  [...manifest.all('backup')].some((record) => closingId(record.id) === id);
+
+/** Returns whether the store has the line's last backup, or that has been deleted. */
+export async function hasHead(
+  engine: BackupHost,
+  dest: string,
+  { head }: LeaseState,
+): Promise<boolean> {
+  if (head === null || isRecorded(engine, head)) return true;
+  return !(await backupIdsIn(engine.env, dest)).some((id) => closingId(id) === head);
+}
+
+/**
+ * Announces a backup before it is published. Throws ReplacedException, unless `isPromoted`, which
+ * takes the lease from any holder.
+ */
+export async function announce(
+  engine: BackupHost,
+  note: LeaseNote,
+  { tokens }: Claim,
+  { id, isPromoted }: { readonly id: string; readonly isPromoted: boolean },
+): Promise<void> {
+  const isDone = await note.update(engine.env, async (state) => {
+    const isOwn = state !== null && tokens.includes(state.holder);
+    const isFree =
+      state === null ||
+      ((isOwn || state.durationMs === 0) && (await hasHead(engine, note.dest, state)));
+    if (!isFree && !isPromoted) return null;
+    const released = { holder: tokens[0]!, durationMs: 0, isLocked: false };
+    const own = isOwn ? state : handOver(state, released, (one) => isRecorded(engine, one));
+    return { ...own, pending: [...new Set([...own.pending, id])] };
+  });
+  if (!isDone) throw new ReplacedException(note.dest);
+}
+
+/**
+ * Makes the store's newest backup the end of the line. The announced backups that have
+ * failed are fenced, because a late request may still publish one. Throws ReplacedException.
+ */
+export async function confirm(engine: BackupHost, note: LeaseNote, key: string): Promise<void> {
+  const { env, manifest, archive } = engine;
+  const { tokens } = readClaim(manifest, key)!;
+  let headTso = '0';
+  const isDone = await note.update(env, (state) => {
+    if (state !== null && !tokens.includes(state.holder)) return null;
+    const records = [...manifest.all('backup')].filter((one) => locationKey(one) === key);
+    const complete = records.filter((one) => one.state === 'complete');
+    const [head] = complete
+      .filter((one) => backupDetail(one).all)
+      .sort((a, b) => Number(b.toTso - a.toTso));
+    headTso = `${head?.toTso ?? 0}`;
+    const isOpen = (id: string): boolean => archive.underWay.has(id) || isRecorded(engine, id);
+    const own = handOver(
+      state,
+      state ?? { holder: tokens[0]!, durationMs: 0, isLocked: false },
+      isOpen,
+    );
+    const pending = own.pending.filter((id) => !complete.some((one) => closingId(one.id) === id));
+    return { ...own, pending, head: head === undefined ? null : closingId(head.id) };
+  });
+  if (!isDone) throw new ReplacedException(note.dest);
+  await saveClaim(manifest, key, { ...readClaim(manifest, key)!, headTso });
+}

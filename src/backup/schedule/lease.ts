@@ -1,0 +1,270 @@
+/**
+ * Takes, renews and releases the lease of a target (chain/lease_note.ts). A lease has ended if it
+ * has not changed for its duration while this process watched it, so no common clock is needed.
+ */
+import { DoNotRetryIOException } from '../../model/index.ts';
+import type { BackupHost, Logger } from '../../engine/index.ts';
+import { within } from '../../io/index.ts';
+import type { Env, FolderLock, Timer } from '../../io/index.ts';
+import { resolvePlace } from '../../manifest/index.ts';
+import { LEASE_NAME, LeaseNote, handOver } from '../chain/lease_note.ts';
+import type { LeaseState } from '../chain/lease_note.ts';
+import { BackupException } from '../common/errors.ts';
+import {
+  ReplacedException,
+  findClaim,
+  hasHead,
+  isRecorded,
+  readClaim,
+  saveClaim,
+} from '../create/claim.ts';
+import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
+import { locateStore } from '../create/own_backups.ts';
+import { storageOf } from '../storage/index.ts';
+import { Work } from '../../work/index.ts';
+import { LEASE_MS_DEFAULT } from './settings.ts';
+import type { ScheduleSettings } from './settings.ts';
+import type { TargetIo } from './target_io.ts';
+
+const RENEWALS_PER_LEASE = 3;
+/** A start waits for so many durations of the lease. */
+const WAIT_LEASES = 10;
+const POLL_MS_MAX = 500;
+const RELEASE_WAIT_MS = 2000;
+
+export class Lease {
+  readonly note: LeaseNote;
+  /** The key of the target, once the lease has been taken. */
+  key = '';
+  /** The end of the line when the lease was taken. */
+  head: string | null = null;
+  /** The last renewal found no end of the line, as after the lease had vanished. */
+  lacksHead = false;
+  /** Set by a schedule, whose I/O can be abandoned, and which is told of a successor. */
+  user: { readonly io: TargetIo; readonly onReplaced: () => void } | null = null;
+  readonly #env: Env;
+  readonly #token: string;
+  readonly #durationMs: number;
+  readonly #abandons = new Set<(message: string) => void>();
+  #state: 'free' | 'taking' | 'held' | 'replaced' = 'free';
+  /** The version of another holder's note, and since when it has been seen. */
+  #seen: { readonly etag: string | null; readonly sinceMs: number } | null = null;
+  #lock: FolderLock | null = null;
+  #timer: Timer | null = null;
+
+  constructor(env: Env, { to, leaseMs = LEASE_MS_DEFAULT }: ScheduleSettings) {
+    this.note = new LeaseNote(to);
+    this.#env = env;
+    this.#token = newKey(env);
+    this.#durationMs = leaseMs;
+  }
+
+  get isHeld(): boolean {
+    return this.#state === 'held';
+  }
+
+  get isReplaced(): boolean {
+    return this.#state === 'replaced';
+  }
+
+  /** Waits for the lease, or until it is not needed. Throws BackupException if its holder stays. */
+  async acquire(logger: Logger, isNeedless: () => Promise<boolean>): Promise<void> {
+    const env = this.#env;
+    const { dest } = this.note;
+    const storage = storageOf(env, dest);
+    await storage.prepare();
+    const claimed = (): Promise<string> => claimKey(env, dest, newKey(env));
+    const key =
+      (await readKey(env, dest)) ?? (await storage.exclusive(new Work(env, {}), 'add', claimed));
+    const startMs = env.clock.monotonicMs();
+    let waitMs = WAIT_LEASES * this.#durationMs;
+    const mayTake = (state: LeaseState, etag: string | null): Promise<boolean> => {
+      waitMs = Math.max(waitMs, 2 * state.durationMs);
+      return this.#hasEnded(env, state, etag);
+    };
+    for (let polls = 0; !(await this.#take(env, key, mayTake)); polls++) {
+      if (polls === 0)
+        logger.warn({ to: dest }, 'waiting for the store that holds the lease to stop');
+      if (env.clock.monotonicMs() - startMs > waitMs) {
+        throw new BackupException(
+          `another store still holds the lease of ${dest} after ${waitMs} ms: stop it before this one starts, or give this one another target`,
+        );
+      }
+      await env.timers.sleep(Math.min(POLL_MS_MAX, this.#durationMs / 10));
+      if (await isNeedless()) return;
+    }
+  }
+
+  /**
+   * Makes sure that a data folder with a claim holds the lease, or gives that claim up if the line
+   * has gone on without it. Throws ReplacedException, and BackupException until it can tell.
+   */
+  async resume(engine: BackupHost, key: string): Promise<void> {
+    const { env, manifest, layout } = engine;
+    const { dest } = this.note;
+    if (this.isReplaced) throw new ReplacedException(dest);
+    if (this.isHeld && key === this.key) {
+      // A store that began empty has no claim yet.
+      if (readClaim(manifest, key) === null) await this.saveClaim(engine, layout.dir);
+      return;
+    }
+    if (readClaim(manifest, key) === null) return;
+    const claim = await findClaim(engine, key);
+    const { storeInode } = await locateStore(engine);
+    let isUndecided = false;
+    const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> => {
+      if (claim === null || !(await hasHead(engine, dest, state))) return false;
+      // This process has the folder's lock, so the folder's last holder is dead.
+      if (claim.tokens.includes(state.holder) && claim.storeInode === storeInode) return true;
+      isUndecided = this.#seen === null || this.#seen.etag === etag;
+      return this.#hasEnded(env, state, etag);
+    };
+    if (await this.#take(env, key, mayTake, engine, false)) return;
+    if (isUndecided) throw new BackupException(`another store may still hold the lease of ${dest}`);
+    await saveClaim(manifest, key, null);
+  }
+
+  /** Takes a lease that has no line yet, for a store whose backups are the only ones. */
+  async adopt(engine: BackupHost, key: string): Promise<void> {
+    await this.#take(
+      engine.env,
+      key,
+      (state, etag) => this.#hasEnded(engine.env, state, etag),
+      engine,
+    );
+  }
+
+  /** Records this run in the store, whose data folder is or will be `dir`. */
+  async saveClaim(engine: BackupHost, dir: string, headTso?: bigint): Promise<void> {
+    await this.#saveClaim(engine, this.key, dir, [], headTso);
+  }
+
+  /** Takes notice of a successor. Returns the error that writes get from then on. */
+  markReplaced(): DoNotRetryIOException {
+    this.#state = 'replaced';
+    this.#timer?.cancel();
+    return new DoNotRetryIOException(
+      `this store takes no more writes, because another has taken over its backups in ${this.note.dest}`,
+    );
+  }
+
+  /** Ends the lease after `lingerMs`. It never throws: a lease that is not released expires. */
+  async release(lingerMs = 0): Promise<void> {
+    const mayHold = this.isHeld || this.#state === 'taking';
+    if (mayHold) this.#state = 'free';
+    this.#timer?.cancel();
+    const durationMs = Math.min(lingerMs, this.#durationMs);
+    const release = async (env: Env): Promise<void> => {
+      const end = (state: LeaseState | null): LeaseState | null =>
+        state?.holder === this.#token ? { ...state, durationMs, isLocked: false } : null;
+      await Promise.allSettled([mayHold && this.note.update(env, end)]);
+      await this.#unlock(env);
+    };
+    if (mayHold || this.#lock !== null) {
+      await within(this.#env.timers, RELEASE_WAIT_MS, this.#attempt(release), undefined);
+    }
+    for (const abandon of this.#abandons) abandon('the lease was released');
+  }
+
+  /** Returns whether it took the lease. With `engine`, it first saves the claim. */
+  async #take(
+    env: Env,
+    key: string,
+    mayTake: (state: LeaseState, etag: string | null) => Promise<boolean>,
+    engine: BackupHost | null = null,
+    mayCreate = true,
+  ): Promise<boolean> {
+    let former: string | undefined;
+    const isTaken = await this.note.update(env, async (state, etag) => {
+      const isOwn = state?.holder === this.#token;
+      if (state === null ? !mayCreate : !isOwn && !(await mayTake(state, etag))) return null;
+      if (!isOwn) former = state?.holder;
+      this.#state = 'taking';
+      this.head = state?.head ?? null;
+      if (engine !== null) {
+        const known = readClaim(engine.manifest, key)?.tokens.filter((one) => one === former);
+        await this.#saveClaim(engine, key, engine.layout.dir, known ?? []);
+      }
+      const own = this.#lockOf(env, this.#token);
+      if (own !== null && this.#lock === null) {
+        await env.fs.ensureFolder(own);
+        this.#lock = await env.fs.lockFolder(own, { address: null });
+      }
+      const keeps = (id: string): boolean => engine !== null && isRecorded(engine, id);
+      return handOver(state, this.#terms(), keeps);
+    });
+    if (!isTaken) return false;
+    this.#state = 'held';
+    this.key = key;
+    this.#renewLater();
+    const left = former === undefined ? null : this.#lockOf(env, former);
+    if (left !== null) await Promise.allSettled([env.fs.remove(left)]);
+    return true;
+  }
+
+  async #saveClaim(
+    engine: BackupHost,
+    key: string,
+    dir: string,
+    others: readonly string[],
+    headTso?: bigint,
+  ): Promise<void> {
+    await saveClaim(engine.manifest, key, {
+      ...(await locateStore(engine)),
+      storeDir: await resolvePlace(engine.env.fs, dir),
+      tokens: [this.#token, ...others],
+      headTso: `${headTso ?? readClaim(engine.manifest, key)?.headTso ?? 0}`,
+    });
+  }
+
+  async #hasEnded(env: Env, state: LeaseState, etag: string | null): Promise<boolean> {
+    const nowMs = env.clock.monotonicMs();
+    if (this.#seen?.etag !== etag) this.#seen = { etag, sinceMs: nowMs };
+    if (nowMs - this.#seen.sinceMs >= state.durationMs) return true;
+    const lock = state.isLocked ? this.#lockOf(env, state.holder) : null;
+    return lock !== null && (await env.fs.lockHolder(lock).catch(() => undefined)) === null;
+  }
+
+  #terms(): Parameters<typeof handOver>[1] {
+    return { holder: this.#token, durationMs: this.#durationMs, isLocked: this.#lock !== null };
+  }
+
+  #lockOf(env: Env, token: string): string | null {
+    const { folder } = storageOf(env, this.note.dest);
+    return folder && `${folder}/${LEASE_NAME}-${token}`;
+  }
+
+  async #unlock(env: Env): Promise<void> {
+    const lock = this.#lock;
+    this.#lock = null;
+    await lock?.release().then(() => env.fs.remove(this.#lockOf(env, this.#token)!));
+  }
+
+  #renewLater(): void {
+    this.#timer?.cancel();
+    this.#timer = this.#env.timers.after(this.#durationMs / RENEWALS_PER_LEASE, () => {
+      // A renewal that hangs must not hold up the next.
+      this.#renewLater();
+      if (this.#abandons.size < 2) void this.#attempt((env) => this.#renew(env));
+    });
+  }
+
+  async #renew(env: Env): Promise<void> {
+    const { dest } = this.note;
+    const isOwn = await this.note.update(env, async (state) => {
+      if (state === null) requireKey(dest, await readKey(env, dest), this.key);
+      if (!this.isHeld || (state !== null && state.holder !== this.#token)) return null;
+      this.lacksHead = (state?.head ?? null) === null;
+      return handOver(state, this.#terms(), () => true);
+    });
+    if (!isOwn && this.isHeld) this.user?.onReplaced();
+  }
+
+  /** A holder that cannot reach the target goes on. Its backups report the failure. */
+  async #attempt(work: (env: Env) => Promise<void>): Promise<void> {
+    const { env, abandon } = this.user?.io.access() ?? { env: this.#env, abandon: () => undefined };
+    this.#abandons.add(abandon);
+    await Promise.allSettled([work(env)]);
+    this.#abandons.delete(abandon);
+  }
+}
