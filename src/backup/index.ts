@@ -2,11 +2,11 @@
  * Backups and restores. docs/architecture.md has the rules.
  *
  *     storage    one interface to a folder or a bucket; only `io/bucket` knows AWS's SDK
- *     chain      the format of a backup, and how backups form chains and timelines
+ *     chain      the format of a backup, how backups form chains and timelines, and the lease
  *     create     takes a backup, from the WAL that `engine/install/log_archive.ts` keeps for it
  *     restore    chooses a chain, and builds tables from it
  *     manage     verifies, merges, prunes and deletes backups, and holds the leases of readers
- *     schedule   the option `backup`, whose jobs `schedule.ts` starts
+ *     schedule   the option `backup`, whose jobs `plan.ts` chooses and `schedule.ts` starts
  *     common     checked files, locks and errors
  */
 export * from './common/errors.ts';

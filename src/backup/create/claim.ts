@@ -13,6 +13,8 @@ import { backupIdsIn, closingId } from '../chain/chains.ts';
 import { handOver } from '../chain/lease_note.ts';
 import type { LeaseNote, LeaseState } from '../chain/lease_note.ts';
 import { BackupException } from '../common/errors.ts';
+import type { Env } from '../../io/index.ts';
+import { storageOf } from '../storage/index.ts';
 
 const PREFIX = 'backup.claim.';
 
@@ -60,7 +62,14 @@ export async function hasHead(
   { head }: LeaseState,
 ): Promise<boolean> {
   if (head === null || isRecorded(engine, head)) return true;
-  return !(await backupIdsIn(engine.env, dest)).some((id) => closingId(id) === head);
+  return !(await isListed(engine.env, dest, head));
+}
+
+/** Returns whether the target has this backup. A schedule's listing may be older than the lease. */
+export async function isListed(env: Env, dest: string, head: string): Promise<boolean> {
+  const look = async (): Promise<boolean> =>
+    (await backupIdsIn(env, dest)).some((id) => closingId(id) === head);
+  return (await look()) || storageOf(env, dest).list(true).then(look);
 }
 
 /**
@@ -70,14 +79,15 @@ export async function hasHead(
 export async function announce(
   engine: BackupHost,
   note: LeaseNote,
-  { tokens }: Claim,
+  { tokens, storeInode }: Claim,
   { id, isPromoted }: { readonly id: string; readonly isPromoted: boolean },
 ): Promise<void> {
+  const isCopy = storeInode !== (await engine.env.fs.inodeOf?.(engine.layout.manifest));
   const isDone = await note.update(engine.env, async (state) => {
     const isOwn = state !== null && tokens.includes(state.holder);
     const isFree =
       state === null ||
-      ((isOwn || state.durationMs === 0) && (await hasHead(engine, note.dest, state)));
+      (((isOwn && !isCopy) || state.durationMs === 0) && (await hasHead(engine, note.dest, state)));
     if (!isFree && !isPromoted) return null;
     const released = { holder: tokens[0]!, durationMs: 0, isLocked: false };
     const own = isOwn ? state : handOver(state, released, (one) => isRecorded(engine, one));

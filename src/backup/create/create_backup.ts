@@ -203,7 +203,9 @@ async function publish(
     const place = await locateStore(engine);
     const isPromoted = options.promote === true;
     let { claim } = survey;
-    if (isPromoted && claim === null && (await readContents(env, dest))?.lease) {
+    // A copy has the tokens of its original, which must find itself replaced.
+    const isCopy = claim === null || claim.storeInode !== place.storeInode;
+    if (isPromoted && isCopy && (await readContents(env, dest))?.lease) {
       claim = { tokens: [newKey(env)], ...place, headTso: '0' };
       await saveClaim(manifest, key, claim);
     }

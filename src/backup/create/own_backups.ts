@@ -19,7 +19,7 @@ import { readKey, removeAbandoned } from './destination.ts';
 import { absoluteDest, storageOf } from '../storage/index.ts';
 import { backupStoreId } from '../chain/origin.ts';
 import { readContents } from '../chain/retired.ts';
-import { findClaim } from './claim.ts';
+import { findClaim, isListed } from './claim.ts';
 import type { Claim } from './claim.ts';
 
 /** A folder of backups as one store sees it. */
@@ -57,10 +57,10 @@ export async function surveyBackups(
   const facts = await readFacts(engine, dest, options);
   const { own, foreign } = classify(facts, await findLogged(engine, facts));
   const claim = await findClaim(engine, facts.key);
-  const lease = claim === null ? (await readContents(engine.env, dest))?.lease : null;
+  const head = claim === null ? (await readContents(engine.env, dest))?.lease?.head : null;
   return {
     claim,
-    isBehind: facts.ids.some((id) => closingId(id) === lease?.head),
+    isBehind: typeof head === 'string' && (await isListed(engine.env, dest, head)),
     dest,
     key: facts.key,
     ids: facts.ids,

@@ -17,7 +17,7 @@ import { ensureDurableFolder } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { BACKUP_WARNING } from '../schedule/job.ts';
 import { refuseUrlAsPath, storageOf } from '../storage/index.ts';
-import { Lease } from '../schedule/lease.ts';
+import { Lease, canLease } from '../schedule/lease.ts';
 import type { ScheduleSettings } from '../schedule/settings.ts';
 import { listCurrent } from '../chain/retired.ts';
 import { resumeLine } from './resume.ts';
@@ -52,9 +52,8 @@ export async function restoreIfMissing(
   const isRestored = await hasStore(env, `${dir}/${RESTORED_NAME}`);
   // A target that cannot be listed fails the start before anything is written.
   await hasBackups(env, dest);
-  const storage = storageOf(env, dest);
-  await storage.checkPlace(dir);
-  const lease = !isRestored && (await storage.canSwap()) ? new Lease(env, settings) : null;
+  await storageOf(env, dest).checkPlace(dir);
+  const lease = !isRestored && (await canLease(env, dest)) ? new Lease(env, settings) : null;
   try {
     // Another process of a shared folder may get the lease, and then makes the store.
     await lease?.acquire(opener.logger, () => hasStore(env, dir));

@@ -25,7 +25,7 @@ import type { ScheduleSettings } from './settings.ts';
 import type { Target } from './target.ts';
 import { resumedOf } from '../chain/origin.ts';
 import { ReplacedException, confirm, readClaim } from '../create/claim.ts';
-import { storageOf } from '../storage/index.ts';
+import { canLease } from './lease.ts';
 import type { Lease } from './lease.ts';
 
 /**
@@ -177,7 +177,7 @@ export class ChainKeeper {
     await this.#lineage.look(engine, survey);
     const { restoreIfMissing, to } = this.#settings;
     if (restoreIfMissing !== true || survey.claim !== null || this.#hasWarnedOfNoLease) return;
-    if (!(await storageOf(engine.env, to).canSwap())) {
+    if (!(await canLease(engine.env, to))) {
       this.#hasWarnedOfNoLease = true;
       const warning = `restoreIfMissing has no lease, because the server of ${to} lacks conditional writes: stop each store before the next one starts`;
       warnOwner(engine.logger, BACKUP_WARNING, warning);
@@ -309,7 +309,12 @@ export class ChainKeeper {
     const present = new Set(await backupIdsIn(engine.env, path));
     for (const chain of this.#target.intactChains().reverse()) {
       if (!this.#isOnTimeline(chain)) continue;
-      const increments = await this.#readIncrements(context, chain);
+      // The end of the line must not be merged with a backup that the lease may yet fence.
+      const endTso = this.#target.restorable()?.toTso ?? 0n;
+      const increments = await this.#readIncrements(
+        context,
+        chain.filter(({ toTso }) => toTso <= endTso),
+      );
       // A merge removes its first source last. Repeating it removes what an interruption has left.
       const interrupted = increments.find(({ replaces }) => present.has(replaces[0] ?? ''));
       const forkIds = findForks(chain, this.#target.records());

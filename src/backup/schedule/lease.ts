@@ -32,6 +32,14 @@ const WAIT_LEASES = 10;
 const POLL_MS_MAX = 500;
 const RELEASE_WAIT_MS = 2000;
 
+/** Returns whether the target can have a lease. If not, removes one that was copied there. */
+export async function canLease(env: Env, dest: string): Promise<boolean> {
+  const storage = storageOf(env, dest);
+  if (await storage.canSwap()) return true;
+  if ((await storage.list())?.includes(LEASE_NAME)) await storage.remove(LEASE_NAME);
+  return false;
+}
+
 export class Lease {
   readonly note: LeaseNote;
   /** The key of the target, once the lease has been taken. */
@@ -119,19 +127,16 @@ export class Lease {
       isUndecided = this.#seen === null || this.#seen.etag === etag;
       return this.#hasEnded(env, state, etag);
     };
-    if (await this.#take(env, key, mayTake, engine, false)) return;
+    if ((await canLease(env, dest)) && (await this.#take(env, key, mayTake, engine, false))) return;
     if (isUndecided) throw new BackupException(`another store may still hold the lease of ${dest}`);
     await saveClaim(manifest, key, null);
   }
 
   /** Takes a lease that has no line yet, for a store whose backups are the only ones. */
   async adopt(engine: BackupHost, key: string): Promise<void> {
-    await this.#take(
-      engine.env,
-      key,
-      (state, etag) => this.#hasEnded(engine.env, state, etag),
-      engine,
-    );
+    const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> =>
+      (await hasHead(engine, this.note.dest, state)) && this.#hasEnded(engine.env, state, etag);
+    await this.#take(engine.env, key, mayTake, engine);
   }
 
   /** Records this run in the store, whose data folder is or will be `dir`. */

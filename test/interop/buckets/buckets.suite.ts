@@ -8,6 +8,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import * as sdk from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import {
   connect,
@@ -175,16 +176,44 @@ test('a backup is found behind 1,000 other objects', async () => {
   expect((await listBackups(newEnv(), to)).backups).toMatchObject([{ id }]);
 });
 
-test.each([
-  { verb: 'ignores', reply: { status: 200, body: '' } },
-  { verb: 'refuses', reply: errorReply(501, 'NotImplemented') },
-])('a server that $verb conditional writes is refused', async ({ verb, reply }) => {
-  proxy.faultOf = ({ headers }) => (headers['if-none-match'] === undefined ? null : reply);
-  await expect(open(`${top}/data`, { env: newEnv(), backup: { to } })).rejects.toThrow(
-    `${verb} conditional`,
-  );
-  await expect(backUpOneRow()).rejects.toThrow(`${verb} conditional`);
-  expect(await keys()).toEqual([]);
+test('a server that refuses conditional writes takes backups', async () => {
+  proxy.faultOf = ({ headers }) =>
+    (headers['if-none-match'] ?? headers['if-match']) ? errorReply(501, 'NotImplemented') : null;
+  await backUpOneRow();
+  expect(await cellar(`restore ${to} new`)).toMatch(/^Restored t /);
+});
+
+test('a bucket with Object Lock takes an upload of several parts', async () => {
+  await minio.s3.createBucket({ Bucket: 'locked', ObjectLockEnabledForBucket: true });
+  const Rule = { DefaultRetention: { Mode: 'GOVERNANCE', Days: 1 } } as const;
+  await minio.s3.putObjectLockConfiguration({
+    Bucket: 'locked',
+    ObjectLockConfiguration: { ObjectLockEnabled: 'Enabled', Rule },
+  });
+  const backup = { to: 's3://locked/shop', restoreIfMissing: true };
+  const db = await open(`${top}/data`, { env: newEnv(), backup });
+  await db.admin.createTable(TABLE);
+  for (let i = 0; i < 10; i++) await db.table('t').put(`${i}`, { 'f:q': randomBytes(1 << 20) });
+  await db.backups.create(backup.to);
+  await db.close();
+  await using next = await open(`${top}/next`, { env: newEnv(), backup });
+  expect(await next.table('t').count()).toBe(10);
+});
+
+test("a program's own client reaches its own endpoint", async () => {
+  proxy.faultOf = () => BUSY;
+  const client = new sdk.S3Client({
+    endpoint: `http://127.0.0.1:${minio.port}`,
+    region: 'us-east-1',
+    credentials: { ...KEYS },
+    forcePathStyle: true,
+  });
+  const backup = { to, restoreIfMissing: true, s3: { sdk, client } };
+  const db = await open(`${top}/data`, { backup });
+  await db.admin.createTable(TABLE);
+  await db.close();
+  await using next = await open(`${top}/next`, { backup });
+  expect(await next.admin.listTables()).toEqual(['t']);
 });
 
 test.each<[string, () => unknown]>([
@@ -210,7 +239,7 @@ test('secrets reach no log, status or error, even if the server quotes them', as
   const db = await open(`${top}/data`, { env: newEnv(), logger, backup: { to } });
   await db.backups.create(to).catch(log);
   await db.close();
-  expect(db.status().backup!.warnings[0]).toContain('AccessDenied');
+  expect(db.status().backup!.warnings[0]).toMatch(/AccessDenied \(HTTP 403: \[/);
   log(db.status(), await cellar(`backup list s3://id:${KEYS.secretAccessKey}@${BUCKET}/p`));
   expect(inspect(seen, { depth: null, showHidden: true })).not.toContain('made-up');
 });
@@ -245,23 +274,30 @@ test('processes that start together on a shared folder restore it once', async (
   );
 });
 
-test('a day takes under 15,000 requests, and an idle day under 2,000', async () => {
-  const site = await Site.start({ to }, 0, s3Buckets());
-  for (const [limit, isBusy] of [
-    [15_000, true],
-    [2000, false],
-  ] as const) {
-    proxy.requests = 0;
-    for (let minute = 0; minute < 1440; minute++) {
-      if (isBusy) await site.put('r', `${minute}`);
-      await site.pass();
+test.each([
+  { option: {}, busy: 15_000, idle: 2000 },
+  // Renewals go by real time, which hardly passes here.
+  { option: { restoreIfMissing: true, lease: '1d' }, busy: 18_000, idle: 2000 },
+])(
+  'with $option, a day takes under $busy requests, and an idle day under $idle',
+  async ({ option, busy, idle }) => {
+    const site = await Site.start({ to, ...option }, 0, s3Buckets());
+    for (const [limit, isBusy] of [
+      [busy, true],
+      [idle, false],
+    ] as const) {
+      proxy.requests = 0;
+      for (let minute = 0; minute < 1440; minute++) {
+        if (isBusy) await site.put('r', `${minute}`);
+        await site.pass();
+      }
+      console.log(`${isBusy ? 'busy' : 'idle'} day: ${proxy.requests} requests`);
+      expect(site.status).toMatchObject({ lagMs: 0, warnings: [] });
+      expect(proxy.requests).toBeLessThan(limit);
     }
-    console.log(`${isBusy ? 'busy' : 'idle'} day: ${proxy.requests} requests`);
-    expect(site.status).toMatchObject({ lagMs: 0, warnings: [] });
-    expect(proxy.requests).toBeLessThan(limit);
-  }
-  expect(await site.restored()).toEqual({ r: '1439' });
-});
+    expect(await site.restored()).toEqual({ r: '1439' });
+  },
+);
 
 test('a server that is killed and loses its folder twenty times keeps all that it reported', async () => {
   // Only first attempts fail, because a start must not succeed on a bucket that stays away.
@@ -272,7 +308,7 @@ test('a server that is killed and loses its folder twenty times keeps all that i
   const promised: string[] = [];
   for (let round = 0; ; round++) {
     const { child, http, rpc } = await serve(
-      `--backup ${to} --backup-every 100ms --restore-if-missing`,
+      `--backup ${to} --backup-every 100ms --backup-lease 2s --restore-if-missing`,
     );
     await using db = await connect(`hbase+rpc://${rpc}`, { timeoutMs: 30_000 });
     if (round === 0) await db.admin.createTable(TABLE);

@@ -36,6 +36,15 @@ export function useEndpoint(port: number): void {
   });
 }
 
+/** Returns a port of loopback on which nothing listens. */
+export async function freePort(): Promise<number> {
+  const probe = createServer().listen(0, '127.0.0.1');
+  await once(probe, 'listening');
+  const { port } = probe.address() as AddressInfo;
+  await once(probe.close(), 'close');
+  return port;
+}
+
 export interface Minio {
   readonly port: number;
   /** A client that bypasses any proxy. */
@@ -46,10 +55,7 @@ export interface Minio {
 /** Starts a server with its files in `dir`, and makes it the endpoint. */
 export async function startMinio(dir: string): Promise<Minio> {
   const program = condaProgram('minio-server=2025.01.20', 'minio');
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), 'close');
+  const port = await freePort();
   useEndpoint(port);
   const server = spawn(program, ['server', `${dir}/data`, '--address', `127.0.0.1:${port}`], {
     stdio: 'ignore',

@@ -1,9 +1,10 @@
-/** `npm run suite -- buckets`. It installs MinIO, so the root configuration leaves it out. */
+/** `npm run suite -- buckets`. It installs its servers, so the root configuration leaves it out. */
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
   test: {
-    include: ['test/interop/buckets/buckets.suite.ts'],
+    include: ['test/interop/buckets/*.suite.ts'],
+    fileParallelism: false,
     testTimeout: 600_000,
     hookTimeout: 600_000,
   },

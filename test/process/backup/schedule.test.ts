@@ -178,3 +178,21 @@ test("a shared folder's own restore may take longer than timeoutMs", async () =>
   expect(info.mock.calls[0]![1]).toBe('restoring the missing store');
   expect((await db.status()).tables).toBe(1);
 });
+
+test('the processes of a shared folder keep one lease, and any of them can wait for a backup', async () => {
+  const top = scratchFolder();
+  const backup = { to: `${top}/backups`, restoreIfMissing: true };
+  const first = await openShared(`${top}/data`, { backup });
+  const second = await openShared(`${top}/data`, { backup });
+  await second.admin.createTable({ name: 't', families: ['f'] });
+  await second.backups.sync();
+  expect((await second.status()).backup!.lagMs).toBe(0);
+  const starting = open(`${top}/next`, { env, backup });
+  await first.close();
+  await second.table('t').put('a', { 'f:q': 'a' });
+  await second.backups.sync();
+  await second.table('t').put('b', { 'f:q': 'b' });
+  await second.close();
+  await using next = await starting;
+  expect(await next.table('t').count()).toBe(2);
+});

@@ -130,6 +130,7 @@ const restartOnDisk: Event = async (platform, current) => {
   await kill(platform, current);
   const next = new Container(platform, current.fs.kill(), current.inode);
   platform.current = await platform.start(next);
+  await platform.write(next);
   check(await platform.sync(next), `a restart does not back up: ${warningsOf(next)}`);
 };
 
@@ -182,7 +183,7 @@ const rollBack: Event = async (platform, current) => {
   platform.era++;
   platform.mayAsk = false;
   platform.current = await startNew(platform);
-  check(`${platform.current.rows}` === `${rows}`, 'a start does not have the rollback');
+  check(platform.current.rows.join() === rows.join(), 'a start does not have the rollback');
 };
 
 const backUpByHand: Event = async (platform, current) => {

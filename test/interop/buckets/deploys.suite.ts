@@ -1,0 +1,139 @@
+/** Deploys of containers on real object stores. Needs a build and micromamba. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { listBackups, open, realEnv, restoreBackup, verifyBackups } from '../../../src/index.ts';
+import { LeaseNote, handOver } from '../../../src/backup/chain/lease_note.ts';
+import { kill } from '../../support/processes.ts';
+import { BUCKET } from './minio.ts';
+import { startGarage, startSeaweed } from './servers.ts';
+
+const TO = `s3://${BUCKET}/shop`;
+const DEPLOYS = Number(process.env['CELLAR_KILLS'] ?? 25) * 2;
+/** A built checkout of release 0.4.0. */
+const RELEASE = process.env['CELLAR_0_4_0'];
+const root = mkdtempSync(`${tmpdir()}/cellar-deploys-`);
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** Prints its rows, and then each new one once that is restorable. 0.4.0 can only poll for that. */
+const WRITER = `
+const [library, dir, backup] = process.argv.slice(1);
+let isStopped = false;
+process.on('SIGTERM', () => (isStopped = true));
+const { open } = require(library);
+console.log('"loaded"');
+open(dir, { backup: JSON.parse(backup) }).then(async (db) => {
+  await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
+  console.log(JSON.stringify((await db.table('t').scan().toArray()).map((row) => row.rowText)));
+  for (let i = 0; ; i++) {
+    const row = dir.slice(-6) + i;
+    await db.table('t').put(row, { 'f:q': 'v' });
+    if (isStopped) return db.close().then(() => console.log(JSON.stringify(row)));
+    await db.backups.sync?.();
+    while (db.status().backup.lagMs > 0 && !db.backups.sync) await new Promise((r) => setTimeout(r, 20));
+    console.log(JSON.stringify(row));
+  }
+});`;
+
+function startContainer(backup: object = { lease: '2s' }, checkout = '.') {
+  const option = JSON.stringify({ to: TO, restoreIfMissing: true, ...backup });
+  const library = path.resolve(checkout, 'dist/bundle/library.cjs');
+  const child = spawn(process.execPath, ['-e', WRITER, library, mkdtempSync(`${root}/c`), option]);
+  onTestFinished(() => kill(child));
+  const seen = { isLoaded: false, found: null as string[] | null, acked: [] as string[], log: '' };
+  child.stderr.on('data', (text) => (seen.log += text));
+  createInterface(child.stdout).on('line', (line) => {
+    if (!seen.isLoaded) seen.isLoaded = true;
+    else if (seen.found === null) seen.found = JSON.parse(line);
+    else seen.acked.push(JSON.parse(line));
+  });
+  const closed = once(child, 'close');
+  const until = async (holds: () => boolean) => {
+    while (!holds() && child.exitCode === null) await sleep(10);
+    expect(holds(), seen.log).toBe(true);
+  };
+  const stop = async (signal: NodeJS.Signals) => (child.kill(signal), (await closed)[0]);
+  return { seen, until, stop, serving: () => until(() => seen.acked.length > 0) };
+}
+
+test('SeaweedFS: overlapping deploys, half of them with kill -9, lose no acknowledged row', async () => {
+  await startSeaweed(`${root}/seaweed`);
+  const env = realEnv({ workersMax: 0 });
+  // Of the writers that have read one state, only one may win.
+  for (let round = 0; round < 20; round++) {
+    const wins = await Promise.all(
+      [...'abcd'].map((holder) =>
+        new LeaseNote(`${TO}-race`).update(env, (state) =>
+          state?.durationMs === round
+            ? null
+            : handOver(state, { holder, durationMs: round, isLocked: false }),
+        ),
+      ),
+    );
+    expect(wins.filter(Boolean)).toHaveLength(1);
+  }
+  const acked: string[] = [];
+  let old = startContainer();
+  await old.serving();
+  for (let deploy = 0; deploy < DEPLOYS; deploy++) {
+    const next = startContainer();
+    await next.until(() => next.seen.isLoaded);
+    await sleep(300 + Math.random() * 500);
+    expect(next.seen.found).toBeNull();
+    const status = await old.stop(deploy % 2 === 0 ? 'SIGKILL' : 'SIGTERM');
+    expect(status, old.seen.log).toBe(deploy % 2 === 0 ? null : 0);
+    acked.push(...old.seen.acked);
+    await next.serving();
+    const found = new Set(next.seen.found);
+    expect(acked.filter((row) => !found.has(row))).toEqual([]);
+    old = next;
+  }
+  await old.stop('SIGTERM');
+  console.log(`${DEPLOYS} deploys, ${acked.length} acknowledged rows`);
+  expect((await listBackups(env, TO)).backups.filter(({ kind }) => kind === 'full')).toHaveLength(
+    1,
+  );
+  expect((await verifyBackups(env, TO, null)).faults).toEqual([]);
+});
+
+test('Garage takes and restores backups, and has no lease', async () => {
+  await startGarage(`${root}/garage`);
+  const acked: string[] = [];
+  for (let starts = 0; starts < 3; starts++) {
+    const one = startContainer();
+    await one.serving();
+    expect(one.seen.found!.toSorted()).toEqual(acked.toSorted());
+    expect(await one.stop('SIGTERM')).toBe(0);
+    expect(one.seen.log).toContain('has no lease');
+    acked.push(...one.seen.acked);
+  }
+  expect((await verifyBackups(realEnv({ workersMax: 0 }), TO, null)).faults).toEqual([]);
+});
+
+test.runIf(RELEASE)(
+  'after an overlap with 0.4.0, starts go on and its rows stay restorable',
+  async () => {
+    await startSeaweed(`${root}/upgrade`);
+    const old = startContainer({ every: 200 }, RELEASE);
+    await old.serving();
+    const before = [...old.seen.acked];
+    const next = startContainer();
+    await next.serving();
+    expect(await old.stop('SIGTERM')).toBe(0);
+    expect(await next.stop('SIGTERM')).toBe(0);
+    const last = startContainer();
+    await last.serving();
+    expect(last.seen.found).toEqual(expect.arrayContaining([...before, ...next.seen.acked]));
+    await last.until(() => last.seen.log.includes('diverged'));
+    const env = realEnv({ workersMax: 0 });
+    const { id } = (await listBackups(env, TO)).backups.findLast(({ version }) => version < 7)!;
+    await restoreBackup(env, TO, `${root}/old`, { id });
+    await using db = await open(`${root}/old`, { env });
+    expect(await db.table('t').count()).toBe(old.seen.acked.length);
+  },
+);
