@@ -32,15 +32,14 @@ describe.each([TO, BUCKET])('from %s', (to) => {
     }
   });
 
-  test('a store warns while the backups of an unrelated one would fail its next start', async () => {
+  test('the backups of an unrelated store do not fail a start that the lease guides', async () => {
     const site = await Site.start({ to, ...OPTION });
+    await site.db.close();
     await using other = await open('/other', { env: site.env });
-    const { id } = await other.backups.create(to);
-    await site.pass();
-    expect(site.status.warnings).toEqual([expect.stringContaining('restoreIfMissing will fail')]);
-    await deleteBackups(site.env, to, [id], false);
-    await site.pass();
-    expect(site.status.warnings).toEqual([]);
+    await other.backups.create(to);
+    await site.fs.remove('/data');
+    await site.open({ to, ...OPTION });
+    expect(await site.db.admin.listTables()).toEqual(['t']);
   });
 
   test('the backups of two stores fail the open', async () => {
@@ -51,6 +50,20 @@ describe.each([TO, BUCKET])('from %s', (to) => {
     await expect(site.open({ to, ...OPTION })).rejects.toThrow(/--store.*cellar restore/);
     expect(await site.files('/data')).toEqual([]);
   });
+});
+
+test('without a lease, a store warns while an unrelated one would fail its next start', async () => {
+  const [site, to] = [new Site(), BUCKET];
+  site.buckets.hasConditions = false;
+  await site.open({ to, ...OPTION });
+  await site.pass();
+  await using other = await open('/other', { env: site.env });
+  const { id } = await other.backups.create(to);
+  await site.pass();
+  expect(site.status.warnings).toEqual([expect.stringContaining('restoreIfMissing will fail')]);
+  await deleteBackups(site.env, to, [id], false);
+  await site.pass();
+  expect(site.status.warnings).toEqual([]);
 });
 
 test('a bucket that fails stops only the open of a missing store', async () => {
