@@ -48,8 +48,8 @@ export class LocalServer {
   #rpc: Promise<ProtocolServer> | null = null;
   #http: ProtocolServer | null = null;
   #closing: Promise<void> | null = null;
-  /** The other processes that share the folder. */
-  #callerCount = 0;
+  /** Counts the other processes that share the folder. */
+  #countCallers = (): number => 0;
 
   private constructor(deps: Dependencies, { onHandOver, platform }: LocalServerOptions) {
     this.#deps = deps;
@@ -114,17 +114,14 @@ export class LocalServer {
     const protocol = await (purpose === 'rpc'
       ? (this.#rpc ??= this.#startRpc())
       : (this.#http ??= this.#startHttp()));
-    return (socket) => {
-      if (purpose === 'rpc') this.#callerCount++;
-      if (purpose === 'rpc') socket.once('close', () => this.#callerCount--);
-      protocol.accept(socket);
-    };
+    return (socket) => protocol.accept(socket);
   }
 
   async #startRpc(): Promise<ProtocolServer> {
     const served = await serve(this.#deps);
     const { place, ...deps } = this.#deps;
     const rpc = new RpcServer({ ...deps, services: served.services, clusterId: place.clusterId });
+    this.#countCallers = () => rpc.connectionCount;
     return {
       accept: (socket) => rpc.accept(socket),
       close: () => rpc.close().then(() => served.close()),
@@ -154,7 +151,7 @@ export class LocalServer {
 
   async #close(): Promise<void> {
     const { backupSchedule } = this.#deps.connection;
-    if (backupSchedule !== null) backupSchedule.hasSuccessor ||= this.#callerCount > 0;
+    if (backupSchedule !== null) backupSchedule.hasSuccessor ||= this.#countCallers() > 0;
     await removeHolderRecord(this.#deps.engine.layout.dir, this.#record);
     this.#listener.close();
     const rpc = await this.#rpc?.catch(() => null);
