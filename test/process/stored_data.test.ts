@@ -348,8 +348,7 @@ test.each(RELEASES.slice(4))('a table that %s declared keeps its types', async (
 
 test.each(RELEASES.slice(4))('the timelines of %s go on and restore', async (release) => {
   const to = unpack(release, 'timelines');
-  const versions = (await listBackups(machine(), to)).backups.map(({ version }) => version);
-  expect(versions).toContain(release === RELEASES[4] ? 6 : 7);
+  expect((await listBackups(machine(), to)).backups.map(({ version }) => version)).toContain(6);
   const backup = { to, restoreIfMissing: true };
   const db = await open(path.join(work, 'lost'), { env: machine(), backup });
   await db.table('t').put('third', { 'f:q': 'x' }, { ts: 1 });

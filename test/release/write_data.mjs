@@ -176,7 +176,7 @@ if (declareTable !== undefined) {
   await table.put(['a', 1], { at: new Date(1), n: 3n, pack: [1] });
   await declared.close();
 
-  // Each run loses its folder. The second begins a timeline or, after 0.4.0, continues the chain.
+  // Each run loses its folder, so the second one begins a timeline.
   for (const row of ['first', 'second']) {
     const backup = { to: at('timelines'), restoreIfMissing: true };
     const diskless = await open(at('diskless'), { ...options, backup });
