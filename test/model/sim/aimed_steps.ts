@@ -8,6 +8,7 @@ import {
   type OpenOptions,
 } from '../../../src/engine/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
+import type { Result } from '../../../src/model/index.ts';
 import { physicalMs } from './checker.ts';
 import { SimFailure } from './history.ts';
 import { runQueues } from './queues.ts';
@@ -173,6 +174,38 @@ async function rewriteInBursts({ env, random, reopen }: Scene) {
   };
 }
 
+/** Neighbours in one block have different columns, and some rows go on in newer sources. */
+async function readSparseRows({ reopen }: Scene) {
+  const rows = new Map<string, Record<string, string>>();
+  let db = await reopen();
+  const put = (row: string, column: string) => {
+    rows.set(row, { ...rows.get(row), [column]: row });
+    return db.table('aimed').put(row, { [column]: row });
+  };
+  const checkRow = (row: string, result: Result | null) => {
+    for (const column of ['f:a', 'f:b', 'f:c']) {
+      const found = result?.text(column) ?? undefined;
+      check(found === rows.get(row)![column], `${column} of the sparse row ${row} is ${found}`);
+    }
+  };
+  await db.admin.createTable({ name: 'aimed', families: ['f'] });
+  await Promise.all(Array.from('01234567', (row, i) => put(row, i % 3 === 2 ? 'f:b' : 'f:a')));
+  await db.admin.flush('aimed');
+  await put('6', 'f:c');
+  await db.admin.flush('aimed');
+  // The first get after an open waits for its files.
+  for (const row of ['6', '7']) {
+    await db.close();
+    db = await reopen();
+    if (row === '7') await put(row, 'f:c');
+    checkRow(row, await db.table('aimed').get(row));
+  }
+  const found = await db.table('aimed').scan({ stop: '4' }).toArray();
+  check(found.length === 4, `a scan of four sparse rows has ${found.length}`);
+  for (const result of found) checkRow(result.rowText, result);
+  await db.close();
+}
+
 /** A step may return another, which runs after a kill. */
 type Step = (scene: Scene) => Promise<Step | void>;
 
@@ -184,6 +217,7 @@ const STEPS: Step[] = [
   removePinnedTable,
   deleteTwiceInOneCommit,
   rewriteInBursts,
+  readSparseRows,
 ];
 
 /** Throws SimFailure. `machine` has the closed store in `dir`, and stays as it is. */
