@@ -208,7 +208,10 @@ async function builds(db: StoreConnection): Promise<void> {
   }
 }
 
-const db = await open(`${folder}/cellar`, { durability: 'SYNC_WAL' });
+const db = await open(`${folder}/cellar`, {
+  durability: 'SYNC_WAL',
+  blockCacheBytes: 64 * 2 ** 20,
+});
 try {
   await besideSqlite(db);
   await besideItself(db);

@@ -346,6 +346,18 @@ test.each(RELEASES.slice(4))('a table that %s declared keeps its types', async (
   expect(await (await declare()).get(['a', 1])).toEqual({ at: new Date(1), n: 3n, pack: [1] });
 });
 
+test.each(RELEASES.slice(5))('the indexes that %s built are read as they are', async (release) => {
+  await using db = await openAt(unpack(release, 'indexed'));
+  const table = await declareTable(db, {
+    name: 't',
+    fields: { serial: codecs.text, n: codecs.int },
+    indexes: { bySerial: { on: ['serial'], unique: true }, byN: { on: ['n desc'] } },
+    onProgress: () => expect.unreachable('a build'),
+  });
+  expect((await table.index('byN').scan().toArray()).map(({ row }) => row)).toEqual(['r2', 'r1']);
+  await expect(table.put('r3', { serial: 's1' })).rejects.toThrow("as record 'r1'");
+});
+
 test.each(RELEASES.slice(4))('the timelines of %s go on and restore', async (release) => {
   const to = unpack(release, 'timelines');
   expect((await listBackups(machine(), to)).backups.map(({ version }) => version)).toContain(6);

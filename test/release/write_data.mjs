@@ -167,6 +167,16 @@ for (const row of ['first', 'second']) {
   await scheduled.close();
 }
 
+// Indexes came after 0.4.0: version 3 of the types, entries, and a further field in the manifest.
+if ('DuplicateValueException' in (await import(library.href))) {
+  const indexed = await open(at('indexed'), options);
+  const fields = { serial: codecs.text, n: codecs.int };
+  const indexes = { bySerial: { on: ['serial'], unique: true }, byN: { on: ['n desc'] } };
+  const table = await declareTable(indexed, { name: 't', fields, indexes });
+  for (const n of [1, 2]) await table.put(`r${n}`, { serial: `s${n}`, n });
+  await indexed.close();
+}
+
 // The rest came after the archive of 38d85fbc: declared tables, and backup format 6.
 if (declareTable !== undefined) {
   const declared = await open(at('declared'), options);

@@ -4,7 +4,7 @@ import { andThen, toError } from '../../io/index.ts';
 import { copyArgument, hiddenMembersOf } from '../../model/argument_copy.ts';
 import { BUILT_IN_CODECS, ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
 import { IllegalArgumentException, checkOptionNames, normalizeScan } from '../../model/index.ts';
-import { requireArray, toValueBytes } from '../../model/index.ts';
+import { requireArray, shown, toValueBytes } from '../../model/index.ts';
 import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../model/index.ts';
 import type { Result, ScanOptions, ScanSpec, SteadyReads, Table } from '../../model/index.ts';
 import { DecodingScan, asScan } from '../../model/records/typed_scan.ts';
@@ -187,11 +187,13 @@ export function rangeOf<Bound>(
   encode: (values: Bound) => readonly Uint8Array[],
 ): ScanOptions {
   const { prefix, start, stop, startInclusive = true, stopInclusive = false, ...rest } = given;
-  const { reversed } = normalizeScan({
-    reversed: given.reversed ?? false,
-    startInclusive,
-    stopInclusive,
-  });
+  const { reversed = false } = given;
+  for (const flag of [reversed, startInclusive, stopInclusive]) {
+    if (typeof flag === 'boolean') continue;
+    throw new IllegalArgumentException(
+      `reversed, startInclusive and stopInclusive must be true or false, not ${shown(flag)}`,
+    );
+  }
   const rowOf = (cells: readonly Uint8Array[]): Uint8Array =>
     entries.startOf(cells).subarray(ENTRY_PREFIX_LENGTH);
   const boundOf = (values: Bound | undefined, isAfter: boolean): Uint8Array | string => {

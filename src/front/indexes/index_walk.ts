@@ -1,5 +1,5 @@
 /** Reads records through the entries of an index, and checks each entry against its record. */
-import { compareBytes, equalBytes } from '../../cell/index.ts';
+import { compareBytes } from '../../cell/index.ts';
 import { andThen } from '../../io/index.ts';
 import { justAfter } from '../../model/index.ts';
 import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../model/index.ts';
@@ -47,8 +47,7 @@ export function checkedRecords(
   if (keys.length === 0) return [];
   const isCurrent = (record: Result | null, i: number): record is Result => {
     if (record === null || decoder.keeps?.(record) === false) return false;
-    const row = entries.rowOfRecord(record, keys[i]);
-    return row !== null && equalBytes(row, rows[i]!);
+    return entries.isEntryOf(rows[i]!, record, keys[i]!);
   };
   return andThen(reads.getMany(keys, options), (records) => records.filter(isCurrent));
 }

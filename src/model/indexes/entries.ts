@@ -16,7 +16,14 @@
  * empty, or on Apache HBase the token of a write. The row that has 'p' for 'k' holds the position of
  * a build.
  */
-import { ROW_LENGTH_MAX, toStringBinary, unescapedBytes } from '../../cell/index.ts';
+import {
+  NO_BYTES,
+  ROW_LENGTH_MAX,
+  equalBytes,
+  toStringBinary,
+  unescapedBytes,
+} from '../../cell/index.ts';
+import { SPAN_SIZE, spanAt, spanLength } from '../../codec/index.ts';
 import { familyOfName } from '../column_types/attribute.ts';
 import { sizeOfType } from '../column_types/values.ts';
 import { IllegalArgumentException } from '../errors.ts';
@@ -30,6 +37,7 @@ export const ENTRY_PREFIX_LENGTH = 5;
 const ENTRY_TAG = 0x6b;
 const POSITION_TAG = 0x70;
 const SIGN = 0x80;
+const SCRATCH_SIZE = 512;
 
 export interface IndexedColumn extends IndexPart {
   readonly family: string;
@@ -49,6 +57,7 @@ export class IndexEntries {
   readonly prefix: Uint8Array;
   readonly positionRow: Uint8Array;
   readonly #plainColumn: string;
+  #scratch: Buffer | null = null;
 
   constructor(index: SavedIndex) {
     this.index = index;
@@ -84,6 +93,32 @@ export class IndexEntries {
     );
   }
 
+  /** Returns whether the record of this key has the values of the entry in `row`. */
+  isEntryOf(row: Uint8Array, record: Result, key: Uint8Array): boolean {
+    const end = this.#encodeInPlace(record);
+    if (end < 0) return equalBytes(this.rowOfRecord(record, key) ?? NO_BYTES, row);
+    const scratch = this.#scratch!;
+    for (let i = 0; i < end; i++) if (scratch[i] !== row[ENTRY_PREFIX_LENGTH + 1 + i]) return false;
+    return true;
+  }
+
+  /** Writes the values of a plain row into `#scratch`, and returns their end; -1 for any other row. */
+  #encodeInPlace(record: Result): number {
+    const { shape, valuesIn, heldWords, heldFrom } = record;
+    if (shape === null) return -1;
+    const scratch = (this.#scratch ??= Buffer.alloc(SCRATCH_SIZE));
+    let end = 0;
+    for (const column of this.columns) {
+      const cell = shape.indexOfName(column.name, 0);
+      if (cell < 0) return -1;
+      const span = heldWords.getInt32(heldFrom + SPAN_SIZE * (1 + cell), true);
+      const [at, length] = [record.entryAt + spanAt(span), spanLength(span)];
+      if (length !== (column.size ?? length) || end + 2 * length >= SCRATCH_SIZE) return -1;
+      end = writeValue(scratch, end, column, valuesIn, at, at + length);
+    }
+    return end;
+  }
+
   /** Returns the keys of the records that a row of entries names. */
   keysOf(entry: Result): Uint8Array[] {
     const plain = this.index.isUnique ? null : entry.value(this.#plainColumn);
@@ -116,12 +151,8 @@ export class IndexEntries {
     for (let i = 0; i < ENTRY_PREFIX_LENGTH; i++) row[i] = this.prefix[i]!;
     row[ENTRY_PREFIX_LENGTH] = ENTRY_TAG;
     let at = ENTRY_PREFIX_LENGTH + 1;
-    for (let i = 0; i < values.length; i++) {
-      const column = this.columns[i]!;
-      const end = (column.size === null ? writeEscaped : writeFixed)(row, at, values[i]!, column);
-      for (; column.isDescending && at < end; at++) row[at]! ^= 0xff;
-      at = end;
-    }
+    for (let i = 0; i < values.length; i++)
+      at = writeValue(row, at, this.columns[i]!, values[i]!, 0, values[i]!.length);
     for (let i = 0; at < length; i++) row[at++] = key[i]!;
     return row;
   }
@@ -133,26 +164,36 @@ function escapedLength(value: Uint8Array): number {
   return length;
 }
 
-/** Returns the offset after the value, as `writeFixed` does. */
-function writeEscaped(row: Buffer, from: number, value: Uint8Array): number {
-  let at = from;
-  for (let i = 0; i < value.length; i++) {
-    const byte = value[i]!;
-    if (byte < 2) row[at++] = 1;
-    row[at++] = byte < 2 ? byte + 1 : byte;
+/** Writes the value `bytes[from, to)`, and returns the offset after it. */
+function writeValue(
+  row: Buffer,
+  start: number,
+  column: IndexedColumn,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+): number {
+  let at = start;
+  if (column.size === null) {
+    for (let i = from; i < to; i++) {
+      const byte = bytes[i]!;
+      if (byte < 2) row[at++] = 1;
+      row[at++] = byte < 2 ? byte + 1 : byte;
+    }
+    row[at++] = 0;
+  } else {
+    for (let i = from; i < to; i++) row[at++] = bytes[i]!;
+    makeOrdered(row, start, at, column);
   }
-  row[at] = 0;
-  return at + 1;
+  for (let i = start; column.isDescending && i < at; i++) row[i]! ^= 0xff;
+  return at;
 }
 
-function writeFixed(row: Buffer, at: number, value: Uint8Array, { type }: IndexPart): number {
-  const end = at + value.length;
-  for (let i = at; i < end; i++) row[i] = value[i - at]!;
+function makeOrdered(row: Buffer, at: number, end: number, { type }: IndexPart): void {
   const number = type === 'double' ? row.readDoubleBE(at) : null;
   if (number === 0) row[at] = 0;
-  if (type === 'boolean') row[at] = Number(value[0] !== 0);
+  if (type === 'boolean') row[at] = Number(row[at] !== 0);
   else if (Number.isNaN(number)) row.fill(0xff, at, end);
   else if (number !== null && number < 0) for (let i = at; i < end; i++) row[i]! ^= 0xff;
   else row[at]! ^= SIGN;
-  return end;
 }

@@ -21,7 +21,7 @@ export const INDEX_MUTANTS = [
   {
     name: 'indexes: an entry is not checked against its record',
     file: 'src/front/indexes/index_walk.ts',
-    from: 'return row !== null && equalBytes(row, rows[i]!);',
+    from: 'return entries.isEntryOf(rows[i]!, record, keys[i]!);',
     to: 'return true;',
   },
 ].map((mutant) => ({ ...mutant, theme: 'indexes' }));
