@@ -6,7 +6,7 @@
  * To add a field: at the end of its struct, with `added(field, value for older records)`.
  * An older program refuses records that it does not know with NewerVersionException.
  */
-import { INDEX_ATTRIBUTE, indexStateOf, withoutEntries } from '../model/index.ts';
+import { withUnbuiltIndexes, withoutEntries } from '../model/index.ts';
 import type { FamilySchema, TableSchema } from '../model/index.ts';
 import {
   added,
@@ -358,12 +358,7 @@ const tableSchema: Field<TableSchema> = {
   unpack(raw) {
     const { indexVersion, ...schema } = indexedSchema.unpack(raw);
     if (indexVersion > INDEX_VERSION) throw new UnknownFields(`indexes of version ${indexVersion}`);
-    if (indexVersion === INDEX_VERSION) return schema;
-    const unbuilt = (family: FamilySchema): FamilySchema =>
-      indexStateOf(family) === null
-        ? family
-        : { ...family, attributes: { ...family.attributes, [INDEX_ATTRIBUTE]: 'unbuilt' } };
-    return { ...schema, families: schema.families.map(unbuilt) };
+    return indexVersion === INDEX_VERSION ? schema : withUnbuiltIndexes(schema);
   },
 };
 

@@ -35,7 +35,7 @@ import { forgetOwnerless } from './ownerless.ts';
 import { RepairPlan } from './plan.ts';
 import { takeBackReturned } from './returned.ts';
 import { finishRollbacks } from './rolled_back.ts';
-import { dropSuperseded, resetRegions } from './tables.ts';
+import { dropSuperseded, resetRegions, unbuildIndexes } from './tables.ts';
 
 export interface RepairOptions {
   readonly dryRun: boolean;
@@ -130,6 +130,7 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   plan.losses = distinctLosses(plan.losses);
   // No backup can carry such a change: a restore of its chain would have other rows than the store.
   if (plan.endsBackupChains || plan.losesLog || plan.losses.some(changesRows)) {
+    unbuildIndexes(plan);
     if (state.size('backup') > 0) plan.actions.push('end the backup chains: take a full backup');
     plan.apply(...acceptChangedRows(state, listChangedTables(plan)));
   }

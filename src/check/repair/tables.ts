@@ -3,7 +3,7 @@ import { compareBytes, NO_BYTES } from '../../cell/index.ts';
 import { encodedRegionName, flushedKey, put, remove } from '../../manifest/index.ts';
 import { type FileReference, type ManifestReader, splitTableName } from '../../manifest/index.ts';
 import type { FileRecord, RegionRecord, TableRecord } from '../../manifest/index.ts';
-import { isHiddenTable, parseFamily } from '../../model/index.ts';
+import { isHiddenTable, parseFamily, readIndexes, withUnbuiltIndexes } from '../../model/index.ts';
 import { holdsRows, liveRegions, liveTables } from '../region_check.ts';
 import type { RepairPlan } from './plan.ts';
 
@@ -39,6 +39,20 @@ export function dropSuperseded(plan: RepairPlan): void {
     plan.actions.push(`finish the drop of the earlier table ${table.name}`);
     // A file without a record may belong to either table.
     plan.lose({ kind: 'rows', table: table.name, path: plan.layout.manifest });
+  }
+}
+
+/** A repair that changes rows may have lost the entries of records that it keeps. */
+export function unbuildIndexes(plan: RepairPlan): void {
+  for (const table of liveTables(plan.state)) {
+    const last = table.schemas.at(-1)!;
+    if (readIndexes(last.schema).every(({ state }) => state === 'unbuilt')) continue;
+    const schemas = table.schemas.map((one) => ({
+      ...one,
+      schema: withUnbuiltIndexes(one.schema),
+    }));
+    plan.apply(put('table', { ...table, schemas }));
+    plan.actions.push(`leave the indexes of table ${table.name} for declareTable to build again`);
   }
 }
 

@@ -17,7 +17,7 @@ import {
   INDEX_ATTRIBUTE,
   IllegalArgumentException,
 } from '../../model/index.ts';
-import { alterTypes, readIndexes } from '../../model/index.ts';
+import { alterTypes, readIndexes, recordFamiliesOf } from '../../model/index.ts';
 import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
 import type {
   IndexEntries,
@@ -125,7 +125,6 @@ export function withMaintainedWrites<T extends PortableTable>(
   };
   const batch: PortableTable['batch'] = (operations, options = {}) =>
     batchWith(options, () => Promise.all(operations.map((one) => run(one).catch(failed))));
-  const families = (): string[] => known.maintained[0]?.columns.map(({ family }) => family) ?? [];
   const writes: Partial<PortableTable> = {
     put: async (row, values, options) => (await run({ put: row, values, options })).tso,
     replace: async (row, values, options) => (await run({ replace: row, values, options })).tso,
@@ -135,8 +134,10 @@ export function withMaintainedWrites<T extends PortableTable>(
     checkAndMutate: (row, condition, action) =>
       run({ checkAndMutate: row, condition, action }) as never,
     batch,
-    async deleteRange(...args) {
-      const scan: PortableTable['scan'] = (range) => table.scan({ ...range, families: families() });
+    async deleteRange(...given) {
+      const args = copyArgument(given);
+      const families = recordFamiliesOf(await known.reload()).map(({ name }) => name);
+      const scan: PortableTable['scan'] = (range) => table.scan({ ...range, families });
       const rows = { scan, batch, mutateRows: (all: readonly Mutation[]) => table.mutateRows(all) };
       return deleteRange({ table: rows, regions: null }, ...args);
     },

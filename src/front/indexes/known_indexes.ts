@@ -88,9 +88,11 @@ export class KnownIndexes {
     }
   }
 
-  /** Reads the table's descriptor again. */
-  async reload(): Promise<void> {
-    this.#take(readIndexes(await this.#db.admin.describeTable(this.table)));
+  /** Reads the table's descriptor again, and returns it. */
+  async reload(): Promise<IndexHolder> {
+    const table = await this.#db.admin.describeTable(this.table);
+    this.#take(readIndexes(table));
+    return table;
   }
 
   #take(saved: readonly SavedIndex[]): void {

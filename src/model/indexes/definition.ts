@@ -82,6 +82,16 @@ export const withoutEntries = <T extends IndexHolder>(table: T): T =>
     ? { ...table, families: recordFamiliesOf(table) }
     : table;
 
+/** Returns the descriptor of a table whose entries may be incomplete. */
+export function withUnbuiltIndexes<T extends IndexHolder>(table: T): T {
+  const families = table.families.map((family) =>
+    indexStateOf(family) === null
+      ? family
+      : { ...family, attributes: { ...family.attributes, [INDEX_ATTRIBUTE]: 'unbuilt' } },
+  );
+  return { ...table, families };
+}
+
 /** Returns the table's indexes, without damaged ones. Never throws. */
 export function readIndexes(table: IndexHolder): SavedIndex[] {
   return Object.entries(readIndexMember(table)).flatMap(([name, stored]) => {

@@ -10,11 +10,13 @@ import {
   required,
   withDefault,
 } from '../../../src/index.ts';
+import { repairFolder } from '../../../src/check/index.ts';
 import { verifyIndex } from '../../../src/front/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { COLLECTIONS } from '../../../src/manifest/index.ts';
 import { readIndexes } from '../../../src/model/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import { Work } from '../../../src/work/index.ts';
 
 const { int, text } = codecs;
 const fields = { serial: text, owner: text, n: int, note: text };
@@ -261,6 +263,23 @@ describe('a build', () => {
     expect(steps.at(-1)).toEqual({ index: 'byN', records: 1000, isDone: true });
     expect(await rowsOf(table.index('byN').scan())).toEqual(puts.map(({ put }) => put).reverse());
   });
+});
+
+test('a repair that loses entries leaves the indexes to be built again', async () => {
+  const env = memoryEnv();
+  const { db, table } = await setUp({}, { env });
+  await db.admin.flush('t');
+  const [{ family }] = await savedIn(db);
+  const lost = (await db.files('t')).find((one) => one.family === family);
+  await db.close();
+  await env.fs.remove(`store/${lost.path}`);
+  await repairFolder({ work: new Work(env, {}), nativeChecksums: false }, 'store', {
+    dryRun: false,
+  });
+  await using repaired = await open('store', { env });
+  await expect(table.within(repaired).index('bySerial').count()).rejects.toThrow('not built');
+  const declared = await declareTable(repaired, { name: 't', fields, indexes });
+  expect(await declared.index('bySerial').count()).toBe(2);
 });
 
 test('only a descriptor with entries has a field that release 0.4.0 refuses', async () => {
