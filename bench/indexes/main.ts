@@ -34,6 +34,8 @@ const { values: flags } = parseArgs({
 });
 const [RECORDS, ROUNDS] = [Number(flags.records), Number(flags.rounds)];
 const TURN_MS = 400;
+/** The first turn fills the caches and lets the JIT compile. */
+const WARM_UP_MS = 4000;
 const PAGE = 50;
 const DELETED = 100_000;
 const OWNERS = Math.ceil(RECORDS / 200);
@@ -86,7 +88,7 @@ async function compare(title: string, ...operations: [Operation, Operation]): Pr
   for (let round = 0; round <= ROUNDS; round++) {
     for (const [at, operation] of operations.entries()) {
       const [from, startMs] = [counts[at]!, performance.now()];
-      while (performance.now() - startMs < TURN_MS) {
+      while (performance.now() - startMs < (round === 0 ? WARM_UP_MS : TURN_MS)) {
         for (let i = 0; i < 10; i++) {
           const result = operation(counts[at]!++);
           if (result instanceof Promise) await result;

@@ -124,7 +124,7 @@ export async function lockedCommit<T>(
         parts = await addEntries(plan, parts, indexing);
       }
       if (parts === null) continue;
-      if (recentPuts.ms === recentMs) {
+      if (recentPuts.ms === recentMs && plan.tables.every(hasSameVersion)) {
         const wait = recentPuts.waitFor(parts, plan.timing ?? NATIVE_TIMING);
         if (wait !== null) {
           onClockWait?.();

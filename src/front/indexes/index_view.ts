@@ -1,10 +1,8 @@
 /** The reads of a typed table through one of its indexes. */
-import { afterPrefix } from '../../cell/index.ts';
 import { andThen, toError } from '../../io/index.ts';
 import { copyArgument, hiddenMembersOf } from '../../model/argument_copy.ts';
-import { BUILT_IN_CODECS, ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
+import { ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
 import { IllegalArgumentException, checkOptionNames, normalizeScan } from '../../model/index.ts';
-import { requireArray, shown, toValueBytes } from '../../model/index.ts';
 import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../model/index.ts';
 import type { Result, ScanOptions, ScanSpec, SteadyReads, Table } from '../../model/index.ts';
 import { DecodingScan, asScan } from '../../model/records/typed_scan.ts';
@@ -12,6 +10,7 @@ import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../records/record_reads.ts';
 import { PagedScanner } from '../scanner.ts';
 import { READ_AS_ONE, type GuardingTable } from '../transaction_table.ts';
+import { encodeValues, rangeOf } from './index_range.ts';
 import { IndexWalk, checkedRecords, steadyReadsOf, type RecordRead } from './index_walk.ts';
 import type { KnownIndexes } from './known_indexes.ts';
 
@@ -178,59 +177,6 @@ const withIndexed = (options: ScanOptions, entries: IndexEntries): ScanOptions =
   ...options,
   columns: [...options.columns!, ...entries.columns.map(({ name }) => name)],
 });
-
-/** Returns the options with rows for bounds. `encode` returns the cells of a bound's values. */
-export function rangeOf<Bound>(
-  entries: IndexEntries,
-  given: Omit<ScanOptions, 'prefix' | 'start' | 'stop'> &
-    Partial<Record<'prefix' | 'start' | 'stop', Bound | undefined>>,
-  encode: (values: Bound) => readonly Uint8Array[],
-): ScanOptions {
-  const { prefix, start, stop, startInclusive = true, stopInclusive = false, ...rest } = given;
-  const { reversed = false } = given;
-  for (const flag of [reversed, startInclusive, stopInclusive]) {
-    if (typeof flag === 'boolean') continue;
-    throw new IllegalArgumentException(
-      `reversed, startInclusive and stopInclusive must be true or false, not ${shown(flag)}`,
-    );
-  }
-  const rowOf = (cells: readonly Uint8Array[]): Uint8Array =>
-    entries.startOf(cells).subarray(ENTRY_PREFIX_LENGTH);
-  const boundOf = (values: Bound | undefined, isAfter: boolean): Uint8Array | string => {
-    const cells = values === undefined ? [] : encode(values);
-    if (cells.length === 0) return '';
-    return isAfter ? afterPrefix(rowOf(cells)) : rowOf(cells);
-  };
-  return {
-    ...rest,
-    prefix: rowOf(prefix === undefined ? [] : encode(prefix)),
-    start: boundOf(start, startInclusive === reversed),
-    startInclusive: !reversed,
-    stop: boundOf(stop, stopInclusive !== reversed),
-    stopInclusive: reversed,
-  };
-}
-
-function encodeValues(
-  { index, columns }: IndexEntries,
-  values: unknown,
-  least: number,
-): Uint8Array[] {
-  requireArray(values, 'The values of an index');
-  try {
-    if (values.length < least || values.length > columns.length)
-      throw new RangeError(`it has ${columns.length} field(s), not ${values.length}`);
-    const cells: Uint8Array[] = [];
-    for (let i = 0; i < values.length; i++) {
-      const bytes = toValueBytes(BUILT_IN_CODECS.get(columns[i]!.type)!.encode(values[i]));
-      cells.push(bytes === values[i] ? Buffer.from(bytes) : bytes);
-    }
-    return cells;
-  } catch (cause) {
-    const text = `Cannot encode the values of index ${index.name}: ${toError(cause).message}`;
-    throw new IllegalArgumentException(text, { cause });
-  }
-}
 
 /** Returns reads of one state of the table. Apache HBase has none, and a pin's table is one already. */
 export function openReads(

@@ -4,7 +4,8 @@ import { IllegalArgumentException, encodeShown, splitParts } from '../../model/i
 import type { IndexEntries, Page, PortableConnection, Result } from '../../model/index.ts';
 import type { ScanOptions, Scanner, Table } from '../../model/index.ts';
 import { rowFilterOf } from '../value_filters.ts';
-import { openReads, rangeOf, readIndexPage, scanIndex, type IndexQuery } from './index_view.ts';
+import { rangeOf } from './index_range.ts';
+import { openReads, readIndexPage, scanIndex, type IndexQuery } from './index_view.ts';
 import { KnownIndexes } from './known_indexes.ts';
 
 /** A range whose bounds are the first values of the index, written as `[ada, 7]`. */

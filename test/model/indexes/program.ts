@@ -204,12 +204,15 @@ class Program {
   }
 
   /** Each connection has rows of its own, so only the winner of a unique value is left open. */
-  async burst(meanwhile: () => Promise<unknown> = async () => undefined) {
+  async burst(meanwhile: () => Promise<unknown> = async () => undefined, mayLoseReplies = false) {
     const r = this.#r;
     const hot = r.oneIn(3);
     const calls = this.#handles.flatMap((table, i) => {
       const rows = ROWS.filter((_, at) => at % 2 === i).slice(0, hot ? 1 : undefined);
-      const operations = r.list(12, () => this.#operation(rows));
+      let operations = r.list(12, () => this.#operation(rows));
+      // A write whose refusal was lost cannot be repeated in order after a later write of its row.
+      if (mayLoseReplies)
+        operations = [...new Map(operations.map((one) => [one.row, one])).values()];
       if (r.oneIn(2)) return operations.map((one) => [one, codeOf(this.#send(table, one))]);
       const outcomes = table.batch(operations.map(toBatched));
       return operations.map((one, at) => [
@@ -356,10 +359,12 @@ class Program {
 
   crash() {
     const site = this.#site;
-    return this.burst(async () => (this.#r.oneIn(2) ? site.crash() : undefined)).then(async () => {
-      // After a takeover this process holds the folder. Another process is to hold it again.
-      if (this.#way === 'openShared') await site.reopen().then(() => this.#attach());
-    });
+    return this.burst(async () => (this.#r.oneIn(2) ? site.crash() : undefined), true).then(
+      async () => {
+        // After a takeover this process holds the folder. Another process is to hold it again.
+        if (this.#way === 'openShared') await site.reopen().then(() => this.#attach());
+      },
+    );
   }
 
   async snapshot() {
