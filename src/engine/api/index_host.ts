@@ -16,8 +16,9 @@ import type { WritePlan } from '../write/locked_commit.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
 /** The rows that one commit of a build locks. Writers of those rows wait for some milliseconds. */
-const FILL_ROWS = 500;
+const FILL_ROWS = 125;
 const FILL_BYTES = 256 * 1024;
+const REST_MS_MAX = 50;
 
 export class ReadPointReads implements SteadyReads {
   readonly #engine: RegionServer;
@@ -39,7 +40,6 @@ export class ReadPointReads implements SteadyReads {
     const { reads, past } = this.#engine;
     const [table, spec] = [this.#table, normalizeRead(options)];
     this.#engine.checkOpen();
-    reads.renewHold(table, this.#hold);
     // Records are decoded where they lie. The methods that read an entry would first copy it.
     const form = isEntryFamily(spec.families?.[0]?.family ?? '') ? 'encoded' : 'borrowed';
     const found = rows.map((row) => {
@@ -50,6 +50,7 @@ export class ReadPointReads implements SteadyReads {
     return isAtHand ? (found as (Result | null)[]) : Promise.all(found.map(async (one) => one));
   }
 
+  /** Renews the hold. A long read has a scan before each `getMany`. */
   scan(options: ScanOptions): Promise<Result[]> {
     const request = toScan(options);
     this.#engine.reads.renewHold(this.#table, this.#hold);
@@ -77,6 +78,8 @@ export async function fillIndex(
   const index = indexNow();
   if (table === undefined || index === undefined) return null;
   if (index.entries.index.state === 'ready') return { rows: 0, isDone: true };
+  const { clock, timers } = engine.env;
+  const [startMs, commitsBefore] = [clock.monotonicMs(), engine.queue.commits];
   const keys = await nextKeys(engine, table, index);
   if (keys.length === 0) {
     await engine.schema.markIndexReady(table, family);
@@ -99,7 +102,11 @@ export async function fillIndex(
     };
   };
   await engine.rows.commitAfterQueued(plan);
+  const restMs = Math.min(clock.monotonicMs() - startMs, REST_MS_MAX);
   await engine.readPoint.whenAllApplied();
+  // While others write, the build leaves them half of the thread's time.
+  await timers.sleep(0);
+  if (engine.queue.commits > commitsBefore + 1) await timers.sleep(restMs);
   return { rows: keys.length, isDone: false };
 }
 

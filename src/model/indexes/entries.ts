@@ -17,6 +17,7 @@
  * a build.
  */
 import {
+  KEY_AT,
   NO_BYTES,
   ROW_LENGTH_MAX,
   equalBytes,
@@ -28,7 +29,7 @@ import { familyOfName } from '../column_types/attribute.ts';
 import { sizeOfType } from '../column_types/values.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
-import type { Result } from '../result.ts';
+import { PACKED_CELL_HEADER, type Result } from '../result.ts';
 import type { IndexPart, SavedIndex } from './definition.ts';
 
 /** On disk: these never change. */
@@ -56,7 +57,6 @@ export class IndexEntries {
   /** The first bytes of all its rows. */
   readonly prefix: Uint8Array;
   readonly positionRow: Uint8Array;
-  readonly #plainColumn: string;
   #scratch: Buffer | null = null;
 
   constructor(index: SavedIndex) {
@@ -67,7 +67,6 @@ export class IndexEntries {
       const name = `${family}:${qualifier.toString()}`;
       return { ...part, family, qualifier, name, size: sizeOfType(part.type) };
     });
-    this.#plainColumn = `${index.family}:`;
     this.read = { columns: prepareColumns([index.family]) };
     this.prefix = Buffer.concat([Buffer.of(ENTRY_ROW_MARK), Buffer.from(index.id, 'hex')]);
     this.positionRow = Buffer.concat([this.prefix, Buffer.of(POSITION_TAG)]);
@@ -121,8 +120,7 @@ export class IndexEntries {
 
   /** Returns the keys of the records that a row of entries names. */
   keysOf(entry: Result): Uint8Array[] {
-    const plain = this.index.isUnique ? null : entry.value(this.#plainColumn);
-    if (plain !== null) return [plain];
+    if (entry.size === 1 && !entry.isBorrowed) return [onlyValueOf(entry)];
     const keys = entry.cells.map(({ value }) => value);
     // The entries that differ only in their token are of one record.
     return this.index.isUnique ? keys : keys.slice(0, 1);
@@ -156,6 +154,17 @@ export class IndexEntries {
     for (let i = 0; at < length; i++) row[at++] = key[i]!;
     return row;
   }
+}
+
+/** Returns a view of the value of a result's one cell. `Result#cells` would take a tenth of a lookup. */
+function onlyValueOf({ shape, valuesIn, heldWords, heldFrom, entryAt }: Result): Uint8Array {
+  if (shape === null) {
+    const cellAt = heldFrom + PACKED_CELL_HEADER;
+    const at = cellAt + KEY_AT + heldWords.getInt32(cellAt);
+    return valuesIn.subarray(at, at + heldWords.getInt32(cellAt + 4));
+  }
+  const span = heldWords.getInt32(heldFrom + SPAN_SIZE, true);
+  return valuesIn.subarray(entryAt + spanAt(span), entryAt + spanAt(span) + spanLength(span));
 }
 
 function escapedLength(value: Uint8Array): number {
