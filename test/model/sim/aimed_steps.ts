@@ -203,6 +203,9 @@ async function readSparseRows({ reopen }: Scene) {
   const found = await db.table('aimed').scan({ stop: '4' }).toArray();
   check(found.length === 4, `a scan of four sparse rows has ${found.length}`);
   for (const result of found) checkRow(result.rowText, result);
+  const parts = await db.table('aimed').scan({ start: '5', batch: 1 }).toArray();
+  const flags = parts.map(({ partial }) => Number(partial)).join('');
+  check(flags === '01010', `the parts of the sparse rows are marked ${flags}`);
   await db.close();
 }
 
