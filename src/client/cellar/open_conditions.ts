@@ -35,6 +35,8 @@ export interface OpenCondition {
 
 /** The unanswered conditions of one connection. */
 export class OpenConditions {
+  /** The tables with a unique index, which may refuse any write for what it reads. */
+  readonly uniqueTables: Set<string> = new Set();
   readonly #rows = new Map<string, { count: number; last: Write }>();
 
   /** Records a write. If it reads its one row, it returns what to pass to `close`. */
@@ -45,9 +47,11 @@ export class OpenConditions {
     sent: OpenCondition['sent'],
   ): OpenCondition | null {
     const { kind, mutations } = request;
-    const reads = sent !== null || (kind !== 'mutateRows' && !mutations.every(isBlind));
+    const isUnique = this.uniqueTables.has(table);
+    const reads =
+      sent !== null || (kind !== 'mutateRows' && (isUnique || !mutations.every(isBlind)));
     if (!reads && this.#rows.size === 0) return null;
-    const isIncrement = mutations.every(({ type }) => type === MUTATE_INCREMENT);
+    const isIncrement = !isUnique && mutations.every(({ type }) => type === MUTATE_INCREMENT);
     const keys = new Set(mutations.map(({ row }) => `${table} ${mapKeyOf(row)}`));
     for (const key of keys) {
       const write = { nonce, isIncrement, next: null };

@@ -105,6 +105,7 @@ export function serverTable(
   const reads = serverReads(invoker, name);
   const table: ServerTable & IndexHost = {
     ...reads,
+    noteUniqueIndex: () => void invoker.conditions.uniqueTables.add(name),
     fillIndex: (family) => invoker.read(target, 'fillIndex', family),
     async atReadPoint() {
       const { id, tso } = await invoker.read<{ id: string; tso: bigint }>(['session'], 'pin');

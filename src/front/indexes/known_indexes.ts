@@ -6,7 +6,7 @@ import {
   IndexNotReadyException,
 } from '../../model/index.ts';
 import { isSameDefinition, readIndexes, shown } from '../../model/index.ts';
-import type { IndexHolder, PortableConnection, SavedIndex } from '../../model/index.ts';
+import type { IndexHolder, IndexHost, PortableConnection, SavedIndex } from '../../model/index.ts';
 
 export const isOnHBase = (db: object): boolean => 'kind' in db && db.kind === 'hbase';
 
@@ -97,6 +97,8 @@ export class KnownIndexes {
 
   #take(saved: readonly SavedIndex[]): void {
     this.#saved = saved;
+    if (saved.some(({ isUnique }) => isUnique))
+      (this.#db.table(this.table) as Partial<IndexHost>).noteUniqueIndex?.();
     for (const index of saved) {
       const known = this.#readable.get(index.name)?.index;
       if (known === undefined || index.state !== 'ready' || !isSameDefinition(known, index))

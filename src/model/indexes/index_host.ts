@@ -21,6 +21,8 @@ export interface FillStep {
 }
 
 export interface IndexHost {
+  /** Tells a connection that repeats writes that even a put of this table may be refused. */
+  noteUniqueIndex?(): void;
   /** Returns reads at the current read point, which is pinned until their release. */
   atReadPoint(): SteadyReads | Promise<SteadyReads>;
   /**

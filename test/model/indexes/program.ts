@@ -210,7 +210,7 @@ class Program {
     const calls = this.#handles.flatMap((table, i) => {
       const rows = ROWS.filter((_, at) => at % 2 === i).slice(0, hot ? 1 : undefined);
       let operations = r.list(12, () => this.#operation(rows));
-      // A write whose refusal was lost cannot be repeated in order after a later write of its row.
+      // After a later write of its row, a refusal that was lost comes back as another error.
       if (mayLoseReplies)
         operations = [...new Map(operations.map((one) => [one.row, one])).values()];
       if (r.oneIn(2)) return operations.map((one) => [one, codeOf(this.#send(table, one))]);

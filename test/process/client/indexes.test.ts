@@ -1,4 +1,6 @@
 /** Indexes that are not unique behave alike on every backend, Apache HBase included. */
+import { once } from 'node:events';
+import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { verifyIndex } from '../../../src/front/index.ts';
 import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
@@ -151,6 +153,39 @@ describe.each(backends)('$name', TIMEOUT, ({ open, isNative }) => {
     await table.raw.put('b', { 'd:owner': 'bo', 'd:n': codecs.int.encode(1) });
     expect(await verifyIndex(db, name, 'byOwner')).toEqual({ records: 2, missing: 1, stale: 0 });
   });
+});
+
+test('a duplicate whose refusal was lost is not repeated over a later write of its row', async () => {
+  await using server = await startServer();
+  const [url, port] = [`hbase+rpc://${server.addresses.rpc}`, server.addresses.rpc.split(':')[1]];
+  const sockets = [];
+  const dial = async () => {
+    sockets.push(net.connect(Number(port), '127.0.0.1'));
+    await once(sockets.at(-1), 'connect');
+    return sockets.at(-1);
+  };
+  await using db = await connect(url, { retryWrites: true, dial });
+  await using other = await connect(url);
+  const table = await declareTable(db, {
+    name: 't',
+    fields,
+    indexes: { one: { on: ['owner'], unique: true } },
+  });
+  await table.put('b', { owner: 'taken' });
+  for (const socket of sockets) socket.pause();
+  const outcomes = Promise.allSettled([
+    table.put('a', { owner: 'taken' }),
+    table.put('a', { owner: 'last' }),
+    table.delete('b'),
+  ]);
+  await expect.poll(() => table.within(other).get('b')).toBeNull();
+  for (const socket of sockets.splice(0)) socket.destroy();
+  expect((await outcomes).map(({ status }) => status)).toEqual([
+    'rejected',
+    'fulfilled',
+    'fulfilled',
+  ]);
+  expect(await table.get('a')).toEqual({ owner: 'last' });
 });
 
 test("HBase's protocol maintains the indexes of a Cellar server, also within one batch", async () => {
