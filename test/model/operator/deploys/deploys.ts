@@ -96,6 +96,12 @@ const pauseBeyondLease: Event = async (platform, old) => {
   await platform.sleep(LEASE_MS / 2);
   check(!(await platform.write(old)), 'a replaced holder takes a write');
   await platform.stop(old);
+  const { backups } = await listBackups(next.env, TO);
+  const taken = backups.filter(
+    ({ takenBy, replaces }) => takenBy !== 'hand' && replaces.length === 0,
+  );
+  const parents = taken.flatMap(({ parentId }) => parentId ?? []);
+  check(new Set(parents).size === parents.length, 'a replaced holder has forked the chain');
   platform.volumes.push(old);
   platform.journal.count('replaced');
 };
@@ -137,9 +143,12 @@ const restartOnDisk: Event = async (platform, current) => {
 /** Opens an old volume, or a copy of the current one. It must not disturb the line. */
 async function openCopy(platform: Platform, current: Container) {
   const { fs } = pick(platform, [current, ...platform.volumes]);
-  const disk = fs.kill();
+  const earlier = fs.kill();
   await work(platform, current);
+  const disk = platform.random.chance(0.3) ? current.fs.kill() : earlier;
   const copy = await platform.start(new Container(platform, disk));
+  // A copy that has the last backup needs an interval to see that the holder is alive.
+  await platform.sleep(LEASE_MS);
   platform.mayAsk = true;
   check(await platform.write(copy), 'a copy refuses a write');
   check(!(await platform.sync(copy)), 'a copy reports a backup of the line');
@@ -181,7 +190,11 @@ const rollBack: Event = async (platform, current) => {
   await db.backups.create(TO, { promote: true, standalone: true });
   platform.promised = new Set(rows);
   platform.era++;
-  platform.mayAsk = false;
+  // A promotion leaves unrelated stores alone, such as one that was replaced before any backup.
+  const roots = backups
+    .filter(({ kind }) => kind === 'full')
+    .map(({ ancestors, storeId }) => (ancestors?.[0]?.timeline ?? storeId).split('.')[0]);
+  platform.mayAsk = new Set(roots).size > 1;
   platform.current = await startNew(platform);
   check(platform.current.rows.join() === rows.join(), 'a start does not have the rollback');
 };
