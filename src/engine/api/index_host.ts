@@ -1,7 +1,7 @@
 /** The engine's side of `IndexHost`. */
 import { toScan, PagedScanner } from '../../front/index.ts';
 import { NO_BYTES } from '../../cell/index.ts';
-import { READ_DEFAULT, isEntryFamily, normalizeRead } from '../../model/index.ts';
+import { READ_DEFAULT, normalizeRead } from '../../model/index.ts';
 import type { FillStep, ReadOptions, Result, ScanOptions, SteadyReads } from '../../model/index.ts';
 import { ASYNC_WAL } from '../../mutation/index.ts';
 import type { ReadMoment } from '../../region/index.ts';
@@ -41,7 +41,7 @@ export class ReadPointReads implements SteadyReads {
     const [table, spec] = [this.#table, normalizeRead(options)];
     this.#engine.checkOpen();
     // Records are decoded where they lie. The methods that read an entry would first copy it.
-    const form = isEntryFamily(spec.families?.[0]?.family ?? '') ? 'encoded' : 'borrowed';
+    const form = table.holdsEntries(spec.families?.[0]?.family ?? '') ? 'encoded' : 'borrowed';
     const found = rows.map((row) => {
       const seen = past.seenAt(table, table.regionOf(row), this.#hold.tso);
       return reads.getIn(seen.table, seen.region, row, spec, this.#moment, form);

@@ -85,6 +85,11 @@ export class TableState {
     return this.#current.knownFamilyIndex(name);
   }
 
+  /** Returns whether the table has this family, and it is an index's. */
+  holdsEntries(name: string): boolean {
+    return this.families[this.knownFamilyIndex(name)]?.settings.index !== undefined;
+  }
+
   familyIndex(name: string): number {
     return this.#current.familyIndex(name);
   }

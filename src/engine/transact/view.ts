@@ -6,7 +6,7 @@ import { END, NO_BYTES, WAIT, mapKeyOf, u32 } from '../../cell/index.ts';
 import { newestOf } from '../../front/index.ts';
 import type { TransactionBackend } from '../../front/index.ts';
 import { andThen, paced } from '../../io/index.ts';
-import { forExistence, isEntryFamily } from '../../model/index.ts';
+import { forExistence } from '../../model/index.ts';
 import type { Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
 import { afterOwnWrites, checkCells, checkRow, toByteMutation } from '../../mutation/index.ts';
 import type { CallerMutation, RegionBounds, Replacement } from '../../mutation/index.ts';
@@ -217,7 +217,7 @@ export class TransactView implements TransactionBackend {
   /** Returns the wait of a read of entries for those of the transaction's own records, or null. */
   #whenIndexed({ families }: ReadSpec): Promise<void> | null {
     if (this.#unindexed === null && this.#indexing === null) return null;
-    if (families?.some(({ family }) => isEntryFamily(family)) !== true) return null;
+    if (families?.some(({ family }) => this.table.holdsEntries(family)) !== true) return null;
     return (this.#indexing ??= this.#addOwnEntries().finally(() => (this.#indexing = null)));
   }
 

@@ -61,7 +61,7 @@ export interface IndexHolder extends TypesHolder {
 
 export const entryFamilyOf = (id: string): string => `_x${id}`;
 
-/** Returns whether a family has the name of an index's. */
+/** Returns whether a name has the form of an index's family. An ordinary family may have it too. */
 export const isEntryFamily = (name: string): boolean =>
   name.startsWith('_x') && ID.test(name.slice(2));
 

@@ -27,10 +27,10 @@ import {
 import { SPAN_SIZE, spanAt, spanLength } from '../../codec/index.ts';
 import { familyOfName } from '../column_types/attribute.ts';
 import { sizeOfType } from '../column_types/values.ts';
-import { IllegalArgumentException } from '../errors.ts';
+import { DuplicateValueException, IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
 import { PACKED_CELL_HEADER, type Result } from '../result.ts';
-import type { IndexPart, SavedIndex } from './definition.ts';
+import { entryFamilyOf, type IndexPart, type SavedIndex } from './definition.ts';
 
 /** On disk: these never change. */
 export const ENTRY_ROW_MARK = 0xff;
@@ -47,6 +47,23 @@ export interface IndexedColumn extends IndexPart {
   readonly name: string;
   /** The length of each value, or null if that varies. */
   readonly size: number | null;
+}
+
+/** Returns whether a row begins as those of the entries in a family of this name do. */
+export const isEntryRow = (family: string, row: Uint8Array): boolean =>
+  row[0] === ENTRY_ROW_MARK &&
+  entryFamilyOf(Buffer.from(row.subarray(1, ENTRY_PREFIX_LENGTH)).toString('hex')) === family;
+
+/** Returns the same error, with a further sentence in its message. */
+export function withRemedy(
+  cause: DuplicateValueException,
+  remedy: string,
+): DuplicateValueException {
+  const { message, index, key } = cause;
+  return Object.assign(new DuplicateValueException(`${message}. ${remedy}`, { cause }), {
+    index,
+    key,
+  });
 }
 
 export class IndexEntries {

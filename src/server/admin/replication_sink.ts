@@ -2,9 +2,10 @@
  * ReplicateWALEntry: applies the edits that a cluster ships to its peer (HBase: ReplicationSink).
  * Cells have their final timestamps, so a batch that is shipped again changes nothing.
  */
-import { ROW_AT, equalBytes, keyValueFault, u16, u32 } from '../../cell/index.ts';
+import { KEY_AT, ROW_AT, TYPE_PUT, equalBytes, keyValueFault, u16, u32 } from '../../cell/index.ts';
 import { Shipment } from '../../migration/index.ts';
-import { DoNotRetryIOException, canonicalTableName, isEntryFamily } from '../../model/index.ts';
+import { DoNotRetryIOException, canonicalTableName } from '../../model/index.ts';
+import { isEntryFamily, isEntryRow, recordFamiliesOf } from '../../model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../../mutation/index.ts';
 import type { ByteMutation } from '../../mutation/index.ts';
 import type { Decoded } from '../../wire/admin/schema.ts';
@@ -38,7 +39,8 @@ export function replicationSink({
       // The edit has been here before: applying it again would close a loop.
       if (key.clusterIds.some((id) => hexOf(id) === ownId)) continue;
       const write = async (): Promise<void> => {
-        const { rows, markers } = splitByRow(cells);
+        const local = recordFamiliesOf(engine.catalog.find(table)?.schema ?? { families: [] });
+        const { rows, markers } = splitByRow(cells, local);
         if (markers > 0)
           logger.warn({ table }, 'skipped a replicated bulk load or other WAL marker');
         for (const row of rows) {
@@ -59,8 +61,14 @@ export function replicationSink({
 const hexOf = ({ most = '0', least = '0' }: Decoded<'Uuid'>): string =>
   [most, least].map((half) => BigInt(half).toString(16).padStart(16, '0')).join('');
 
-/** Returns a mutation for each run of one row's cells. Throws MalformedMessageException. */
-function splitByRow(cells: Uint8Array): { rows: ByteMutation[]; markers: number } {
+/**
+ * Returns a mutation for each run of one row's cells, without those of the source's indexes. `local`
+ * are the families of the local table's records. Throws MalformedMessageException.
+ */
+function splitByRow(
+  cells: Uint8Array,
+  local: readonly { name: string }[],
+): { rows: ByteMutation[]; markers: number } {
   const runs: { row: Uint8Array; from: number; to: number }[] = [];
   let markers = 0;
   for (let at = 0, to; at < cells.length; at = to) {
@@ -72,8 +80,13 @@ function splitByRow(cells: Uint8Array): { rows: ByteMutation[]; markers: number 
     const row = cells.subarray(rowAt, rowEnd);
     const last = runs.at(-1);
     const family = cells.subarray(rowEnd + 1, rowEnd + 1 + cells[rowEnd]!);
-    // The store makes the entries of its indexes itself.
-    if (isEntryFamily(Buffer.from(family).toString('latin1'))) continue;
+    const name = Buffer.from(family).toString('latin1');
+    if (isEntryFamily(name) && !local.some((one) => one.name === name)) {
+      // The source may have indexes that are unknown here, and a record's delete has a marker in
+      // their families too. Any other put is data, which must stall until its family is added.
+      const type = cells[at + 4 + KEY_AT + u32(cells, at + 4) - 1];
+      if (type !== TYPE_PUT || isEntryRow(name, row)) continue;
+    }
     if (equalBytes(family, META_FAMILY)) markers++;
     else if (last?.to === at && equalBytes(last.row, row)) last.to = to;
     else runs.push({ row, from: at, to });

@@ -17,7 +17,7 @@ import {
   TableNotFoundException,
   canonicalTableName,
   familySettings,
-  isEntryFamily,
+  indexStateOf,
   isHiddenTable,
   tableSettings,
 } from '../../model/index.ts';
@@ -321,10 +321,13 @@ class Replay {
       const table = canonicalTableName(rename.get(record.name) ?? record.name);
       this.#tables.set(record.id, table);
       this.#target.open(table, record);
+      // The target makes the entries of its indexes itself.
+      for (const { schema, familyIds } of record.schemas) {
+        for (const family of schema.families)
+          if (indexStateOf(family) !== null) this.#entries.add(familyIds[family.name]!);
+      }
       const current = record.schemas.at(-1)!;
       for (const [family, id] of Object.entries(current.familyIds)) {
-        // The target makes the entries of its indexes itself.
-        if (isEntryFamily(family)) this.#entries.add(id);
         if (this.#entries.has(id)) continue;
         this.#families.set(`${record.id}/${id}`, {
           name: family,

@@ -191,6 +191,19 @@ test(
     await ship('t', entries);
     expect(await dump(s.store.table('t'))).toEqual(['a/f/x/3/Put/x']);
     await expect(ship('t', [{ cells: [cell('a', 'Put', 1n, 'g')] }])).rejects.toThrow('family g');
+
+    // The cells of an index are left out, but not those of an ordinary family with such a name.
+    const family = '_x0123abcd';
+    const entry = { ...cell('', 'Put', 4n, family), row: Buffer.from('ff0123abcd6b00', 'hex') };
+    const marker = { ...cell('a', 'DeleteFamily', 1n, family), qualifier: new Uint8Array(0) };
+    await ship('t', [{ cells: [entry, marker] }]);
+    const own = [{ cells: [cell('c', 'Put', 4n, family)] }];
+    await expect(ship('t', own)).rejects.toThrow(`family ${family}`);
+    await s.store.admin.addFamily('t', family);
+    await ship('t', own);
+    expect(await dump(s.store.table('t'))).toEqual(['a/f/x/3/Put/x', `c/${family}/x/4/Put/x`]);
+    await ship('t', [{ cells: [cell('c', 'DeleteColumn', 5n, family)] }]);
+    expect(await dump(s.store.table('t'))).toEqual(['a/f/x/3/Put/x']);
   },
   TIMEOUT.timeout,
 );
