@@ -283,8 +283,12 @@ function printImport(done: ImportedTable, printer: Printer): void {
     resumed > 0 ? `${resumed} written by an earlier run` : '',
     tagsLost > 0 ? `${tagsLost} tag(s) lost` : '',
   ].filter((text) => text !== '');
-  printer.either(
-    { ...done },
-    `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
+  const notes = (done.unbuiltIndexes ?? []).map(
+    (name) =>
+      `note: index ${name} has no effect until you run declareTable or cellar index ${table} --rebuild`,
   );
+  printer.either({ ...done }, [
+    `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
+    ...notes,
+  ]);
 }

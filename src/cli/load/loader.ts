@@ -67,6 +67,7 @@ class Loader {
   readonly #options: LoadOptions;
   readonly #report: LoadReport;
   #pending: { readonly line: number; readonly put: LinePut }[] = [];
+  #lastBad = '';
 
   constructor(table: PortableTable, options: LoadOptions, report: LoadReport) {
     this.#table = table;
@@ -78,6 +79,7 @@ class Loader {
     for (const line of lines) {
       if ('fault' in line) this.#bad(line.line, line.fault);
       else this.#pending.push(line);
+      this.#checkBadLines();
       if (this.#pending.length < this.#options.batch) continue;
       await this.flush();
       if (this.figures.isStopped) return;
@@ -102,6 +104,8 @@ class Loader {
         }
         this.figures.lastLine = line;
       }
+      // The lines after a refused one are written too, so the whole batch is counted first.
+      this.#checkBadLines();
     }
     this.figures.isStopped = this.#report.isStopped();
     this.#report.progress(this.figures);
@@ -110,11 +114,16 @@ class Loader {
   #bad(line: number, reason: string): void {
     this.figures.badLines += 1;
     this.#report.badLine(line, reason);
-    if (this.figures.badLines > this.#options.errorsMax) {
-      throw new TooManyBadLinesException(
-        `${this.figures.badLines} bad lines, the last is line ${line}: ${reason}`,
-      );
-    }
+    this.#lastBad = `line ${line}: ${reason}`;
+  }
+
+  #checkBadLines(): void {
+    const { badLines, lines, lastLine } = this.figures;
+    if (badLines <= this.#options.errorsMax) return;
+    const kept = `. The table keeps ${lines} loaded line(s): the good ones up to line ${lastLine}`;
+    throw new TooManyBadLinesException(
+      `${badLines} bad lines, the last is ${this.#lastBad}${lines > 0 ? kept : ''}`,
+    );
   }
 }
 

@@ -23,6 +23,7 @@ import type { Env } from '../../io/index.ts';
 import { familySpecOf } from '../../model/descriptors/changes.ts';
 import {
   DoNotRetryIOException,
+  DuplicateValueException,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
   withCurrentTypes,
@@ -32,6 +33,8 @@ import {
   familySettings,
   parseTable,
   parseTableName,
+  readIndexes,
+  withRemedy,
 } from '../../model/index.ts';
 import type {
   Connection,
@@ -85,6 +88,8 @@ export interface ImportedTable {
   readonly resumed: number;
   /** Tags other than TTL, which cannot be written by clients. */
   readonly tagsLost: number;
+  /** The table's indexes that are not built, if it has any. */
+  readonly unbuiltIndexes?: readonly string[];
 }
 
 const BATCH_CELLS = 2000;
@@ -129,7 +134,18 @@ export async function importTables(
     const counts = await new TableImport({ store, work, source, table, target, options }).run();
     done.set(of, sumOf(done.get(of)!, counts));
   });
-  return chosen.map((one) => ({ table: one.target, ...done.get(one)! }));
+  return Promise.all(
+    chosen.map(async (one) => {
+      const unbuiltIndexes = readIndexes(await store.admin.describeTable(one.target))
+        .filter(({ state }) => state === 'unbuilt')
+        .map(({ name }) => name);
+      return {
+        table: one.target,
+        ...done.get(one)!,
+        ...(unbuiltIndexes.length > 0 && { unbuiltIndexes }),
+      };
+    }),
+  );
 }
 
 /**
@@ -140,7 +156,7 @@ function isSeparable(source: ImportSource, table: SourceTable, { filter }: Impor
   return filter === undefined && (source.manifest !== null || table.format === 'sequencefile');
 }
 
-type Counts = Omit<ImportedTable, 'table'>;
+type Counts = Omit<ImportedTable, 'table' | 'unbuiltIndexes'>;
 
 const NOTHING: Counts = { puts: 0, deletes: 0, filtered: 0, resumed: 0, tagsLost: 0 };
 
@@ -238,6 +254,15 @@ async function checkFiles(work: Work, dir: string, source: ImportSource): Promis
     if (fault === null) continue;
     throw new CorruptionException(`the export is damaged: ${fault};`, `${dir}/${entry.path}`, 0);
   }
+}
+
+/** Rows arrive in key order, so a unique value may collide with the record that it is leaving. */
+function explainDuplicate(error: unknown): never {
+  if (!(error instanceof DuplicateValueException)) throw error;
+  throw withRemedy(
+    error,
+    'The import is incomplete: drop the index, import again, and then declare the index',
+  );
 }
 
 class TableImport {
@@ -339,7 +364,7 @@ class TableImport {
   async run(): Promise<Counts> {
     const store = this.#loadingStore();
     if (store !== null) await this.#bulkLoad(store);
-    else await this.#writeAll();
+    else await this.#writeAll().catch(explainDuplicate);
     return {
       puts: this.#writer.puts,
       deletes: this.#writer.deletes,

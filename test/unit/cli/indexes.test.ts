@@ -67,7 +67,9 @@ test('reads through an index, and writes maintain it', async () => {
 test.each(['jsonl', 'hfile'])('an import of %s leaves the indexes to be built', async (format) => {
   const { run, rows } = await store();
   expect((await run(`export t out --format ${format}`)).stderr).toBe('');
-  expect((await run('import out --create --table copy')).stderr).toBe('');
+  const imported = await run('import out --create --table copy');
+  expect(imported.stderr).toBe('');
+  expect(imported.stdout).toContain('note: index bySerial has no effect until');
   expect((await run('count copy --index byOwner')).stderr).toContain('it is not built');
   await run('index copy --rebuild');
   expect(await rows('copy --index byOwner')).toEqual(['b', 'a', 'c']);
@@ -75,6 +77,43 @@ test.each(['jsonl', 'hfile'])('an import of %s leaves the indexes to be built', 
   const { stderr } = await run('import out --table copy');
   if (format === 'hfile') expect(stderr).toContain('A bulk load would bypass index');
   else expect(await rows('copy --index byOwner')).toEqual(['b', 'a', 'c']);
+});
+
+test('a load that stops at a duplicate reports the lines that stay', async () => {
+  const { cli, run, rows } = await store();
+  await cli.writeFile('in.csv', Buffer.from('id,serial\nd,s4\ne,s1\nf,s4\ng,s5\n'));
+  const { stderr } = await run('load t in.csv --typed');
+  expect(stderr).toContain('2 bad lines, the last is line 4');
+  expect(stderr).toContain('keeps 2 loaded line(s): the good ones up to line 5');
+  expect(await rows('t')).toEqual(['a', 'b', 'c', 'd', 'g']);
+});
+
+test('an import that stops at a duplicate names a way that works', async () => {
+  const { run, rows } = await store();
+  await run('export t old');
+  await run('import old --create --table copy');
+  await run('index copy --rebuild');
+  await run('put t c d:serial s9');
+  await run('put t a d:serial s3');
+  await run('export t new');
+  expect((await run('import new --table copy --batch 1')).stderr).toContain(
+    'incomplete: drop the index',
+  );
+  await run('index copy bySerial --drop');
+  expect((await run('import new --table copy')).stderr).toBe('');
+  expect(await rows('copy --where', 'serial = s3')).toEqual(['a']);
+});
+
+test('a replay of the WAL leaves out entries, and no ordinary family of such a name', async () => {
+  const { run } = await store();
+  await run('alter t _x0123abcd');
+  await run('put t a _x0123abcd:q kept');
+  await run('index t byOwner --drop');
+  await run('create copy d _x0123abcd');
+  const { stdout } = await run('wal replay store --tables t --rename t=copy');
+  expect(stdout).toContain('10 cell');
+  expect(stdout).not.toContain('left out');
+  expect((await run('get copy a _x0123abcd:q')).stdout).toContain('kept');
 });
 
 test('push warns of a unique index before it checks anything else', async () => {
