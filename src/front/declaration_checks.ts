@@ -8,6 +8,7 @@ import {
   fitsField,
   fitsType,
   readSavedTypes,
+  recordFamiliesOf,
   shownTypeOf,
   sizeOfType,
   typeOfColumn,
@@ -54,7 +55,7 @@ export async function checkDeclaration(
 }
 
 function checkFamily({ name, families }: TableSchema, family: string): void {
-  const names = families.map((one) => one.name);
+  const names = recordFamiliesOf({ families }).map((one) => one.name);
   if (names.includes(family)) return;
   throw new NoSuchColumnFamilyException(
     `Cannot declare table ${name}: it has no family ${family}. Set the option family to ${names.join(' or ')}, or call admin.addFamily`,

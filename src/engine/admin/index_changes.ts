@@ -21,6 +21,11 @@ export function checkIndexChange(old: TableSchema | null, next: TableSchema): Sa
     if (kept === undefined || !isSameDefinition(kept, index) || indexStateOf(family) === null)
       refuse(index, 'its definition would be lost');
   }
+  // A reader would take such a family for an empty index, and the next build would delete it.
+  for (const index of after) {
+    if (next.families.some((one) => one.name === index.family && indexStateOf(one) === null))
+      refuse(index, `the family name ${index.family} is reserved for its entries`);
+  }
   const built = after.filter(({ state }) => state !== 'unbuilt');
   for (const index of built) {
     const reason = faultOf(index, before.find(({ id }) => id === index.id)?.state, old, next);

@@ -6,6 +6,8 @@ import { IndexEntries, normalizeRead, readIndexes } from '../../model/index.ts';
 import type { ReadSpec, TableSchema } from '../../model/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 
+const USUAL_REMEDY = 'Write the records with put, delete, batch, transact or cellar load';
+
 /** A column of one or more indexes. */
 export interface WatchedColumn {
   readonly familyIndex: number;
@@ -92,9 +94,13 @@ export class TableIndexes {
     if (bypassed !== undefined) throw this.bypass(bypassed.entries, way);
   }
 
-  bypass({ index }: IndexEntries, way: string): DoNotRetryIOException {
+  bypass(
+    { index }: IndexEntries,
+    way: string,
+    remedy: string = USUAL_REMEDY,
+  ): DoNotRetryIOException {
     return new DoNotRetryIOException(
-      `${way} would bypass index ${index.name} of table ${this.#table}. Write the records with put, delete, batch, transact or cellar load, or drop the index and declare it again afterwards`,
+      `${way} would bypass index ${index.name} of table ${this.#table}. ${remedy}, or drop the index and declare it again afterwards`,
     );
   }
 }

@@ -33,8 +33,17 @@ export interface ColumnChange {
   /** The versions up to this timestamp must be deleted; -1 for none. */
   readonly eraseTs: number;
   /** Why the index could not follow the change; null if it can. */
-  readonly fault: string | null;
+  readonly fault: { readonly way: string; readonly remedy: string } | null;
 }
+
+const VERSION_DELETE = {
+  way: 'Deleting the newest version of an indexed column',
+  remedy: 'Delete all versions of the column, as deleteall does in the shell',
+};
+const TTL_OVERWRITE = {
+  way: 'A put with a ttl at the timestamp of the stored value',
+  remedy: 'Give the put a later timestamp',
+};
 
 /** `edits` are those of `buffer` that cover the column in one row, in order. */
 export function changeOf(
@@ -61,11 +70,10 @@ export function changeOf(
   if (next === null || next.ts <= hiddenTs)
     return { next: null, leastMs: usesCommitTime ? leastMs : 0, eraseTs: -1, fault: null };
   const { ts, ttlMs, value } = next;
-  let fault: string | null = null;
+  let fault: ColumnChange['fault'] = null;
   if (edits.some((edit, i) => times[i] === ts && isOfVersion(buffer.typeOf(edit))))
-    fault = 'Deleting the newest version of an indexed column';
-  if (ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value))
-    fault = 'A put with a ttl at the timestamp of the stored value';
+    fault = VERSION_DELETE;
+  if (ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value)) fault = TTL_OVERWRITE;
   const beneath = ttlMs === 0 ? [] : putTimes.filter((one) => one > hiddenTs && one < ts);
   const eraseTs = Math.max(-1, ...beneath);
   if (eraseTs < AT_COMMIT) leastMs = Math.max(leastMs, eraseTs + 1);

@@ -80,7 +80,7 @@ export class IndexWriter {
         if (own.length === 0) continue;
         const { next, leastMs, eraseTs, fault } = changeOf(mutation, own, column, olds[at]!);
         const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
-        if (fault !== null) throw indexes.bypass(entries, fault);
+        if (fault !== null) throw indexes.bypass(entries, fault.way, fault.remedy);
         this.#waitFor(mutation, leastMs, { entries }, key);
         if (eraseTs >= 0) addErasure(mutation, table, key, column, eraseTs);
         nexts[at] = next;

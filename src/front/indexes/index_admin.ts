@@ -1,12 +1,12 @@
 /** Builds, rebuilds, drops and verifies the indexes of a table, on every kind of connection. */
 import { equalBytes } from '../../cell/index.ts';
-import { StoreException } from '../../io/index.ts';
 import {
+  DuplicateValueException,
   IllegalArgumentException,
   IndexEntries,
   IndexNotReadyException,
 } from '../../model/index.ts';
-import { alterTypes, readIndexes } from '../../model/index.ts';
+import { alterTypes, readIndexes, withRemedy } from '../../model/index.ts';
 import type { FillStep, IndexHost, IndexProgress, PortableConnection } from '../../model/index.ts';
 import type { Result, SavedIndex, SteadyReads, Table } from '../../model/index.ts';
 import { fillOnHBase } from './hbase_indexes.ts';
@@ -57,10 +57,12 @@ export async function finishBuilds(
       ? (): Promise<FillStep | null> => fillOnHBase(db, table, new IndexEntries(index))
       : (): Promise<FillStep | null> => hostOf(db, table).fillIndex(index.family);
     const giveUp = async (error: unknown): Promise<never> => {
-      const code = error instanceof StoreException ? error.code : '';
-      if (code === 'DuplicateValueException' || code === 'IllegalArgumentException')
-        await dropIndex(db, table, index.name, index.id);
-      throw error;
+      const isDuplicate = error instanceof DuplicateValueException;
+      if (!isDuplicate && !(error instanceof IllegalArgumentException)) throw error;
+      await dropIndex(db, table, index.name, index.id);
+      const remedy = 'The index was dropped: correct the records, and declare it again';
+      if (isDuplicate) throw withRemedy(error, remedy);
+      throw new IllegalArgumentException(`${error.message}. ${remedy}`, { cause: error });
     };
     for (let records = 0, isDone = false; !isDone;) {
       const step = await fill().catch(giveUp);

@@ -64,7 +64,12 @@ export class KnownIndexes {
   entriesOf(name: string): IndexEntries {
     const entries = this.#readable.get(name);
     if (entries !== undefined) return entries;
-    const known = [...this.#readable.keys()].join(', ') || 'none';
+    if (this.#saved.some((one) => one.name === name)) {
+      throw new IllegalArgumentException(
+        `Cannot read index ${name} of table ${this.table}: this declaration leaves it out. Add it to the option indexes`,
+      );
+    }
+    const known = this.#saved.map((one) => one.name).join(', ') || 'none';
     throw new IllegalArgumentException(
       `Table ${this.table} has no index ${shown(name)}; its indexes are: ${known}`,
     );

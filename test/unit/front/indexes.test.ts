@@ -76,11 +76,34 @@ test.each([
   [(t) => t.put('a', { serial: 'x'.repeat(40_000) }), 'too many'],
   [(t) => t.raw.put('a', { 'd:n': 'seven' }), 'd:n has 5 bytes'],
   [(t) => t.put('a', { n: 5 }, { ts: Date.now() + 60_000 }), 'ahead of the clock'],
-  [(t) => t.raw.delete('a', { versions: ['d:owner'] }), BYPASS],
+  [(t) => t.raw.delete('a', { versions: ['d:owner'] }), 'byOwner of table t. Delete all versions'],
 ])('the call %s is refused', async (call, message) => {
   await using s = await setUp();
   await expect((async () => call(s.table))()).rejects.toThrow(message);
   expect(await rowsOf(s.table.index('byOwner').scan())).toEqual(['b', 'a']);
+});
+
+test('errors name what a declaration can use', async () => {
+  await using s = await setUp();
+  const fewer = await s.declare({ indexes: {} });
+  expect(() => fewer.index('byOwner')).toThrow('this declaration leaves it out');
+  expect(() => fewer.index('nope')).toThrow('its indexes are: bySerial, byOwner');
+  await expect(s.declare({ family: 'e' })).rejects.toThrow('Set the option family to d, or call');
+});
+
+test("an ordinary family may have a name of the form of an index's", async () => {
+  await using s = await setUp();
+  const family = '_x0123abcd';
+  const declaration = { name: 'own', family, fields, indexes };
+  const table = await declareTable(s.db, declaration);
+  await table.put('a', { serial: 's1' });
+  await s.db.transact(async (tx) => {
+    const within = table.within(tx);
+    within.put('b', { serial: 's0' });
+    expect((await within.scan()).map(({ row }) => row)).toEqual(['a', 'b']);
+    expect(await rowsOf(within.index('bySerial').scan())).toEqual(['b', 'a']);
+  });
+  expect((await table.index('bySerial').get(['s0'])).values).toEqual({ serial: 's0' });
 });
 
 test('a duplicate names the index and the other record, and writes nothing', async () => {
@@ -186,6 +209,7 @@ describe('the engine refuses', () => {
     await expect(s.table.index('bySerial').count()).rejects.toThrow('it is not built');
     const forged = { name: family, METADATA: { CELLAR_INDEX: 'ready' } };
     await expect(s.db.admin.addFamily('t', forged)).rejects.toThrow('only its build');
+    await expect(s.db.admin.addFamily('t', family)).rejects.toThrow('reserved for its entries');
     await s.declare();
     expect(await s.table.index('bySerial').count()).toBe(2);
   });
@@ -242,6 +266,8 @@ describe('a build', () => {
     expect(JSON.parse(before.attributes.CELLAR_TYPES).version).toBe(1);
     const declared = s.declare({ indexes: { one: { on: ['owner'], unique: true } } });
     await expect(declared).rejects.toThrow("Record 'b' has the same values as record 'a'");
+    await expect(declared).rejects.toThrow('The index was dropped');
+    await expect(declared).rejects.toMatchObject({ index: 'one', key: Buffer.from('a') });
     expect(await s.db.admin.describeTable('t')).toEqual(before);
   });
 
