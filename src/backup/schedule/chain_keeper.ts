@@ -174,7 +174,7 @@ export class ChainKeeper {
     const survey = await surveyBackups(engine, this.#target.path, { replacesOriginal: true });
     requireKey(survey.dest, survey.key, key);
     await applySurvey(engine, survey);
-    await this.#lineage.look(engine, survey);
+    await this.#lineage.look(engine, survey, this.#lease.note);
     const { restoreIfMissing, to } = this.#settings;
     if (restoreIfMissing !== true || survey.claim !== null || this.#hasWarnedOfNoLease) return;
     if (!(await canLease(engine.env, to))) {

@@ -5,6 +5,7 @@ import { resolvePlace } from '../../manifest/index.ts';
 import { byEnd, readBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
+import type { LeaseNote } from '../chain/lease_note.ts';
 import { readMarks, removeMark, writeMark } from '../chain/marks.ts';
 import { findLostStore } from '../chain/origin.ts';
 import { describeStore } from '../chain/store_wide.ts';
@@ -13,7 +14,7 @@ import type { Line } from '../chain/timelines.ts';
 import { mustBranch } from '../create/branching.ts';
 import type { Survey } from '../create/own_backups.ts';
 import type { ScheduleSettings } from './settings.ts';
-import { adviseToPromote } from '../create/claim.ts';
+import { adviseToPromote, confirm } from '../create/claim.ts';
 
 export const MARK_EVERY_MS = 600_000;
 
@@ -53,8 +54,8 @@ export class Lineage {
     return !isDeepStrictEqual(settings, describeStore(manifest).settings);
   }
 
-  /** Reads the marks and the new backups, and leaves a mark if one is due. Throws IoException. */
-  async look(engine: BackupHost, survey: Survey): Promise<void> {
+  /** Reads the marks and new backups, and leaves a due mark. Throws IoException, ReplacedException. */
+  async look(engine: BackupHost, survey: Survey, note: LeaseNote): Promise<void> {
     const { dest, last } = survey;
     this.marks = await readMarks(engine.env, dest);
     this.storeDir = await resolvePlace(engine.env.fs, engine.layout.dir);
@@ -62,6 +63,10 @@ export class Lineage {
     await this.#readNew(engine, survey.ids);
     const timelines = new Timelines(this.set.backups, this.marks);
     const timeline = (this.timeline = last === null || isDisplaced ? null : timelineOf(last));
+    // A holder may not know yet of a promotion, and its mark would make the two lines diverge.
+    if (survey.claim !== null && timeline !== null && timelines.isContinued(timeline)) {
+      await confirm(engine, note, survey.key!);
+    }
     this.line = timeline === null ? [] : timelines.lineTo(timeline);
     const others = timeline === null ? [] : timelines.divergedFrom(timeline);
     const lines = timelines.lines();

@@ -57,6 +57,23 @@ describe.each([TO, BUCKET])('in %s', (to) => {
     expect(await next.table('t').count()).toBe(1);
   });
 
+  test('a promotion ends the line of a holder that still runs', async () => {
+    const site = await startEmpty(to);
+    const asOf = await site.put('good');
+    const abandoned = await site.put('bad');
+    await site.db.backups.sync();
+    site.machine.clock.advance(1);
+    await restoreBackup(site.env, to, '/back', { asOf });
+    await using back = await open('/back', { env: site.env, logSegmentBytes: 65_536 });
+    await back.backups.create(to, { promote: true });
+    await site.db.close();
+    await using next = await openAt(site, '/next');
+    await next.backups.sync();
+    expect(next.status().backup!.warnings).toEqual([]);
+    expect(await site.restored()).toEqual({ good: 'good' });
+    expect(await site.restored({ asOf: abandoned })).toEqual({ good: 'good', bad: 'bad' });
+  });
+
   test('a run without restoreIfMissing, and a backup by hand, move the end of the line', async () => {
     const site = await startEmpty(to);
     for (const backup of [{ to }, null]) {
