@@ -206,11 +206,13 @@ export function open(dir?: string, options: StoreOptions = {}): Promise<StoreCon
  * As `open`. A `tool` may lack the settings of the program that owns the store, and may only be
  * looking at it, so it starts no maintenance unless it writes. A `holder` is a program that calls
  * `inheritBackups` next. The `server` is such a holder, of a folder that a program may own.
+ * `signal` ends the wait for a lease of backups.
  */
 export async function openStore(
   dir: string | undefined,
   options: StoreOptions,
   user: 'program' | 'holder' | 'server' | 'tool',
+  signal?: AbortSignal,
 ): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
   const { transactions, backup, ...engineOptions } = options;
@@ -222,7 +224,7 @@ export async function openStore(
   }
   const start =
     backup?.restoreIfMissing === true
-      ? await restoreMissing(dir!, schedule!, engineOptions).catch(adviseSharing)
+      ? await restoreMissing(dir!, schedule!, engineOptions, signal).catch(adviseSharing)
       : null;
   const opener = user === 'holder' ? 'program' : user;
   const engine = await openRegionServer(dir, engineOptions, opener).catch(
@@ -276,12 +278,13 @@ async function restoreMissing(
   dir: string,
   from: ScheduleSettings,
   options: OpenOptions,
+  signal: AbortSignal | undefined,
 ): ReturnType<typeof restoreIfMissing> {
   const { address, mustExist } = settingsOf(options);
   // The open itself refuses these paths.
   if (mustExist || typeof dir !== 'string' || dir === '') return null;
   const { env = realEnv({ workersMax: 0 }), logger = SILENT } = options;
-  return restoreIfMissing(env, from, dir, { address, logger });
+  return restoreIfMissing(env, from, dir, { address, logger, signal });
 }
 
 function adviseSharing(error: unknown): never {

@@ -31,7 +31,11 @@ export interface DisklessStart {
   readonly lease: Lease | null;
 }
 
-type Opener = LockNote & { readonly logger: Logger };
+type Opener = LockNote & {
+  readonly logger: Logger;
+  /** Ends the wait for the lease, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+};
 
 const hasStore = async ({ fs }: Env, dir: string): Promise<boolean> =>
   (await fs.stat(`${dir}/${MANIFEST}/CURRENT`)) !== null;
@@ -45,7 +49,7 @@ export async function restoreIfMissing(
   env: Env,
   settings: ScheduleSettings,
   dir: string,
-  opener: Opener,
+  { signal, ...opener }: Opener,
 ): Promise<DisklessStart | null> {
   const dest = settings.to;
   if (await hasStore(env, dir)) return null;
@@ -56,7 +60,10 @@ export async function restoreIfMissing(
   const lease = !isRestored && (await canLease(env, dest)) ? new Lease(env, settings) : null;
   try {
     // Another process of a shared folder may get the lease, and then makes the store.
-    await lease?.acquire(opener.logger, () => hasStore(env, dir));
+    await lease?.acquire(opener.logger, () => {
+      signal?.throwIfAborted();
+      return hasStore(env, dir);
+    });
     if (lease?.isHeld === false) return { lease: null };
     if (isRestored || (await hasBackups(env, dest))) await restore(env, dest, dir, lease, opener);
     else {

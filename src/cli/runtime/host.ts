@@ -11,6 +11,7 @@ import { onHangup } from './hangup.ts';
 export type OpenStore = (
   dir?: string,
   options?: StoreOptions & { readonly knobs?: KnobSet },
+  signal?: AbortSignal,
 ) => Promise<Connection>;
 
 /** The process around the command. */

@@ -257,15 +257,15 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths } = options;
   const write = (line: string): void => void host.stderr.write(`${line}\n`);
+  const storeOptions = {
+    ...config.options,
+    ...backupOptionOf(options),
+    logger,
+    ...(config.hasKnobs ? { knobs: config.knobs } : {}),
+    ...(options.durability === undefined ? {} : { durability: options.durability }),
+  };
   const openIn = (env?: Env): Promise<Connection> =>
-    host.open(options.dir, {
-      ...(env === undefined ? {} : { env }),
-      ...config.options,
-      ...backupOptionOf(options),
-      logger,
-      ...(config.hasKnobs ? { knobs: config.knobs } : {}),
-      ...(options.durability === undefined ? {} : { durability: options.durability }),
-    });
+    host.open(options.dir, { ...(env === undefined ? {} : { env }), ...storeOptions }, stop.signal);
   const movable = await openMovable(options, host, openIn);
   const open = async (): Promise<Connection> => movable?.connection ?? openIn();
   const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) =>

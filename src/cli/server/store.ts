@@ -22,8 +22,13 @@ export async function openFolder(
 
 /** The way of `serve`: without a folder the store is in memory, with a world of its own. */
 export function openForServe(env: Env): OpenStore {
-  return async (dir, { knobs, ...options } = {}) =>
-    openStore(dir, { ...options, ...knobs, ...(dir === undefined ? {} : { env }) }, 'server');
+  return async (dir, { knobs, ...options } = {}, signal) =>
+    openStore(
+      dir,
+      { ...options, ...knobs, ...(dir === undefined ? {} : { env }) },
+      'server',
+      signal,
+    );
 }
 
 /** A logger that writes lines of JSON through `write`; CELLAR_LOG_LEVEL sets its level, by default `warn`. */

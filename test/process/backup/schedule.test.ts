@@ -135,6 +135,19 @@ test('a server reports its backups, serves without them, and takes one when it s
   expect([...(await restoredRows(top))]).toEqual(['a']);
 }, 300_000);
 
+test('SIGTERM stops a server that waits for the lease', async () => {
+  const top = scratchFolder();
+  const to = `${top}/backups`;
+  await using holder = await open(`${top}/old`, { env, backup: { to, restoreIfMissing: true } });
+  const flags = ['--port', '0', '--backup', to, '--restore-if-missing'];
+  const { child } = start('serve', `${top}/new`, ...flags);
+  expect(String(await once(child.stderr, 'data'))).toContain('waiting for the store');
+  child.kill('SIGTERM');
+  expect(await once(child, 'exit')).toEqual([0, null]);
+  await holder.admin.createTable({ name: 't', families: ['f'] });
+  await holder.backups.sync();
+}, 60_000);
+
 test('the backups of a shared folder go on in whichever process takes it over', async () => {
   const top = scratchFolder();
   const [data, to] = [`${top}/data`, `${top}/backups`];
