@@ -96,10 +96,14 @@ async function restore(
     if (!(await hasStore(env, restored))) {
       await refuseRemains(env, dest, dir);
       logger.info({ from: dest }, 'restoring the missing store');
-      const { tso, tables } = await (lease === null
+      const { tso, tables, leftOut } = await (lease === null
         ? restoreBackup(env, dest, restored)
-        : resumeLine(env, lease, restored, dir));
+        : resumeLine(env, lease, restored, dir, logger));
       logger.info({ from: dest, tso: `${tso}`, tables }, 'restored the missing store');
+      if (leftOut.length > 0) {
+        const warning = `${dir} starts without ${leftOut.join(', ')}, which backups do not hold`;
+        warnOwner(logger, BACKUP_WARNING, warning);
+      }
     }
     await moveUp(env, restored, dir);
   } catch (error) {

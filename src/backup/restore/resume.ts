@@ -1,6 +1,6 @@
 /** Restores the end of a lease's line into a new store, which then continues that chain. */
-import { packBackupDetail } from '../../engine/index.ts';
-import type { BackupHost } from '../../engine/index.ts';
+import { packBackupDetail, warnOwner } from '../../engine/index.ts';
+import type { BackupHost, Logger } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import { put } from '../../manifest/index.ts';
 import type { TableRecord } from '../../manifest/index.ts';
@@ -11,6 +11,7 @@ import { timelineOf } from '../chain/timelines.ts';
 import { recordOf } from '../create/classify.ts';
 import { locationOf } from '../create/own_backups.ts';
 import { readingBackups } from '../manage/readers.ts';
+import { BACKUP_WARNING } from '../schedule/job.ts';
 import type { Lease } from '../schedule/lease.ts';
 import { chooseForRestore } from './choose.ts';
 import { tablesAsOf } from './forgotten.ts';
@@ -27,6 +28,7 @@ export function resumeLine(
   lease: Lease,
   place: string,
   dir: string,
+  logger: Logger,
 ): Promise<RestoreReport> {
   const { dest } = lease.note;
   return readingBackups(
@@ -39,6 +41,10 @@ export function resumeLine(
         (set.backups.findLast(isHead) ?? set.broken.find(isHead))?.id ?? (merged && lease.head);
       const choice = await chooseForRestore(env, set, null, id ? { id } : {});
       const last = choice.chain.at(-1)!;
+      if (lease.head !== null && !id) {
+        const warning = `the last backup in ${dest}, ${lease.head}, is gone, so ${dir} starts from backup ${last.id}, which may lack commits`;
+        warnOwner(logger, BACKUP_WARNING, warning);
+      }
       return { ...choice, backups: isHead(last) && last.leased ? set.backups : null };
     },
     (choice) =>
