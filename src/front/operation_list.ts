@@ -33,6 +33,7 @@ export class OperationList {
   #failure: { readonly error: unknown } | null = null;
   #hasReturned = false;
   #isOver = false;
+  #hasPromised = false;
 
   /** Runs `work`, waits for its operations, and returns the outcome. Never rejects. */
   async runWork<T>(work: () => Promise<T>): Promise<WorkOutcome<T>> {
@@ -58,6 +59,11 @@ export class OperationList {
     return this.#writesRun !== null;
   }
 
+  /** Whether `work` has been given the promise of an operation. */
+  get hasPromised(): boolean {
+    return this.#hasPromised;
+  }
+
   /** Throws IllegalArgumentException once the attempt has ended. */
   checkRunning(): void {
     if (!this.#isOver) return;
@@ -72,6 +78,7 @@ export class OperationList {
    */
   add<T>(isWrite: boolean, prepare: () => () => T | Promise<T>): Promise<T> {
     let running: Promise<T>;
+    this.#hasPromised = true;
     try {
       this.checkRunning();
       const operation = prepare();

@@ -87,6 +87,8 @@ export class Reads {
   readonly spareRoom: CellBatch = new CellBatch();
   /** Each is called with every version that stops being current. */
   readonly retirementListeners: Set<(old: RegionVersion) => void> = new Set();
+  /** The number of reads without `asOf` that have begun outside transactions. */
+  presentReads: number = 0;
   readonly #catalog: Catalog;
   readonly #past: PastTables;
   readonly #pins: Pins;
@@ -372,6 +374,7 @@ export class Reads {
       const { asOf } = spec;
       return { high: highOf(asOf), low: lowOf(asOf), nowMs: Number(asOf >> 18n) };
     }
+    this.presentReads++;
     const nowMs = this.clock.followedMs();
     if (spec.readUncommitted) return { high: NEWEST, low: NEWEST, nowMs };
     return { high: this.#readPoint.high, low: this.#readPoint.low, nowMs };

@@ -50,6 +50,8 @@ export class Attempt {
   /** The earliest time that its replaces allow. */
   #leastMs = 0;
   #throttle: Promise<void> | null = null;
+  /** `presentReads` when the call of the work returned, if the work then waited for `tx`. */
+  #readsAtWait: number | null = null;
 
   constructor(engine: RegionServer, request: TransactRequest, defaultDurability: number) {
     this.#engine = engine;
@@ -63,9 +65,15 @@ export class Attempt {
   /**
    * Delays the snapshot and the operations until `start`. The work still begins within its call,
    * since it may use variables that its caller changes next. Call this before `run`.
+   *
+   * Work that may have read outside `tx` meanwhile keeps the snapshot of its call. A later one would
+   * hide the conflict with a commit that this read has missed.
    */
   startAfter(start: Promise<void>): void {
+    const { reads } = this.#engine;
+    const readsAtCall = reads.presentReads;
     this.#operations.delayUntil(start, () => {
+      if ((this.#readsAtWait ?? reads.presentReads) !== readsAtCall) return;
       // The hold on the earlier snapshot covers this one too.
       Object.assign(this.#snapshot, presentOf(this.#engine));
       for (const { writes } of this.#views) writes.followSnapshot();
@@ -85,9 +93,9 @@ export class Attempt {
 
   /** Runs the work and all operations that it begins. Never rejects. */
   run<T>(work: (tx: never, region: RegionBounds | null) => Promise<T>): Promise<WorkOutcome<T>> {
-    const { catalog } = this.#engine;
+    const { catalog, reads } = this.#engine;
     const { region } = this.#request;
-    return this.#operations.runWork(() => {
+    const outcome = this.#operations.runWork(() => {
       if (region === null) {
         const table = (name: string): TransactTable => this.#open(catalog.writable(name), null);
         return work({ table } as never, null);
@@ -96,6 +104,8 @@ export class Attempt {
       const bounds = this.#boundsOf(table, region);
       return work(this.#open(table, bounds) as never, bounds);
     });
+    if (this.#operations.hasPromised) this.#readsAtWait = reads.presentReads;
+    return outcome;
   }
 
   /** The attempt keeps these bounds if the region splits meanwhile: a commit may span regions. */

@@ -48,6 +48,29 @@ test('work that waits in line sees its own writes above the deletes before it', 
     );
   }));
 
+test.each([
+  ['get', (table) => table.get('hot')],
+  ['getSync', (table) => table.getSync('hot')],
+  ['scan', async (table) => (await table.scan().toArray())[0]],
+  ['a late get', (table) => Promise.resolve().then(() => table.get('hot'))],
+  ['a get beside tx', async (table, tx) => (await Promise.all([tx.get('x'), table.get('hot')]))[1]],
+])('work that reads outside tx (%s) conflicts with the commits since its call', async (_, read) => {
+  await using db = await open();
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const work = async (tx) => {
+    const before = (await read(db.table('t'), tx.table('t')))?.int64('f:n') ?? 0n;
+    tx.table('t').put('hot', { 'f:n': before + 1n });
+  };
+  await many(8, () => db.transact(work, { isolation: 'snapshot' }));
+  expect((await db.table('t').get('hot')).int64('f:n')).toBe(8n);
+});
+
+test('reads of other callers make no transaction conflict', () =>
+  onStore(7, async (db) => {
+    const all = await many(20, () => Promise.all([db.transact(add), db.table('t').get('hot')]));
+    expect(all.map(([{ attempts }]) => attempts)).toEqual(all.map(() => 1));
+  }));
+
 test('work that waits for I/O overlaps', () =>
   onStore(2, async (db, { clock, timers }) => {
     const startMs = clock.monotonicMs();
