@@ -10,6 +10,7 @@ import type { BackupHost } from '../../engine/index.ts';
 import { resolvePlace } from '../../manifest/index.ts';
 import type { Manifest, ManifestReader } from '../../manifest/index.ts';
 import { backupIdsIn, closingId } from '../chain/chains.ts';
+import type { Backup } from '../chain/format.ts';
 import { handOver } from '../chain/lease_note.ts';
 import type { LeaseNote, LeaseState } from '../chain/lease_note.ts';
 import { BackupException } from '../common/errors.ts';
@@ -17,6 +18,9 @@ import type { Env } from '../../io/index.ts';
 import { storageOf } from '../storage/index.ts';
 
 const PREFIX = 'backup.claim.';
+
+/** The data folder that took a backup. */
+export type StorePlace = Pick<Backup, 'storeDir' | 'storeInode' | 'leased'>;
 
 export interface Claim {
   /** The token of the folder's last run and, since its write may have failed, the one before. */
@@ -43,13 +47,29 @@ export const readClaim = (manifest: ManifestReader, key: string | null): Claim |
 export const saveClaim = (manifest: Manifest, key: string, claim: Claim | null): Promise<void> =>
   manifest.saveSetting(PREFIX + key, claim && JSON.stringify(claim));
 
-/** As `readClaim`, but null for a copy of the folder at another path. */
-export async function findClaim(
-  { env, layout, manifest }: BackupHost,
-  key: string | null,
-): Promise<Claim | null> {
-  const claim = readClaim(manifest, key);
-  return claim && claim.storeDir === (await resolvePlace(env.fs, layout.dir)) ? claim : null;
+/** As `readClaim`, but null for a copy of the folder at another path. A moved folder keeps its claim. */
+export async function findClaim(engine: BackupHost, key: string | null): Promise<Claim | null> {
+  const claim = readClaim(engine.manifest, key);
+  if (claim === null) return null;
+  const here = await locateStore(engine);
+  if (claim.storeDir === here.storeDir) return claim;
+  if (here.storeInode === undefined || claim.storeInode !== here.storeInode) return null;
+  // A path that this user may not look at counts as occupied.
+  return (await engine.env.fs.stat(claim.storeDir!).catch(() => undefined)) === null ? claim : null;
+}
+
+/** Returns whether the claim's last run used this very folder, whose lock shows that it has ended. */
+export async function isClaimedHere(engine: BackupHost, claim: Claim): Promise<boolean> {
+  const { storeDir, storeInode } = await locateStore(engine);
+  return claim.storeDir === storeDir && claim.storeInode === storeInode;
+}
+
+/** Returns the path and inode of the store's data folder, by which it differs from its copies. */
+export async function locateStore({ env, layout }: BackupHost): Promise<StorePlace> {
+  const storeDir = await resolvePlace(env.fs, layout.dir);
+  // The data folder itself may be the root of a volume, and all such roots have one number.
+  const storeInode = await env.fs.inodeOf?.(layout.manifest);
+  return { storeDir, ...(storeInode === undefined ? {} : { storeInode }) };
 }
 
 export const isRecorded = ({ manifest }: BackupHost, id: string): boolean =>
@@ -79,10 +99,11 @@ export async function isListed(env: Env, dest: string, head: string): Promise<bo
 export async function announce(
   engine: BackupHost,
   note: LeaseNote,
-  { tokens, storeInode }: Claim,
+  claim: Claim,
   { id, isPromoted }: { readonly id: string; readonly isPromoted: boolean },
 ): Promise<void> {
-  const isCopy = storeInode !== (await engine.env.fs.inodeOf?.(engine.layout.manifest));
+  const { tokens } = claim;
+  const isCopy = !(await isClaimedHere(engine, claim));
   const isDone = await note.update(engine.env, async (state) => {
     const isOwn = state !== null && tokens.includes(state.holder);
     const isFree =

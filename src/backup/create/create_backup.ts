@@ -28,14 +28,14 @@ import {
 } from './destination.ts';
 import { chooseTimeline } from './branching.ts';
 import { recordOf } from './classify.ts';
-import { locateStore, locationOf, surveyBackups } from './own_backups.ts';
+import { locationOf, surveyBackups } from './own_backups.ts';
 import { chooseParent, requireChain } from './parent.ts';
 import { tableNames } from './store_state.ts';
 import { fullBackup, incrementalBackup } from './take.ts';
 import type { BackupOptions, Target } from './take.ts';
 import { LeaseNote } from '../chain/lease_note.ts';
 import { readContents } from '../chain/retired.ts';
-import { announce, confirm, saveClaim } from './claim.ts';
+import { announce, confirm, isClaimedHere, locateStore, saveClaim } from './claim.ts';
 
 /** What a schedule prescribes for its backups. */
 export interface Scheduled {
@@ -204,7 +204,7 @@ async function publish(
     const isPromoted = options.promote === true;
     let { claim } = survey;
     // A copy has the tokens of its original, which must find itself replaced.
-    const isCopy = claim === null || claim.storeInode !== place.storeInode;
+    const isCopy = claim === null || !(await isClaimedHere(engine, claim));
     if (isPromoted && isCopy && (await readContents(env, dest))?.lease) {
       claim = { tokens: [newKey(env)], ...place, headTso: '0' };
       await saveClaim(manifest, key, claim);

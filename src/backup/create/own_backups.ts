@@ -19,8 +19,8 @@ import { readKey, removeAbandoned } from './destination.ts';
 import { absoluteDest, storageOf } from '../storage/index.ts';
 import { backupStoreId } from '../chain/origin.ts';
 import { readContents } from '../chain/retired.ts';
-import { findClaim, isListed } from './claim.ts';
-import type { Claim } from './claim.ts';
+import { findClaim, isListed, locateStore } from './claim.ts';
+import type { Claim, StorePlace } from './claim.ts';
 
 /** A folder of backups as one store sees it. */
 export interface Survey {
@@ -141,17 +141,6 @@ async function findLogged(engine: BackupHost, facts: FolderFacts): Promise<Backu
 /** Returns a record's location. Its path is absolute: a relative one names another folder elsewhere. */
 export function locationOf({ env }: BackupHost, dest: string, key: string | null): string {
   return `${absoluteDest(env.fs, dest)}#${key}`;
-}
-
-/** The data folder that took a backup. */
-export type StorePlace = Pick<Backup, 'storeDir' | 'storeInode' | 'leased'>;
-
-/** Returns the path and inode of the store's data folder, by which it differs from its copies. */
-export async function locateStore({ env, layout }: BackupHost): Promise<StorePlace> {
-  const storeDir = await resolvePlace(env.fs, layout.dir);
-  // The data folder itself may be the root of a volume, and all such roots have one number.
-  const storeInode = await env.fs.inodeOf?.(layout.manifest);
-  return { storeDir, ...(storeInode === undefined ? {} : { storeInode }) };
 }
 
 /** A store, and the ids of the backups in one folder of which it has a record. */

@@ -5,7 +5,8 @@
 import { isBackupOf } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { timelineOf } from '../chain/timelines.ts';
-import type { BackupOwner, StorePlace } from '../create/own_backups.ts';
+import type { StorePlace } from '../create/claim.ts';
+import type { BackupOwner } from '../create/own_backups.ts';
 
 type Chain = readonly Backup[];
 /** The paths of data folders at which nothing is found now. */

@@ -14,12 +14,13 @@ import {
   ReplacedException,
   findClaim,
   hasHead,
+  isClaimedHere,
   isRecorded,
+  locateStore,
   readClaim,
   saveClaim,
 } from '../create/claim.ts';
 import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
-import { locateStore } from '../create/own_backups.ts';
 import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
 import { LEASE_MS_DEFAULT } from './settings.ts';
@@ -118,12 +119,10 @@ export class Lease {
     }
     if (readClaim(manifest, key) === null) return;
     const claim = await findClaim(engine, key);
-    const { storeInode } = await locateStore(engine);
     let isUndecided = false;
     const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> => {
       if (claim === null || !(await hasHead(engine, dest, state))) return false;
-      // This process has the folder's lock, so the folder's last holder is dead.
-      if (claim.tokens.includes(state.holder) && claim.storeInode === storeInode) return true;
+      if (claim.tokens.includes(state.holder) && (await isClaimedHere(engine, claim))) return true;
       isUndecided = this.#seen === null || this.#seen.etag === etag;
       return this.#hasEnded(env, state, etag);
     };

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { restoreBackup } from '../../../../src/backup/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
+import { overriding } from '../../../../src/io/index.ts';
 import { BUCKET, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const OPTION = { restoreIfMissing: true, lease: '1s', closeTimeout: 600 };
@@ -55,6 +56,25 @@ describe.each([TO, BUCKET])('in %s', (to) => {
     expect(await site.restored()).toEqual({ good: 'good' });
     await using next = await openAt(site, '/next');
     expect(await next.table('t').count()).toBe(1);
+  });
+
+  test('a data folder that was moved stays the line', async () => {
+    const site = new Site();
+    await site.fs.ensureFolder('/mnt');
+    const fs = overriding(site.env.fs, { inodeOf: () => Promise.resolve('7') });
+    const options = { env: overriding(site.env, { fs }), backup: { to, ...OPTION } };
+    const first = (site.db = await openAt(site, '/data', options));
+    await first.admin.createTable({ name: 't', families: ['f'] });
+    await first.table('t').put('before', { 'f:q': 'v' });
+    await first.close();
+    await site.fs.rename('/data', '/moved');
+    const moved = await openAt(site, '/moved', options);
+    await moved.table('t').put('after', { 'f:q': 'v' });
+    await moved.backups.sync();
+    expect(moved.status().backup!.warnings).toEqual([]);
+    await moved.close();
+    await using next = await openAt(site, '/next', { backup: options.backup });
+    expect(await next.table('t').count()).toBe(2);
   });
 
   test('a promotion ends the line of a holder that still runs', async () => {
