@@ -6,6 +6,7 @@ const under = (...paths) => new RegExp(`(?:^|/)(?:${paths.join('|')})(?:/(?!erro
 /** The parts of the command line. `serve` and the commands for rows and tables need none. */
 export const PROGRAM_PARTS = {
   shell: under('dist/cli/shell/(?!ruby)\\w+'),
+  load: under('dist/cli/load'),
   // A server's health check asks whether replication is stalled.
   tools: under(
     'dist/(?:check|rootdir|transfer)',
