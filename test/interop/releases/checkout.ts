@@ -28,7 +28,8 @@ export function checkOut(release: Release, dir: string): string[] {
   const files = fs.readdirSync(path.join(dir, 'test'), { recursive: true, encoding: 'utf8' });
   const pages = fs.readdirSync(path.join(dir, 'docs'));
   const all = [...files.map((file) => `test/${file}`), ...pages.map((page) => `docs/${page}`)];
-  correct(release, dir, [...all, 'README.md']);
+  const scripts = fs.readdirSync(path.join(dir, 'scripts')).map((name) => `scripts/${name}`);
+  correct(release, dir, [...all, ...scripts, 'README.md']);
   const link = linker(dir, publicNames(release));
   const tests = all
     .filter((file) => file.endsWith('.test.ts'))

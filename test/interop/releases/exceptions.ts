@@ -56,6 +56,18 @@ export const CORRECTIONS: readonly Correction[] = [
     ],
   },
   {
+    result:
+      "A test's driver imports an internal module, which has moved. The package never exported it.",
+    edits: [
+      {
+        releases: ['0.1.0', 'bb5429d', 'f2c2e52f', '38d85fbc', '0.4.0'],
+        file: '/backup_driver.mjs',
+        was: 'dist/backup/index.js',
+        now: 'dist/transfer/index.js',
+      },
+    ],
+  },
+  {
     result: 'A scan takes a prefix together with a start or stop.',
     edits: [
       {
