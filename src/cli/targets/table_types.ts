@@ -35,7 +35,6 @@ export class TableTypes {
   readonly #context: CliContext;
   /** The reason why the types are unknown for now. */
   readonly #failure: Error | null;
-  readonly #exists: boolean;
   readonly #table: IndexHolder | null;
   #isPrefixBytes = false;
 
@@ -43,7 +42,6 @@ export class TableTypes {
     this.saved = readSavedTypes(table);
     this.#context = context;
     this.#failure = failure;
-    this.#exists = table !== null;
     this.#table = table;
   }
 
@@ -170,14 +168,15 @@ export class TableTypes {
   where(scan: ScanOptions, conditions: readonly string[] = []): ScanOptions {
     if (conditions.length === 0) return scan;
     const saved = this.require('--where');
-    return this.#exists ? withConditions(scan, conditions, saved) : scan;
+    return this.#table !== null ? withConditions(scan, conditions, saved) : scan;
   }
 
   /** Returns the saved types for a flag that needs some. Throws UsageError, or why they are unknown. */
   require(flag: string): SavedTypes {
     if (this.#failure !== null) throw this.#failure;
     // The command reports a table that does not exist.
-    if (!this.#exists || hasCodecs(this.saved) || this.saved.columns.size > 0) return this.saved;
+    if (this.#table === null || hasCodecs(this.saved) || this.saved.columns.size > 0)
+      return this.saved;
     throw new UsageError(
       `${flag} cannot be used, because the table has no saved types: declare it, or use cellar types`,
     );
