@@ -9,7 +9,7 @@
  */
 import { LATEST, NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
 import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, equalBytes, mapKeyOf } from '../../cell/index.ts';
-import { realEnv } from '../../io/index.ts';
+import { overriding, realEnv } from '../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith, failed } from '../../model/conveniences.ts';
 import {
@@ -142,7 +142,7 @@ export function withMaintainedWrites<T extends PortableTable>(
       return deleteRange({ table: rows, regions: null }, ...args);
     },
   };
-  return overriding(table, writes);
+  return overriding(table, writes as Partial<T>);
 }
 
 /** Returns a table of this descriptor whose writes keep its indexes right. */
@@ -190,16 +190,7 @@ export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes):
       return own[WRITE_IF_FOUND](write);
     },
   };
-  return overriding(tx, writes);
-}
-
-function overriding<T extends object>(target: T, methods: object): T {
-  return new Proxy(target, {
-    get(_, name) {
-      const own: unknown = Reflect.get(Object.hasOwn(methods, name) ? methods : target, name);
-      return typeof own === 'function' ? (own.bind(target) as unknown) : own;
-    },
-  });
+  return overriding(own, writes);
 }
 
 /** One write of a row that changes indexed columns. */
