@@ -7,13 +7,15 @@
  *
  * A seed fixes the choices but not the timing, so a race may need several runs.
  */
+import { fork } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { useClock } from '../programs/clock.ts';
 import { holderProcess } from '../programs/holder.ts';
-import { WAYS } from '../programs/sites.ts';
+import { WAYS, type Way } from '../programs/sites.ts';
 import { IndexRunner } from './program.ts';
 
 const text = { type: 'string' } as const;
@@ -24,32 +26,40 @@ const ways = WAYS.filter((way) => way === (values.way ?? way));
 if (![first, count].every(Number.isSafeInteger) || count < 1 || ways.length === 0)
   throw new Error(`--seed and --seeds take whole numbers, and --way one of ${WAYS.join(', ')}`);
 
-const bundle = pathToFileURL(path.resolve('dist/bundle') + path.sep);
-const libraryUrl = new URL('library.js', bundle).href;
-const library = {
-  ...(await import(libraryUrl)),
-  ...(await import(new URL('testing.js', bundle).href)),
-};
-const holder = holderProcess(libraryUrl);
-let failed = 0;
-useClock('frozen');
-// One connection after another, because a program moves the clock of the whole process.
-for (const way of ways) {
+/** Returns whether all programs passed. */
+async function runSeeds(way: Way): Promise<boolean> {
+  const bundle = pathToFileURL(path.resolve('dist/bundle') + path.sep);
+  const libraryUrl = new URL('library.js', bundle).href;
+  const library = {
+    ...(await import(libraryUrl)),
+    ...(await import(new URL('testing.js', bundle).href)),
+  };
+  const holder = holderProcess(libraryUrl);
   const runner = new IndexRunner(way, library, holder);
+  let failed = 0;
+  useClock('frozen');
   for (let seed = first; seed < first + count; seed++) {
-    await runner
-      .run(seed)
-      .catch(
-        (error) =>
-          ++failed <= 5 &&
-          console.log(error.message, error.stack.match(/^ {4}at .*/gm)?.slice(0, 4)),
-      );
+    await runner.run(seed).catch((error) => {
+      if (++failed <= 5) console.log(error.message, error.stack.match(/^ {4}at .*/gm)?.slice(0, 4));
+    });
   }
   await runner.close();
+  await holder.kill();
+  const seconds = Math.round(process.uptime());
   console.log(
-    `${way}: seeds ${first} to ${first + count - 1}, until ${Math.round(process.uptime())} s`,
+    `${way}: ${failed} of seeds ${first} to ${first + count - 1} failed, in ${seconds} s`,
   );
+  return failed === 0;
 }
-console.log(`${failed} of ${count * ways.length} runs failed`);
-await holder.kill();
-process.exit(failed === 0 ? 0 : 1);
+
+/** As `runSeeds`. A program moves the clock of its whole process, so connections cannot share one. */
+async function runApart(way: Way): Promise<boolean> {
+  const args = [`--way=${way}`, `--seed=${first}`, `--seeds=${count}`];
+  const [code, signal] = await once(fork(new URL(import.meta.url), args), 'exit');
+  if (signal !== null) console.log(`${way}: ended by ${signal}`);
+  return code === 0;
+}
+
+process.on('disconnect', () => process.exit(1));
+const passed = await Promise.all(ways.map(ways.length === 1 ? runSeeds : runApart));
+process.exit(passed.every(Boolean) ? 0 : 1);
