@@ -114,7 +114,7 @@ export function rangeOf(buf: Uint8Array, at: number, length: number): Uint8Array
 export function afterPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;
-  const after = Uint8Array.from(prefix.subarray(0, length));
+  const after = new Uint8Array(prefix.subarray(0, length));
   if (length > 0) after[length - 1] = after[length - 1]! + 1;
   return after;
 }

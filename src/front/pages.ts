@@ -42,13 +42,15 @@ export async function readPage<Row>(
       `The limit of a page must be a positive integer, not ${shown(limit)}`,
     );
   }
+  const isFirst = (cursor ?? '') === '';
   // A wrong option is refused even if the cursor replaces it.
-  toScan(range);
-  const at = (cursor ?? '') === '' ? null : parseCursor(cursor);
+  if (!isFirst) toScan(range);
+  const at = isFirst ? null : parseCursor(cursor);
   const opposite = at && { row: at.row, flags: at.flags ^ (BACKWARD | INCLUSIVE) };
+  // `limit` comes first for the reason that `withOption` gives.
   const [ahead, behind] = await Promise.all([
-    scan({ ...(at === null ? range : rangeFrom(at, range)), limit: limit + 1 }),
-    opposite === null ? [] : scan({ ...rangeFrom(opposite, range), limit: 1 }),
+    scan({ limit: limit + 1, ...(at === null ? range : rangeFrom(at, range)) }),
+    opposite === null ? [] : scan({ limit: 1, ...rangeFrom(opposite, range) }),
   ]);
   const flags = (at?.flags ?? 0) & BACKWARD;
   const records = ahead.slice(0, limit).map(decode);

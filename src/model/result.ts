@@ -253,6 +253,14 @@ export class Result {
     return this.#range(this.#from, this.#to - this.#from);
   }
 
+  /** @internal The value of `cells[0]`, without decoding any cell. */
+  get firstValue(): Uint8Array {
+    if (this.#lender !== null) this.#pack();
+    const at =
+      this.#shape === null ? this.#valueOfCell(this.#from + PACKED_CELL_HEADER) : this.#valueOfSpan(0);
+    return this.#range(at, this.#valueLength);
+  }
+
   /** @internal The buffer that `packed` is a view of. */
   get packedIn(): Uint8Array {
     this.#pack();
@@ -363,9 +371,7 @@ export class Result {
     const shape = this.#shape;
     if (shape === null) {
       const at = this.#find(column);
-      if (at < 0) return -1;
-      this.#valueLength = u32(this.#buf, at + 4);
-      return at + KEY_AT + u32(this.#buf, at);
+      return at < 0 ? -1 : this.#valueOfCell(at);
     }
     let index = typeof column === 'string' ? shape.indexOfName(column, this.#nextAt) : -1;
     if (index < 0 && !(typeof column === 'string' && isPlainName(column))) {
@@ -374,6 +380,17 @@ export class Result {
     }
     if (index < 0) return -1;
     this.#nextAt = index + 1;
+    return this.#valueOfSpan(index);
+  }
+
+  /** As `#findValue`, for the KeyValue at this offset. */
+  #valueOfCell(at: number): number {
+    this.#valueLength = u32(this.#buf, at + 4);
+    return at + KEY_AT + u32(this.#buf, at);
+  }
+
+  /** As `#findValue`, for this cell of an encoded result. */
+  #valueOfSpan(index: number): number {
     const span = this.#words!.getInt32(this.#from + SPAN_SIZE * (1 + index), true);
     this.#valueLength = spanLength(span);
     return this.#ownEntryAt + spanAt(span);

@@ -9,15 +9,15 @@ import {
 import { requireArray, shown, toValueBytes } from '../../model/index.ts';
 import type { IndexEntries, ScanOptions } from '../../model/index.ts';
 
-/** Returns the options with rows for bounds. `encode` returns the cells of a bound's values. */
+/** Returns the options of a range, with rows for bounds. `encode` returns the cells of a bound's values. */
 export function rangeOf<Bound>(
   entries: IndexEntries,
-  given: Omit<ScanOptions, 'prefix' | 'start' | 'stop'> &
+  given: Pick<ScanOptions, 'startInclusive' | 'stopInclusive' | 'reversed' | 'limit'> &
     Partial<Record<'prefix' | 'start' | 'stop', Bound | undefined>>,
   encode: (values: Bound) => readonly Uint8Array[],
 ): ScanOptions {
-  const { prefix, start, stop, startInclusive = true, stopInclusive = false, ...rest } = given;
-  const { reversed = false } = given;
+  const { prefix, start, stop, startInclusive = true, stopInclusive = false } = given;
+  const { reversed = false, limit } = given;
   for (const flag of [reversed, startInclusive, stopInclusive]) {
     if (typeof flag === 'boolean') continue;
     throw new IllegalArgumentException(
@@ -32,7 +32,8 @@ export function rangeOf<Bound>(
     return isAfter ? afterPrefix(rowOf(cells)) : rowOf(cells);
   };
   return {
-    ...rest,
+    reversed,
+    limit,
     prefix: rowOf(prefix === undefined ? [] : encode(prefix)),
     start: boundOf(start, startInclusive === reversed),
     startInclusive: !reversed,

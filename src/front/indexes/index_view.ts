@@ -1,10 +1,11 @@
 /** The reads of a typed table through one of its indexes. */
 import { andThen, toError } from '../../io/index.ts';
-import { copyArgument, hiddenMembersOf } from '../../model/argument_copy.ts';
+import { copyArgument } from '../../model/argument_copy.ts';
 import { ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
 import { IllegalArgumentException, checkOptionNames, normalizeScan } from '../../model/index.ts';
 import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../model/index.ts';
-import type { Result, ScanOptions, ScanSpec, SteadyReads, Table } from '../../model/index.ts';
+import type { PageOptions, Result, ScanOptions, ScanSpec } from '../../model/index.ts';
+import type { SteadyReads, Table } from '../../model/index.ts';
 import { DecodingScan, asScan } from '../../model/records/typed_scan.ts';
 import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../records/record_reads.ts';
@@ -22,7 +23,8 @@ const SCAN_NAMES: ReadonlySet<string> = new Set([
 const PAGE_NAMES: ReadonlySet<string> = new Set([...SCAN_NAMES, 'cursor']);
 
 type Given = Omit<ScanOptions, 'prefix' | 'start' | 'stop'> &
-  Partial<Record<'prefix' | 'start' | 'stop' | 'where' | 'select' | 'cursor', unknown>>;
+  Partial<Record<'prefix' | 'start' | 'stop' | 'where' | 'select', unknown>> &
+  Pick<PageOptions, 'cursor'>;
 type Read<T> = (reads: SteadyReads, entries: IndexEntries) => T | Promise<T>;
 
 /** A checked call. */
@@ -96,8 +98,9 @@ export class IndexView {
   page(given?: Given): Promise<unknown> {
     return this.#call(() => {
       const { plan, range, asOf } = this.#query(given, PAGE_NAMES);
+      const options = { cursor: given?.cursor, ...range };
       return this.#read(asOf, (reads, entries) =>
-        readIndexPage(reads, entries, range, plan, plan.decoder.toRow),
+        readIndexPage(reads, entries, options, plan, plan.decoder.toRow),
       );
     });
   }
@@ -165,9 +168,7 @@ export class IndexView {
   ): IndexQuery<ReadPlan> {
     const { plan, asOf } = this.#plan(given, names, selected);
     const entries = this.#known.entriesOf(this.#name);
-    const all: Given = given === undefined ? {} : { ...hiddenMembersOf(given), ...given };
-    const { where: _, select: __, asOf: ___, ...bounds } = all;
-    const range = rangeOf(entries, bounds, (values) => encodeValues(entries, values, 0));
+    const range = rangeOf(entries, given ?? {}, (values) => encodeValues(entries, values, 0));
     return { plan, range, asOf };
   }
 }
@@ -202,7 +203,7 @@ function releasing<T>(reads: SteadyReads, read: () => T | Promise<T>): T | Promi
 export function readIndexPage<Row>(
   reads: SteadyReads,
   entries: IndexEntries,
-  range: ScanOptions,
+  range: ScanOptions & Pick<PageOptions, 'cursor'>,
   plan: RecordRead,
   decode: (record: Result) => Row,
 ): ReturnType<typeof readPage<Row>> {

@@ -39,9 +39,10 @@ export class UntypedIndex {
 
   page(given: UntypedRange & { readonly cursor: string | undefined }): Promise<Page<Result>> {
     const { plan, range, asOf } = this.#query(given);
+    const options = { cursor: given.cursor, ...range };
     return this.#known.use(this.#name, async (entries) => {
       const reads = await openReads(this.#table, asOf);
-      return readIndexPage(reads, entries, range, plan, (row) => row).finally(() =>
+      return readIndexPage(reads, entries, options, plan, (row) => row).finally(() =>
         reads.release(),
       );
     });

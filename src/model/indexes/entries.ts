@@ -17,7 +17,6 @@
  * a build.
  */
 import {
-  KEY_AT,
   NO_BYTES,
   ROW_LENGTH_MAX,
   equalBytes,
@@ -29,7 +28,7 @@ import { familyOfName } from '../column_types/attribute.ts';
 import { sizeOfType } from '../column_types/values.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
-import { PACKED_CELL_HEADER, type Result } from '../result.ts';
+import type { Result } from '../result.ts';
 import { entryFamilyOf, type IndexPart, type SavedIndex } from './definition.ts';
 
 /** On disk: these never change. */
@@ -137,10 +136,9 @@ export class IndexEntries {
 
   /** Returns the keys of the records that a row of entries names. */
   keysOf(entry: Result): Uint8Array[] {
-    if (entry.size === 1 && !entry.isBorrowed) return [onlyValueOf(entry)];
-    const keys = entry.cells.map(({ value }) => value);
     // The entries that differ only in their token are of one record.
-    return this.index.isUnique ? keys : keys.slice(0, 1);
+    if (entry.size === 1 || !this.index.isUnique) return [entry.firstValue];
+    return entry.cells.map(({ value }) => value);
   }
 
   /** Returns the first bytes of the rows whose values begin with these, which are encoded as in cells. */
@@ -171,17 +169,6 @@ export class IndexEntries {
     for (let i = 0; at < length; i++) row[at++] = key[i]!;
     return row;
   }
-}
-
-/** Returns a view of the value of a result's one cell. `Result#cells` would take a tenth of a lookup. */
-function onlyValueOf({ shape, valuesIn, heldWords, heldFrom, entryAt }: Result): Uint8Array {
-  if (shape === null) {
-    const cellAt = heldFrom + PACKED_CELL_HEADER;
-    const at = cellAt + KEY_AT + heldWords.getInt32(cellAt);
-    return valuesIn.subarray(at, at + heldWords.getInt32(cellAt + 4));
-  }
-  const span = heldWords.getInt32(heldFrom + SPAN_SIZE, true);
-  return valuesIn.subarray(entryAt + spanAt(span), entryAt + spanAt(span) + spanLength(span));
 }
 
 function escapedLength(value: Uint8Array): number {
