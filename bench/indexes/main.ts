@@ -7,10 +7,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
-import { codecs, declareTable, open, required } from '../../src/index.ts';
 import type { Durability, StoreConnection } from '../../src/index.ts';
 import { loadPeer } from '../common/peers.ts';
 import { spreadOf } from '../common/stats.ts';
+import { product } from '../txn/product.ts';
 
 interface Statement {
   run(...values: unknown[]): unknown;
@@ -25,6 +25,7 @@ interface Sqlite {
 /** Runs the operation of this number. */
 type Operation = (i: number) => unknown;
 
+const { codecs, declareTable, open, required } = await product();
 const { values: flags } = parseArgs({
   options: {
     records: { type: 'string', default: '100000' },
