@@ -18,6 +18,7 @@ import {
   readSavedTypes,
   requireObject,
   shown,
+  isOnHBase,
 } from '../model/index.ts';
 import type {
   Bytes,
@@ -45,7 +46,7 @@ import {
   type OnProgress,
 } from './indexes/index_admin.ts';
 import { parseIndexes, refuseUnique, withIndexes } from './indexes/index_declaration.ts';
-import { KnownIndexes, isOnHBase } from './indexes/known_indexes.ts';
+import { KnownIndexes } from './indexes/known_indexes.ts';
 import { RecordSchema } from './records/record_schema.ts';
 import { watchRecords } from './records/record_watch.ts';
 import { recordsOf } from './records/records.ts';

@@ -61,3 +61,7 @@ export async function sendBatch<Given, Accepted, Outcome>(
   let next = 0;
   return Array.from({ length }, (_, i) => refused.get(i) ?? outcomes[next++]!);
 }
+
+/** Returns whether a connection speaks HBase's protocol, as one to Apache HBase does. */
+export const isOnHBase = (db: object): db is { readonly kind: 'hbase' } =>
+  'kind' in db && db.kind === 'hbase';

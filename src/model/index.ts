@@ -42,6 +42,7 @@ export * from './column_types/key_text.ts';
 export * from './column_types/save.ts';
 export * from './column_types/typed_text.ts';
 export * from './column_types/values.ts';
+export { isOnHBase } from './conveniences.ts';
 export * from './indexes/definition.ts';
 export * from './indexes/entries.ts';
 export * from './indexes/index_host.ts';

@@ -257,7 +257,9 @@ export class Result {
   get firstValue(): Uint8Array {
     if (this.#lender !== null) this.#pack();
     const at =
-      this.#shape === null ? this.#valueOfCell(this.#from + PACKED_CELL_HEADER) : this.#valueOfSpan(0);
+      this.#shape === null
+        ? this.#valueOfCell(this.#from + PACKED_CELL_HEADER)
+        : this.#valueOfSpan(0);
     return this.#range(at, this.#valueLength);
   }
 

@@ -3,6 +3,7 @@ import { exportTables, importTables } from '../transfer/index.ts';
 import { notOnHBase } from '../client/index.ts';
 import type { RemoteConnection } from '../client/index.ts';
 import type { Env } from '../io/index.ts';
+import { isOnHBase } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
 import { readFor } from './read_task.ts';
 import { snapshotFor } from './snapshot_task.ts';
@@ -32,7 +33,7 @@ export async function runPortableTask(
     case 'snapshot':
       return snapshotFor(store, task.action);
     case 'explain':
-      if ('kind' in store && store.kind === 'hbase') {
+      if (isOnHBase(store)) {
         throw notOnHBase('explain', "use HBase's scan metrics and slow log");
       }
       return store.table(task.table).explain(task.target);

@@ -5,12 +5,12 @@ import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../feed/index.ts';
 import type { FeedEncoding, FeedFormat, FeedMode } from '../../feed/index.ts';
 import { notOnHBase } from '../../client/index.ts';
 import { tsoFrom } from '../../tso/index.ts';
+import { isOnHBase } from '../../model/index.ts';
 import type { TypedText } from '../../model/index.ts';
 import { typedTextOf } from '../results/cell_output.ts';
 import { typedChange } from '../results/typed_changes.ts';
 import { escapeJsonControls } from '../runtime/output.ts';
 import { TableTypes } from '../targets/table_types.ts';
-import { isHBase } from '../targets/hbase.ts';
 import { addTargetOptions, engineOf, withTarget } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
@@ -127,7 +127,7 @@ async function* readFeed(
     return;
   }
   const store = target.kind === 'folder' ? engineOf(target) : target.store;
-  if (isHBase(store)) throw notOnHBase('changes', "use HBase's replication");
+  if (isOnHBase(store)) throw notOnHBase('changes', "use HBase's replication");
   const { serverId } = store.transactions;
   const formatter = new FeedFormatter({ format, mode, encoding, heartbeats: true, serverId });
   const options = {

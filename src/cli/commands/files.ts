@@ -4,11 +4,12 @@ import type { Command } from 'commander';
 import { READY, TIMESTAMP_SIZE, WAIT, toStringBinary, u64 } from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import { BlockCache, HFileReader, describeHFile, hfileText } from '../../hfile/index.ts';
+import { isOnHBase } from '../../model/index.ts';
 import type { BulkLoadResult, FileDescription } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { JsonInteger, toJson, type Printer } from '../runtime/output.ts';
-import { isHBase, requireCellar } from '../targets/hbase.ts';
+import { requireCellar } from '../targets/hbase.ts';
 import { targetCommand, withStore } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 
@@ -49,7 +50,7 @@ function addCompact(program: Command, context: CliContext): void {
       await withStore(context, flags, async (store, printer) => {
         await store.admin.compact(table, { major });
         // HBase does not tell its clients about store files.
-        if (isHBase(store)) {
+        if (isOnHBase(store)) {
           return printer.either({ compacted: true, table, major }, `Compacted table ${table}`);
         }
         const after = (await store.files(table)).filter(({ kind }) => kind !== 'history');

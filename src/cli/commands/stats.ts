@@ -1,11 +1,12 @@
 /** `cellar stats`: figures of the store. */
 import type { Command } from 'commander';
+import { isOnHBase } from '../../model/index.ts';
 import type { BackupStatus, PendingTransactions, StoreStatus } from '../../model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { fileLines } from './files.ts';
 import { describeChore, describeDiskUse } from './space/maintain.ts';
 import { regionLines } from './region.ts';
-import { clusterCounts, isHBase, requireCellar } from '../targets/hbase.ts';
+import { clusterCounts, requireCellar } from '../targets/hbase.ts';
 import { targetCommand, withStore } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 
@@ -31,7 +32,7 @@ export function addStatsCommand(program: Command, context: CliContext): void {
           }
           return;
         }
-        if (isHBase(store)) {
+        if (isOnHBase(store)) {
           const counts = await clusterCounts(store);
           return printer.either({ ...counts }, figureLines(Object.entries(counts)));
         }

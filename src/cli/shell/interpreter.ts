@@ -1,6 +1,6 @@
 /** Runs lines of the shell: evaluates them, times their commands and prints their errors. */
 import { errorText, toJson } from '../runtime/output.ts';
-import { closest } from '../../model/index.ts';
+import { closest, isOnHBase } from '../../model/index.ts';
 import { DDL_COMMANDS } from './ddl_commands.ts';
 import { FILE_COMMANDS } from './file_commands.ts';
 import { READ_COMMANDS } from './read_commands.ts';
@@ -18,7 +18,7 @@ import { integerArgument, requireArgumentCount } from './session.ts';
 import type { ShellArguments, ShellCommand, ShellSession } from './session.ts';
 import { WRITE_COMMANDS } from './write_commands.ts';
 import { VERSION } from '../runtime/version.ts';
-import { clusterCounts, isHBase } from '../targets/hbase.ts';
+import { clusterCounts } from '../targets/hbase.ts';
 
 const GENERAL = 'general';
 
@@ -34,7 +34,7 @@ const status: ShellCommand = {
   usage: 'status',
   async run({ store, printer }, args) {
     requireArgumentCount(args, 0, 1);
-    if (isHBase(store)) {
+    if (isOnHBase(store)) {
       const { tables, regions, servers } = await clusterCounts(store);
       const text = `${tables} tables, ${regions} regions on ${servers} servers`;
       return printer.either({ tables, regions, servers }, text);

@@ -2,8 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { InterruptedIOException } from '../../work/index.ts';
 import { deleteScanned, maintaining } from '../../front/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import { isHBase } from '../targets/hbase.ts';
+import { IllegalArgumentException, isOnHBase } from '../../model/index.ts';
 import { describe } from '../targets/table_types.ts';
 import type { Column, DeleteSpec, PortableTable, MutationOptions } from '../../model/index.ts';
 import { parseScan, parseShellColumn, parseShellColumns } from './read_arguments.ts';
@@ -64,7 +63,7 @@ const put: ShellCommand = {
 /** Returns a table for writes. On Apache HBase, they must maintain its indexes themselves. */
 async function writable(store: ShellSession['store'], name: string): Promise<PortableTable> {
   // The write reports a missing table, and needs no master.
-  const described = isHBase(store) ? await describe(store, name).catch(() => null) : null;
+  const described = isOnHBase(store) ? await describe(store, name).catch(() => null) : null;
   return maintaining(store, name, described);
 }
 

@@ -1,11 +1,9 @@
 /** The differences between Cellar and Apache HBase that the commands and the shell share. */
 import { notOnHBase } from '../../client/index.ts';
 import type { ClusterConnection, ServerConnection } from '../../client/index.ts';
+import { isOnHBase } from '../../model/index.ts';
 import type { Connection, NormalizeResult } from '../../model/index.ts';
 import type { TargetConnection } from '../runtime/context.ts';
-
-export const isHBase = (store: TargetConnection): store is ClusterConnection =>
-  'kind' in store && store.kind === 'hbase';
 
 /** Returns the store. Throws UnsupportedOperationException if it is Apache HBase. */
 export function requireCellar(
@@ -13,7 +11,7 @@ export function requireCellar(
   what: string,
   remedy: string,
 ): Connection | ServerConnection {
-  if (isHBase(store)) throw notOnHBase(what, remedy);
+  if (isOnHBase(store)) throw notOnHBase(what, remedy);
   return store;
 }
 

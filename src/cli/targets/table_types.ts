@@ -12,8 +12,7 @@ import {
   fitsType,
   readIndexes,
   readSavedTypes,
-  recordFamiliesOf,
-  withoutEntries,
+  scanOfRecords,
   shownTypeOf,
   sizeOfType,
   splitColumn,
@@ -156,12 +155,8 @@ export class TableTypes {
     return maintaining(store, name, this.#table);
   }
 
-  /** Returns the scan without the entries of indexes, which Apache HBase would return as rows. */
   ofRecords(scan: ScanOptions): ScanOptions {
-    const table = this.#table;
-    if (table === null || scan.columns !== undefined || withoutEntries(table) === table)
-      return scan;
-    return { ...scan, families: recordFamiliesOf(table).map(({ name }) => name) };
+    return this.#table === null ? scan : scanOfRecords(this.#table, scan);
   }
 
   /** Returns the scan with the conditions of --where. Throws as `require` and `withConditions` do. */

@@ -133,11 +133,8 @@ export class IndexWriter {
       for (const { value: other } of found?.cells ?? []) {
         if (equalBytes(other, key) || this.#released?.has(entryName(table, row, other))) continue;
         const all = yield* this.#read(table, table.regionOf(other), other);
-        const held = storedRowOf(
-          index,
-          index.columns.map((at) => all[at]!),
-          other,
-        );
+        const values = valuesOf(index.columns.map((at) => all[at]!));
+        const held = index.entries.storedRowOf(values, other);
         if (held !== null && equalBytes(held, row)) throw duplicate(claim, other);
       }
     }
@@ -180,7 +177,7 @@ export class IndexWriter {
     after: readonly (Version | null)[],
   ): void {
     const { entries, familyIndex } = index;
-    const from = storedRowOf(index, before, key);
+    const from = entries.storedRowOf(valuesOf(before), key);
     const to = entries.rowOf(valuesOf(after), key);
     const stays = from !== null && to !== null && equalBytes(from, to);
     if (from !== null && !stays) {
@@ -290,19 +287,6 @@ function editsByRow(
 
 const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] =>
   versions.map((version) => version && version.value);
-
-/** A value that is older than the index may not fit it. It has no entry, and can be corrected. */
-function storedRowOf(
-  { entries }: MaintainedIndex,
-  versions: readonly (Version | null)[],
-  key: Uint8Array,
-): Uint8Array | null {
-  try {
-    return entries.rowOf(valuesOf(versions), key);
-  } catch {
-    return null;
-  }
-}
 
 const entryName = (table: TableState, row: Uint8Array, key: Uint8Array): string =>
   `${table.id} ${key.length} ${mapKeyOf(key)}${mapKeyOf(row)}`;

@@ -17,7 +17,7 @@ import {
   INDEX_ATTRIBUTE,
   IllegalArgumentException,
 } from '../../model/index.ts';
-import { alterTypes, readIndexes, recordFamiliesOf } from '../../model/index.ts';
+import { alterTypes, readIndexes, scanOfRecords } from '../../model/index.ts';
 import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
 import type {
   IndexEntries,
@@ -62,8 +62,11 @@ const readOf = (indexes: readonly IndexEntries[]): { columns: string[] } => ({
   columns: indexes.flatMap((one) => [tokenColumn(one), ...one.columns.map(({ name }) => name)]),
 });
 
-function entryOf(index: IndexEntries, record: Result | null): Entry[] {
-  const row = record && index.rowOfRecord(record);
+function entryOf(
+  index: IndexEntries,
+  record: Result | null,
+  row = record && index.rowOfRecord(record),
+): Entry[] {
   return row === null ? [] : [[index, row, record!.value(tokenColumn(index)) ?? NO_BYTES]];
 }
 
@@ -136,8 +139,9 @@ export function withMaintainedWrites<T extends PortableTable>(
     batch,
     async deleteRange(...given) {
       const args = copyArgument(given);
-      const families = recordFamiliesOf(await known.reload()).map(({ name }) => name);
-      const scan: PortableTable['scan'] = (range) => table.scan({ ...range, families });
+      const described = await known.reload();
+      const scan: PortableTable['scan'] = (range = {}) =>
+        table.scan(scanOfRecords(described, range));
       const rows = { scan, batch, mutateRows: (all: readonly Mutation[]) => table.mutateRows(all) };
       return deleteRange({ table: rows, regions: null }, ...args);
     },
@@ -265,7 +269,10 @@ class IndexedWrite {
     await this.#table.batch(puts, { throwOnError: true });
     for (const [index] of this.#added)
       tx.put(key, { [tokenColumn(index)]: token }, this.#expiryOf(index));
-    return { done, old: this.#indexes.flatMap((index) => storedEntryOf(index, before)) };
+    const old = this.#indexes.flatMap((index) =>
+      entryOf(index, before, before && index.storedRowOf(index.valuesOf(before), key)),
+    );
+    return { done, old };
   }
 
   /** An entry ends with the first of its values, so the TTL of any one is enough. */
@@ -315,15 +322,6 @@ class IndexedWrite {
       result,
       ...('checkAndMutate' in operation ? { processed: true } : {}),
     };
-  }
-}
-
-/** A value that another client has written may not fit the index. It has no entry then. */
-function storedEntryOf(index: IndexEntries, record: Result | null): Entry[] {
-  try {
-    return entryOf(index, record);
-  } catch {
-    return [];
   }
 }
 

@@ -6,13 +6,13 @@ import {
   IndexEntries,
   IndexNotReadyException,
 } from '../../model/index.ts';
-import { alterTypes, readIndexes, withRemedy } from '../../model/index.ts';
+import { alterTypes, isOnHBase, readIndexes, withRemedy } from '../../model/index.ts';
 import type { FillStep, IndexHost, IndexProgress, PortableConnection } from '../../model/index.ts';
 import type { Result, SavedIndex, SteadyReads, Table } from '../../model/index.ts';
 import { fillOnHBase } from './hbase_indexes.ts';
 import { refuseUnique, withIndexes } from './index_declaration.ts';
 import { openReads } from './index_view.ts';
-import { KnownIndexes, isNativeToCellar, isOnHBase } from './known_indexes.ts';
+import { KnownIndexes, isNativeToCellar } from './known_indexes.ts';
 
 const VERIFY_ROWS = 1000;
 

@@ -5,10 +5,8 @@ import {
   IndexEntries,
   IndexNotReadyException,
 } from '../../model/index.ts';
-import { isSameDefinition, readIndexes, shown } from '../../model/index.ts';
+import { isOnHBase, isSameDefinition, readIndexes, shown } from '../../model/index.ts';
 import type { IndexHolder, IndexHost, PortableConnection, SavedIndex } from '../../model/index.ts';
-
-export const isOnHBase = (db: object): boolean => 'kind' in db && db.kind === 'hbase';
 
 /** Returns whether a connection speaks only HBase's protocol to a Cellar server. */
 export const isNativeToCellar = (db: object): boolean =>

@@ -1,5 +1,6 @@
 /** Collects the servers and their load: from Apache HBase's master, or from Cellar's regions. */
 import type { ClusterConnection } from '../../client/index.ts';
+import { isOnHBase } from '../../model/index.ts';
 import type { PortableConnection, RegionDescription } from '../../model/index.ts';
 import type { Decoded } from '../../wire/admin/schema.ts';
 import { Fields, decodeServerName } from '../../wire/index.ts';
@@ -25,7 +26,7 @@ const LOAD_FIELDS: RegionCounters = {
 };
 
 export const isApacheHBase = (connection: PortableConnection): connection is ClusterConnection =>
-  (connection as { kind?: string }).kind === 'hbase';
+  isOnHBase(connection);
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 

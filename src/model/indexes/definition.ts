@@ -12,6 +12,7 @@
  * Each build has a new random id, so that no reader takes the entries of one for those of another.
  */
 import { readIndexMember, type TypesHolder } from '../column_types/attribute.ts';
+import type { ScanOptions } from '../requests.ts';
 
 /** Stored in tables: these never change. */
 export const INDEX_ATTRIBUTE = 'CELLAR_INDEX';
@@ -75,6 +76,12 @@ export function indexStateOf({ name, attributes }: Family): IndexState | null {
 /** Returns the families that hold no entries. */
 export const recordFamiliesOf = <F extends Family>(table: { families: readonly F[] }): F[] =>
   table.families.filter((family) => indexStateOf(family) === null);
+
+/** Returns the scan without the entries of the table's indexes, which Apache HBase would return as rows. */
+export const scanOfRecords = (table: IndexHolder, scan: ScanOptions): ScanOptions =>
+  (scan.columns ?? scan.families) !== undefined || readIndexes(table).length === 0
+    ? scan
+    : { ...scan, families: recordFamiliesOf(table).map(({ name }) => name) };
 
 /** Returns the descriptor of a copy that gets only the records. Its indexes are unbuilt. */
 export const withoutEntries = <T extends IndexHolder>(table: T): T =>

@@ -102,10 +102,23 @@ export class IndexEntries {
 
   /** As `rowOf`, for a result that has the record's indexed columns. */
   rowOfRecord(record: Result, key: Uint8Array = record.row): Uint8Array | null {
-    return this.rowOf(
-      this.columns.map(({ name }) => record.value(name)),
-      key,
-    );
+    return this.rowOf(this.valuesOf(record), key);
+  }
+
+  /**
+   * As `rowOf`, but returns null for values that do not fit. They may be older than the index, or on
+   * Apache HBase of another client. They have no entry, and can be corrected.
+   */
+  storedRowOf(values: readonly (Uint8Array | null)[], key: Uint8Array): Uint8Array | null {
+    try {
+      return this.rowOf(values, key);
+    } catch {
+      return null;
+    }
+  }
+
+  valuesOf(record: Result): (Uint8Array | null)[] {
+    return this.columns.map(({ name }) => record.value(name));
   }
 
   /** Returns whether the record of this key has the values of the entry in `row`. */

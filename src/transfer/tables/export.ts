@@ -13,7 +13,7 @@ import {
   SYSTEM_NAMESPACE,
   canonicalTableName,
   familySettings,
-  readIndexes,
+  scanOfRecords,
   withoutEntries,
   parseTableName,
 } from '../../model/index.ts';
@@ -363,11 +363,7 @@ async function copyRows(
   scan: ScanOptions,
   sink: Awaited<ReturnType<typeof openSink>>,
 ): Promise<void> {
-  // Apache HBase would return the entries of indexes too.
-  const hasEntries = scan.columns === undefined && readIndexes(part.table).length > 0;
-  const wanted = hasEntries
-    ? { ...scan, families: part.table.families.map(({ name }) => name) }
-    : scan;
+  const wanted = scanOfRecords(part.table, scan);
   await using scanner = scanFor(work, store.table(part.table.name), wanted);
   for (;;) {
     const results = await scanner.nextBatch(BATCH_ROWS);

@@ -7,7 +7,7 @@ import type { ClusterConnection, RemoteConnection, ServerConnection } from '../.
 import { UnsupportedOperationException, notOnHBase } from '../../client/index.ts';
 import { EmbeddedConnection } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
+import { IllegalArgumentException, isOnHBase } from '../../model/index.ts';
 import type { AsOf, Connection } from '../../model/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
@@ -61,7 +61,7 @@ export async function holdMoment(
       "skipping damaged rows needs the store's files: export from the data folder, or through a Cellar server's HTTP address",
     );
   }
-  if ('kind' in store && store.kind === 'hbase') return timeMoment(store, env, options);
+  if (isOnHBase(store)) return timeMoment(store, env, options);
   return pinnedMoment(store, env, options);
 }
 

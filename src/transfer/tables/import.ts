@@ -35,6 +35,7 @@ import {
   parseTableName,
   readIndexes,
   withRemedy,
+  isOnHBase,
 } from '../../model/index.ts';
 import type {
   Connection,
@@ -112,7 +113,7 @@ export async function importTables(
   const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) await checkFiles(work, dir, source);
   // An export may predate a schema check, or name a class that only its cluster has.
-  const isCellar = !('kind' in store && store.kind === 'hbase');
+  const isCellar = !isOnHBase(store);
   const specs = [...missing].map(([name, schema]) =>
     specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
   );
