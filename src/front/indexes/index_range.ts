@@ -39,7 +39,7 @@ export function rangeOf<Bound>(
     startInclusive: !reversed,
     stop: boundOf(stop, stopInclusive !== reversed),
     stopInclusive: reversed,
-  };
+  } as ScanOptions;
 }
 
 /** Returns the values as their cells hold them. It needs at least `least` of them. */
