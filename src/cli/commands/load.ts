@@ -12,21 +12,24 @@ import {
   readSavedTypes,
   recordFamiliesOf,
   saveColumnTypes,
+  unreadyIndexesOf,
   whileDisabled,
 } from '../../model/index.ts';
-import type { PortableConnection, PortableTable, ValueType } from '../../model/index.ts';
+import type { PortableConnection, TableSchema, ValueType } from '../../model/index.ts';
 import { separatorName } from '../../text/index.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, UsageError, type CliContext } from '../runtime/context.ts';
 import { familiesOf, parseColumns, type FieldRole } from '../load/columns.ts';
 import { LoadFile, checkLines } from '../load/file.ts';
-import { loadLines, type LoadFigures } from '../load/loader.ts';
+import { IndexCheck } from '../load/index_check.ts';
+import { loadLines, type LoadFigures, type LoadOptions } from '../load/loader.ts';
 import { givenDialect, type Detected, type FileFlags, type LoadContext } from '../load/plan.ts';
 import { loadProgress } from '../load/progress.ts';
 import { Conventions } from '../load/spellings.ts';
 import { planTypes, type LoadedTypes } from '../load/types.ts';
 import { errorText, escapeControls, toJson, type Printer } from '../runtime/output.ts';
 import { parseTypes } from '../options/value_types.ts';
+import { unbuiltWarnings } from '../targets/table_types.ts';
 import { targetCommand, withStore } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 
@@ -165,7 +168,13 @@ async function run(
   // A value in the last line may show how one in the first is spelled.
   if (flags.typed === true) await checkLines(file, reading, Infinity);
   reading.conventions.isSurveying = false;
-  const filled = isChecked ? await checkLines(file, reading, errorsMax) : [];
+  const indexes = isChecked && schema !== null ? new IndexCheck(store.table(table), schema) : null;
+  const filled = isChecked ? await checkLines(file, reading, errorsMax, indexes) : [];
+  if (flags.strict === true && indexes?.isIncomplete === true) {
+    throw new DoNotRetryIOException(
+      `nothing was loaded: --strict cannot check over a million records against a unique index. Split ${file.name}`,
+    );
+  }
   const families = roles === null ? filled : familiesOf(roles);
   if (known === null) {
     const some = families.length > 0 ? families : [flags.family ?? DEFAULT_FAMILY];
@@ -180,7 +189,8 @@ async function run(
   }
   let isRefused = true;
   try {
-    await load(target, maintaining(store, table, schema), reading, errorsMax);
+    const options = { batch: flags.batch, errorsMax, batchStarts: indexes?.batchStarts };
+    await load(target, schema, reading, options);
     isRefused = target.context.exitStatus === EXIT_FAILED;
   } finally {
     // The load's own error is the one to report.
@@ -214,9 +224,9 @@ async function dropIfEmpty(store: PortableConnection, table: string): Promise<vo
 
 async function load(
   target: LoadTarget,
-  into: PortableTable,
+  schema: TableSchema | null,
   reading: LoadContext,
-  errorsMax: number,
+  options: LoadOptions,
 ): Promise<void> {
   const { context, store, printer, table, flags } = target;
   const { env, stderr, progressStream } = context.io;
@@ -228,6 +238,7 @@ async function load(
     void reports.run(() => stderr.write(`${line}\n`));
   };
   const warn = (warning: string): void => report({ warning, file }, `warning: ${file}: ${warning}`);
+  unbuiltWarnings(table, unreadyIndexesOf(schema)).forEach(warn);
   // A user of HBase may be allowed to write a table, but not to read it.
   const hadRows = flags.types === undefined || (await hasRows(store, table).catch(() => true));
   const { input, plan } = await target.file.read(reading, warn);
@@ -238,20 +249,15 @@ async function load(
   });
   let figures: LoadFigures;
   try {
-    figures = await loadLines(
-      into,
-      plan.lines,
-      { batch: flags.batch, errorsMax },
-      {
-        badLine: (line, reason) =>
-          report({ badLine: line, file, reason }, `${file}:${line}: ${reason}`),
-        progress: (current) => {
-          const copy = { ...current };
-          void reports.run(() => progress.update(copy));
-        },
-        isStopped: () => isAsked,
+    figures = await loadLines(maintaining(store, table, schema), plan.lines, options, {
+      badLine: (line, reason) =>
+        report({ badLine: line, file, reason }, `${file}:${line}: ${reason}`),
+      progress: (current) => {
+        const copy = { ...current };
+        void reports.run(() => progress.update(copy));
       },
-    );
+      isStopped: () => isAsked,
+    });
     if (figures.lines > 0 && plan.types !== undefined && flags.typed !== true) {
       (await recordTypes(target, plan.types(), hadRows)).forEach(warn);
     }

@@ -12,6 +12,7 @@ import { escapeControls } from '../runtime/output.ts';
 import type { FieldRole } from './columns.ts';
 import { columnsEncoding, planColumns } from './columns_form.ts';
 import { planHeader } from './header_form.ts';
+import type { IndexCheck } from './index_check.ts';
 import { isJsonLines, planJson } from './json_form.ts';
 import {
   loadLine,
@@ -121,13 +122,14 @@ export async function checkLines(
   file: LoadFile,
   context: LoadContext,
   errorsMax: number,
+  indexes: IndexCheck | null = null,
 ): Promise<string[]> {
   const { plan } = await file.read(context, () => undefined);
   const families = new Set<string>();
   const quoted: string[] = [];
   let badCount = 0;
   for await (const lines of plan.lines) {
-    for (const line of lines) {
+    for (const line of (await indexes?.check(lines)) ?? lines) {
       if ('put' in line) for (const { family } of line.put.values) families.add(family);
       else if (badCount++ < QUOTED_MAX) quoted.push(`${file.name}:${line.line}: ${line.fault}`);
     }

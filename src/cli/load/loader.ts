@@ -12,6 +12,8 @@ export interface LoadOptions {
   readonly batch: number;
   /** Bad lines that are borne; one more throws TooManyBadLinesException. */
   readonly errorsMax: number;
+  /** Lines that wait until all earlier ones are written. The rows of one batch have no order. */
+  readonly batchStarts?: ReadonlySet<number> | undefined;
 }
 
 export interface LoadReport {
@@ -77,6 +79,8 @@ class Loader {
 
   async take(lines: readonly LoadLine[]): Promise<void> {
     for (const line of lines) {
+      if (this.#options.batchStarts?.has(line.line) === true) await this.flush();
+      if (this.figures.isStopped) return;
       if ('fault' in line) this.#bad(line.line, line.fault);
       else this.#pending.push(line);
       this.#checkBadLines();

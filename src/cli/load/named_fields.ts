@@ -18,7 +18,7 @@ import { TypedFields, type TypedSource } from './typed_fields.ts';
 import type { LoadedTypes } from './types.ts';
 
 /** Row keys that are remembered to find repeats. This bounds the memory of a load. */
-const KEYS_MAX = 1_000_000;
+export const KEYS_MAX = 1_000_000;
 
 interface NamedColumn {
   readonly family: string;

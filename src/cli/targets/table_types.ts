@@ -13,6 +13,7 @@ import {
   readIndexes,
   readSavedTypes,
   scanOfRecords,
+  unreadyIndexesOf,
   shownTypeOf,
   sizeOfType,
   splitColumn,
@@ -152,6 +153,7 @@ export class TableTypes {
 
   /** Returns the table for writes. On Apache HBase, they must maintain its indexes themselves. */
   writable(store: TargetConnection, name: string): PortableTable {
+    for (const text of unbuiltWarnings(name, unreadyIndexesOf(this.#table))) this.#warn(text);
     return maintaining(store, name, this.#table);
   }
 
@@ -177,6 +179,13 @@ export class TableTypes {
     );
   }
 }
+
+/** Returns a warning for each of these indexes, which are not ready. A unique one accepts duplicates. */
+export const unbuiltWarnings = (table: string, indexes: readonly string[] = []): string[] =>
+  indexes.map(
+    (name) =>
+      `index ${name} has no effect until you run declareTable or cellar index ${table} --rebuild`,
+  );
 
 /** Returns a table's descriptor from any target. Throws as `describeTable` does. */
 export async function describe(

@@ -6,8 +6,8 @@
  * entry may outlive its values, as when they expire, so whoever uses one checks it against its record.
  */
 import { NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, TYPE_PUT } from '../../cell/index.ts';
-import { equalBytes, mapKeyOf, rowIn, toStringBinary } from '../../cell/index.ts';
-import { DuplicateValueException, TTL_FOREVER, readSavedTypes } from '../../model/index.ts';
+import { equalBytes, mapKeyOf, rowIn } from '../../cell/index.ts';
+import { TTL_FOREVER } from '../../model/index.ts';
 import { ttlOfTags } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
@@ -291,10 +291,5 @@ const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] 
 const entryName = (table: TableState, row: Uint8Array, key: Uint8Array): string =>
   `${table.id} ${key.length} ${mapKeyOf(key)}${mapKeyOf(row)}`;
 
-function duplicate({ table, index, key }: Claim, other: Uint8Array): DuplicateValueException {
-  const { name } = index.entries.index;
-  const form = readSavedTypes(table.schema).key;
-  const [own, holder] = [key, other].map((row) => form?.show(row) ?? `'${toStringBinary(row)}'`);
-  const text = `Record ${own} has the same values as record ${holder} in the unique index ${name} of table ${table.name}`;
-  return Object.assign(new DuplicateValueException(text), { index: name, key: Buffer.from(other) });
-}
+const duplicate = ({ table, index, key }: Claim, other: Uint8Array): Error =>
+  index.entries.duplicate(table.schema, key, other);

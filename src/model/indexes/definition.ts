@@ -113,6 +113,12 @@ export function readIndexes(table: IndexHolder): SavedIndex[] {
   });
 }
 
+/** Returns the names of the table's indexes that are unbuilt or being built. */
+export const unreadyIndexesOf = (table: IndexHolder | null): string[] =>
+  (table === null ? [] : readIndexes(table)).flatMap(({ name, state }) =>
+    state === 'ready' ? [] : name,
+  );
+
 function parsePart(stored: unknown): IndexPart | null {
   const [column, form] = Array.isArray(stored) ? (stored as unknown[]) : [];
   if (typeof column !== 'string' || !column.includes(':')) return null;

@@ -24,7 +24,7 @@ import {
   unescapedBytes,
 } from '../../cell/index.ts';
 import { SPAN_SIZE, spanAt, spanLength } from '../../codec/index.ts';
-import { familyOfName } from '../column_types/attribute.ts';
+import { familyOfName, readSavedTypes, type TypesHolder } from '../column_types/attribute.ts';
 import { sizeOfType } from '../column_types/values.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
@@ -163,6 +163,22 @@ export class IndexEntries {
     return new IllegalArgumentException(
       `Cannot put record '${toStringBinary(key)}' into index ${this.index.name}: ${reason}`,
     );
+  }
+
+  /** Returns the error for a record whose values the record `other` has. */
+  duplicate(
+    table: TypesHolder & { name: string },
+    key: Uint8Array,
+    other: Uint8Array,
+  ): DuplicateValueException {
+    const { name } = this.index;
+    const form = readSavedTypes(table).key;
+    const [own, holder] = [key, other].map((row) => form?.show(row) ?? `'${toStringBinary(row)}'`);
+    const text = `Record ${own} has the same values as record ${holder} in the unique index ${name} of table ${table.name}`;
+    return Object.assign(new DuplicateValueException(text), {
+      index: name,
+      key: Buffer.from(other),
+    });
   }
 
   #join(values: readonly Uint8Array[], key: Uint8Array, hasKey: boolean): Uint8Array {
