@@ -2,7 +2,12 @@
 import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import { isError } from '../io/index.ts';
-import { TableNotFoundException, canonicalTableName, normalizeScan } from '../model/index.ts';
+import {
+  TableNotFoundException,
+  canonicalTableName,
+  normalizeScan,
+  unreadyIndexesOf,
+} from '../model/index.ts';
 import { withCluster } from './cluster_link.ts';
 import type { ClusterOptions } from './cluster_link.ts';
 import { readClusterClock } from './copy_point.ts';
@@ -38,6 +43,8 @@ export interface PulledTable {
   readonly isResumed?: true;
   /** The local snapshot of the cells that the table held before this run emptied it. */
   readonly snapshot?: string;
+  /** The table's indexes, if it has any. A pull copies only the records. */
+  readonly unbuiltIndexes?: readonly string[];
 }
 
 export interface PullReport {
@@ -122,7 +129,15 @@ async function pullFrom(
       await pull.copy(clusterClock);
       const snapshot = run.targets.snapshotOf(pull.name);
       const kept = snapshot !== null && { snapshot };
-      pulled.push({ table: pull.name, cells: work.cells - before, ...resumed, ...kept });
+      const unbuiltIndexes = unreadyIndexesOf(engine.catalog.get(pull.name).schema);
+      const unbuilt = unbuiltIndexes.length > 0 && { unbuiltIndexes };
+      pulled.push({
+        table: pull.name,
+        cells: work.cells - before,
+        ...resumed,
+        ...kept,
+        ...unbuilt,
+      });
     }
   };
   await (following === null ? copyAll() : asPeer(run, following, copyAll));

@@ -16,6 +16,7 @@ import { parseAsOf, parseColumn, parseCount, parseVersions } from '../options/ar
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
+import { unbuiltWarnings } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 
 const EXPORT_HELP = `
@@ -283,12 +284,9 @@ function printImport(done: ImportedTable, printer: Printer): void {
     resumed > 0 ? `${resumed} written by an earlier run` : '',
     tagsLost > 0 ? `${tagsLost} tag(s) lost` : '',
   ].filter((text) => text !== '');
-  const notes = (done.unbuiltIndexes ?? []).map(
-    (name) =>
-      `note: index ${name} has no effect until you run declareTable or cellar index ${table} --rebuild`,
-  );
   printer.either({ ...done }, [
     `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
-    ...notes,
+    ...(done.builtIndexes ?? []).map((name) => `Built index ${name}`),
+    ...unbuiltWarnings(table, done.unbuiltIndexes).map((text) => `note: ${text}`),
   ]);
 }

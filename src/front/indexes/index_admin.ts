@@ -29,16 +29,21 @@ export async function requireIndexSupport(db: PortableConnection, table: string)
       `Cannot give table ${table} an index through HBase's protocol: connect to Cellar without the option native`,
     );
   }
-  if (isOnHBase(db)) return;
+  if (isOnHBase(db) || (await knowsIndexes(db, table))) return;
+  throw new IllegalArgumentException(
+    `Cannot give table ${table} an index: its server, or the holder of its folder, is of an earlier release. Upgrade that first`,
+  );
+}
+
+/** Returns whether the Cellar store of a connection is of a release that has indexes. */
+export async function knowsIndexes(db: PortableConnection, table: string): Promise<boolean> {
   try {
     await hostOf(db, table).fillIndex('');
-  } catch (cause) {
-    if (!(cause instanceof IllegalArgumentException) || !cause.message.includes('fillIndex'))
-      throw cause;
-    throw new IllegalArgumentException(
-      `Cannot give table ${table} an index: its server, or the holder of its folder, is of an earlier release. Upgrade that first`,
-      { cause },
-    );
+    return true;
+  } catch (error) {
+    if (error instanceof IllegalArgumentException && error.message.includes('fillIndex'))
+      return false;
+    throw error;
   }
 }
 
@@ -87,13 +92,15 @@ export function dropIndex(
   });
 }
 
-/** Builds these indexes from the start. Throws as `finishBuilds` does, and for an unknown name. */
-export async function rebuildIndexes(
+/** Resumes the builds of these indexes, and builds the others from the start. Throws as `finishBuilds` does. */
+export async function resumeOrRebuild(
   db: PortableConnection,
   name: string,
-  rebuilt: readonly string[],
+  wanted: readonly SavedIndex[],
   onProgress?: OnProgress,
 ): Promise<void> {
+  await finishBuilds(db, name, wanted, onProgress);
+  const rebuilt = wanted.filter(({ state }) => state !== 'building').map((one) => one.name);
   if (rebuilt.length === 0) return;
   await requireIndexSupport(db, name);
   const isHBase = isOnHBase(db);

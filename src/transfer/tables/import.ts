@@ -1,7 +1,7 @@
 /**
  * Imports an export into tables (HBase: Import), as puts and markers with their own timestamps.
- * HFiles are bulk loaded if nothing is filtered or renamed. An interrupted import resumes when the
- * same folder is imported into the same table again; its progress is a setting of the manifest.
+ * HFiles are bulk loaded if nothing is filtered, renamed or indexed. An interrupted import resumes when
+ * the same folder is imported into the same table again; its progress is a setting of the manifest.
  * Writing a cell twice is harmless, because it has its timestamp.
  *
  *     setting                       value
@@ -13,7 +13,7 @@
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { TIMESTAMP_SIZE, TYPE_PUT } from '../../cell/index.ts';
-import { KnownIndexes } from '../../front/index.ts';
+import { KnownIndexes, knowsIndexes, resumeOrRebuild } from '../../front/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection, withoutFaults } from '../../engine/index.ts';
 import { filterMaker, isIncluded } from '../../filter/index.ts';
@@ -89,7 +89,9 @@ export interface ImportedTable {
   readonly resumed: number;
   /** Tags other than TTL, which cannot be written by clients. */
   readonly tagsLost: number;
-  /** The table's indexes that are not built, if it has any. */
+  /** The table's indexes that the import has built, if any. */
+  readonly builtIndexes?: readonly string[];
+  /** Those that it has left unbuilt, if any. */
   readonly unbuiltIndexes?: readonly string[];
 }
 
@@ -135,18 +137,36 @@ export async function importTables(
     const counts = await new TableImport({ store, work, source, table, target, options }).run();
     done.set(of, sumOf(done.get(of)!, counts));
   });
-  return Promise.all(
-    chosen.map(async (one) => {
-      const unbuiltIndexes = readIndexes(await store.admin.describeTable(one.target))
-        .filter(({ state }) => state === 'unbuilt')
-        .map(({ name }) => name);
-      return {
-        table: one.target,
-        ...done.get(one)!,
-        ...(unbuiltIndexes.length > 0 && { unbuiltIndexes }),
-      };
-    }),
-  );
+  const imported: ImportedTable[] = [];
+  for (const one of chosen) {
+    const indexes = await buildIndexes(store, one.target, work);
+    imported.push({ table: one.target, ...done.get(one)!, ...indexes });
+  }
+  return imported;
+}
+
+/**
+ * Builds the table's indexes that are not ready. On Apache HBase they stay unbuilt, since a built one
+ * refuses further imports there, and so they do on a server of an earlier release.
+ */
+async function buildIndexes(
+  store: Connection | RemoteConnection,
+  table: string,
+  work: Work,
+): Promise<Pick<ImportedTable, 'builtIndexes' | 'unbuiltIndexes'>> {
+  const saved = readIndexes(await store.admin.describeTable(table));
+  const indexes = saved.filter(({ state }) => state !== 'ready');
+  const names = indexes.map(({ name }) => name);
+  if (names.length === 0) return {};
+  if (isOnHBase(store) || !(await knowsIndexes(store, table))) return { unbuiltIndexes: names };
+  await resumeOrRebuild(store, table, indexes, ({ index }) => {
+    work.begin(`index ${index} of ${table}`);
+    work.check();
+  }).catch((error: unknown) => {
+    if (!(error instanceof DuplicateValueException)) throw error;
+    throw withRemedy(error, 'All records are imported');
+  });
+  return { builtIndexes: names };
 }
 
 /**
@@ -157,7 +177,7 @@ function isSeparable(source: ImportSource, table: SourceTable, { filter }: Impor
   return filter === undefined && (source.manifest !== null || table.format === 'sequencefile');
 }
 
-type Counts = Omit<ImportedTable, 'table' | 'unbuiltIndexes'>;
+type Counts = Omit<ImportedTable, 'table' | 'builtIndexes' | 'unbuiltIndexes'>;
 
 const NOTHING: Counts = { puts: 0, deletes: 0, filtered: 0, resumed: 0, tagsLost: 0 };
 
@@ -281,6 +301,8 @@ class TableImport {
   readonly #leftOut = new LeftOutMarkers();
   /** Families of the target that have NEW_VERSION_BEHAVIOR. */
   #orderedFamilies: readonly string[] = [];
+  /** A bulk load would bypass an index of the target. */
+  #isIndexed = false;
   #filtered = 0;
   #resumed = 0;
   #row: Uint8Array = new Uint8Array(0);
@@ -351,6 +373,7 @@ class TableImport {
     this.#orderedFamilies = described.families
       .filter((family) => familySettings(family).newVersionBehavior)
       .map(({ name }) => name);
+    this.#isIndexed = readIndexes(described).some(({ state }) => state !== 'unbuilt');
     return described;
   }
 
@@ -359,10 +382,11 @@ class TableImport {
     const store = this.#store;
     const renames = Object.keys(this.#options.renameFamilies ?? {}).length > 0;
     const isWhole = this.#from.format === 'hfile' && this.#filter === null && !renames;
-    return isWhole && !('kind' in store) ? store : null;
+    return isWhole && !this.#isIndexed && !('kind' in store) ? store : null;
   }
 
   async run(): Promise<Counts> {
+    await this.#describeTarget();
     const store = this.#loadingStore();
     if (store !== null) await this.#bulkLoad(store);
     else await this.#writeAll().catch(explainDuplicate);
@@ -390,7 +414,6 @@ class TableImport {
   }
 
   async #writeAll(): Promise<void> {
-    await this.#describeTarget();
     const began = this.#progress();
     for (const [index, file] of this.#from.files.entries()) {
       if (index < began.file) {

@@ -1,5 +1,5 @@
 /** `cellar index`, `--index`, and the commands that write or copy an indexed table. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { codecs, declareTable, open, required, startServer } from '../../../src/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
@@ -64,35 +64,109 @@ test('reads through an index, and writes maintain it', async () => {
   );
 });
 
-test.each(['jsonl', 'hfile'])('an import of %s leaves the indexes to be built', async (format) => {
-  const { run, rows } = await store();
-  expect((await run(`export t out --format ${format}`)).stderr).toBe('');
-  const imported = await run('import out --create --table copy');
-  expect(imported.stderr).toBe('');
-  expect(imported.stdout).toContain('note: index bySerial has no effect until');
-  expect((await run('count copy --index byOwner')).stderr).toContain('it is not built');
-  await run('index copy --rebuild');
-  expect(await rows('copy --index byOwner')).toEqual(['b', 'a', 'c']);
-  await run('truncate copy');
-  const { stderr } = await run('import out --table copy');
-  if (format === 'hfile') expect(stderr).toContain('A bulk load would bypass index');
-  else expect(await rows('copy --index byOwner')).toEqual(['b', 'a', 'c']);
+test.each(['jsonl', 'hfile'])(
+  'an import of %s builds the indexes of a new table',
+  async (format) => {
+    const { run, rows } = await store();
+    expect((await run(`export t out --format ${format}`)).stderr).toBe('');
+    const imported = await run('import out --create --table copy');
+    expect(imported.stderr).toBe('');
+    expect(imported.stdout).toContain('Built index bySerial\nBuilt index byOwner');
+    expect((await run('put copy d d:serial s1')).stderr).toContain("same values as record 'a'");
+    expect(await rows('copy --index byOwner')).toEqual(['b', 'a', 'c']);
+    await run('truncate copy');
+    expect((await run('import out --table copy')).stderr).toBe('');
+    expect(await rows('copy --index byOwner')).toEqual(['b', 'a', 'c']);
+  },
+);
+
+describe('the check before a load', () => {
+  const load = async (lines: string, flags = '--typed --strict') => {
+    const all = await store();
+    await all.cli.writeFile('in.csv', Buffer.from(`id,serial\n${lines.replaceAll(' ', '\n')}\n`));
+    return { ...all, stderr: (await all.run(`load t in.csv --batch 2 ${flags}`)).stderr };
+  };
+
+  test.each([
+    ['a value of the table', 'd,s4 e,s5 f,s1', ":4: Record 'f' has the same values as record 'a'"],
+    ['a value of the file', 'd,s4 e,s5 f,s4', ":4: Record 'f' has the same values as record 'd'"],
+    ['a value that a record keeps', 'a,s1 d,s4 e,s1', "as record 'a'"],
+    ['a value that a later line gives up', 'd,s4 e,s5 f,s1 a,s6', "as record 'a'"],
+    ['a value that a bad line would give up', 'a,s2 d,s1', '2 bad line(s)'],
+    ['a value that is too long', `d,s4 e,s5 f,${'x'.repeat(40_000)}`, 'which is too many'],
+  ])('refuses %s, and writes nothing', async (_, lines, message) => {
+    const { stderr, rows } = await load(lines);
+    expect(stderr).toContain('nothing was loaded');
+    expect(stderr).toContain(message);
+    expect(await rows('t --index bySerial')).toEqual(['a', 'b', 'c']);
+    expect(await rows('t')).toEqual(['a', 'b', 'c']);
+  });
+
+  test.each([
+    ['the values that records have', 'a,s1 b,s2 c,s3', '', 'abc'],
+    ['values that earlier lines give up', 'c,s4 b,s3 a,s2 d,s1', '', 'dabc'],
+    ['a value that a repeated key gives up', 'd,s4 d,s5 e,s4', '--duplicates', 'abced'],
+    ['a value that a newer one hides', 'a,s2', '--ts 1', 'abc'],
+  ])('accepts %s', async (_, lines, flags, order) => {
+    const { stderr, rows } = await load(lines, `--typed --strict ${flags}`.trim());
+    expect(stderr).toBe('');
+    expect((await rows('t --index bySerial')).join('')).toBe(order);
+  });
+
+  test('takes the fields that a line lacks from the record and from earlier lines', async () => {
+    const { cli, run } = await store();
+    {
+      await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+      const pair = { on: ['owner', 'n'], unique: true };
+      await declareTable(db, { name: 't', fields, indexes: { pair } });
+    }
+    const refusal = async (...lines) => {
+      await cli.writeFile(
+        'in.jsonl',
+        Buffer.from(lines.map((one) => JSON.stringify(one)).join('\n')),
+      );
+      return (await run('load t in.jsonl --typed --duplicates')).stderr;
+    };
+    const [a, c] = [
+      { _row: 'a', serial: 's1' },
+      { _row: 'c', serial: 's3' },
+    ];
+    expect(await refusal({ ...a, n: 2 })).toMatch(/nothing was loaded.*as record 'b'/s);
+    expect(await refusal({ ...c, n: 2 }, { ...c, owner: 'ada' })).toMatch(
+      /nothing was loaded.*:2: Record 'c' has the same values as record 'b'/s,
+    );
+  });
+
+  test('is left out with --columns, which then reports the lines that stay', async () => {
+    const flags = '--header --columns HBASE_ROW_KEY,d:serial --max-errors 1';
+    const { stderr, rows } = await load('d,s4 e,s1 f,s4 g,s5', flags);
+    expect(stderr).toContain('2 bad lines, the last is line 4');
+    expect(stderr).toContain('keeps 2 loaded line(s): the good ones up to line 5');
+    expect(await rows('t')).toEqual(['a', 'b', 'c', 'd', 'g']);
+  });
 });
 
-test('a load that stops at a duplicate reports the lines that stay', async () => {
+test('writers are warned of an unbuilt index, and an import reports the duplicates of one', async () => {
   const { cli, run, rows } = await store();
-  await cli.writeFile('in.csv', Buffer.from('id,serial\nd,s4\ne,s1\nf,s4\ng,s5\n'));
-  const { stderr } = await run('load t in.csv --typed');
-  expect(stderr).toContain('2 bad lines, the last is line 4');
-  expect(stderr).toContain('keeps 2 loaded line(s): the good ones up to line 5');
-  expect(await rows('t')).toEqual(['a', 'b', 'c', 'd', 'g']);
+  {
+    await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+    const { attributes } = await db.admin.describeTable('t');
+    await db.admin.createTable({ name: 'bare', families: ['d'], METADATA: attributes });
+  }
+  await cli.writeFile('in.csv', Buffer.from('id,serial\nb,s1\n'));
+  for (const line of ['put bare a d:serial s1', 'load bare in.csv --typed'])
+    expect((await run(line)).stderr).toContain('index bySerial has no effect until');
+  await run('export bare out');
+  expect((await run('import out --create --table copy')).stderr).toMatch(
+    /index bySerial.*was dropped.*All records are imported/,
+  );
+  expect(await rows('copy')).toEqual(['a', 'b']);
 });
 
 test('an import that stops at a duplicate names a way that works', async () => {
   const { run, rows } = await store();
   await run('export t old');
   await run('import old --create --table copy');
-  await run('index copy --rebuild');
   await run('put t c d:serial s9');
   await run('put t a d:serial s3');
   await run('export t new');

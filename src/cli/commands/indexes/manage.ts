@@ -1,12 +1,6 @@
 /** `cellar index`: lists, verifies, rebuilds and drops the indexes that a program has declared. */
 import { Option, type Command } from 'commander';
-import {
-  KnownIndexes,
-  dropIndex,
-  finishBuilds,
-  rebuildIndexes,
-  verifyIndex,
-} from '../../../front/index.ts';
+import { KnownIndexes, dropIndex, resumeOrRebuild, verifyIndex } from '../../../front/index.ts';
 import type { OnProgress } from '../../../front/index.ts';
 import { partNamesOf, readIndexes } from '../../../model/index.ts';
 import type { SavedIndex } from '../../../model/index.ts';
@@ -94,10 +88,8 @@ async function drop({ store, printer, table, indexes }: IndexRun): Promise<void>
 }
 
 async function rebuild({ context, store, printer, table, indexes }: IndexRun): Promise<void> {
-  const others = indexes.filter(({ state }) => state !== 'building').map(({ name }) => name);
   const rebuilt = await withProgress(context, 'building', async (onProgress) => {
-    await finishBuilds(store, table, indexes, onProgress);
-    await rebuildIndexes(store, table, others, onProgress);
+    await resumeOrRebuild(store, table, indexes, onProgress);
     return indexes.map(({ name }) => name);
   });
   if (rebuilt !== null)
