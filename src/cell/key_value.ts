@@ -198,3 +198,9 @@ export function isStoredType(type: number): boolean {
 export function rowOfKey(keys: Uint8Array, at: number = 0): Uint8Array {
   return Uint8Array.prototype.slice.call(keys, at + 2, at + 2 + u16(keys, at));
 }
+
+/** Returns a view of the family of a flat key (u16 row length, row, u8 family length, family, …). */
+export function familyOfKey(key: Uint8Array): Uint8Array {
+  const lengthAt = ROW_LENGTH_SIZE + u16(key, 0);
+  return key.subarray(lengthAt + 1, lengthAt + 1 + key[lengthAt]!);
+}

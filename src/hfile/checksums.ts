@@ -5,9 +5,8 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import { crc32c, putU32, u32 } from '../cell/index.ts';
 import { FormatFault } from '../codec/index.ts';
 
-/** On disk: the checksum type of a block header (HBase: ChecksumType). */
+/** On disk: the checksum type of a block header (HBase: ChecksumType). Type 1 is CRC-32. */
 export const CHECKSUM_NONE = 0;
-export const CHECKSUM_CRC32 = 1;
 export const CHECKSUM_CRC32C = 2;
 
 /** Bytes under one checksum (HBase: hbase.hstore.bytes.per.checksum). */

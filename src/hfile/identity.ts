@@ -1,5 +1,5 @@
 /** Detects a store file that was replaced by a different, intact file of the same name. */
-import { equalBytes, rowOfKey, u16 } from '../cell/index.ts';
+import { equalBytes, familyOfKey, rowOfKey } from '../cell/index.ts';
 
 /** What the manifest knows of a file. Null: not known. */
 export interface HFileIdentity {
@@ -21,10 +21,8 @@ export function hasIdentity({ trailer, properties }: OpenFile, identity: HFileId
   if ((identity.cellCount ?? trailer.cellCount) !== trailer.cellCount) return false;
   if ((identity.writeNumberMax ?? writeNumberMax) !== writeNumberMax) return false;
   if (lastKey === null) return true;
-  const familyAt = 3 + u16(lastKey, 0);
-  const family = lastKey.subarray(familyAt, familyAt + lastKey[familyAt - 1]!);
   return (
     (identity.lastRow === null || equalBytes(identity.lastRow, rowOfKey(lastKey))) &&
-    (identity.family === null || equalBytes(identity.family, family))
+    (identity.family === null || equalBytes(identity.family, familyOfKey(lastKey)))
   );
 }

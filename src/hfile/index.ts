@@ -52,7 +52,6 @@ export type { BlockDescription, BloomDescription, HFileDescription } from './ins
 export { compareCellToKey } from './data_block.ts';
 export { replaceLatest } from './data_block.ts';
 export { copyRows } from './inspect/copy_rows.ts';
-export { rowOfKey } from './inspect/block_cells.ts';
 export type { BlockCells } from './inspect/block_cells.ts';
 export { isInRange, writeBlocks } from './inspect/rewrite.ts';
 export type { RowRange } from './inspect/rewrite.ts';

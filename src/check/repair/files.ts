@@ -1,6 +1,7 @@
 /** Replaces a damaged store file by a new one with its whole blocks, or by its misplaced self. */
 import { isDeepStrictEqual } from 'node:util';
-import { familyFileOptions, type HFileSummary, rowOfKey, writeBlocks } from '../../hfile/index.ts';
+import { rowOfKey } from '../../cell/index.ts';
+import { familyFileOptions, type HFileSummary, writeBlocks } from '../../hfile/index.ts';
 import type { HFileWriterOptions, Salvaged } from '../../hfile/index.ts';
 import { CorruptionException, IoException, parentOf } from '../../io/index.ts';
 import { copySynced, floorSetting, isWholeFile, put, remove } from '../../manifest/index.ts';

@@ -6,10 +6,11 @@ import {
   TYPE_PUT,
   joinHalves,
   rowLengthAt,
+  rowOfKey,
   u64,
 } from '../../cell/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
-import { BlockCache, HFileReader, javascriptChecksums, rowOfKey } from '../../hfile/index.ts';
+import { BlockCache, HFileReader, javascriptChecksums } from '../../hfile/index.ts';
 import { type BlockCells, salvageBlocks } from '../../hfile/index.ts';
 import { CorruptionException, type FileSystem } from '../../io/index.ts';
 import type { UnplacedFile } from './tables.ts';

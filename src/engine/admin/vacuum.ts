@@ -84,14 +84,6 @@ export class Vacuum {
     });
   }
 
-  /**
-   * Flushes the table, compacts all its files and gives up the history that no pin or backup chain
-   * needs. Leaves the WAL and the manifest's old records alone. Throws as `run` does.
-   */
-  async compactWithoutHistory(name: string): Promise<void> {
-    await this.#compactWithoutHistory(this.#tablesNamed(name));
-  }
-
   async #run(name: string): Promise<VacuumResult> {
     const { catalog, manifest, past } = this.#deps;
     const tables = this.#tablesNamed(name);

@@ -102,7 +102,7 @@ export class EmbeddedTable implements Table, IndexHost {
       // A program that has replaced a method, as a spy or a tracer does, expects every call there.
       if (this.put !== BUILT_IN.put) return null;
       engine.checkOpen();
-      const commit = this.#writeNow(true, row, record, undefined, false);
+      const commit = this.#writeNow('put', row, record, undefined);
       return commit && this.#acknowledge(commit);
     });
     RECORD_READERS.set(this, {
@@ -124,7 +124,7 @@ export class EmbeddedTable implements Table, IndexHost {
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint> {
     try {
       this.#engine.checkOpen();
-      const commit = isPlainPut(options) ? this.#writeNow(true, row, values, options, false) : null;
+      const commit = isPlainPut(options) ? this.#writeNow('put', row, values, options) : null;
       return commit
         ? this.#acknowledge(commit)
         : this.#write(toWrite({ put: row, values, options })).then(tsoOf);
@@ -136,7 +136,7 @@ export class EmbeddedTable implements Table, IndexHost {
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint> {
     try {
       this.#engine.checkOpen();
-      const commit = isPlainDelete(spec) ? this.#writeNow(false, row, null, spec, false) : null;
+      const commit = isPlainDelete(spec) ? this.#writeNow('delete', row, null, spec) : null;
       return commit
         ? this.#acknowledge(commit)
         : this.#write(toWrite({ delete: row, spec })).then(tsoOf);
@@ -159,15 +159,17 @@ export class EmbeddedTable implements Table, IndexHost {
 
   /**
    * Commits a plain put or delete synchronously and returns its options, or null if it would have to
-   * wait. `isThrottledAfter`: see `AdmitOptions`.
+   * wait. A batch is throttled once, after its writes.
    */
   #writeNow(
-    isPut: boolean,
+    kind: 'put' | 'delete',
     given: Bytes,
     values: Values | RankedRecord | null,
     spec: PutOptions | DeleteSpec | undefined,
-    isThrottledAfter: boolean,
+    call: 'alone' | 'in a batch' = 'alone',
   ): CommitOptions | null {
+    const isPut = kind === 'put';
+    const isThrottledAfter = call === 'in a batch';
     const { catalog, rows, queue } = this.#engine;
     const buffer = rows.take();
     try {
@@ -329,8 +331,8 @@ export class EmbeddedTable implements Table, IndexHost {
         checkOperation(operation);
         if (!('put' in operation || 'delete' in operation) || !isPlain(operation)) return null;
         return 'put' in operation
-          ? this.#writeNow(true, operation.put, operation.values, operation.options, true)
-          : this.#writeNow(false, operation.delete, null, operation.spec, true);
+          ? this.#writeNow('put', operation.put, operation.values, operation.options, 'in a batch')
+          : this.#writeNow('delete', operation.delete, null, operation.spec, 'in a batch');
       },
       timing: this.#timing,
       write: (request) => this.#write(request),

@@ -49,10 +49,6 @@ function equalWordBytes(words: DataView, aAt: number, bAt: number, length: numbe
   return i;
 }
 
-/** Returns a copy of the row of a flat key. */
-export const rowOfKey = (key: Uint8Array): Uint8Array =>
-  Uint8Array.from(key.subarray(2, 2 + u16(key, 0)));
-
 /** Holds one block at a time; offsets and views are valid until the next `load`. */
 export class BlockCells {
   bytes: Uint8Array = new Uint8Array(0);

@@ -2,7 +2,7 @@
  * Reads the intact data blocks of a damaged HFile, and reports the row ranges lost between them. It
  * finds the blocks through the index if that is intact, and otherwise by searching for headers.
  */
-import { NO_BYTES, u16, u32 } from '../../cell/index.ts';
+import { NO_BYTES, familyOfKey, rowOfKey, u32 } from '../../cell/index.ts';
 import { COMPRESSION_IDS, Codecs, FormatFault } from '../../codec/index.ts';
 import type { CompressionName } from '../../codec/index.ts';
 import { CorruptionException, type FileHandle, type FileSystem } from '../../io/index.ts';
@@ -11,7 +11,7 @@ import { BlockCache } from '../block_cache.ts';
 import type { CellsShape } from '../block_decoding.ts';
 import type { Checksums } from '../checksums.ts';
 import { HFileReader } from '../reader.ts';
-import { BlockCells, compareFlatKeys, rowOfKey } from './block_cells.ts';
+import { BlockCells, compareFlatKeys } from './block_cells.ts';
 import { indexedBlocks } from './data_index.ts';
 import { loadIndexed } from './verify.ts';
 
@@ -111,7 +111,7 @@ async function salvageIndexed(reader: HFileReader, options: SalvageOptions): Pro
 /** An index key without a family stands before its whole row; any other may stand inside it. */
 function stopRowBefore(key: Uint8Array | null): Uint8Array {
   if (key === null) return NO_BYTES;
-  return key[2 + u16(key, 0)] === 0 ? rowOfKey(key) : rowAfter(rowOfKey(key));
+  return familyOfKey(key).length === 0 ? rowOfKey(key) : rowAfter(rowOfKey(key));
 }
 
 /** Finds data blocks by their headers. */

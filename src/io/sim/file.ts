@@ -115,11 +115,6 @@ export class SimFile {
     return this.#sizeBytes;
   }
 
-  /** True if a crash could lose something of it. */
-  get isDirty(): boolean {
-    return this.#dirty.size > 0 || this.#layers.length > 0 || this.#sizeBytes !== this.#durableSize;
-  }
-
   /** Makes the page with this offset unreadable. */
   breakSector(at: number): void {
     this.#unreadable.add(at - (at % PAGE_SIZE));

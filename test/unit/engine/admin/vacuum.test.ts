@@ -242,7 +242,7 @@ describe('keeps and names', () => {
     (durability) =>
       withSecret(async (db, env, putTso) => {
         await db.backups.create('/backups');
-        await db.table('t').delete(KEY, undefined, { durability });
+        await db.table('t').delete(KEY, { durability });
         const holders = await holdersOf(db);
         expect(holders).toEqual([
           'backup /backups',
@@ -411,13 +411,12 @@ test('the remedy for a dropped table that a snapshot outlived erases it, and spa
     expect(await contentOf(db, 'other', tso)).toEqual(['o f:q=old']);
   }));
 
-test('compacts without history alone, and vacuums a store in memory', async () => {
+test('vacuums a store in memory', async () => {
   await using db = await open();
   await db.admin.createTable({ name: 't', families: ['f'] });
   const tso = await db.table('t').put(KEY, { 'f:q': VALUE });
   await db.table('t').delete(KEY);
-  await db.server.vacuum.compactWithoutHistory('t');
+  expect(await db.admin.vacuum('t')).toMatchObject({ bytesAfter: 0, holders: [] });
   expect(await db.files('t')).toEqual([]);
   await expect(contentOf(db, 't', tso)).rejects.toMatchObject(TOO_OLD);
-  expect(await db.admin.vacuum('t')).toMatchObject({ bytesAfter: 0, holders: [] });
 });
