@@ -195,6 +195,14 @@ async function fullAt(env: SimEnv, one: Case, n: number): Promise<boolean> {
       // A log or manifest that failed takes nothing more; what was not prepared goes with the process.
       await connection.close();
       connection = await openOn(env, one.options);
+      // The failed call may have decided a commit, which then is whole.
+      const status = await connection.transactions.status(NAME).catch(() => null);
+      const isCommitted = status?.state === 'COMMITTED' || status?.state === 'VISIBLE';
+      expect((await contentOf(connection)).sort()).toEqual(isCommitted ? linesOf(0, 1, 2) : []);
+      if (one.before === prepared) {
+        await one.verb(connection);
+        await one.done(connection);
+      }
       await connection.close();
       return seen > n;
     }

@@ -98,7 +98,7 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   run.stop();
   expect(await run.status).toBe(0);
   expect(run.exited).toBeNull();
-  await expect(fetch(`${ready.http}/health`)).rejects.toThrow();
+  await expect(fetch(`${ready.http}/health`)).rejects.toThrow('fetch failed');
   expect(run.err).toContain('FSYNC_WAL: a commit is on the disk before it is acknowledged');
   expect(run.err).toMatch(/disk +a write with its sync takes \d+\.\d{3} ms/);
   expect(run.err).toMatch(/tables +quakes: 2,367 rows/);
@@ -254,7 +254,7 @@ test('the shared port without HTTP keeps the others, and users do not guard them
   const run = new Run({ port: 0, httpPort: 'off', config });
   const { http, rpc } = (await run.ready()) as Ready & { rpc: string };
   expect(http).toBeNull();
-  await expect(fetch(`http://${rpc}/health`)).rejects.toThrow();
+  await expect(fetch(`http://${rpc}/health`)).rejects.toThrow('fetch failed');
   expect(await exchange(`http://${rpc}`, 'ruok')).toBe('imok');
   run.stop();
   await run.status;

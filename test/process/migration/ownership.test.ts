@@ -371,7 +371,9 @@ describe('pull', TIMEOUT, () => {
     await using s = await sides();
     const tables = [s.name];
     await create(s.cluster, s.name, 10);
-    await expect(pullTables(s.store, s.url, { tables, ...stopEarly() })).rejects.toThrow();
+    await expect(pullTables(s.store, s.url, { tables, ...stopEarly() })).rejects.toThrow(
+      'interrupted',
+    );
     expect((await pullStatus(s.store)).unfinished).toEqual(tables);
     await replace(s.cluster, s.name);
     await putTheirs(s.cluster, s.name);

@@ -312,7 +312,8 @@ describe('interruptions and damage', () => {
             await handle.write(damage === 'flip' ? bytes : bytes.subarray(0, whole.length - 1), 0);
             await handle.close();
           }
-          if (path.endsWith('.json')) await expect(verifyExport(env, 'out')).rejects.toThrow();
+          if (path.endsWith('.json'))
+            await expect(verifyExport(env, 'out')).rejects.toThrow(/_cellar.json|holds no export/);
           else
             expect((await verifyExport(env, 'out')).faults.map((fault) => fault.path)).toEqual([
               path,

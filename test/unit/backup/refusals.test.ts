@@ -46,7 +46,9 @@ test('a refused backup creates no folder, and forgets no chain', () =>
     await store.table('t').put('r', { 'f:q': '1' });
     await expect(store.backups.create('/x/b', INCREMENTAL)).rejects.toThrow('take a full backup');
     await expect(store.backups.create('/x/b', { tables: ['none'] })).rejects.toThrow('none');
-    await expect(store.backups.create('/x/b', { isStopped: () => true })).rejects.toThrow();
+    await expect(store.backups.create('/x/b', { isStopped: () => true })).rejects.toThrow(
+      'interrupted',
+    );
     expect(await treeOf(env, '/x')).toBeNull();
 
     // The disk of the backups is not mounted for a while.

@@ -35,6 +35,8 @@ test('rows that exceed the size of one commit are deleted in several', async () 
   const table = db.table('t');
   const rows = Array.from({ length: 30 }, (_, i) => key(i).padEnd(30_000));
   for (const row of rows) await table.put(row, { 'f:q': 'v' });
-  await expect(table.mutateRows(rows.map((row) => ({ delete: row })))).rejects.toThrow();
+  await expect(table.mutateRows(rows.map((row) => ({ delete: row })))).rejects.toThrow(
+    'Split the write',
+  );
   expect([await table.deleteRange({ prefix: 'r' }), await table.count()]).toEqual([30, 0]);
 });

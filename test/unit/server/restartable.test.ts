@@ -46,7 +46,7 @@ test.each([
   await server.stop();
   await server.startZooKeeper();
   (await FrameClient.open(first.addresses.zookeeper!)).close();
-  await expect(get()).rejects.toThrow();
+  await expect(get()).rejects.toThrow(/connection closed|ECONNREFUSED/);
   const second = await server.start();
   expect(await server.start()).toBe(second);
   expect(second.addresses).toEqual(first.addresses);
@@ -95,7 +95,7 @@ test('a bulk load moves files of the default file system, and cannot leave it', 
       }),
     );
   for (const path of ['test://one/../outside', '/outside', 'test://one2/a']) {
-    await expect(load(path), path).rejects.toThrow();
+    await expect(load(path), path).rejects.toThrow('DoNotRetryIOException');
   }
   for (const path of ['test://one/a', '/b', 'file:/outside']) await load(path);
   expect(await fs.list('/disk')).toEqual([]);

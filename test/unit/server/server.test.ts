@@ -64,7 +64,7 @@ test('several servers in one process; each announces its address and takes it ba
   expect(first.announced).toEqual([one.addresses.http, null]);
   expect(first.closed).toBe(false);
   expect(second.announced).toEqual([two.addresses.http]);
-  await expect(fetch(`${one.addresses.http}/health`)).rejects.toThrow();
+  await expect(fetch(`${one.addresses.http}/health`)).rejects.toThrow('fetch failed');
   expect((await fetch(`${two.addresses.http}/health`)).status).toBe(200);
 });
 

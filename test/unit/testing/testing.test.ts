@@ -44,7 +44,7 @@ describe('TestMachine', () => {
       await db.table('t').put(durability, { 'f:q': '1' }, { durability });
     }
     await machine[end]();
-    await expect(db.table('t').put('late', { 'f:q': '1' })).rejects.toThrow();
+    await expect(db.table('t').put('late', { 'f:q': '1' })).rejects.toThrow('the store is closed');
     const again = await machine.open();
     expect(again.recovery.cleanClose).toBe(false);
     expect((await again.table('t').scan().toArray()).map((row) => row.rowText)).toEqual(rows);

@@ -45,7 +45,7 @@ describe.each(['missing', 'shortened'])('%s', (how) => {
     withLoaded(async ({ db, harm }) => {
       const { path } = await harm(/\/run-/);
       await expect(db.transactions.prepare(NAME)).rejects.toThrow(path);
-      await expect(db.transactions.commit(NAME, { onePhase: true })).rejects.toThrow();
+      await expect(db.transactions.commit(NAME, { onePhase: true })).rejects.toThrow(path);
       expect(await contentOf(db)).toEqual([]);
       await db.close();
     }));

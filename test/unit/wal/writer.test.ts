@@ -456,7 +456,7 @@ describe('broken promises and the end', () => {
   test('TSOs that do not grow, records without room', async () => {
     const env = machine();
     const log = await env.drive(openLog(env));
-    expect(() => log.put()).toThrow();
+    expect(() => log.put()).toThrow('no room for a log record');
     log.tso = 5;
     await env.drive(log.commit());
     log.tso = 5;

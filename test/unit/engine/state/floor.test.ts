@@ -64,7 +64,7 @@ const GOING: readonly (readonly [string, (connection: EmbeddedConnection) => Pro
   ['robbed of a family', ({ admin }) => admin.dropFamily('t', 'f')],
 ];
 
-describe.each(GOING)('a table that is to be %s on a full disk', (_, change) => {
+describe.each(GOING)('a table that is to be %s on a full disk', (name, change) => {
   async function filled(env: SimEnv): Promise<EmbeddedConnection> {
     const connection = await env.drive(start(env));
     const { admin } = connection;
@@ -98,7 +98,8 @@ describe.each(GOING)('a table that is to be %s on a full disk', (_, change) => {
     await env.drive(pin.release());
     await changed(env, connection);
     env.fs.failWhen = null;
-    await expect(env.drive(contentOf(connection, 't', pin.tso))).rejects.toThrow();
+    if (name === 'robbed of a family') await env.drive(connection.admin.enableTable('t'));
+    await expect(env.drive(contentOf(connection, 't', pin.tso))).rejects.toThrow('is kept from');
     await env.drive(connection.close());
   });
 

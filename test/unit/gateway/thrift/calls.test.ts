@@ -43,7 +43,7 @@ test('gateways are off unless they are asked for', async () => {
     await using server = await startServer(options);
     expect(Object.keys(server.addresses)).toEqual(['rpc', 'zookeeper', 'http']);
     using client = new ThriftClient(server.addresses.rpc!);
-    await expect(client.call('getTableNames')).rejects.toThrow();
+    await expect(client.call('getTableNames')).rejects.toThrow('the connection was closed');
   }
 });
 

@@ -16,7 +16,9 @@ test('503 while the oracle refuses every write', async () => {
   await ahead.close();
   await using connection = await open('/data', { env });
   await using server = await serverWithTable({ connection, port: 0 });
-  await expect(connection.table('t').put('r', { 'f:q': 'v' })).rejects.toThrow();
+  await expect(connection.table('t').put('r', { 'f:q': 'v' })).rejects.toThrow(
+    'behind the last TSO',
+  );
   const response = await fetch(`${server.addresses.http}/health`);
   expect(response.status).toBe(503);
   expect(await response.json()).toMatchObject({
@@ -44,7 +46,7 @@ test.each([
     const response = await fetch(`${server.addresses.http}/health`);
     return { code: response.status, ...((await response.json()) as object) };
   };
-  await expect(connection.table('t').get('r')).rejects.toThrow();
+  await expect(connection.table('t').get('r')).rejects.toThrow(path);
   const reason = expect.stringContaining(path.split('/').at(-1)!) as string;
   expect(await health()).toMatchObject({
     code: 200,

@@ -53,7 +53,7 @@ test('closing lets a running request finish', async () => {
   const client = await sent(HEAD, { closeTimeoutMs: NEVER_MS });
   await client.receive(CONTINUE.length);
   const closed = server!.close();
-  await expect(fetch(`${server!.addresses.http}/health`)).rejects.toThrow();
+  await expect(fetch(`${server!.addresses.http}/health`)).rejects.toThrow('fetch failed');
   client.socket.write(Buffer.from(BODY));
   expect(await rest(client)).toContain('"state":"OPEN"');
   await closed;

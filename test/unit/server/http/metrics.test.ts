@@ -49,7 +49,7 @@ test("requests are labelled by operation, never by a client's text", async () =>
   await using remote = await connect(`hbase+rpc://${addresses.rpc}`);
   await remote.table('t').put('r', { 'f:q': 'v' });
   const client = await FrameClient.connect(addresses.rpc!, { service: 'ClientService' });
-  await expect(client.fields('Invented')).rejects.toThrow();
+  await expect(client.fields('Invented')).rejects.toThrow('UnsupportedOperationException');
   client.close();
   await (await fetch(`${addresses.http}/api/tables/Invented`)).text();
   const text = await (await fetch(`${addresses.http}/metrics`)).text();

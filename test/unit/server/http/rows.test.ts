@@ -115,7 +115,7 @@ test('a scan is stopped once its client has gone', async () => {
   const check = scan.mock.calls[0]![1];
   expect(check).not.toThrow();
   asked.destroy();
-  await vi.waitFor(() => expect(check).toThrow(), { timeout: 30_000, interval: 5 });
+  await vi.waitFor(() => expect(check).toThrow('interrupted'), { timeout: 30_000, interval: 5 });
 });
 
 test('bad reads are refused with their cause', async () => {

@@ -24,7 +24,7 @@ test('requests are counted, and a slow call is listed with its table', async () 
   let [nowMs, stepMs] = [0, 0];
   vi.spyOn(env.clock, 'monotonicMs').mockImplementation(() => (nowMs += stepMs));
   await client.call('Get', get);
-  await expect(client.call('Nonsense', get)).rejects.toThrow();
+  await expect(client.call('Nonsense', get)).rejects.toThrow('UnsupportedOperationException');
   stepMs = 150;
   await client.call('Get', get);
   await (await fetch(`${server.addresses.http}/api/tables`)).text();
