@@ -62,7 +62,7 @@ export interface TransactionHost extends Host {
 export interface BackupHost extends Host {
   /** Null for a store in memory that has no change feed. */
   readonly log: Readonly<Pick<LogWriter, 'endPlace' | 'syncedPlace'>> | null;
-  readonly past: { readonly floors: Pick<HistoryFloor, 'of'> };
+  readonly past: { readonly floors: Pick<HistoryFloor, 'of' | 'raise'> };
   readonly files: Pick<StoreFiles, 'hold' | 'nativeChecksums'>;
   readonly installer: Pick<Installer, 'commitControl' | 'whenRecorded'>;
   readonly archive: LogArchive;

@@ -208,7 +208,11 @@ export class Restore {
       const leftOut = isWhole(this.#chain, this.#options)
         ? await restoreStoreWide(this.#into, catalog, this.#tso, this.#namespaces)
         : [];
-      return { ...this.#report(await this.#place()), leftOut };
+      const placedTso = await this.#place();
+      // Otherwise a read of an earlier time would find that the store had no tables then.
+      const { manifest, past } = this.#engine;
+      if (this.#into.isNew) await manifest.commit([past.floors.raise(null, placedTso)]);
+      return { ...this.#report(placedTso), leftOut };
     } catch (error) {
       await this.#namespaces.undo();
       await this.#builder.discard();

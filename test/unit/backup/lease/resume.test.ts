@@ -67,6 +67,15 @@ describe.each([TO, BUCKET])('in %s', (to) => {
   });
 });
 
+test('a read as of a time before the start says that its history is gone', async () => {
+  const { site, redeploy } = await begin(BUCKET);
+  const asOf = await site.put('a');
+  await redeploy();
+  await expect(site.db.table('t').get('a', { asOf })).rejects.toThrow('history of table t is kept');
+  // It would otherwise succeed, without any table.
+  await expect(site.db.backups.export(null, '/out', { asOf })).rejects.toThrow('is kept from');
+});
+
 test('cells stay with their tables and families, whose ids change at each start', async () => {
   const { site, redeploy } = await begin(BUCKET);
   const admin = () => site.db.admin;
