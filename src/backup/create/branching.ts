@@ -1,6 +1,6 @@
 /** Decides on which timeline (chain/timelines.ts) a full backup lies. */
 import type { BackupHost } from '../../engine/index.ts';
-import { listBackups } from '../chain/chains.ts';
+import { closingId, listBackups } from '../chain/chains.ts';
 import type { Ancestor, Backup, BackupBody } from '../chain/format.ts';
 import { findHeldTimeline, readMarks } from '../chain/marks.ts';
 import { backupStoreId, restoredAncestors } from '../chain/origin.ts';
@@ -15,7 +15,8 @@ export async function mustBranch(
   survey: Survey,
   marks: Marks,
 ): Promise<boolean> {
-  if (survey.claim !== null) return false;
+  // A lease keeps copies off the timeline, which then ends only with the records of its backups.
+  if (survey.claim !== null) return survey.last === null && survey.foreign.length > 0;
   if (rivalIn(survey) !== null || (survey.isBehind && survey.last?.leased)) return true;
   const timeline = timelineOf(survey.last ?? { storeId: backupStoreId(engine.manifest) });
   return marks.has(timeline) && (await findHeldTimeline(engine, survey.key!, marks)) !== timeline;
@@ -48,9 +49,10 @@ export async function chooseTimeline(
         ? 'leased'
         : (marks.get(timeline) ?? null),
   });
-  // A repair removes the store's records of its backups, but not the memory of its mark.
+  // A repair removes the store's records of its backups, but not its claim or its mark.
   const held = await findHeldTimeline(engine, survey.key!, marks);
-  const from = last ?? timelines.backupsOf(held ?? '').at(-1);
+  const head = foreign.find(({ id }) => closingId(id) === survey.claim?.head);
+  const from = last ?? head ?? timelines.backupsOf(held ?? '').at(-1);
   let ancestors: Ancestor[] = [];
   if (from !== undefined) {
     const parent = timelineOf(from);

@@ -11,11 +11,12 @@ import { resolvePlace } from '../../manifest/index.ts';
 import type { Manifest, ManifestReader } from '../../manifest/index.ts';
 import { backupIdsIn, closingId } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
-import { handOver } from '../chain/lease_note.ts';
+import { LEASE_NAME, decodeLease, handOver } from '../chain/lease_note.ts';
 import type { LeaseNote, LeaseState } from '../chain/lease_note.ts';
 import { BackupException } from '../common/errors.ts';
 import type { Env } from '../../io/index.ts';
 import { storageOf } from '../storage/index.ts';
+import { newKey, readKey } from './destination.ts';
 
 const PREFIX = 'backup.claim.';
 
@@ -29,6 +30,8 @@ export interface Claim {
   readonly storeInode?: string;
   /** The end of the last backup that the lease has confirmed, in decimal digits. */
   readonly headTso: string;
+  /** The last end of the line that the folder had. It outlasts the records, which a repair removes. */
+  readonly head?: string | null;
 }
 
 /** Another store has taken the lease. */
@@ -46,6 +49,16 @@ export const readClaim = (manifest: ManifestReader, key: string | null): Claim |
 
 export const saveClaim = (manifest: Manifest, key: string, claim: Claim | null): Promise<void> =>
   manifest.saveSetting(PREFIX + key, claim && JSON.stringify(claim));
+
+/** Gives a store that was restored to the end of the line the claim of an up-to-date copy. */
+export async function inheritClaim(engine: BackupHost, dest: string, last: Backup): Promise<void> {
+  const { env, manifest } = engine;
+  const { head } = decodeLease(await storageOf(env, dest).read(LEASE_NAME), dest) ?? {};
+  const key = head === closingId(last.id) ? await readKey(env, dest) : null;
+  if (key === null || last.storeDir === undefined) return;
+  const claim = { tokens: [newKey(env)], storeDir: last.storeDir, headTso: '0' };
+  await saveClaim(manifest, key, { ...claim, head: closingId(last.id) });
+}
 
 /** As `readClaim`, but null for a copy of the folder at another path. A moved folder keeps its claim. */
 export async function findClaim(engine: BackupHost, key: string | null): Promise<Claim | null> {
@@ -75,13 +88,14 @@ export async function locateStore({ env, layout }: BackupHost): Promise<StorePla
 export const isRecorded = ({ manifest }: BackupHost, id: string): boolean =>
   [...manifest.all('backup')].some((record) => closingId(record.id) === id);
 
-/** Returns whether the store has the line's last backup, or that has been deleted. */
+/** Returns whether the store has had the line's last backup, or that has been deleted. */
 export async function hasHead(
   engine: BackupHost,
   dest: string,
   { head }: LeaseState,
+  claim: Claim | null,
 ): Promise<boolean> {
-  if (head === null || isRecorded(engine, head)) return true;
+  if (head === null || head === claim?.head || isRecorded(engine, head)) return true;
   return !(await isListed(engine.env, dest, head));
 }
 
@@ -108,7 +122,8 @@ export async function announce(
     const isOwn = state !== null && tokens.includes(state.holder);
     const isFree =
       state === null ||
-      (((isOwn && !isCopy) || state.durationMs === 0) && (await hasHead(engine, note.dest, state)));
+      (((isOwn && !isCopy) || state.durationMs === 0) &&
+        (await hasHead(engine, note.dest, state, claim)));
     if (!isFree && !isPromoted) return null;
     const released = { holder: tokens[0]!, durationMs: 0, isLocked: false };
     const own = isOwn ? state : handOver(state, released, (one) => isRecorded(engine, one));
@@ -124,7 +139,7 @@ export async function announce(
 export async function confirm(engine: BackupHost, note: LeaseNote, key: string): Promise<void> {
   const { env, manifest, archive } = engine;
   const { tokens } = readClaim(manifest, key)!;
-  let headTso = '0';
+  let end: Partial<Claim> = {};
   const isDone = await note.update(env, (state) => {
     if (state !== null && !tokens.includes(state.holder)) return null;
     const records = [...manifest.all('backup')].filter((one) => locationKey(one) === key);
@@ -132,7 +147,8 @@ export async function confirm(engine: BackupHost, note: LeaseNote, key: string):
     const [head] = complete
       .filter((one) => backupDetail(one).all)
       .sort((a, b) => Number(b.toTso - a.toTso));
-    headTso = `${head?.toTso ?? 0}`;
+    // A store without a backup of all tables, as after a repair, leaves the end where it is.
+    end = head === undefined ? {} : { head: closingId(head.id), headTso: `${head.toTso}` };
     const isOpen = (id: string): boolean => archive.underWay.has(id) || isRecorded(engine, id);
     const own = handOver(
       state,
@@ -140,8 +156,8 @@ export async function confirm(engine: BackupHost, note: LeaseNote, key: string):
       isOpen,
     );
     const pending = own.pending.filter((id) => !complete.some((one) => closingId(one.id) === id));
-    return { ...own, pending, head: head === undefined ? null : closingId(head.id) };
+    return { ...own, pending, head: end.head ?? own.head };
   });
   if (!isDone) throw new ReplacedException(note.dest);
-  await saveClaim(manifest, key, { ...readClaim(manifest, key)!, headTso });
+  await saveClaim(manifest, key, { ...readClaim(manifest, key)!, ...end });
 }

@@ -26,6 +26,7 @@ import { Work } from '../../work/index.ts';
 import { storageOf } from '../storage/index.ts';
 import { withTempInStore } from '../common/temp_folders.ts';
 import { ChainFiles } from './chain_files.ts';
+import { inheritClaim } from '../create/claim.ts';
 
 /**
  * Restores the backups in `dest` into the folder `dir`, a new or an existing store. Throws
@@ -157,6 +158,8 @@ export async function restoreInto(
     Object.keys(options.rename ?? {}).length === 0
   ) {
     await target.engine.manifest.commit([putAncestors(choice.chain[0]!, choice.tso)]);
+    const last = choice.chain.at(-1)!;
+    if (choice.tso === last.toTso) await inheritClaim(target.engine, dest, last);
   }
   return await restore.run();
 }

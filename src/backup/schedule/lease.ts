@@ -121,7 +121,7 @@ export class Lease {
     const claim = await findClaim(engine, key);
     let isUndecided = false;
     const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> => {
-      if (claim === null || !(await hasHead(engine, dest, state))) return false;
+      if (claim === null || !(await hasHead(engine, dest, state, claim))) return false;
       if (claim.tokens.includes(state.holder) && (await isClaimedHere(engine, claim))) return true;
       isUndecided = this.#seen === null || this.#seen.etag === etag;
       return this.#hasEnded(env, state, etag);
@@ -134,7 +134,8 @@ export class Lease {
   /** Takes a lease that has no line yet, for a store whose backups are the only ones. */
   async adopt(engine: BackupHost, key: string): Promise<void> {
     const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> =>
-      (await hasHead(engine, this.note.dest, state)) && this.#hasEnded(engine.env, state, etag);
+      (await hasHead(engine, this.note.dest, state, null)) &&
+      this.#hasEnded(engine.env, state, etag);
     await this.#take(engine.env, key, mayTake, engine);
   }
 
@@ -217,6 +218,7 @@ export class Lease {
       ...(await locateStore(engine)),
       storeDir: await resolvePlace(engine.env.fs, dir),
       tokens: [this.#token, ...others],
+      head: this.head,
       headTso: `${headTso ?? readClaim(engine.manifest, key)?.headTso ?? 0}`,
     });
   }

@@ -285,7 +285,7 @@ export const OPERATOR_MUTANTS = [
     name: 'an old volume takes the lease',
     theme: 'deploys',
     file: 'src/backup/create/claim.ts',
-    from: 'if (head === null || isRecorded(engine, head)) return true;',
+    from: 'if (head === null || head === claim?.head || isRecorded(engine, head)) return true;',
     to: 'return true;',
   },
   {

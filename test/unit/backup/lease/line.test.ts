@@ -1,0 +1,170 @@
+/** Which data folders may continue the line of a target, and which need a promotion. */
+import { describe, expect, test } from 'vitest';
+import { restoreBackup } from '../../../../src/backup/index.ts';
+import { repairFolder } from '../../../../src/check/index.ts';
+import { open } from '../../../../src/embedded/index.ts';
+import { overriding } from '../../../../src/io/index.ts';
+import { TestMachine } from '../../../../src/testing/test_machine.ts';
+import { Work } from '../../../../src/work/index.ts';
+import { BUCKET, DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
+
+const OPTION = { restoreIfMissing: true, closeTimeout: 300 };
+
+/** Returns a site whose store was restored by its start, and has the row `a`. */
+async function begin(to: string) {
+  const site = await Site.start({ to, ...OPTION });
+  await site.put('a');
+  await redeploy(site);
+  await site.pass();
+  return site;
+}
+
+async function removeStore(site: Site) {
+  await site.db.close();
+  await site.fs.remove('/data');
+  site.machine.clock.advance(MINUTE);
+}
+
+/** Starts without a store, and returns the rows that it has then. */
+async function redeploy(site: Site) {
+  await removeStore(site);
+  await site.open({ to: site.to, ...OPTION });
+  const rows = await site.db.table('t').scan().toArray();
+  return rows.map(({ rowText }) => rowText);
+}
+
+/** Closes the store, and repairs it after the loss of its table `lost`. */
+async function repair(site: Site) {
+  await site.db.admin.createTable({ name: 'lost', families: ['f'] });
+  await site.db.table('lost').put('r', { 'f:q': 'v' });
+  await site.db.admin.flush('lost');
+  await site.db.close();
+  await site.fs.remove('/data/data/default/lost');
+  const context = { work: new Work(site.env, {}), nativeChecksums: false };
+  const { actions } = await repairFolder(context, '/data', { dryRun: false });
+  expect(actions.join()).toContain('end the backup chains');
+  site.machine.clock.advance(MINUTE);
+}
+
+async function restoreByHand(site: Site) {
+  await removeStore(site);
+  await restoreBackup(site.env, site.to, '/data');
+}
+
+const openAt = (site: Site, dir: string, env = site.env) =>
+  open(dir, { env, logSegmentBytes: 65_536, backup: { to: site.to, ...OPTION } });
+
+describe.each([TO, BUCKET])('in %s', (to) => {
+  test.each([repair, restoreByHand])('a folder goes on after %o', async (mend) => {
+    const site = await begin(to);
+    const [first] = await site.backups();
+    await mend(site);
+    await site.open({ to, ...OPTION });
+    await site.put('b');
+    await site.db.backups.sync();
+    await site.pass();
+    expect(site.status.warnings).toEqual([]);
+    expect(await redeploy(site)).toEqual(['a', 'b']);
+    expect(await site.restored()).toEqual({ a: 'a', b: 'b' });
+    for (let day = 0; day < 12; day++) await site.pass(DAY);
+    expect((await site.backups()).map(({ id }) => id)).not.toContain(first!.id);
+  });
+});
+
+test.each([repair, restoreByHand])('a backup by hand continues the line after %o', async (mend) => {
+  const site = await begin(BUCKET);
+  await mend(site);
+  await site.open(null);
+  await site.put('b');
+  await site.db.backups.create(BUCKET, { tables: ['t'] });
+  await site.db.backups.create(BUCKET);
+  expect(await redeploy(site)).toEqual(['a', 'b']);
+});
+
+test.each([repair, restoreByHand])('a folder that is behind stays so after %o', async (mend) => {
+  const site = await begin(BUCKET);
+  await mend(site);
+  const next = await openAt(site, '/next');
+  await next.table('t').put('line', { 'f:q': 'v' });
+  await next.close();
+  await site.open({ to: BUCKET, ...OPTION });
+  await site.put('b');
+  await expect(site.db.backups.sync()).rejects.toThrow('--promote');
+  expect(await redeploy(site)).toEqual(['a', 'line']);
+});
+
+test('a restore at another path does not take the line while production has stopped', async () => {
+  const site = await begin(BUCKET);
+  await site.db.close();
+  await restoreBackup(site.env, BUCKET, '/staging');
+  site.db = await openAt(site, '/staging');
+  await site.put('staging');
+  await expect(site.db.backups.sync()).rejects.toThrow('--promote');
+  expect(await redeploy(site)).toEqual(['a']);
+});
+
+test('a restore at the same path that has seen the holder alive never takes the line', async () => {
+  const site = await begin(BUCKET);
+  const machine = new TestMachine({ now: site.machine.clock.nowMs(), seed: 1 });
+  const env = { ...machine.env, buckets: site.buckets.open };
+  await restoreBackup(env, BUCKET, '/data');
+  await using staging = await openAt(site, '/data', env);
+  await staging.table('t').put('staging', { 'f:q': 'v' });
+  await expect(staging.backups.sync()).rejects.toThrow('may still hold the lease');
+  await site.db.close();
+  await expect(staging.backups.sync()).rejects.toThrow('--promote');
+  expect(await redeploy(site)).toEqual(['a']);
+});
+
+test('a clone at another path, with the same inodes, leaves the line to its original', async () => {
+  const site = await begin(BUCKET);
+  const fs = overriding(site.env.fs, { inodeOf: () => Promise.resolve('7') });
+  const env = { ...site.env, fs };
+  await site.db.close();
+  await openAt(site, '/data', env).then((db) => db.close());
+  for (const path of await site.files('/data')) {
+    const copy = path.replace('/data', '/clone');
+    await fs.ensureFolder(copy.slice(0, copy.lastIndexOf('/')));
+    await fs.copy(path, copy);
+  }
+  const clone = await openAt(site, '/clone', env);
+  await clone.table('t').put('clone', { 'f:q': 'v' });
+  await expect(clone.backups.sync()).rejects.toThrow('--promote');
+  await clone.close();
+  site.db = await openAt(site, '/data', env);
+  await site.put('b');
+  await site.db.backups.sync();
+  expect(await redeploy(site)).toEqual(['a', 'b']);
+});
+
+test('a kill at each write of a promotion leaves one of the two lines, and can be repeated', async () => {
+  const outcomes = new Set<string>();
+  for (let writes = 0, isKilled = true; isKilled; writes++) {
+    const site = await Site.start({ to: BUCKET, ...OPTION });
+    const asOf = await site.put('good');
+    await site.put('bad');
+    await removeStore(site);
+    await restoreBackup(site.env, BUCKET, '/back', { asOf });
+    const promote = async () => {
+      await using back = await open('/back', { env: site.env, logSegmentBytes: 65_536 });
+      await back.backups.create(BUCKET, { promote: true });
+    };
+    let left = writes;
+    const killed = new Promise<boolean>((resolve) => {
+      site.buckets.before = ({ kind }) => {
+        if (kind !== 'put' || left-- > 0) return null;
+        resolve(true);
+        return new Promise(() => undefined);
+      };
+    });
+    isKilled = await Promise.race([killed, promote().then(() => false)]);
+    await site.machine.kill();
+    site.buckets.before = () => null;
+    outcomes.add(`${isKilled} ${(await redeploy(site)).join()}`);
+    await site.db.close();
+    await promote();
+    expect(await redeploy(site)).toEqual(['good']);
+    await site.db.close();
+  }
+  expect([...outcomes]).toEqual(['true bad,good', 'false good']);
+});
