@@ -21,11 +21,5 @@ export { forkStore } from './views/fork.ts';
 export type { ForkOptions, ForkReport } from './views/fork.ts';
 export { diffMoments, diffStores } from './views/diff.ts';
 export type { DiffOptions, Difference, TableDifference } from './views/diff.ts';
-export {
-  logOfBackups,
-  logOfServer,
-  replayInto,
-  replayToHFiles,
-  withLogSource,
-} from './tables/wal_replay.ts';
+export { replayInto, replayToHFiles, withLogSource } from './tables/wal_replay.ts';
 export type { LogSource, ReplayOptions, ReplayReport } from './tables/wal_replay.ts';

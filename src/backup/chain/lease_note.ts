@@ -30,14 +30,16 @@ export interface LeaseState {
   readonly fenced: readonly string[];
 }
 
+export type Terms = Pick<LeaseState, 'holder' | 'durationMs' | 'isLocked'>;
+
 /** Returns the state with a new holder, and with the pending backups fenced that it does not keep. */
 export function handOver(
   state: LeaseState | null,
-  to: Pick<LeaseState, 'holder' | 'durationMs' | 'isLocked'>,
+  { holder, durationMs, isLocked }: Terms,
   keeps: (id: string) => boolean = () => false,
 ): LeaseState {
   const { head = null, pending = [], fenced = [] } = state ?? {};
-  const { holder, durationMs, isLocked } = to;
+
   const allFenced = [...fenced, ...pending.filter((id) => !keeps(id))].slice(-FENCED_MAX);
   return { holder, durationMs, isLocked, head, pending: pending.filter(keeps), fenced: allFenced };
 }

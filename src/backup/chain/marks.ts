@@ -8,7 +8,7 @@
 import type { BackupHost } from '../../engine/index.ts';
 import { isUnreadable } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { resolvePlace } from '../../manifest/index.ts';
+
 import { storageOf } from '../storage/index.ts';
 import type { Marks } from './timelines.ts';
 
@@ -20,6 +20,13 @@ interface OwnMark {
   readonly storeDir: string;
   /** The last mark and, since its write may have failed, the one before. */
   readonly marks: readonly string[];
+}
+
+/** A target, its key, and the data folder that leaves marks there. */
+interface Marker {
+  readonly dest: string;
+  readonly key: string | null;
+  readonly place: { readonly storeDir: string };
 }
 
 /** Returns the marks in a target. Throws IoException. */
@@ -41,29 +48,29 @@ export async function readMarks(env: Env, dest: string): Promise<Map<string, str
  * Returns the timeline whose current mark this data folder wrote, or null. A copy that runs before
  * its original has the same marks, so only its path gives it away.
  */
-export async function findHeldTimeline(
-  { env, layout, manifest }: BackupHost,
-  key: string,
+export function findHeldTimeline(
+  { manifest }: BackupHost,
+  { key, place }: Marker,
   marks: Marks,
-): Promise<string | null> {
-  const text = manifest.get('setting', SETTING_PREFIX + key)?.value;
+): string | null {
+  const text = manifest.get('setting', `${SETTING_PREFIX}${key}`)?.value;
   const own = text === undefined ? null : (JSON.parse(text) as OwnMark);
   if (own === null || !own.marks.includes(marks.get(own.timeline) ?? '')) return null;
-  return own.storeDir === (await resolvePlace(env.fs, layout.dir)) ? own.timeline : null;
+  return own.storeDir === place.storeDir ? own.timeline : null;
 }
 
 /** Replaces the timeline's mark, in the target and in `marks`. It takes no TSO. */
 export async function writeMark(
-  { env, layout, manifest }: BackupHost,
-  { dest, key }: { readonly dest: string; readonly key: string },
+  { env, manifest }: BackupHost,
+  { dest, key, place: { storeDir } }: Marker,
   timeline: string,
   marks: Map<string, string>,
 ): Promise<void> {
   const digits = Buffer.from(env.random.bytes(8)).toString('hex');
   const mark = `${new Date(env.clock.nowMs()).toISOString()} ${digits}`;
-  const storeDir = await resolvePlace(env.fs, layout.dir);
+
   const own: OwnMark = { timeline, storeDir, marks: [mark, marks.get(timeline) ?? mark] };
-  await manifest.saveSetting(SETTING_PREFIX + key, JSON.stringify(own));
+  await manifest.saveSetting(`${SETTING_PREFIX}${key}`, JSON.stringify(own));
   await storageOf(env, dest).write(NAME_PREFIX + timeline, Buffer.from(mark));
   marks.set(timeline, mark);
 }

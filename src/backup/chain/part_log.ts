@@ -1,5 +1,7 @@
 /** Locates the WAL segments of a backup for a `LogReader`. */
-import { SEGMENT_HEADER_SIZE, segmentNumber } from '../../wal/index.ts';
+import { highOf, lowOf } from '../../cell/index.ts';
+import type { Env } from '../../io/index.ts';
+import { LogReader, SEGMENT_HEADER_SIZE, segmentNumber } from '../../wal/index.ts';
 import type { ReadLogOptions } from '../../wal/index.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import type { BackupPart } from './format.ts';
@@ -25,3 +27,7 @@ export function logOfPart(dir: string, { log }: BackupPart): BoundedLog | null {
     },
   };
 }
+
+/** Returns a reader of a log that begins at the TSO `from`. */
+export const readerFrom = (env: Env, { dirs, bounds }: BoundedLog, from: bigint): LogReader =>
+  new LogReader(env, dirs, { ...bounds, fromHigh: highOf(from), fromLow: lowOf(from) });

@@ -7,6 +7,7 @@
  * (marks.ts). Otherwise the two have diverged. A line is a timeline and all that it continues.
  */
 import type { Ancestor, Backup } from './format.ts';
+import { groupBy } from '../common/group_by.ts';
 
 /** The current mark of each timeline that has one. */
 export type Marks = ReadonlyMap<string, string>;
@@ -23,17 +24,13 @@ export const isMarked = (backups: readonly Backup[]): boolean =>
   backups.some(({ takenBy }) => takenBy === 'schedule');
 
 export class Timelines {
-  readonly #backups = new Map<string, Backup[]>();
+  readonly #backups: ReadonlyMap<string, Backup[]>;
   readonly #marks: Marks;
 
   /** `backups` are in the order of their TSOs. */
   constructor(backups: readonly Backup[], marks: Marks) {
     this.#marks = marks;
-    for (const backup of backups) {
-      const known = this.#backups.get(timelineOf(backup));
-      if (known === undefined) this.#backups.set(timelineOf(backup), [backup]);
-      else known.push(backup);
-    }
+    this.#backups = groupBy(backups, timelineOf);
   }
 
   backupsOf(timeline: string): readonly Backup[] {

@@ -108,12 +108,12 @@ export class CheckedWriter {
   }
 }
 
-/** Reads a file in chunks, each valid until the next is asked for. Throws FileNotFoundException. */
+/** Reads a file in chunks, which the caller may keep. Throws FileNotFoundException. */
 export async function* chunksOf(env: Env, path: string): AsyncGenerator<Uint8Array> {
   const handle = await env.fs.open(path, 'read');
-  const buf = Buffer.allocUnsafeSlow(CHUNK_SIZE);
   try {
     for (let at = 0; ;) {
+      const buf = Buffer.allocUnsafe(CHUNK_SIZE);
       const length = await handle.read(buf, at);
       if (length === 0) return;
       at += length;
@@ -189,38 +189,15 @@ export function lengthFault(sizeBytes: number | null, entry: FileFacts): string 
 }
 
 /**
- * Copies a file, by a reflink where possible, and verifies it against `expected` unless that is
- * null. The copy is synced, but its folder is not. Throws CorruptionException for a mismatch, and
- * then removes the copy.
+ * Copies a file, by a reflink where possible, and returns the length and CRC of the copy. The copy
+ * is synced, but its folder is not.
  */
-export async function copyChecked(
-  work: Work,
-  from: string,
-  to: string,
-  expected: FileFacts | null,
-): Promise<FileFacts> {
+export async function copyFile(work: Work, from: string, to: string): Promise<FileFacts> {
   if (work.clones && (await work.env.fs.clone(from, to))) {
-    return checkClone(work, from, to, expected);
+    return (await Promise.all([readEntry(work, to), syncFile(work.env.fs, to)]))[0];
   }
   work.clones = false;
-  const found = await copyChunks(work, (use) => eachChunk(work, from, use), to);
-  return keepIfExpected(work, { from, to }, found, expected);
-}
-
-/** Returns `found`. If it is not as expected, removes the copy and throws CorruptionException. */
-export async function keepIfExpected(
-  work: Work,
-  { from, to }: { readonly from: string; readonly to: string },
-  found: FileFacts,
-  expected: FileFacts | null,
-): Promise<FileFacts> {
-  try {
-    if (expected !== null) checkCopied(from, found, expected);
-  } catch (error) {
-    await work.env.fs.remove(to);
-    throw error;
-  }
-  return found;
+  return copyChunks(work, (use) => eachChunk(work, from, use), to);
 }
 
 /** Writes the chunks to a sink or a new local file, and returns their length and CRC. */
@@ -243,24 +220,8 @@ export async function copyChunks(
   }
 }
 
-/** Verifies a reflinked copy by reading it, while it is being synced. */
-async function checkClone(
-  work: Work,
-  from: string,
-  to: string,
-  expected: FileFacts | null,
-): Promise<FileFacts> {
-  try {
-    const [found] = await Promise.all([readEntry(work, to), syncFile(work.env.fs, to)]);
-    if (expected !== null) checkCopied(from, found, expected);
-    return found;
-  } catch (error) {
-    await work.env.fs.remove(to);
-    throw error;
-  }
-}
-
-function checkCopied(from: string, found: FileFacts, expected: FileFacts): void {
+/** Throws CorruptionException unless the copy of `from` is as expected. */
+export function checkCopied(from: string, found: FileFacts, expected: FileFacts): void {
   if (found.sizeBytes !== expected.sizeBytes) {
     throw new CorruptionException(
       `a file of ${expected.sizeBytes} bytes was expected`,
@@ -275,12 +236,6 @@ function checkCopied(from: string, found: FileFacts, expected: FileFacts): void 
       0,
     );
   }
-}
-
-/** Hard-links a file and syncs it, because not every store file is synced when it is written. */
-export async function linkSynced(env: Env, from: string, to: string): Promise<void> {
-  await env.fs.link(from, to);
-  await syncFile(env.fs, to);
 }
 
 /** Throws FileNotFoundException unless the folder is there. */
@@ -315,9 +270,4 @@ export async function syncFolders(env: Env, folders: Iterable<string>, top: stri
   }
   // Concurrently, so that a journaling file system serves all with one commit.
   await Promise.all([...all].map((folder) => env.fs.syncFolder(folder)));
-}
-
-/** The folders of these paths, each once. */
-export function foldersOf(paths: Iterable<string>): string[] {
-  return [...new Set([...paths].map((path) => path.slice(0, path.lastIndexOf('/'))))];
 }

@@ -49,17 +49,21 @@ export class FileSink implements Sink {
   }
 }
 
-/** Writes a small file durably and atomically, through `<path>.new`. */
-export async function replaceFile({ fs }: Env, path: string, bytes: Uint8Array): Promise<void> {
-  const passing = `${path}.new`;
-  await fs.remove(passing);
-  const handle = await fs.open(passing, 'create');
+/** Writes and syncs a small file that must not exist. The caller syncs its folder. */
+export async function writeSynced({ fs }: Env, path: string, bytes: Uint8Array): Promise<void> {
+  const handle = await fs.open(path, 'create');
   try {
     await handle.write(bytes, 0);
     await handle.sync();
   } finally {
     await handle.close();
   }
-  await fs.rename(passing, path);
-  await fs.syncFolder(parentOf(path));
+}
+
+/** Writes a small file durably and atomically. Another user may have left its `<path>.new`. */
+export async function replaceFile(env: Env, path: string, bytes: Uint8Array): Promise<void> {
+  await env.fs.remove(`${path}.new`);
+  await writeSynced(env, `${path}.new`, bytes);
+  await env.fs.rename(`${path}.new`, path);
+  await env.fs.syncFolder(parentOf(path));
 }

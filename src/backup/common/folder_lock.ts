@@ -20,3 +20,18 @@ export async function lockWithin(work: Work, dir: string, waitMs: number): Promi
     }
   }
 }
+
+/** Runs `change` under the lock. Throws as `lockWithin` does. */
+export async function withLock<T>(
+  work: Work,
+  dir: string,
+  waitMs: number,
+  change: () => Promise<T>,
+): Promise<T> {
+  const lock = await lockWithin(work, dir, waitMs);
+  try {
+    return await change();
+  } finally {
+    await lock.release();
+  }
+}

@@ -8,10 +8,9 @@
  */
 import { crc32 } from 'node:zlib';
 import { CorruptionException } from '../../io/index.ts';
-import type { Env } from '../../io/index.ts';
+
 import { crcText } from './checked_file.ts';
 import { ExportFormatException } from './errors.ts';
-import { replaceFile } from './file_sink.ts';
 
 export interface Sealed {
   readonly format: string;
@@ -23,19 +22,6 @@ const sealOf = (body: object): string => crcText(crc32(Buffer.from(JSON.stringif
 /** Returns the bytes of a manifest. `body` has no `crc32`. */
 export const encodeSealed = (body: Sealed): Uint8Array =>
   Buffer.from(`${JSON.stringify({ ...body, crc32: sealOf(body) }, null, 1)}\n`, 'utf8');
-
-/** Writes a manifest to a local file, durably and atomically. */
-export const writeSealed = (env: Env, path: string, body: Sealed): Promise<void> =>
-  replaceFile(env, path, encodeSealed(body));
-
-/** Reads a local manifest. Throws FileNotFoundException, and as `decodeSealed` does. */
-export async function readSealed(
-  env: Env,
-  path: string,
-  wanted: Sealed,
-): Promise<Record<string, unknown>> {
-  return decodeSealed(await env.fs.readFile(path), path, wanted);
-}
 
 /**
  * Returns the members of the manifest from `path`. Throws CorruptionException for one that was

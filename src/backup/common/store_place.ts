@@ -50,15 +50,19 @@ export async function buildAside<T>(
     await removeParents();
     throw error;
   }
-  const moves: Move[] = [];
+  const moves: (readonly [from: string, to: string])[] = [];
+  const move: Move = async (from, to) => {
+    await fs.rename(from, to);
+    moves.push([from, to]);
+  };
   try {
     await fs.syncFolder(building);
     const built = await build(building);
     if (!(await isVacant(env, dir))) throw new IoException(`${dir} is no longer empty`, dir);
-    if (building === inside) await moveUp(env, building, dir, moves);
+    if (building === inside) await moveUp(env, building, dir, move);
     else {
       await removeIfEmpty(fs, dir);
-      await move(env, [building, dir], moves);
+      await move(building, dir);
       await fs.syncFolder(parentOf(dir));
       await fs.remove(`${dir}/${MARKER}`);
     }
@@ -71,12 +75,8 @@ export async function buildAside<T>(
   }
 }
 
-type Move = readonly [from: string, to: string];
-
-async function move({ fs }: Env, step: Move, moves: Move[]): Promise<void> {
-  await fs.rename(...step);
-  moves.push(step);
-}
+/** A rename that is undone if the build fails. */
+type Move = (from: string, to: string) => Promise<void>;
 
 /** Removes what a crash left at `building`. Throws if it is in use, or is not provably Cellar's. */
 async function removeAbandoned(env: Env, building: string): Promise<void> {
@@ -119,15 +119,14 @@ async function isReplaceable({ fs }: Env, dir: string): Promise<boolean> {
   }
 }
 
-async function moveUp(env: Env, building: string, dir: string, moves: Move[]): Promise<void> {
-  const { fs } = env;
+async function moveUp({ fs }: Env, building: string, dir: string, move: Move): Promise<void> {
   const { manifest } = new DataLayout(building);
   for (const name of await fs.list(building)) {
     const path = `${building}/${name}`;
-    if (path !== manifest && name !== MARKER) await move(env, [path, `${dir}/${name}`], moves);
+    if (path !== manifest && name !== MARKER) await move(path, `${dir}/${name}`);
   }
   await fs.syncFolder(dir);
-  await move(env, [manifest, new DataLayout(dir).manifest], moves);
+  await move(manifest, new DataLayout(dir).manifest);
   await fs.syncFolder(dir);
   await fs.remove(building);
 }

@@ -5,7 +5,7 @@
  * yet, with their records as they were before the decision.
  */
 import { ARCHIVED_FLAG, EmbeddedTable, hiddenName } from '../../engine/index.ts';
-import type { CapturedTable, BackupHost, RegionServer } from '../../engine/index.ts';
+import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import { LEDGER_TABLE, Ledger, archivedFor, stagedFlags } from '../../txn/index.ts';
 import type { LedgerRecord } from '../../txn/index.ts';
@@ -15,18 +15,6 @@ import { regionsOf } from '../chain/increments.ts';
 /** Returns the status table's name for a checkpoint; none if the table does not exist yet. */
 export const ledgerNames = ({ catalog }: BackupHost): string[] =>
   catalog.find(hiddenName(LEDGER_TABLE)) === undefined ? [] : [hiddenName(LEDGER_TABLE)];
-
-/** Separates the status table from the other tables of a checkpoint. */
-export function splitLedger(tables: readonly CapturedTable[]): {
-  readonly own: readonly CapturedTable[];
-  readonly ledger: CatalogTable | null;
-} {
-  const found = tables.find(({ record }) => record.name === LEDGER_TABLE);
-  return {
-    own: tables.filter((table) => table !== found),
-    ledger: found === undefined ? null : { record: found.record, regions: found.regions },
-  };
-}
 
 /**
  * Returns the ledger for the part that follows `parent`. Returns null if there is none, or if the
@@ -45,12 +33,8 @@ export function ledgerOf(engine: BackupHost, parent: Backup): CatalogTable | nul
 }
 
 /** Returns the transactions that were prepared and not decided as of a TSO. */
-export type PreparedReader = (tso: bigint) => Promise<LedgerRecord[]>;
-
-export function preparedReaderOf(engine: RegionServer): PreparedReader {
-  const ledger = new Ledger(engine, new EmbeddedTable(engine, hiddenName(LEDGER_TABLE)));
-  return (tso) => ledger.preparedAsOf(tso);
-}
+export const preparedAsOf = (engine: RegionServer, tso: bigint): Promise<LedgerRecord[]> =>
+  new Ledger(engine, new EmbeddedTable(engine, hiddenName(LEDGER_TABLE))).preparedAsOf(tso);
 
 export const namesOf = (records: readonly LedgerRecord[]): PreparedName[] =>
   records.map(({ id, namespace, label, rows, cells, bytes, digest, isStaged, origins }) => ({
@@ -97,9 +81,7 @@ export function stagedRecords(
     if (id === null || record.addedTso <= span.from) continue;
     // A transaction that was both prepared and decided after the part's end is not in the part.
     if (record.addedTso > span.to && !ids.has(id)) continue;
-    const known = byId.get(id);
-    if (known === undefined) byId.set(id, [record]);
-    else known.push(record);
+    byId.set(id, [...(byId.get(id) ?? []), record]);
   }
   const records: BackedRecord[] = [];
   for (const [txnId, found] of byId) {

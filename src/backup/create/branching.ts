@@ -10,16 +10,12 @@ import { rivalIn } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
 
 /** Returns whether another copy of the data folder has backed up on, or marked, its timeline. */
-export async function mustBranch(
-  engine: BackupHost,
-  survey: Survey,
-  marks: Marks,
-): Promise<boolean> {
+export function mustBranch(engine: BackupHost, survey: Survey, marks: Marks): boolean {
   // A lease keeps copies off the timeline, which then ends only with the records of its backups.
   if (survey.claim !== null) return survey.last === null && survey.foreign.length > 0;
   if (rivalIn(survey) !== null || (survey.isBehind && survey.last?.leased)) return true;
   const timeline = timelineOf(survey.last ?? { storeId: backupStoreId(engine.manifest) });
-  return marks.has(timeline) && (await findHeldTimeline(engine, survey.key!, marks)) !== timeline;
+  return marks.has(timeline) && findHeldTimeline(engine, survey, marks) !== timeline;
 }
 
 /** Returns the members that place a new full backup on its timeline. Throws IoException. */
@@ -32,7 +28,7 @@ export async function chooseTimeline(
   const { env, manifest } = engine;
   const { dest, last, foreign } = survey;
   const marks = await readMarks(env, dest);
-  const isNew = isPromoted || (await mustBranch(engine, survey, marks));
+  const isNew = isPromoted || mustBranch(engine, survey, marks);
   const restored = restoredAncestors(manifest);
   if (!isNew && last?.branch === undefined && restored.length === 0) return {};
 
@@ -50,7 +46,7 @@ export async function chooseTimeline(
         : (marks.get(timeline) ?? null),
   });
   // A repair removes the store's records of its backups, but not its claim or its mark.
-  const held = await findHeldTimeline(engine, survey.key!, marks);
+  const held = findHeldTimeline(engine, survey, marks);
   const head = foreign.find(({ id }) => closingId(id) === survey.claim?.head);
   const from = last ?? head ?? timelines.backupsOf(held ?? '').at(-1);
   let ancestors: Ancestor[] = [];

@@ -12,7 +12,7 @@ import type { Manifest, ManifestReader } from '../../manifest/index.ts';
 import { backupIdsIn, closingId } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { LEASE_NAME, decodeLease, handOver } from '../chain/lease_note.ts';
-import type { LeaseNote, LeaseState } from '../chain/lease_note.ts';
+import type { LeaseNote, LeaseState, Terms } from '../chain/lease_note.ts';
 import { BackupException } from '../common/errors.ts';
 import type { Env } from '../../io/index.ts';
 import { storageOf } from '../storage/index.ts';
@@ -22,6 +22,8 @@ const PREFIX = 'backup.claim.';
 
 /** The data folder that took a backup. */
 export type StorePlace = Pick<Backup, 'storeDir' | 'storeInode' | 'leased'>;
+
+export type LocatedStore = StorePlace & { readonly storeDir: string };
 
 export interface Claim {
   /** The token of the folder's last run and, since its write may have failed, the one before. */
@@ -61,10 +63,14 @@ export async function inheritClaim(engine: BackupHost, dest: string, last: Backu
 }
 
 /** As `readClaim`, but null for a copy of the folder at another path. A moved folder keeps its claim. */
-export async function findClaim(engine: BackupHost, key: string | null): Promise<Claim | null> {
+export async function findClaim(
+  engine: BackupHost,
+  key: string | null,
+  here: StorePlace,
+): Promise<Claim | null> {
   const claim = readClaim(engine.manifest, key);
   if (claim === null) return null;
-  const here = await locateStore(engine);
+
   if (claim.storeDir === here.storeDir) return claim;
   if (here.storeInode === undefined || claim.storeInode !== here.storeInode) return null;
   // A path that this user may not look at counts as occupied.
@@ -72,13 +78,11 @@ export async function findClaim(engine: BackupHost, key: string | null): Promise
 }
 
 /** Returns whether the claim's last run used this very folder, whose lock shows that it has ended. */
-export async function isClaimedHere(engine: BackupHost, claim: Claim): Promise<boolean> {
-  const { storeDir, storeInode } = await locateStore(engine);
-  return claim.storeDir === storeDir && claim.storeInode === storeInode;
-}
+export const isClaimedAt = (claim: Claim, { storeDir, storeInode }: StorePlace): boolean =>
+  claim.storeDir === storeDir && claim.storeInode === storeInode;
 
 /** Returns the path and inode of the store's data folder, by which it differs from its copies. */
-export async function locateStore({ env, layout }: BackupHost): Promise<StorePlace> {
+export async function locateStore({ env, layout }: BackupHost): Promise<LocatedStore> {
   const storeDir = await resolvePlace(env.fs, layout.dir);
   // The data folder itself may be the root of a volume, and all such roots have one number.
   const storeInode = await env.fs.inodeOf?.(layout.manifest);
@@ -106,6 +110,12 @@ export async function isListed(env: Env, dest: string, head: string): Promise<bo
   return (await look()) || storageOf(env, dest).list(true).then(look);
 }
 
+const releasedBy = ([holder]: readonly string[]): Terms => ({
+  holder: holder!,
+  durationMs: 0,
+  isLocked: false,
+});
+
 /**
  * Announces a backup before it is published. Throws ReplacedException, unless `isPromoted`, which
  * takes the lease from any holder.
@@ -114,10 +124,10 @@ export async function announce(
   engine: BackupHost,
   note: LeaseNote,
   claim: Claim,
-  { id, isPromoted }: { readonly id: string; readonly isPromoted: boolean },
+  { id, isPromoted, isCopy }: Readonly<{ id: string; isPromoted: boolean; isCopy: boolean }>,
 ): Promise<void> {
   const { tokens } = claim;
-  const isCopy = !(await isClaimedHere(engine, claim));
+
   const isDone = await note.update(engine.env, async (state) => {
     const isOwn = state !== null && tokens.includes(state.holder);
     const isFree =
@@ -125,8 +135,9 @@ export async function announce(
       (((isOwn && !isCopy) || state.durationMs === 0) &&
         (await hasHead(engine, note.dest, state, claim)));
     if (!isFree && !isPromoted) return null;
-    const released = { holder: tokens[0]!, durationMs: 0, isLocked: false };
-    const own = isOwn ? state : handOver(state, released, (one) => isRecorded(engine, one));
+    const own = isOwn
+      ? state
+      : handOver(state, releasedBy(tokens), (one) => isRecorded(engine, one));
     return { ...own, pending: [...new Set([...own.pending, id])] };
   });
   if (!isDone) throw new ReplacedException(note.dest);
@@ -150,11 +161,7 @@ export async function confirm(engine: BackupHost, note: LeaseNote, key: string):
     // A store without a backup of all tables, as after a repair, leaves the end where it is.
     end = head === undefined ? {} : { head: closingId(head.id), headTso: `${head.toTso}` };
     const isOpen = (id: string): boolean => archive.underWay.has(id) || isRecorded(engine, id);
-    const own = handOver(
-      state,
-      state ?? { holder: tokens[0]!, durationMs: 0, isLocked: false },
-      isOpen,
-    );
+    const own = handOver(state, state ?? releasedBy(tokens), isOpen);
     const pending = own.pending.filter((id) => !complete.some((one) => closingId(one.id) === id));
     return { ...own, pending, head: end.head ?? own.head };
   });

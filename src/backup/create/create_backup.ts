@@ -14,7 +14,7 @@ import type { Backup, BackupBody } from '../chain/format.ts';
 import { requireFolder } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
-import { preparedReaderOf } from './backup_transactions.ts';
+
 import {
   claimKey,
   draftTag,
@@ -35,7 +35,7 @@ import { fullBackup, incrementalBackup } from './take.ts';
 import type { BackupOptions, Target } from './take.ts';
 import { LeaseNote } from '../chain/lease_note.ts';
 import { readContents } from '../chain/retired.ts';
-import { announce, confirm, isClaimedHere, locateStore, saveClaim } from './claim.ts';
+import { announce, confirm, isClaimedAt, saveClaim } from './claim.ts';
 
 /** What a schedule prescribes for its backups. */
 export interface Scheduled {
@@ -157,7 +157,7 @@ async function planBackup(
   const key = survey.key ?? newKey(env);
   return {
     engine,
-    preparedAsOf: preparedReaderOf(engine),
+
     work,
     id,
     draft: storage.draft(id, await draftTag(engine)),
@@ -200,16 +200,16 @@ async function publish(
     // Backups may have been taken, merged or deleted since the plan.
     const survey = await surveyBackups(engine, dest);
     if (parent !== null) await requireChain(engine, survey, parent);
-    const place = await locateStore(engine);
+    const { place } = survey;
     const isPromoted = options.promote === true;
     let { claim } = survey;
     // A copy has the tokens of its original, which must find itself replaced.
-    const isCopy = claim === null || !(await isClaimedHere(engine, claim));
+    const isCopy = claim === null || !isClaimedAt(claim, place);
     if (isPromoted && isCopy && (await readContents(env, dest))?.lease) {
       claim = { tokens: [newKey(env)], ...place, headTso: '0' };
       await saveClaim(manifest, key, claim);
     }
-    if (claim !== null) await announce(engine, note, claim, { id, isPromoted });
+    if (claim !== null) await announce(engine, note, claim, { id, isPromoted, isCopy });
     const placed = { ...body, ...place, ...(claim && { leased: true as const }) };
     const timeline =
       parent === null

@@ -44,7 +44,7 @@ export interface LogCopyOptions {
 }
 
 /** Offset of the record in its reader's buffer. */
-export function recordStart(record: LogRecord): number {
+function recordStart(record: LogRecord): number {
   const { nonceAt, transactionAt, labelAt } = record;
   const behind = nonceAt >= 0 ? nonceAt : transactionAt >= 0 ? transactionAt : labelAt;
   return behind - RECORD_HEADER_SIZE;
@@ -58,7 +58,9 @@ export function recordStart(record: LogRecord): number {
 export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
   const { to, work } = options;
   const [toHigh, toLow] = [highOf(to), lowOf(to)];
-  const reader = (await readerAtPlace(options)) ?? (await readerOfAll(options));
+  const placed = await readerAtPlace(options);
+  if (placed === null) await requireReach(options);
+  const reader = placed ?? (await readerOf(options, null));
   const copy = new Copy(options, reader);
   try {
     read: for (;;) {
@@ -116,11 +118,6 @@ async function readerAtPlace(options: LogCopyOptions): Promise<LogReader | null>
   }
   await reader.close();
   return null;
-}
-
-async function readerOfAll(options: LogCopyOptions): Promise<LogReader> {
-  await requireReach(options);
-  return readerOf(options, null);
 }
 
 /**

@@ -3,13 +3,13 @@
  * because it is copied with the data folder. The proof is the backup's closing record: the manifest
  * record that is committed with it, or its control record in the WAL.
  */
-import { highOf, lowOf } from '../../cell/index.ts';
+
 import { backupFolder, locationKey } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { CorruptionException, IoException } from '../../io/index.ts';
 import { resolvePlace } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
-import { LogReader, controlOf } from '../../wal/index.ts';
+import { controlOf } from '../../wal/index.ts';
 import { backupIdsIn, closingId, readBackups } from '../chain/chains.ts';
 import { timelineOf } from '../chain/timelines.ts';
 import type { Backup } from '../chain/format.ts';
@@ -20,7 +20,8 @@ import { absoluteDest, storageOf } from '../storage/index.ts';
 import { backupStoreId } from '../chain/origin.ts';
 import { readContents } from '../chain/retired.ts';
 import { findClaim, isListed, locateStore } from './claim.ts';
-import type { Claim, StorePlace } from './claim.ts';
+import type { Claim, LocatedStore, StorePlace } from './claim.ts';
+import { readerFrom } from '../chain/part_log.ts';
 
 /** A folder of backups as one store sees it. */
 export interface Survey {
@@ -37,6 +38,7 @@ export interface Survey {
   readonly foreign: readonly Backup[];
   /** The edits that make the manifest's records of this folder equal to `own`. */
   readonly edits: readonly Edit[];
+  readonly place: LocatedStore;
   /** Null unless the store is on the line of the folder's lease. */
   readonly claim: Claim | null;
   /** The lease names the end of a line, and the store is not on it. */
@@ -56,9 +58,11 @@ export async function surveyBackups(
 ): Promise<Survey> {
   const facts = await readFacts(engine, dest, options);
   const { own, foreign } = classify(facts, await findLogged(engine, facts));
-  const claim = await findClaim(engine, facts.key);
+  const place = await locateStore(engine);
+  const claim = await findClaim(engine, facts.key, place);
   const head = claim === null ? (await readContents(engine.env, dest))?.lease?.head : null;
   return {
+    place,
     claim,
     isBehind: typeof head === 'string' && (await isListed(engine.env, dest, head)),
     dest,
@@ -157,7 +161,7 @@ export async function describeOwner(engine: BackupHost, dest: string): Promise<B
   const own = new Set(survey.own.map(({ id }) => id));
   const otherIds = survey.ids.filter((id) => !own.has(id));
   const storeId = backupStoreId(engine.manifest);
-  const place = { ...(await locateStore(engine)), ...(survey.claim && { leased: true as const }) };
+  const place = { ...survey.place, ...(survey.claim && { leased: true as const }) };
   return { storeId, ...place, ids: [...own], otherIds };
 }
 
@@ -195,11 +199,8 @@ export async function closedInLog(
   const to = backups.at(-1)?.toTso;
   if (to === undefined) return [];
   const closed = new Set<string>();
-  await using reader = new LogReader(env, [layout.archivedWal, layout.wal], {
-    fromHigh: highOf(from),
-    fromLow: lowOf(from),
-    writer: log,
-  });
+  const dirs = [layout.archivedWal, layout.wal];
+  await using reader = readerFrom(env, { dirs, bounds: { writer: log } }, from);
   try {
     while (reader.record.tso < to && (await reader.nextBatch())) {
       while (reader.next()) {

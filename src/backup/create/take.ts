@@ -3,7 +3,7 @@
  * checkpoint. An incremental one copies the WAL since its parent, and the files that bypassed it.
  */
 import { verifyFile } from '../../check/index.ts';
-import type { Capture, CapturedTable, BackupHost } from '../../engine/index.ts';
+import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import { syncFile } from '../../io/index.ts';
 import type { Edit } from '../../manifest/index.ts';
 import type { LogPlace } from '../../wal/index.ts';
@@ -17,7 +17,7 @@ import type {
   SkippedRange,
 } from '../chain/format.ts';
 import { coveringRecords, incrementalCatalog, loadedFiles } from '../chain/increments.ts';
-import { describeStore } from '../chain/store_wide.ts';
+import { groupBy } from '../common/group_by.ts';
 import { readEntry } from '../common/checked_file.ts';
 import type { FileFacts } from '../common/checked_file.ts';
 import type { Draft } from '../storage/index.ts';
@@ -28,14 +28,13 @@ import {
   ledgerNames,
   ledgerOf,
   namesOf,
-  splitLedger,
+  preparedAsOf,
   stagedRecords,
 } from './backup_transactions.ts';
-import type { PreparedReader } from './backup_transactions.ts';
+
 import { copyLog } from './log_copy.ts';
-import { holdHistory, tableNames, withState } from './store_state.ts';
-import type { StoreState } from './store_state.ts';
-import { backupStoreId, resumedOf } from '../chain/origin.ts';
+import { emptyBackup, holdHistory, tableNames, withCheckpoint } from './store_state.ts';
+import { resumedOf } from '../chain/origin.ts';
 
 /** The options of {@link Backups.create}. */
 export interface BackupOptions extends WorkOptions {
@@ -61,8 +60,7 @@ export interface BackupOptions extends WorkOptions {
 
 /** A backup that is being taken. */
 export interface Target {
-  readonly engine: BackupHost;
-  readonly preparedAsOf: PreparedReader;
+  readonly engine: RegionServer;
   readonly work: Work;
   readonly id: string;
   readonly draft: Draft;
@@ -74,20 +72,9 @@ export interface Target {
 /** Writes the files of a full backup, and returns its manifest. */
 export async function fullBackup(target: Target): Promise<BackupBody> {
   const { engine, work, id, options } = target;
-  const all = options.tables === undefined;
-  const createdMs = engine.env.clock.nowMs();
+  const wanted = options.tables ?? null;
+  const shell = { ...emptyBackup(engine, id, wanted), linked: options.link === true };
   work.begin('flushing');
-  const common = { id, kind: 'full', parentId: null, fromTso: 0n, createdMs } as const;
-  const shell = (toTso: bigint, names: readonly string[]): BackupBody => ({
-    ...common,
-    storeId: backupStoreId(engine.manifest),
-    toTso,
-    all,
-    tables: names,
-    linked: options.link === true,
-    replaces: [],
-    parts: [],
-  });
   // A new TSO, so that the backup also covers the time since the last commit.
   const { logAt } = await mark(
     engine,
@@ -95,61 +82,15 @@ export async function fullBackup(target: Target): Promise<BackupBody> {
     () => [],
     () => null,
   );
-  const further = (tso: bigint, names: readonly string[]): Edit[] => [
-    target.closingEdit(shell(tso, names)),
+  const further = (toTso: bigint): Edit[] => [
+    target.closingEdit({ ...shell, toTso, tables: tableNames(engine, wanted) }),
   ];
-  const { preparedAsOf } = target;
-  const wishes = { owner: `backup ${id}`, tables: options.tables ?? null, preparedAsOf, further };
-  return withState(engine, wishes, async (state) => {
-    const { tso, tables } = state.capture;
-    const names = splitLedger(tables).own.map(({ record }) => record.name);
-    return { ...shell(tso, names), ...(await captured(target, state, logAt)) };
+  const asked = { owner: `backup ${id}`, tables: wanted, further };
+  return withCheckpoint(engine, asked, async ({ part, records, tables, prepared }) => {
+    const files = await backUpFiles(target, records);
+    const parts = [{ ...part, files, ...(logAt && { logAt }) }];
+    return { ...shell, toTso: part.toTso, tables, parts, prepared };
   });
-}
-
-/** Copies the checkpoint's files. Returns the base part and the prepared transactions. */
-async function captured(
-  target: Target,
-  { capture, prepared, releaseLog }: StoreState,
-  logAt: LogPlace | null,
-): Promise<Pick<Backup, 'parts' | 'prepared'>> {
-  const { engine, options } = target;
-  const { tso } = capture;
-  const { own, ledger } = splitLedger(capture.tables);
-  const tableIds =
-    options.tables === undefined ? null : new Set(own.map(({ record }) => record.id));
-  const staged = stagedRecords(engine, prepared, { from: tso, to: tso }, tableIds);
-  // During the copy only the backup's record holds the WAL, so the folder's limit applies.
-  releaseLog();
-  try {
-    const part: BackupPart = {
-      kind: 'base',
-      fromTso: 0n,
-      toTso: tso,
-      catalog: catalogOf(engine, own),
-      ...(ledger === null ? {} : { ledger }),
-      files: await backUpFiles(target, [...rolesOf(capture), ...staged.records]),
-      log: [],
-      skipped: [],
-      ...(logAt === null ? {} : { logAt }),
-    };
-    return { parts: [part], prepared: namesOf(prepared) };
-  } finally {
-    await staged.release();
-  }
-}
-
-function rolesOf(capture: Capture): BackedRecord[] {
-  return capture.tables.flatMap(({ files }) =>
-    files.map(({ record, isHistory }) => ({ role: isHistory ? 'history' : 'live', record })),
-  );
-}
-
-function catalogOf(engine: BackupHost, tables: readonly CapturedTable[]): BackupCatalog {
-  return {
-    ...describeStore(engine.manifest),
-    tables: tables.map(({ record, regions }) => ({ record, regions })),
-  };
 }
 
 /** Copies (or links) the physical files of these records, each once. */
@@ -159,18 +100,12 @@ async function backUpFiles(
   folder = 'files',
 ): Promise<BackedFile[]> {
   const { engine, work, draft, options } = target;
-  const byPath = new Map<string, BackedRecord[]>();
-  for (const backed of records) {
-    const known = byPath.get(backed.record.path);
-    if (known === undefined) byPath.set(backed.record.path, [backed]);
-    else known.push(backed);
-  }
-  const files = [...byPath].map(([path, of]) => ({ path, of }));
-  for (const { path } of files) {
+  const files = [...groupBy(records, ({ record }) => record.path)];
+  for (const [path] of files) {
     work.bytesTotal += (await engine.env.fs.stat(engine.layout.resolve(path)))?.sizeBytes ?? 0;
   }
   const done: BackedFile[] = [];
-  await sideBySide(files, options.parallel ?? 2, async ({ path, of }) => {
+  await sideBySide(files, options.parallel ?? 2, async ([path, of]) => {
     work.begin(path);
     const from = engine.layout.resolve(path);
     const to = `${folder}/${path}`;
@@ -207,18 +142,13 @@ export async function incrementalBackup(target: Target, parent: Backup): Promise
     }
     const names = parent.all ? null : parent.tables;
     const shell = (toTso: bigint): BackupBody => ({
-      id,
+      ...emptyBackup(engine, id, names),
       kind: 'incremental',
       parentId: parent.id,
       storeId: parent.storeId,
-      createdMs: engine.env.clock.nowMs(),
       fromTso: parent.toTso,
       toTso,
-      all: parent.all,
       tables: names ?? tableNames(engine, null),
-      linked: false,
-      replaces: [],
-      parts: [],
     });
     const { to, logAt, seen } = await mark(
       engine,
@@ -261,7 +191,7 @@ async function incrementalPart(
   const tableIds = new Set(catalog.tables.map(({ record }) => record.id));
   const ledger = ledgerOf(engine, parent);
   const isNone = ledgerNames(engine).length === 0;
-  const prepared = ledger === null ? [] : await target.preparedAsOf(to);
+  const prepared = ledger === null ? [] : await preparedAsOf(engine, to);
   const wanted = names === null ? null : tableIds;
   const staged = stagedRecords(engine, prepared, { from, to }, wanted);
   try {

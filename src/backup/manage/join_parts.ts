@@ -11,7 +11,7 @@ import type { Work } from '../../work/index.ts';
 import type { BackupPart } from '../chain/format.ts';
 import { logOfPart } from '../chain/part_log.ts';
 import { CHUNK_SIZE, CheckedWriter } from '../common/checked_file.ts';
-import { recordStart } from '../create/log_copy.ts';
+
 import type { Draft } from '../storage/index.ts';
 
 /** A larger part is linked, because rewriting it costs more than its few files do. */
@@ -111,8 +111,7 @@ async function appendRecords(
     }
     const records: Uint8Array[] = [];
     while (reader.next()) {
-      const at = recordStart(record);
-      if (record.kind < KIND_OWN_MIN) records.push(record.buf.subarray(at, at + record.size));
+      if (record.kind < KIND_OWN_MIN) records.push(record.bytes);
     }
     const bytes = Buffer.concat(records);
     const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

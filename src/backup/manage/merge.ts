@@ -16,7 +16,7 @@ import type { VerifyOptions } from '../common/verification.ts';
 import { groupParts, joinParts } from './join_parts.ts';
 import type { PlacedPart } from './join_parts.ts';
 import { listReaders } from './readers.ts';
-import type { Readers } from './readers.ts';
+
 import { mergedPlaces } from './places.ts';
 import { verifyFiles } from './verify.ts';
 import { MERGE_TAG, removingBackups } from './removal.ts';
@@ -44,7 +44,7 @@ export async function mergeBackups(
 ): Promise<Backup> {
   const work = new Work(env, options);
   return removingBackups(work, dest, options, async (removal) => {
-    const plan = planMerge(await listBackups(env, dest), ids, await listReaders(env, dest));
+    const plan = await planMerge(env, dest, ids);
     if (plan.published !== null) await requireReplaceable(work, dest, plan, plan.published);
     const merged =
       plan.published ?? (await writeMerged(work, dest, plan, removal, options.quick === true));
@@ -67,7 +67,7 @@ export async function previewMerge(
   options: WorkOptions = {},
 ): Promise<MergePlan> {
   const work = new Work(env, options);
-  const plan = planMerge(await listBackups(env, dest), ids, await listReaders(env, dest));
+  const plan = await planMerge(env, dest, ids);
   for (const backup of plan.published === null ? plan.sources : [plan.published]) {
     await requireReplaceable(work, dest, plan, backup);
   }
@@ -75,16 +75,18 @@ export async function previewMerge(
 }
 
 /** Returns what a merge removes and what replaces it. Throws BackupException. */
-export function planMerge(set: BackupSet, ids: readonly string[], readers: Readers): MergePlan {
+async function planMerge(env: Env, dest: string, ids: readonly string[]): Promise<MergePlan> {
+  const set = await listBackups(env, dest);
   const begun = set.backups.findLast(({ replaces }) => ids.every((id) => replaces.includes(id)));
   const left = set.backups.filter(({ id }) => begun?.replaces.includes(id) === true);
   const published = ids.length > 1 && left.length > 0 ? begun! : null;
   const sources = published === null ? rowOf(set, ids) : left;
-  refuseRead(sources, readers);
+  await refuseRead(env, dest, sources);
   return { sources, id: published?.id ?? `${sources.at(-1)!.id}m${sources.length}`, published };
 }
 
-function refuseRead(sources: readonly Backup[], readers: Readers): void {
+async function refuseRead(env: Env, dest: string, sources: readonly Backup[]): Promise<void> {
+  const readers = await listReaders(env, dest);
   const read = sources.find(({ id }) => readers.has(id));
   if (read === undefined) return;
   throw new BackupException(
@@ -100,7 +102,7 @@ async function requireReplaceable(
   backup: Backup,
 ): Promise<void> {
   await requireIntact(work, dest, dest, backup, false);
-  refuseRead(sources, await listReaders(work.env, dest));
+  await refuseRead(work.env, dest, sources);
 }
 
 /** Verifies the backup in `place`, which is `dest` or its mirror. */
@@ -140,33 +142,24 @@ async function writeMerged(
     invariant(isWhole, 'a merged backup spans its sources', id);
     const ends = row.flatMap(takenEnds);
     const { takenBy } = row.find((one) => one.takenBy === 'hand') ?? last;
-    const { storeId, storeDir, storeInode, branch, createdMs, toTso, all, tables, prepared } = last;
+    const { format: _format, version: _version, ...latest } = last;
     const merged = {
+      ...latest,
       id,
-      storeId,
-      ...(storeDir === undefined ? {} : { storeDir }),
-      ...(storeInode === undefined ? {} : { storeInode }),
       ...mergedPlaces(row),
       ...(first.ancestors && { ancestors: first.ancestors }),
-      ...(last.keepMs && { keepMs: last.keepMs }),
       ...(takenBy && { takenBy }),
-      ...(last.leased && { leased: last.leased }),
       ...(row.some(({ vacuumed }) => vacuumed) && { vacuumed: true as const }),
-      ...(branch === undefined ? {} : { branch }),
-      createdMs,
-      toTso,
-      all,
-      tables,
       kind: first.kind,
       parentId: first.parentId,
       fromTso: first.fromTso,
       linked: row.some(({ linked }) => linked),
       replaces: row.flatMap((backup) => [backup.id, ...backup.replaces]),
       ...(ends.length === parts.length ? {} : { ends }),
-      ...(prepared === undefined ? {} : { prepared }),
+
       parts,
     };
-    refuseRead(row, await listReaders(env, dest));
+    await refuseRead(env, dest, row);
     removal.confirm();
     await draft.publish(encodeBackup(merged));
     return sealedOf(merged);

@@ -46,7 +46,7 @@ export async function verifyBackups(
       if (ids === null) continue;
       throw vanishedError(dest, backup.id);
     }
-    faults.push(...chainFaults(set, backup), ...found.faults);
+    faults.push(...linkChain(set, backup).faults, ...found.faults);
     cells += found.cells;
     files += entriesOf(backup).length;
     bytes += sizeOf(backup);
@@ -64,16 +64,19 @@ export async function verifyBackup(
   const found = await verifyFiles(work, set.dir, backup, quick);
   // Check transactions only if the files are intact, or the same damage is reported twice.
   if (found.faults.length > 0) return found;
-  return { ...found, faults: await transactionFaults(work, set, backup, quick) };
+  return {
+    ...found,
+    faults: await transactionFaults(work, set.dir, linkChain(set, backup).chain, quick),
+  };
 }
 
-function chainFaults(set: BackupSet, backup: Backup): Fault[] {
+/** Returns the backup's chain or, if that is broken, the backup alone and the fault. */
+function linkChain(set: BackupSet, backup: Backup): { chain: Backup[]; faults: Fault[] } {
   try {
-    chainOf(set, backup);
-    return [];
+    return { chain: chainOf(set, backup), faults: [] };
   } catch (error) {
     if (!(error instanceof BackupException)) throw error;
-    return [{ path: `${set.dir}/${backup.id}`, what: error.message }];
+    return { chain: [backup], faults: [{ path: `${set.dir}/${backup.id}`, what: error.message }] };
   }
 }
 
@@ -125,20 +128,16 @@ async function countLog(work: Work, dir: string, part: BackupPart): Promise<numb
   const log = logOfPart(dir, part);
   if (log === null) return 0;
   return guarded(async () => {
-    const reader = new LogReader(work.env, log.dirs, log.bounds);
-    try {
-      let count = 0;
-      while (await reader.nextBatch()) {
-        while (reader.next()) {
-          while (reader.record.nextGroup())
-            while (reader.record.nextEdit()) count += reader.record.editCells;
-        }
-        work.check();
+    await using reader = new LogReader(work.env, log.dirs, log.bounds);
+    const { record } = reader;
+    let count = 0;
+    while (await reader.nextBatch()) {
+      while (reader.next()) {
+        while (record.nextGroup()) while (record.nextEdit()) count += record.editCells;
       }
-      return count;
-    } finally {
-      await reader.close();
+      work.check();
     }
+    return count;
   });
 }
 

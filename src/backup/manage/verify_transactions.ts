@@ -1,35 +1,31 @@
 /** Checks that a backup has the intact staged files of its PREPARED transactions. */
 import { StoreException } from '../../io/index.ts';
 import { digestFiles, digestText, originOf } from '../../txn/index.ts';
-import type { Backup, BackedFile, PreparedName } from '../chain/format.ts';
-import { chainOf } from '../chain/chains.ts';
-import type { BackupSet } from '../chain/chains.ts';
-import { BackupException } from '../common/errors.ts';
+import type { Backup, PreparedName } from '../chain/format.ts';
 import type { Fault } from '../common/verification.ts';
 import type { Work } from '../../work/index.ts';
 import { storageOf } from '../storage/index.ts';
+import { type StagedSource, stagedIn } from '../chain/staged.ts';
 
-interface Placed {
-  readonly key: string;
-  readonly id: number;
-  readonly tableId: number;
-  readonly familyId: number;
-}
+const keyOf = ({ backup, file }: StagedSource): string => `${backup.id}/${file.path}`;
 
-/** Returns the faults. `isQuick` checks only that the files are listed, and not their digests. */
+/** Returns the last backup's faults. `isQuick` checks only that the files are listed, and not their digests. */
 export async function transactionFaults(
   work: Work,
-  set: BackupSet,
-  backup: Backup,
+  dest: string,
+  chain: readonly Backup[],
   isQuick: boolean,
 ): Promise<Fault[]> {
+  const backup = chain.at(-1)!;
   const staged = (backup.prepared ?? []).filter(({ isStaged }) => isStaged);
   if (staged.length === 0) return [];
-  const files = stagedFilesOf(set, backup);
+  const files = new Map(
+    chain.flatMap((link) => link.parts.flatMap((part) => [...stagedIn(link, part)])),
+  );
   const faults: Fault[] = [];
   for (const one of staged) {
     const own = files.get(one.txnId) ?? [];
-    const path = `${set.dir}/${backup.id}`;
+    const path = `${dest}/${backup.id}`;
     if (own.length === 0) {
       // A backup of some tables has only the files of the transactions that write those.
       if (backup.all) {
@@ -37,10 +33,10 @@ export async function transactionFaults(
       }
       continue;
     }
-    const fault = isQuick ? null : await digestFault(work, set.dir, one, own);
+    const fault = isQuick ? null : await digestFault(work, dest, one, own);
     if (fault !== null) {
       faults.push({
-        path: `${set.dir}/${own[0]!.key}`,
+        path: `${dest}/${keyOf(own[0]!)}`,
         what: `prepared transaction ${one.label}: ${fault}`,
       });
     }
@@ -49,51 +45,17 @@ export async function transactionFaults(
   return faults;
 }
 
-/** Returns the chain's staged files by transaction. `chainFaults` reports a broken chain. */
-function stagedFilesOf(set: BackupSet, backup: Backup): Map<bigint, Placed[]> {
-  let chain: readonly Backup[] = [backup];
-  try {
-    chain = chainOf(set, backup);
-  } catch (error) {
-    if (!(error instanceof BackupException)) throw error;
-  }
-  const found = new Map<bigint, Placed[]>();
-  for (const link of chain) {
-    for (const { files } of link.parts) {
-      const own = new Map<bigint, Placed[]>();
-      for (const file of files) note(own, file, link.id);
-      // If a transaction was sealed again, the later files count.
-      for (const [txnId, placed] of own) {
-        found.set(
-          txnId,
-          placed.sort((a, b) => a.id - b.id),
-        );
-      }
-    }
-  }
-  return found;
-}
-
-function note(own: Map<bigint, Placed[]>, file: BackedFile, backupId: string): void {
-  for (const { role, record, txnId } of file.records) {
-    if (role !== 'staged' || txnId === undefined) continue;
-    const { id, tableId, familyId } = record;
-    const placed = { key: `${backupId}/${file.path}`, id, tableId, familyId };
-    own.set(txnId, [...(own.get(txnId) ?? []), placed]);
-  }
-}
-
 async function digestFault(
   work: Work,
   dest: string,
   { cells, digest, origins }: PreparedName,
-  own: readonly Placed[],
+  own: readonly StagedSource[],
 ): Promise<string | null> {
   await using mirror = await storageOf(work.env, dest).mirror(work);
-  await mirror.fetch(own.map(({ key }) => key));
-  const files = own.map(({ key, ...place }) => ({
-    path: `${mirror.dir}/${key}`,
-    ...originOf(place, origins),
+  await mirror.fetch(own.map(keyOf));
+  const files = own.map((one) => ({
+    ...originOf(one.record, origins),
+    path: `${mirror.dir}/${keyOf(one)}`,
   }));
   try {
     const found = await digestFiles({ files }, work.env);

@@ -3,19 +3,22 @@
  * new files without dropping any. The files lie in the data folder, but the manifest names them
  * only when the tables are placed. After a crash before that, the next open sweeps them away.
  */
-import { END, READY, WAIT, compareBytes, rowIn } from '../../cell/index.ts';
+import { rowIn } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
-import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../../hfile/index.ts';
-import type { HFileSummary } from '../../hfile/index.ts';
+import { HFileWriter, familyFileOptions } from '../../hfile/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import { describeNewFile, readerStampOf } from '../../engine/index.ts';
+import { describeNewFile } from '../../engine/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import { diskName, tablePath } from '../../manifest/index.ts';
 import { familySettings } from '../../model/index.ts';
 import type { FamilySettings, TableSchema } from '../../model/index.ts';
-import { Memstore, mergeOf, regionIndexOf, rowRangeOf } from '../../region/index.ts';
-import { foldersOf, syncFolders } from '../common/checked_file.ts';
+import { Memstore, regionIndexOf } from '../../region/index.ts';
+import { syncFolders } from '../common/checked_file.ts';
 import type { Work } from '../../work/index.ts';
+import { drainerOf, eachCell, firstOfKeys, openCells } from '../common/cell_files.ts';
+import type { OpenedCells } from '../common/cell_files.ts';
+import { groupBy } from '../common/group_by.ts';
+import { parentOf } from '../../io/index.ts';
 
 /** A file's record without the fields that placing the table assigns. */
 export type FileFacts = Omit<FileRecord, 'id' | 'tableId' | 'regionId' | 'familyId' | 'addedTso'>;
@@ -30,15 +33,10 @@ export interface BuiltFile {
 const GATHER_BYTES_DEFAULT: number = 48 * 1024 * 1024;
 
 /** The cells of one family of one region, and where they go. */
-class Gathered {
+interface Gathered {
   readonly region: number;
-  readonly family: FamilySettings;
-  memstore: Memstore = new Memstore();
-
-  constructor(region: number, family: FamilySettings) {
-    this.region = region;
-    this.family = family;
-  }
+  readonly family: string;
+  readonly memstore: Memstore;
 }
 
 export class BuiltTable {
@@ -46,8 +44,7 @@ export class BuiltTable {
   readonly startKeys: readonly Uint8Array[];
   readonly enabled: boolean;
   files: BuiltFile[] = [];
-  /** The greatest write number in its files. */
-  maxWriteNumber = 0n;
+
   readonly #builder: TableBuilder;
   readonly #families: ReadonlyMap<string, FamilySettings>;
   readonly #regions: readonly { readonly startKey: Uint8Array }[];
@@ -70,11 +67,6 @@ export class BuiltTable {
     this.#regions = this.startKeys.map((startKey) => ({ startKey }));
   }
 
-  /** Whether the table has the family. */
-  hasFamily(name: string): boolean {
-    return this.#families.has(name);
-  }
-
   endKey(region: number): Uint8Array {
     return this.startKeys[region + 1] ?? new Uint8Array(0);
   }
@@ -91,12 +83,6 @@ export class BuiltTable {
     return path;
   }
 
-  add(file: BuiltFile): void {
-    this.files.push(file);
-    const newest = file.facts.stamp?.writeNumber ?? file.facts.maxWriteNumber;
-    if (newest > this.maxWriteNumber) this.maxWriteNumber = newest;
-  }
-
   /** Gathers a cell, copying it. The family must be one of the table's. */
   gather(
     family: string,
@@ -110,7 +96,7 @@ export class BuiltTable {
     const key = `${region}/${family}`;
     let gathered = this.#gathered.get(key);
     if (gathered === undefined) {
-      gathered = new Gathered(region, this.#families.get(family)!);
+      gathered = { region, family, memstore: new Memstore() };
       this.#gathered.set(key, gathered);
     }
     const before = gathered.memstore.heapBytes;
@@ -126,18 +112,10 @@ export class BuiltTable {
   /** Writes what was gathered. */
   async spill(): Promise<void> {
     for (const { region, family, memstore } of this.#gathered.values()) {
-      const path = await this.newPath(region, family.name);
-      const summary = await writeCells(this.#builder, family, path, memstore.cursor(), {
-        hasTags: memstore.stats.tagCount > 0,
-        unique: false,
-      });
-      if (summary !== null) this.#addWritten(region, family.name, path, summary);
+      const options = { hasTags: memstore.stats.tagCount > 0, isUnique: false };
+      await this.#write(region, family, memstore.cursor(), options);
     }
     this.#gathered.clear();
-  }
-
-  #addWritten(region: number, family: string, path: string, summary: HFileSummary): void {
-    this.add({ region, family, facts: factsOf(path, summary) });
   }
 
   /**
@@ -145,33 +123,17 @@ export class BuiltTable {
    * commit that places the table can then give all cells one write number.
    */
   async mergeFiles(): Promise<void> {
-    const groups = new Map<string, BuiltFile[]>();
-    for (const file of this.files) {
-      const key = `${file.region}/${file.family}`;
-      groups.set(key, [...(groups.get(key) ?? []), file]);
-    }
+    const groups = groupBy(this.files, ({ region, family }) => `${region}/${family}`);
     const old = new Set(this.files.map(({ facts }) => facts.path));
     this.files = [];
-    this.maxWriteNumber = 0n;
+
     for (const group of groups.values()) {
       const { region, family } = group[0]!;
-      const path = await this.newPath(region, family);
-      const summary = await this.#mergeGroup(group, path);
-      if (summary !== null) this.#addWritten(region, family, path, summary);
+      const { source, hasTags, close } = await this.#open(group);
+      await this.#write(region, family, source, { hasTags, isUnique: true }).finally(close);
     }
     // One physical file may be part of several groups.
     for (const path of old) await this.#builder.unmake(path);
-  }
-
-  async #mergeGroup(group: readonly BuiltFile[], path: string): Promise<HFileSummary | null> {
-    const opened = await this.#open(group);
-    try {
-      const { source, hasTags } = opened;
-      const family = this.#families.get(group[0]!.family)!;
-      return await writeCells(this.#builder, family, path, source, { hasTags, unique: true });
-    } finally {
-      await opened.close();
-    }
   }
 
   /**
@@ -182,89 +144,42 @@ export class BuiltTable {
     return group.length === 0 ? null : this.#open(group);
   }
 
-  async #open(group: readonly BuiltFile[]): Promise<OpenedCells & { readonly hasTags: boolean }> {
-    const { fs } = this.#builder.engine.env;
-    const { layout } = this.#builder.engine;
-    const cache = new BlockCache(4 << 20);
-    const readers: HFileReader[] = [];
-    const sources: CellSource[] = [];
-    let hasTags = false;
-    const close = async (): Promise<void> => {
-      for (const source of sources) source.close();
-      for (const reader of readers) await reader.close();
-    };
-    try {
-      for (const { facts, region } of group) {
-        const reader = await HFileReader.open(fs, layout.resolve(facts.path), cache, {
-          stamp: readerStampOf(facts),
-        });
-        readers.push(reader);
-        hasTags ||= reader.properties.hasTags;
-        const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
-        const { fromRow, toRow } = facts.reference ?? {
-          fromRow: this.startKeys[region]!,
-          toRow: this.endKey(region),
-        };
-        sources.push(rowRangeOf(cursor, fromRow, toRow));
-      }
-    } catch (error) {
-      await close();
-      throw error;
-    }
-    return { source: mergeOf(sources, false), hasTags, close };
+  #open(group: readonly BuiltFile[]): Promise<OpenedCells> {
+    const { region } = group[0]!;
+    const rows = { fromRow: this.startKeys[region]!, toRow: this.endKey(region) };
+    const files = group.map(({ facts }) => facts);
+    return openCells(this.#builder.engine, files, ({ reference }) => reference ?? rows);
   }
-}
 
-/** Cells of files, read as one. */
-export interface OpenedCells {
-  readonly source: CellSource;
-  close(): Promise<void>;
-}
-
-function factsOf(path: string, summary: HFileSummary): FileFacts {
-  return { ...describeNewFile(summary), path };
-}
-
-async function writeCells(
-  builder: TableBuilder,
-  family: FamilySettings,
-  path: string,
-  source: CellSource,
-  options: { readonly hasTags: boolean; readonly unique: boolean },
-): Promise<HFileSummary | null> {
-  const { engine, work } = builder;
-  let state = source.seekToFirst();
-  for (; state === WAIT; state = source.seekToFirst()) await source.load();
-  if (state === END) return null;
-  const writer = await HFileWriter.create(engine.env.fs, engine.layout.resolve(path), {
-    createdMs: engine.env.clock.nowMs(),
-    ...familyFileOptions(family),
-    hasTags: options.hasTags,
-  });
-  try {
-    let key: Uint8Array = new Uint8Array(0);
-    let drained = 0;
-    while (state === READY) {
-      const { cell } = source;
-      const { block, rowAt, timestampAt } = cell;
-      const isRepeat =
-        options.unique && compareBytes(block.subarray(rowAt, timestampAt + 9), key) === 0;
-      if (options.unique && !isRepeat)
-        key = Uint8Array.from(block.subarray(rowAt, timestampAt + 9));
-      if (!isRepeat && writer.append(cell)) {
-        await writer.drain();
-        await work.step(writer.sizeBytes - drained);
-        drained = writer.sizeBytes;
-      }
-      state = source.next();
-      for (; state === WAIT; state = source.next()) await source.load();
+  /** Adds a file with the cells of `source`, unless that has none. */
+  async #write(
+    region: number,
+    family: string,
+    source: CellSource,
+    { hasTags, isUnique }: { readonly hasTags: boolean; readonly isUnique: boolean },
+  ): Promise<void> {
+    const { engine, work } = this.#builder;
+    const path = await this.newPath(region, family);
+    const writer = await HFileWriter.create(engine.env.fs, engine.layout.resolve(path), {
+      createdMs: engine.env.clock.nowMs(),
+      ...familyFileOptions(this.#families.get(family)!),
+      hasTags,
+    });
+    const [isFirst, drain] = [firstOfKeys(), drainerOf(work, writer)];
+    try {
+      await eachCell(source, (cell) =>
+        (!isUnique || isFirst(cell)) && writer.append(cell) ? drain() : null,
+      );
+      if (writer.cellCount === 0) return;
+      this.files.push({
+        region,
+        family,
+        facts: { ...describeNewFile(await writer.finish()), path },
+      });
+    } finally {
+      await writer.abort();
+      source.close();
     }
-    return await writer.finish();
-  } catch (error) {
-    await writer.abort();
-    throw error;
-  } finally {
-    source.close();
   }
 }
 
@@ -314,7 +229,7 @@ export class TableBuilder {
   async sync(): Promise<void> {
     const { env, layout } = this.engine;
     const paths = [...this.#made].map((path) => layout.resolve(path));
-    if (paths.length > 0) await syncFolders(env, foldersOf(paths), layout.dir);
+    if (paths.length > 0) await syncFolders(env, paths.map(parentOf), layout.dir);
   }
 
   /** Notes that the store owns the files now, so that `discard` keeps them. */

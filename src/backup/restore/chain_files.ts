@@ -1,11 +1,11 @@
 /** Gives a restore the files of its backups, and verifies each one that it reads. */
 import { verifyFile } from '../../check/index.ts';
-import { CorruptionException, IoException } from '../../io/index.ts';
+import { CorruptionException, IoException, syncFile } from '../../io/index.ts';
 import type { Work } from '../../work/index.ts';
 import { findMissing, storedFault } from '../chain/entries.ts';
 import { sizeOf } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
-import { linkSynced } from '../common/checked_file.ts';
+import { checkCopied } from '../common/checked_file.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import { storageOf } from '../storage/index.ts';
 import type { Mirror } from '../storage/index.ts';
@@ -74,7 +74,8 @@ export class ChainFiles {
     const key = this.#keyOf(backup, file);
     const original = mirror.dir === dest ? `${dest}/${key}` : null;
     if (link && original !== null && (await this.#tryLink(original, to))) return;
-    await storageOf(work.env, dest).copyOut(work, key, to, isStore ? null : file);
+    const found = await storageOf(work.env, dest).copyOut(work, key, to);
+    if (!isStore) checkCopied(`${dest}/${key}`, found, file);
     this.#verified.add(file);
     if (link) return;
     // An earlier release put files into backups without verifying their blocks.
@@ -95,7 +96,9 @@ export class ChainFiles {
 
   async #tryLink(from: string, to: string): Promise<boolean> {
     try {
-      await linkSynced(this.#work.env, from, to);
+      await this.#work.env.fs.link(from, to);
+      // Not every store file is synced when it is written.
+      await syncFile(this.#work.env.fs, to);
       return true;
     } catch (error) {
       if (!(error instanceof IoException)) throw error;

@@ -40,6 +40,8 @@ export interface ExistingStore {
 export interface RestoreChoice extends ChosenChain {
   /** The chain is another store's, and the caller named neither that store nor a backup. */
   readonly isForeign: boolean;
+  /** The chain is the checkpoint of a fork, whose files lie in a data folder and have no CRCs. */
+  readonly isCheckpoint?: boolean;
 }
 
 type LinesOf = (backups: readonly Backup[]) => Line[];

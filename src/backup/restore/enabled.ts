@@ -1,9 +1,9 @@
 /** Decides which restored tables are enabled. A catalog has only the state at its part's end. */
-import { highOf, lowOf } from '../../cell/index.ts';
+
 import type { Env } from '../../io/index.ts';
-import { LogReader, controlOf } from '../../wal/index.ts';
+import { controlOf } from '../../wal/index.ts';
 import type { BackupPart, CatalogTable } from '../chain/format.ts';
-import { logOfPart } from '../chain/part_log.ts';
+import { logOfPart, readerFrom } from '../chain/part_log.ts';
 
 /**
  * Returns the names of the tables that a restore as of `tso`, within the part of the backup in
@@ -23,8 +23,7 @@ export async function enabledAsOf(
   }
   const log = logOfPart(dir, part);
   if (log === null || tso >= part.toTso || enabled.size === tables.length) return enabled;
-  const from = { fromHigh: highOf(tso + 1n), fromLow: lowOf(tso + 1n) };
-  await using reader = new LogReader(env, log.dirs, { ...log.bounds, ...from });
+  await using reader = readerFrom(env, log, tso + 1n);
   while (await reader.nextBatch()) {
     while (reader.next()) {
       const control = controlOf(reader.record);

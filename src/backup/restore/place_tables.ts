@@ -11,7 +11,7 @@ import {
 } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import type { Control } from '../../wal/index.ts';
-import type { BuiltTable, TableBuilder } from './built_table.ts';
+import type { BuiltFile, BuiltTable, TableBuilder } from './built_table.ts';
 import type { NewNamespaces } from './new_namespaces.ts';
 import { BackupException } from '../common/errors.ts';
 
@@ -37,12 +37,14 @@ export interface PlaceOptions {
  */
 export async function placeTables(builder: TableBuilder, options: PlaceOptions): Promise<bigint> {
   const { engine, tables } = builder;
-  checkExisting(engine, tables, options);
-  const rowsMs = tables
-    .flatMap(({ files }) => files)
-    .reduce((last, { facts }) => Math.max(last, lastRowMs(facts)), 0);
+  for (const table of tables) replacedBy(engine, table, options);
+  const facts = tables.flatMap(({ files }) => files.map((file) => file.facts));
+  const rowsMs = facts.reduce((last, one) => Math.max(last, lastRowMs(one)), 0);
+  const newest = facts
+    .map(({ stamp, maxWriteNumber }) => stamp?.writeNumber ?? maxWriteNumber)
+    .reduce((a, b) => (a > b ? a : b), 0n);
   if (options.restamp) await restamp(tables);
-  else raiseOracle(engine, newestOf(tables), 'the newest cell was written');
+  else raiseOracle(engine, newest, 'the newest cell was written');
   // With `restamp`, the cells may come from a clock that was far ahead.
   const { oracle } = engine;
   oracle.follow();
@@ -57,7 +59,7 @@ export async function placeTables(builder: TableBuilder, options: PlaceOptions):
       startKeys: table.startKeys,
       enabled: table.enabled,
       replaces: replacedBy(engine, table, options),
-      ...idsOf(options.ids?.get(table)),
+      ...(options.ids && { ids: options.ids.get(table)! }),
       files: (record, regions, tso) => {
         placedTso = tso;
         const records = table.files.map((file) =>
@@ -76,14 +78,6 @@ export async function placeTables(builder: TableBuilder, options: PlaceOptions):
   return placedTso;
 }
 
-function checkExisting(
-  engine: BackupHost,
-  tables: readonly BuiltTable[],
-  options: PlaceOptions,
-): void {
-  for (const table of tables) replacedBy(engine, table, options);
-}
-
 function replacedBy(
   { catalog }: BackupHost,
   { schema }: BuiltTable,
@@ -98,7 +92,7 @@ function replacedBy(
 
 function recordOf(
   engine: BackupHost,
-  file: BuiltTable['files'][number],
+  file: BuiltFile,
   record: TableRecord,
   regions: readonly RegionRecord[],
   tso: bigint,
@@ -129,15 +123,6 @@ async function restamp(tables: readonly BuiltTable[]): Promise<void> {
     }
     await table.mergeFiles();
   }
-}
-
-const idsOf = (ids: TableIds | undefined): Partial<Pick<TableToPlace, 'ids'>> =>
-  ids === undefined ? {} : { ids };
-
-function newestOf(tables: readonly BuiltTable[]): bigint {
-  let newest = 0n;
-  for (const { maxWriteNumber } of tables) if (maxWriteNumber > newest) newest = maxWriteNumber;
-  return newest;
 }
 
 /** Raises the oracle above `newest`, so new commits follow restored ones. `what` is for errors. */

@@ -11,7 +11,7 @@ import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import { IoException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
-import type { Backup } from '../chain/format.ts';
+
 import { putAncestors } from '../chain/origin.ts';
 import { requireFolder as requireExisting } from '../common/checked_file.ts';
 import { requireFolder } from '../common/errors.ts';
@@ -50,15 +50,9 @@ export async function restoreBackup(
       (choice) => restoreNew(env, dest, dir, choice, options),
     );
   }
-  const engine = await openRegionServer(dir, openOptions(env, options, true));
-  engine.maintenance.disable();
-  try {
-    return await withManager(engine, (manager) =>
-      restoreIntoServer(engine, dest, options, manager),
-    );
-  } finally {
-    await engine.close();
-  }
+  return withStore(env, dir, { ...options, isNew: false }, (engine) =>
+    withManager(engine, (manager) => restoreIntoServer(engine, dest, options, manager)),
+  );
 }
 
 /** Runs `work` with a transaction manager, for a store that has none open. */
@@ -67,26 +61,24 @@ export async function withManager<T>(
   work: (manager: TransactionManager) => Promise<T>,
 ): Promise<T> {
   const manager = await TransactionManager.open(engine);
-  try {
-    return await work(manager);
-  } finally {
-    await manager.close();
-  }
+  return work(manager).finally(() => manager.close());
 }
 
 /** Segments are allocated whole, and a store that is being built logs little, so they are small. */
 const BUILT_SEGMENT_BYTES: number = 256 * 1024;
 
-const openOptions = (
+/** Runs `work` on the store in `dir`, without maintenance. */
+async function withStore<T>(
   env: Env,
-  { logger }: RestoreOptions,
-  mustExist: boolean,
-): Parameters<typeof openRegionServer>[1] => ({
-  env,
-  mustExist,
-  ...(mustExist ? {} : { logSegmentBytes: BUILT_SEGMENT_BYTES }),
-  ...(logger === undefined ? {} : { logger }),
-});
+  dir: string,
+  { logger, isNew }: RestoreOptions & { readonly isNew: boolean },
+  work: (engine: RegionServer) => Promise<T>,
+): Promise<T> {
+  const kind = isNew ? { logSegmentBytes: BUILT_SEGMENT_BYTES } : { mustExist: true };
+  const engine = await openRegionServer(dir, { env, ...kind, ...(logger && { logger }) });
+  engine.maintenance.disable();
+  return work(engine).finally(() => engine.close());
+}
 
 /** Restores a chain into the vacant folder `dir`. */
 export function restoreNew(
@@ -110,15 +102,7 @@ export function buildStore<T>(
   options: RestoreOptions,
   fill: (engine: RegionServer) => Promise<T>,
 ): Promise<T> {
-  return buildAside(env, place, async (building) => {
-    const engine = await openRegionServer(building, openOptions(env, options, false));
-    engine.maintenance.disable();
-    try {
-      return await fill(engine);
-    } finally {
-      await engine.close();
-    }
-  });
+  return buildAside(env, place, (dir) => withStore(env, dir, { ...options, isNew: true }, fill));
 }
 
 /** As `restoreBackup`, into an open store that keeps serving. `manager` runs its transactions. */
@@ -149,8 +133,10 @@ export async function restoreInto(
   const { env, layout } = target.engine;
   const work = new Work(env, options);
   await using mirror = await storageOf(withTempInStore(env, layout.dir), dest).mirror(work);
-  const source = new ChainFiles(work, { dest, mirror, isStore: false });
+  const isStore = choice.isCheckpoint === true;
+  const source = new ChainFiles(work, { dest, mirror, isStore });
   const restore = new Restore({ target, work, source, choice, options });
+  if (isStore) return await restore.run();
   await source.check(choice.chain);
   if (
     target.isNew &&
@@ -162,22 +148,4 @@ export async function restoreInto(
     if (choice.tso === last.toTso) await inheritClaim(target.engine, dest, last);
   }
   return await restore.run();
-}
-
-/** Restores a fork's checkpoint, whose files lie in `dir` and have no CRCs. */
-export async function restoreFrom(
-  target: RestoreTarget,
-  dir: string,
-  state: Backup,
-  options: RestoreOptions,
-): Promise<RestoreReport> {
-  const work = new Work(target.engine.env, options);
-  await using mirror = await storageOf(work.env, dir).mirror(work);
-  return await new Restore({
-    target,
-    work,
-    source: new ChainFiles(work, { dest: dir, mirror, isStore: true }),
-    choice: { chain: [state], tso: state.toTso, isForeign: false },
-    options,
-  }).run();
 }

@@ -3,10 +3,10 @@
  * TSO, and places them together with the transactions of that time.
  */
 import { MERGED_FLAG } from '../../engine/index.ts';
-import { highOf, joinHalves, lowOf, READY, WAIT } from '../../cell/index.ts';
+import { highOf, joinHalves, lowOf } from '../../cell/index.ts';
 import type { Logger, BackupHost } from '../../engine/index.ts';
 import type { CellSource } from '../../cell/index.ts';
-import { BlockCache, HFileReader } from '../../hfile/index.ts';
+import { BlockCache, HFileReader, isInRange } from '../../hfile/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import {
   IllegalArgumentException,
@@ -16,10 +16,10 @@ import {
 import type { TableSchema } from '../../model/index.ts';
 import { DroppedAfter } from '../../region/index.ts';
 import type { TransactionManager } from '../../txn/index.ts';
-import { KIND_COMMIT, LogReader } from '../../wal/index.ts';
+import { KIND_COMMIT } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import type { BackedFile, Backup, BackupPart, CatalogTable } from '../chain/format.ts';
-import { logOfPart } from '../chain/part_log.ts';
+import { logOfPart, readerFrom } from '../chain/part_log.ts';
 import { TableBuilder } from './built_table.ts';
 import type { ChainFiles } from './chain_files.ts';
 import { BackupException } from '../common/errors.ts';
@@ -27,15 +27,17 @@ import { putOrigin } from '../chain/origin.ts';
 import { refuseForeign } from './choose.ts';
 import type { ChoiceOptions, RestoreChoice } from './choose.ts';
 import { enabledAsOf } from './enabled.ts';
-import { isWithin, rowsOf, spread } from './file_rows.ts';
+import { backedRowsOf, spread } from './file_rows.ts';
 import { refuseForgotten, tablesAsOf } from './forgotten.ts';
 import { NewNamespaces } from './new_namespaces.ts';
 import { placeTables } from './place_tables.ts';
-import { RestoredTransactions } from './restore_transactions.ts';
-import type { FamilyTarget, StagedSource } from './restore_transactions.ts';
+import { RestoredTransactions, familyKey } from './restore_transactions.ts';
+import type { FamilyIds, FamilyTarget } from './restore_transactions.ts';
 import { isWhole, restoreStoreWide } from './whole_store.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work, WorkOptions } from '../../work/index.ts';
+import { stagedIn } from '../chain/staged.ts';
+import { bareLength, eachCell } from '../common/cell_files.ts';
 
 /** A file that is copied unchanged, and its records. */
 interface FileCopy {
@@ -45,9 +47,6 @@ interface FileCopy {
   readonly file: BackedFile;
   readonly records: readonly FileRecord[];
 }
-
-/** Set in the family id of a group of old values. */
-const BEFORE_GROUP_BIT = 0x80000000;
 
 /** The options of {@link restoreBackup} and {@link Backups.restore}. */
 export interface RestoreOptions extends WorkOptions, ChoiceOptions {
@@ -119,6 +118,8 @@ export class Restore {
   readonly #choice: RestoreChoice;
   readonly #chain: readonly Backup[];
   readonly #tso: bigint;
+  /** The part that contains the requested TSO. */
+  readonly #lastPart: BackupPart;
   readonly #options: RestoreOptions;
   readonly #builder: TableBuilder;
   /** By `<table id>/<family id>`. */
@@ -141,13 +142,15 @@ export class Restore {
     this.#tso = choice.tso;
     this.#options = options;
     this.#builder = new TableBuilder(engine, work, options.gatherBytes);
-    this.#namespaces = new NewNamespaces(engine, this.#lastPart().catalog.namespaces);
+    const parts = choice.chain.flatMap((backup) => backup.parts);
+    this.#lastPart = parts.find((part) => choice.tso <= part.toTso) ?? parts.at(-1)!;
+    this.#namespaces = new NewNamespaces(engine, this.#lastPart.catalog.namespaces);
     this.#transactions = this.#transactionsOf(options);
   }
 
   /** Returns null if the backup has no transactions at the TSO, or they are not wanted. */
   #transactionsOf({ transactions, gatherBytes }: RestoreOptions): RestoredTransactions | null {
-    const ledger = this.#lastPart().ledger ?? null;
+    const ledger = this.#lastPart.ledger ?? null;
     if (ledger === null || ledger.record.createdTso > this.#tso || transactions === 'leave') {
       return null;
     }
@@ -169,12 +172,6 @@ export class Restore {
       familyOf: (place) => this.#familyOf(place),
       copy: ({ backup, file }, path) => this.#copyFile({ backup, path, file }),
     });
-  }
-
-  /** Returns the part that contains the requested TSO. */
-  #lastPart(): BackupPart {
-    const parts = this.#chain.flatMap((backup) => backup.parts);
-    return parts.find((part) => this.#tso <= part.toTso) ?? parts.at(-1)!;
   }
 
   /**
@@ -204,7 +201,7 @@ export class Restore {
       await this.#checkUnread();
       await this.#builder.spill();
       if (this.#into.isNew) await this.#engine.manifest.commit([putOrigin(this.#chain[0]!)]);
-      const { catalog } = this.#lastPart();
+      const { catalog } = this.#lastPart;
       const leftOut = isWhole(this.#chain, this.#options)
         ? await restoreStoreWide(this.#into, catalog, this.#tso, this.#namespaces)
         : [];
@@ -242,10 +239,9 @@ export class Restore {
 
   /** Refuses known labels and ids early, from the backup's own list of prepared transactions. */
   async #checkKnown(): Promise<void> {
-    const { options, chain, tso } = { options: this.#options, chain: this.#chain, tso: this.#tso };
-    const last = chain.at(-1)!;
+    const last = this.#chain.at(-1)!;
     // The list does not say which tables a transaction writes, and holds only at the backup's end.
-    if (options.tables !== undefined || last.toTso !== tso) return;
+    if (this.#options.tables !== undefined || last.toTso !== this.#tso) return;
     await this.#transactions?.checkKnown(last.prepared ?? []);
   }
 
@@ -267,7 +263,7 @@ export class Restore {
   // ---- The catalog as of the TSO ---------------------------------------------------------------
 
   async #makeTables(): Promise<void> {
-    const last = this.#lastPart();
+    const last = this.#lastPart;
     const parts = this.#chain
       .flatMap((backup) => backup.parts)
       .filter((part) => part.kind === 'base' || part.fromTso < this.#tso)
@@ -344,11 +340,14 @@ export class Restore {
 
   async #part(backup: Backup, part: BackupPart): Promise<void> {
     const copies: FileCopy[] = [];
-    this.#noteStaged(backup, part);
+    this.#transactions?.addStaged(stagedIn(backup, part));
     for (const file of part.files) {
       this.#work.begin(file.path);
       const whole = await this.#gatherParts(backup, part, file);
-      if (whole.length > 0) copies.push(await this.#planCopy(backup, file, whole));
+      if (whole.length > 0) {
+        const { table, family } = this.#familyOf(whole[0]!)!;
+        copies.push({ backup, path: await table.newPath(0, family), file, records: whole });
+      }
       await this.#relieve();
     }
     await sideBySide(copies, this.#options.parallel ?? 2, (copy) => this.#copyFile(copy));
@@ -359,20 +358,6 @@ export class Restore {
   async #relieve(): Promise<void> {
     await this.#builder.relieve();
     await this.#transactions?.relieve();
-  }
-
-  #noteStaged(backup: Backup, part: BackupPart): void {
-    const byId = new Map<bigint, StagedSource[]>();
-    for (const file of part.files) {
-      for (const { role, record, txnId } of file.records) {
-        if (role !== 'staged' || txnId === undefined) continue;
-        byId.set(txnId, [...(byId.get(txnId) ?? []), { backup, file, record }]);
-      }
-    }
-    for (const [txnId, sources] of byId) {
-      sources.sort((a, b) => a.record.id - b.record.id);
-      this.#transactions?.addStaged(txnId, sources);
-    }
   }
 
   /** Gathers the cells of records that count only in part. Returns those that count whole. */
@@ -388,20 +373,8 @@ export class Restore {
     return whole;
   }
 
-  #familyOf({
-    tableId,
-    familyId,
-  }: Pick<FileRecord, 'tableId' | 'familyId'>): FamilyTarget | undefined {
-    return this.#families.get(`${tableId}/${familyId}`);
-  }
-
-  async #planCopy(
-    backup: Backup,
-    file: BackedFile,
-    records: readonly FileRecord[],
-  ): Promise<FileCopy> {
-    const { table, family } = this.#familyOf(records[0]!)!;
-    return { backup, path: await table.newPath(0, family), file, records };
+  #familyOf(place: FamilyIds): FamilyTarget | undefined {
+    return this.#families.get(familyKey(place));
   }
 
   async #copyFile({ backup, path, file }: Omit<FileCopy, 'records'>): Promise<void> {
@@ -417,7 +390,7 @@ export class Restore {
     for (const record of records) {
       const target = this.#familyOf(record)!;
       for (const { region, facts } of spread(record, target.table, part, path)) {
-        target.table.add({ region, family: target.family, facts });
+        target.table.files.push({ region, family: target.family, facts });
       }
     }
   }
@@ -436,7 +409,7 @@ export class Restore {
     const { env } = this.#engine;
     const path = await this.#source.fetch(backup, file);
     const { table, family } = this.#familyOf(record)!;
-    const { from, to } = rowsOf(record, part);
+    const rows = backedRowsOf(record, part);
     const reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
     try {
       const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
@@ -444,21 +417,13 @@ export class Restore {
       const source: CellSource = record.flags.includes(MERGED_FLAG)
         ? new DroppedAfter(cursor, highOf(drop), lowOf(drop))
         : cursor;
-      let state = source.seekToFirst();
-      for (; state === WAIT; state = source.seekToFirst()) await source.load();
-      while (state === READY) {
-        const { cell } = source;
-        const row = cell.block.subarray(cell.rowAt, cell.rowAt + cell.rowLength);
-        const written = joinHalves(cell.writeHigh, cell.writeLow);
-        const counts = !isCovering || this.#isSkipped(part, written);
-        if (counts && isWithin(row, from, to)) {
-          table.gather(family, cell.block, cell.at, lengthOf(cell), cell.writeHigh, cell.writeLow);
-          this.#work.cells++;
-          if (this.#work.cells % 1000 === 0) await this.#relieve();
-        }
-        state = source.next();
-        for (; state === WAIT; state = source.next()) await source.load();
-      }
+      await eachCell(source, (cell) => {
+        const { block, at, writeHigh, writeLow } = cell;
+        const counts = !isCovering || this.#isSkipped(part, joinHalves(writeHigh, writeLow));
+        if (!counts || !isInRange(cell, rows)) return null;
+        table.gather(family, block, at, bareLength(cell), writeHigh, writeLow);
+        return ++this.#work.cells % 1000 === 0 ? this.#relieve() : null;
+      });
     } finally {
       await reader.close();
     }
@@ -471,12 +436,7 @@ export class Restore {
 
   async #log(dir: string, part: BackupPart): Promise<void> {
     this.#work.begin('log');
-    const { dirs, bounds } = logOfPart(dir, part)!;
-    const reader = new LogReader(this.#engine.env, dirs, {
-      ...bounds,
-      fromHigh: highOf(part.fromTso),
-      fromLow: lowOf(part.fromTso),
-    });
+    const reader = readerFrom(this.#engine.env, logOfPart(dir, part)!, part.fromTso);
     try {
       while (await reader.nextBatch()) {
         while (reader.next()) {
@@ -495,10 +455,9 @@ export class Restore {
   #commit(record: LogRecord): void {
     let isOurs = false;
     while (record.nextGroup()) {
-      const isBefore = (record.familyId & BEFORE_GROUP_BIT) !== 0;
-      const target = this.#families.get(`${record.tableId}/${record.familyId}`);
+      const target = this.#familyOf(record);
       while (record.nextCell()) {
-        if (target === undefined || isBefore) continue;
+        if (target === undefined) continue;
         const { cellBuf: buf, cellAt, cellLength, tsoHigh, tsoLow } = record;
         target.table.gather(target.family, buf, cellAt, cellLength, tsoHigh, tsoLow);
         this.#work.cells++;
@@ -507,15 +466,4 @@ export class Restore {
     }
     if (isOurs) this.#commits++;
   }
-}
-
-/** Returns a cell's length without the empty tags field that it has in a file with tags. */
-function lengthOf(cell: {
-  readonly length: number;
-  readonly tagsLength: number;
-  readonly at: number;
-  readonly valueAt: number;
-  readonly valueLength: number;
-}): number {
-  return cell.tagsLength === 0 ? cell.valueAt + cell.valueLength - cell.at : cell.length;
 }

@@ -25,15 +25,16 @@ import type {
   LedgerRecord,
   TransactionManager,
 } from '../../txn/index.ts';
-import { u64 } from '../../cell/index.ts';
-import type { BackedFile, Backup, CatalogTable, PreparedName } from '../chain/format.ts';
+import { mapKeyOf, u64 } from '../../cell/index.ts';
+import type { CatalogTable, PreparedName } from '../chain/format.ts';
 import { TableBuilder } from './built_table.ts';
 import type { BuiltTable } from './built_table.ts';
 import { BackupException } from '../common/errors.ts';
-import { ledgerRows } from './ledger_rows.ts';
+import { type LedgerRow, ledgerRows } from './ledger_rows.ts';
 import { placeTables, raiseOracle } from './place_tables.ts';
 import type { PlaceOptions } from './place_tables.ts';
 import type { Work } from '../../work/index.ts';
+import type { StagedSource } from '../chain/staged.ts';
 
 /** The restored table and family that a family id in the WAL and the files maps to. */
 export interface FamilyTarget {
@@ -41,12 +42,9 @@ export interface FamilyTarget {
   readonly family: string;
 }
 
-/** A staged file of the backups, and the record of it. */
-export interface StagedSource {
-  readonly backup: Backup;
-  readonly file: BackedFile;
-  readonly record: FileRecord;
-}
+export type FamilyIds = Pick<FileRecord, 'tableId' | 'familyId'>;
+
+export const familyKey = ({ tableId, familyId }: FamilyIds): string => `${tableId}/${familyId}`;
 
 export interface RestoredTransactionsDependencies {
   readonly engine: BackupHost;
@@ -59,10 +57,7 @@ export interface RestoredTransactionsDependencies {
   /** The store was created for this restore. */
   readonly isNew: boolean;
   readonly gatherBytes: number | undefined;
-  readonly familyOf: (place: {
-    readonly tableId: number;
-    readonly familyId: number;
-  }) => FamilyTarget | undefined;
+  readonly familyOf: (place: FamilyIds) => FamilyTarget | undefined;
   /** Copies a file to `path`, which is relative to the data folder. */
   readonly copy: (source: StagedSource, path: string) => Promise<void>;
 }
@@ -75,6 +70,8 @@ interface Coming {
   readonly families: readonly FamilyOrigin[];
   readonly staged: readonly StagedSource[];
 }
+
+type TakenIds = ReadonlyMap<BuiltTable, TableIds>;
 
 const SHOWN = 10;
 
@@ -105,9 +102,9 @@ export class RestoredTransactions {
     }
   }
 
-  /** Notes a transaction's staged files, in order. Those of a later seal replace earlier ones. */
-  addStaged(txnId: bigint, sources: readonly StagedSource[]): void {
-    this.#staged.set(txnId, [...sources]);
+  /** Notes the staged files of a part, which replace those of earlier parts. */
+  addStaged(staged: ReadonlyMap<bigint, StagedSource[]>): void {
+    for (const [txnId, sources] of staged) this.#staged.set(txnId, sources);
   }
 
   relieve(): Promise<void> {
@@ -121,10 +118,12 @@ export class RestoredTransactions {
 
   /** Throws BackupException if this store knows the label or id of one of these transactions. */
   async checkKnown(prepared: readonly PreparedName[]): Promise<void> {
-    if (this.#deps.isNew) return;
-    const names = prepared.map((one) => ({ ...one, id: String(one.txnId) }));
-    const known = await this.#deps.manager.known(names);
-    this.#refuse(known.map(({ label }) => `${label}: this store knows its label or id`));
+    this.#refuse(await this.#findKnown(prepared.map((one) => ({ ...one, id: `${one.txnId}` }))));
+  }
+
+  async #findKnown(names: Parameters<TransactionManager['known']>[0]): Promise<string[]> {
+    const known = this.#deps.isNew ? [] : await this.#deps.manager.known(names);
+    return known.map(({ label }) => `${label}: this store knows its label or id`);
   }
 
   /** Decides which transactions come back. Throws BackupException naming those that cannot. */
@@ -135,14 +134,11 @@ export class RestoredTransactions {
       const record = recordOf(columns.get('h') ?? null);
       if (record === null) continue;
       this.#prepared.add(BigInt(record.id));
-      const found = this.#look(record, row, columns);
+      const found = this.#look(record, { row, columns });
       if (typeof found === 'string') problems.push(`${record.label}: ${found}`);
       else if (found !== null) this.#coming.push(found);
     }
-    if (!this.#deps.isNew) {
-      const known = await this.#deps.manager.known(this.#coming.map(({ record }) => record));
-      problems.push(...known.map(({ label }) => `${label}: this store knows its label or id`));
-    }
+    problems.push(...(await this.#findKnown(this.#coming.map(({ record }) => record))));
     this.#refuse(problems);
   }
 
@@ -158,13 +154,9 @@ export class RestoredTransactions {
    * Returns the transaction's plan, why it cannot come back, or null if it writes no restored
    * table.
    */
-  #look(
-    record: LedgerRecord,
-    row: Uint8Array,
-    columns: ReadonlyMap<string, Uint8Array>,
-  ): Coming | string | null {
+  #look(record: LedgerRecord, { row, columns }: LedgerRow): Coming | string | null {
     let staged: readonly StagedSource[] = [];
-    let cells: readonly { readonly tableId: number; readonly familyId: number }[];
+    let cells: readonly FamilyIds[];
     if (record.isStaged) {
       staged = this.#staged.get(BigInt(record.id)) ?? [];
       if (staged.length === 0) {
@@ -178,7 +170,8 @@ export class RestoredTransactions {
       }
       cells = decodeGroups(block, record.label);
     }
-    const families = distinct(cells).map((from) => ({
+    const distinct = new Map(cells.map((one) => [familyKey(one), one]));
+    const families = [...distinct.values()].map((from) => ({
       fromTable: from.tableId,
       fromFamily: from.familyId,
       ...placeOf(from, record.origins),
@@ -239,10 +232,7 @@ export class RestoredTransactions {
   }
 
   /** Copies a transaction's staged files. Returns the manifest edits that record them. */
-  async #placeStaged(
-    { record, staged }: Coming,
-    ids: ReadonlyMap<BuiltTable, TableIds>,
-  ): Promise<Edit[]> {
+  async #placeStaged({ record, staged }: Coming, ids: TakenIds): Promise<Edit[]> {
     if (staged.length === 0) return [];
     const { engine, familyOf, copy } = this.#deps;
     const files: FileRecord[] = [];
@@ -257,17 +247,14 @@ export class RestoredTransactions {
     return [...files.map((file) => put('file', file)), put('transaction', ofFiles(record, files))];
   }
 
-  async *#adopted(ids: ReadonlyMap<BuiltTable, TableIds>): AsyncGenerator<AdoptedTransaction> {
-    const byRow = new Map(
-      this.#coming.map((one) => [Buffer.from(one.row).toString('latin1'), one]),
-    );
+  async *#adopted(ids: TakenIds): AsyncGenerator<AdoptedTransaction> {
+    const byRow = new Map(this.#coming.map((one) => [mapKeyOf(one.row), one]));
     if (byRow.size === 0) return;
     for await (const { row, columns } of ledgerRows(this.table, 'p')) {
-      const one = byRow.get(Buffer.from(row).toString('latin1'));
+      const one = byRow.get(mapKeyOf(row));
       if (one === undefined) continue;
-      const { record, families } = one;
-      const block = record.isStaged ? null : blockIn(columns, record);
-      yield { record: this.#placed(record, families, ids), block };
+      const block = one.record.isStaged ? null : blockIn(columns, one.record);
+      yield { record: this.#placed(one, ids), block };
     }
   }
 
@@ -275,11 +262,7 @@ export class RestoredTransactions {
    * Returns the record with this store's ids. Its deadline moves by the time since the restored
    * TSO.
    */
-  #placed(
-    record: LedgerRecord,
-    families: readonly FamilyOrigin[],
-    ids: ReadonlyMap<BuiltTable, TableIds>,
-  ): LedgerRecord {
+  #placed({ record, families }: Coming, ids: TakenIds): LedgerRecord {
     const { engine, tso, familyOf } = this.#deps;
     const pastMs = Math.max(0, engine.oracle.nowMs() - physicalMsOf(tso));
     const origins = families.map((one) => {
@@ -306,20 +289,8 @@ export class RestoredTransactions {
 /** First byte of the row of an id (txn/ledger.ts). */
 const ID_ROW = 0x69;
 
-function blockIn(
-  columns: ReadonlyMap<string, Uint8Array>,
-  record: LedgerRecord,
-): Uint8Array | null {
-  const nameOf = (n: number): string => Buffer.from(pieceName(n)).toString('latin1');
-  return blockOf((n) => columns.get(nameOf(n)) ?? null, record);
-}
-
-function distinct(
-  places: readonly { readonly tableId: number; readonly familyId: number }[],
-): { readonly tableId: number; readonly familyId: number }[] {
-  const byKey = new Map(places.map((one) => [`${one.tableId}/${one.familyId}`, one]));
-  return [...byKey.values()];
-}
+const blockIn = (columns: LedgerRow['columns'], record: LedgerRecord): Uint8Array | null =>
+  blockOf((n) => columns.get(mapKeyOf(pieceName(n))) ?? null, record);
 
 function ofFiles(record: LedgerRecord, files: readonly FileRecord[]): TransactionRecord {
   return {

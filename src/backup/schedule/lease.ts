@@ -8,13 +8,13 @@ import { within } from '../../io/index.ts';
 import type { Env, FolderLock, Timer } from '../../io/index.ts';
 import { resolvePlace } from '../../manifest/index.ts';
 import { LEASE_NAME, LeaseNote, handOver } from '../chain/lease_note.ts';
-import type { LeaseState } from '../chain/lease_note.ts';
+import type { LeaseState, Terms } from '../chain/lease_note.ts';
 import { BackupException } from '../common/errors.ts';
 import {
   ReplacedException,
   findClaim,
   hasHead,
-  isClaimedHere,
+  isClaimedAt,
   isRecorded,
   locateStore,
   readClaim,
@@ -118,11 +118,12 @@ export class Lease {
       return;
     }
     if (readClaim(manifest, key) === null) return;
-    const claim = await findClaim(engine, key);
+    const here = await locateStore(engine);
+    const claim = await findClaim(engine, key, here);
     let isUndecided = false;
     const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> => {
       if (claim === null || !(await hasHead(engine, dest, state, claim))) return false;
-      if (claim.tokens.includes(state.holder) && (await isClaimedHere(engine, claim))) return true;
+      if (claim.tokens.includes(state.holder) && isClaimedAt(claim, here)) return true;
       isUndecided = this.#seen === null || this.#seen.etag === etag;
       return this.#hasEnded(env, state, etag);
     };
@@ -231,7 +232,7 @@ export class Lease {
     return lock !== null && (await env.fs.lockHolder(lock).catch(() => undefined)) === null;
   }
 
-  #terms(): Parameters<typeof handOver>[1] {
+  #terms(): Terms {
     return { holder: this.#token, durationMs: this.#durationMs, isLocked: this.#lock !== null };
   }
 

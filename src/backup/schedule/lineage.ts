@@ -1,7 +1,7 @@
 /** A schedule's view of all backups in its target, and of the store's timeline among them. */
 import { isDeepStrictEqual } from 'node:util';
 import type { BackupHost } from '../../engine/index.ts';
-import { resolvePlace } from '../../manifest/index.ts';
+
 import { byEnd, readBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
@@ -58,8 +58,8 @@ export class Lineage {
   async look(engine: BackupHost, survey: Survey, note: LeaseNote): Promise<void> {
     const { dest, last } = survey;
     this.marks = await readMarks(engine.env, dest);
-    this.storeDir = await resolvePlace(engine.env.fs, engine.layout.dir);
-    const isDisplaced = await mustBranch(engine, survey, this.marks);
+    this.storeDir = survey.place.storeDir;
+    const isDisplaced = mustBranch(engine, survey, this.marks);
     await this.#readNew(engine, survey.ids);
     const timelines = new Timelines(this.set.backups, this.marks);
     const timeline = (this.timeline = last === null || isDisplaced ? null : timelineOf(last));
@@ -94,7 +94,7 @@ export class Lineage {
 
   async #markIfDue(
     engine: BackupHost,
-    { dest, key }: Survey,
+    survey: Survey,
     timelines: Timelines,
     timeline: string,
   ): Promise<void> {
@@ -102,11 +102,11 @@ export class Lineage {
     // Until the next mark, a restore would take the rows of a supposed successor.
     const isUrgent = !this.marks.has(timeline) || timelines.isContinued(timeline);
     if (!isUrgent && atMs - this.#markedAtMs < MARK_EVERY_MS) return;
-    await writeMark(engine, { dest, key: key! }, timeline, this.marks);
+    await writeMark(engine, survey, timeline, this.marks);
     this.#markedAtMs = atMs;
     if (this.set.broken.length > 0) return;
     for (const other of this.marks.keys()) {
-      if (timelines.backupsOf(other).length === 0) await removeMark(engine.env, dest, other);
+      if (timelines.backupsOf(other).length === 0) await removeMark(engine.env, survey.dest, other);
     }
   }
 

@@ -7,7 +7,7 @@ import type { Bucket, ChunkReader, Env, Sink, Versioned } from '../../io/index.t
 import { BACKUP_ID, BACKUP_MANIFEST } from '../../manifest/index.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work } from '../../work/index.ts';
-import { copyChunks, eachChunk, keepIfExpected } from '../common/checked_file.ts';
+import { copyChunks, eachChunk } from '../common/checked_file.ts';
 import type { FileFacts } from '../common/checked_file.ts';
 import { withBucketLock } from './bucket_lock.ts';
 import { LOCK_WAIT_MS } from './storage.ts';
@@ -60,14 +60,8 @@ export class BucketStorage implements BackupStorage {
     throw new FileNotFoundException(`${this.#url}/${key} does not exist`, `${this.#url}/${key}`);
   }
 
-  async copyOut(
-    work: Work,
-    key: string,
-    to: string,
-    expected: FileFacts | null,
-  ): Promise<FileFacts> {
-    const found = await copyChunks(work, (use) => this.scan(work, key, use), to);
-    return keepIfExpected(work, { from: `${this.#url}/${key}`, to }, found, expected);
+  copyOut(work: Work, key: string, to: string): Promise<FileFacts> {
+    return copyChunks(work, (use) => this.scan(work, key, use), to);
   }
 
   async mirror(work: Work): Promise<Mirror> {

@@ -10,7 +10,7 @@ import { BACKUP_MANIFEST, refuseManagedPlace, resolvePlace } from '../../manifes
 import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
 import {
-  copyChecked,
+  copyFile,
   eachChunk,
   ensureDurableFolder,
   requireFolder,
@@ -18,7 +18,7 @@ import {
 } from '../common/checked_file.ts';
 import type { FileFacts } from '../common/checked_file.ts';
 import { FileSink, SYNC_OFTEN, replaceFile } from '../common/file_sink.ts';
-import { lockWithin } from '../common/folder_lock.ts';
+import { withLock } from '../common/folder_lock.ts';
 import { newFoldersOf } from '../common/new_folders.ts';
 import { LOCK_WAIT_MS } from './storage.ts';
 import type { BackupStorage, Change, Draft, FoundDraft, Intent, Mirror } from './storage.ts';
@@ -83,8 +83,8 @@ export class FolderStorage implements BackupStorage {
     return eachChunk(work, `${this.folder}/${key}`, use);
   }
 
-  copyOut(work: Work, key: string, to: string, expected: FileFacts | null): Promise<FileFacts> {
-    return copyChecked(work, `${this.folder}/${key}`, to, expected);
+  copyOut(work: Work, key: string, to: string): Promise<FileFacts> {
+    return copyFile(work, `${this.folder}/${key}`, to);
   }
 
   mirror(): Promise<Mirror> {
@@ -136,14 +136,11 @@ export class FolderStorage implements BackupStorage {
     // Not the folder's own lock, which a merge may hold for long.
     const guard = `${this.folder}/${name}-lock`;
     await this.#env.fs.ensureFolder(guard);
-    const lock = await lockWithin(new Work(this.#env, {}), guard, SWAP_WAIT_MS);
-    try {
+    return withLock(new Work(this.#env, {}), guard, SWAP_WAIT_MS, async () => {
       if (((await this.readCurrent(name))?.etag ?? null) !== etag) return null;
       await this.write(name, bytes);
       return Buffer.from(bytes).toString('latin1');
-    } finally {
-      await lock.release();
-    }
+    });
   }
 
   async remove(name: string): Promise<void> {
@@ -170,13 +167,8 @@ export class FolderStorage implements BackupStorage {
 
   async exclusive<T>(work: Work, _: Intent, change: Change<T>): Promise<T> {
     await requireFolder(this.#env, this.folder);
-    const lock = await lockWithin(work, this.folder, LOCK_WAIT_MS);
-    try {
-      // The file system itself refuses changes once the lock is lost.
-      return await change(() => undefined);
-    } finally {
-      await lock.release();
-    }
+    // The file system itself refuses changes once the lock is lost.
+    return withLock(work, this.folder, LOCK_WAIT_MS, () => change(() => undefined));
   }
 
   /** The backup is renamed, or loses its manifest, first, so a rest is never listed as one. */
@@ -218,7 +210,7 @@ class FolderDraft implements Draft {
   }
 
   async copy(work: Work, from: string, path: string): Promise<FileFacts> {
-    return copyChecked(work, from, await this.#place(path), null);
+    return copyFile(work, from, await this.#place(path));
   }
 
   async link(from: string, path: string): Promise<void> {

@@ -28,8 +28,8 @@ export interface BackupStorage {
   read(key: string): Promise<Uint8Array | null>;
   /** Passes a file of any size to `use`. Throws FileNotFoundException. */
   scan(work: Work, key: string, use: ChunkReader): Promise<void>;
-  /** Copies a file to a new local one, which it syncs. Throws CorruptionException for a mismatch. */
-  copyOut(work: Work, key: string, to: string, expected: FileFacts | null): Promise<FileFacts>;
+  /** Copies a file to a new local one, which it syncs. Returns the size and CRC of the copy. */
+  copyOut(work: Work, key: string, to: string): Promise<FileFacts>;
   /** Returns a folder in which files can be read at any offset. */
   mirror(work: Work): Promise<Mirror>;
 

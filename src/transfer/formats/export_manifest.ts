@@ -17,7 +17,8 @@ import { parseTableName } from '../../model/index.ts';
 import { escapeFormulas } from '../../text/index.ts';
 import type { FileEntry } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
-import { leavesFolder, readSealed, writeSealed } from '../../backup/common/sealed_json.ts';
+import { decodeSealed, encodeSealed, leavesFolder } from '../../backup/common/sealed_json.ts';
+import { replaceFile } from '../../backup/common/file_sink.ts';
 
 /** The file format of an export. `sequencefile` is that of HBase's Export tool. */
 export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';
@@ -97,7 +98,7 @@ export async function writeExportManifest(
       schema.families.some(({ name }) => escapeFormulas(name) !== name),
     );
   const sealed = { ...SEAL, version: isEscaped ? 3 : isEncoded ? 2 : 1, ...manifest };
-  await writeSealed(env, `${dir}/${EXPORT_MANIFEST}`, sealed);
+  await replaceFile(env, `${dir}/${EXPORT_MANIFEST}`, encodeSealed(sealed));
   return sealed;
 }
 
@@ -105,8 +106,7 @@ export async function writeExportManifest(
 export async function readExportManifest(env: Env, dir: string): Promise<ExportManifest | null> {
   const path = `${dir}/${EXPORT_MANIFEST}`;
   if ((await env.fs.stat(path)) === null) return null;
-  const body = await readSealed(env, path, SEAL);
-  const manifest = body as unknown;
+  const manifest: unknown = decodeSealed(await env.fs.readFile(path), path, SEAL);
   if (!isManifest(manifest)) throw new ExportFormatException(`${path} lacks members of an export`);
   return manifest;
 }

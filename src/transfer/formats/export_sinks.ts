@@ -3,7 +3,7 @@ import zlib from 'node:zlib';
 import { TYPE_PUT, compareRanges, putU64, u32 } from '../../cell/index.ts';
 import { HFileWriter, hbaseFileOptions } from '../../hfile/index.ts';
 import { compressionNamed } from '../../codec/index.ts';
-import type { CompressionName } from '../../codec/index.ts';
+
 import { PACKED_CELL_HEADER, familySettings } from '../../model/index.ts';
 import type { FamilySettings, Result, TableSchema } from '../../model/index.ts';
 import { PackedCell } from '../../region/index.ts';
@@ -16,12 +16,15 @@ import type { SequenceCodec, SequenceCompression } from './sequence_file.ts';
 import { CSV_HEADER, csvLine, jsonLine } from './text_cells.ts';
 import type { Work } from '../../work/index.ts';
 import { FileSink, SYNC_OFTEN } from '../../backup/common/file_sink.ts';
+import { drainerOf, firstOfKeys } from '../../backup/common/cell_files.ts';
+
+type Counts = Pick<ExportedFile, 'rows' | 'cells'>;
 
 export interface ExportSink {
   /** Adds a row, or a part of one. Returns a promise to await, or null. */
   add(result: Result): Promise<void> | null;
-  /** The files, in the order of their names; those without cells are not kept. */
-  finish(): Promise<ExportedFile[]>;
+  /** Returns the files, in the order of their names. `added` counts what the sink was given. */
+  finish(added: Counts): Promise<ExportedFile[]>;
   abort(): Promise<void>;
 }
 
@@ -69,8 +72,6 @@ class SequenceSink implements ExportSink {
   /** The write of the previous chunk, which runs while this one fills. */
   #behind: Promise<readonly [PromiseSettledResult<void>]> | null = null;
   readonly #handed: Uint8Array[] = [];
-  #rows = 0;
-  #cells = 0;
 
   constructor(writer: CheckedWriter, path: string, codec: SequenceCodec | null, work: Work) {
     this.#writer = writer;
@@ -80,8 +81,6 @@ class SequenceSink implements ExportSink {
   }
 
   add(result: Result): Promise<void> | null {
-    if (!result.partial) this.#rows++;
-    this.#cells += result.size;
     const isFull = this.#file.append(result.row, this.#results.delimited(result));
     return isFull ? this.#writeBehind() : null;
   }
@@ -98,11 +97,10 @@ class SequenceSink implements ExportSink {
     for (const bytes of this.#handed.splice(0)) this.#writer.add(bytes);
   }
 
-  async finish(): Promise<ExportedFile[]> {
+  async finish({ rows, cells }: Counts): Promise<ExportedFile[]> {
     this.#file.finish();
     await this.#catchUp();
-    const entry = await this.#writer.finish(this.#path);
-    return [{ ...entry, rows: this.#rows, cells: this.#cells }];
+    return [{ ...(await this.#writer.finish(this.#path)), rows, cells }];
   }
 
   async abort(): Promise<void> {
@@ -120,8 +118,6 @@ class TextSink implements ExportSink {
   readonly #format: ExportFormat;
   readonly #isPacked: boolean;
   #text: string;
-  #rows = 0;
-  #cells = 0;
 
   constructor(writer: CheckedWriter, path: string, format: ExportFormat, isPacked: boolean) {
     this.#writer = writer;
@@ -132,8 +128,6 @@ class TextSink implements ExportSink {
   }
 
   add(result: Result): Promise<void> | null {
-    if (!result.partial) this.#rows++;
-    this.#cells += result.size;
     for (const cell of result.cells) {
       this.#text += `${this.#format === 'csv' ? csvLine(cell) : jsonLine(cell)}\n`;
     }
@@ -147,12 +141,11 @@ class TextSink implements ExportSink {
     await this.#writer.write(this.#isPacked ? zlib.gzipSync(bytes) : bytes);
   }
 
-  async finish(): Promise<ExportedFile[]> {
+  async finish({ rows, cells }: Counts): Promise<ExportedFile[]> {
     // An empty file is not valid gzip, so a part without rows gets an empty member.
     const isBare = this.#isPacked && this.#writer.sizeBytes === 0;
     if (this.#text !== '' || isBare) await this.#let();
-    const entry = await this.#writer.finish(this.#path);
-    return [{ ...entry, rows: this.#rows, cells: this.#cells }];
+    return [{ ...(await this.#writer.finish(this.#path)), rows, cells }];
   }
 
   abort(): Promise<void> {
@@ -230,17 +223,17 @@ class FamilyFile {
   readonly #path: string;
   readonly #name: Uint8Array;
   readonly #writer: HFileWriter;
-  /** The previous cell's key, from the row on. Of equal keys only the newest is written. */
-  #key: Uint8Array = new Uint8Array(0);
+  readonly #isFirst = firstOfKeys();
+  readonly drain: () => Promise<void>;
   #rows = 0;
   #row: Uint8Array = new Uint8Array(0);
-  #drained = 0;
 
   private constructor(options: SinkOptions, path: string, name: Uint8Array, writer: HFileWriter) {
     this.#options = options;
     this.#path = path;
     this.#name = name;
     this.#writer = writer;
+    this.drain = drainerOf(options.work, writer);
   }
 
   static async create(
@@ -249,12 +242,11 @@ class FamilyFile {
     settings: FamilySettings,
   ): Promise<FamilyFile> {
     const { work, out, compress, exportId, momentMs } = options;
-    const compression: CompressionName | null =
-      compress === '' ? compressionNamed(settings.compression) : compressionNamed(compress);
+
     const writer = await HFileWriter.create(work.env.fs, `${out}/${path}`, {
       createdMs: momentMs,
       ...hbaseFileOptions(settings),
-      compression: compression ?? 'NONE',
+      compression: compressionNamed(compress === '' ? settings.compression : compress) ?? 'NONE',
       hasTags: true,
       hasWriteNumbers: false,
       isMajorCompaction: true,
@@ -272,12 +264,8 @@ class FamilyFile {
 
   /** True: `drain` before the next cell. */
   append(view: PackedCell): boolean {
-    const { block, rowAt, rowLength, timestampAt } = view;
-    if (this.#options.raw) {
-      const length = timestampAt + 9 - rowAt;
-      if (compareRanges(block, rowAt, length, this.#key, 0, this.#key.length) === 0) return false;
-      this.#key = block.slice(rowAt, rowAt + length);
-    }
+    const { block, rowAt, rowLength } = view;
+    if (this.#options.raw && !this.#isFirst(view)) return false;
     if (compareRanges(block, rowAt, rowLength, this.#row, 0, this.#row.length) !== 0) {
       this.#rows++;
       this.#row = block.slice(rowAt, rowAt + rowLength);
@@ -286,13 +274,6 @@ class FamilyFile {
     view.writeHigh = 0;
     view.writeLow = 0;
     return this.#writer.append(view);
-  }
-
-  async drain(): Promise<void> {
-    await this.#writer.drain();
-    const size = this.#writer.sizeBytes;
-    await this.#options.work.step(size - this.#drained);
-    this.#drained = size;
   }
 
   async finish(): Promise<ExportedFile> {

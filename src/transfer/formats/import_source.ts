@@ -1,6 +1,6 @@
 /** Reads the source of an import: a Cellar export, the output of HBase's Export, or HFiles. */
 import { createHash } from 'node:crypto';
-import { READY, WAIT, equalBytes } from '../../cell/index.ts';
+import { READY, WAIT } from '../../cell/index.ts';
 import { BlockCache, HFileReader, isInRange } from '../../hfile/index.ts';
 import { inSequenceOrder, readHBaseTable } from '../../rootdir/index.ts';
 import type { RowRange } from '../../hfile/index.ts';
@@ -16,6 +16,7 @@ import type { ExportFormat, ExportManifest } from './export_manifest.ts';
 import { MessageFault, readResult } from './result_message.ts';
 import { readSequenceFile } from './sequence_file.ts';
 import { readTextCells } from './text_source.ts';
+import { bareLength, firstOfKeys } from '../../backup/common/cell_files.ts';
 
 /** A table's part of what is imported. */
 export interface SourceTable {
@@ -142,17 +143,13 @@ export function readCells(
 async function* sequenceCells(env: Env, path: string): AsyncGenerator<readonly Uint8Array[]> {
   for await (const { value, offset } of readSequenceFile(env, path)) {
     const cells: Uint8Array[] = [];
-    guard(path, offset, () => readResult(value, (cell) => cells.push(cell)));
+    try {
+      readResult(value, (cell) => cells.push(cell));
+    } catch (error) {
+      if (!(error instanceof MessageFault)) throw error;
+      throw new CorruptionException(error.message, path, offset, { cause: error });
+    }
     if (cells.length > 0) yield cells;
-  }
-}
-
-function guard(path: string, offset: number, read: () => void): void {
-  try {
-    read();
-  } catch (error) {
-    if (!(error instanceof MessageFault)) throw error;
-    throw new CorruptionException(error.message, path, offset, { cause: error });
   }
 }
 
@@ -168,20 +165,17 @@ async function* hfileCells(
   try {
     const source = reader.cursor({ cacheBlocks: false, sequential: true });
     let piece: Uint8Array[] = [];
-    let lastKey: Uint8Array = new Uint8Array(0);
+    // Written after the newest of equal keys, an older one would replace it.
+    const isFirst = firstOfKeys();
     let state = source.seekToFirst();
     for (; state === WAIT; state = source.seekToFirst()) await source.load();
     while (state === READY) {
-      const { block, at, length, tagsLength } = source.cell;
-      // A file with tags stores their length in every cell; the engine omits it if it is 0.
-      const bare = tagsLength === 0 ? bareLength(block, at) : length;
-      const cell = Uint8Array.prototype.slice.call(block, at, at + bare);
-      const key = cell.subarray(8, source.cell.valueAt - at);
-      // Of equal keys the newest comes first; written after it, an older one would replace it.
-      const counts =
-        !equalBytes(key, lastKey) && (rows === undefined || isInRange(source.cell, rows));
-      if (counts) piece.push(cell);
-      lastKey = key;
+      const { cell } = source;
+      if (isFirst(cell) && (rows === undefined || isInRange(cell, rows))) {
+        piece.push(
+          Uint8Array.prototype.slice.call(cell.block, cell.at, cell.at + bareLength(cell)),
+        );
+      }
       if (piece.length === PIECE) {
         yield piece;
         piece = [];
@@ -193,9 +187,4 @@ async function* hfileCells(
   } finally {
     await reader.close();
   }
-}
-
-function bareLength(block: Uint8Array, at: number): number {
-  const view = new DataView(block.buffer, block.byteOffset + at, 8);
-  return 8 + view.getUint32(0) + view.getUint32(4);
 }

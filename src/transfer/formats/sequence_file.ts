@@ -18,8 +18,8 @@ import type { StreamCodec } from '../../codec/index.ts';
 import { CorruptionException } from '../../io/index.ts';
 import type { Env, FileHandle } from '../../io/index.ts';
 
-export const KEY_CLASS = 'org.apache.hadoop.hbase.io.ImmutableBytesWritable';
-export const VALUE_CLASS = 'org.apache.hadoop.hbase.client.Result';
+const KEY_CLASS = 'org.apache.hadoop.hbase.io.ImmutableBytesWritable';
+const VALUE_CLASS = 'org.apache.hadoop.hbase.client.Result';
 const MAGIC: Uint8Array = Buffer.from('SEQ\x06', 'latin1');
 const SYNC_SIZE = 16;
 /** Records are handed on in pieces of about this size. */
@@ -80,9 +80,7 @@ export class SequenceFileWriter {
   #chunk: Uint8Array = NO_BYTES;
   readonly #others: Uint8Array[] = [NO_BYTES, NO_BYTES];
   #at = 0;
-  #keyLengths: Uint8Array[] = [];
   #keys: Uint8Array[] = [];
-  #valueLengths: Uint8Array[] = [];
   #values: Uint8Array[] = [];
   #blockBytes = 0;
 
@@ -150,9 +148,9 @@ export class SequenceFileWriter {
     const key = Buffer.allocUnsafe(4 + row.length);
     putU32(key, 0, row.length);
     key.set(row, 4);
-    this.#keyLengths.push(putVint(key.length));
+
     this.#keys.push(key);
-    this.#valueLengths.push(putVint(value.length));
+
     this.#values.push(Uint8Array.from(value));
     this.#blockBytes += key.length + value.length;
     return this.#blockBytes >= BLOCK_BYTES && this.#endBlock();
@@ -162,16 +160,12 @@ export class SequenceFileWriter {
     const count = this.#keys.length;
     const codec = this.#codec;
     if (count === 0 || codec === null) return false;
-    const parts = [this.#keyLengths, this.#keys, this.#valueLengths, this.#values].flatMap(
-      (pieces) => {
-        const packed = codec.compress(Buffer.concat(pieces));
-        return [putVint(packed.length), packed];
-      },
-    );
+    const parts = [this.#keys, this.#values]
+      .flatMap((pieces) => [pieces.map(({ length }) => putVint(length)), pieces])
+      .map((pieces) => codec.compress(Buffer.concat(pieces)))
+      .flatMap((packed) => [putVint(packed.length), packed]);
     const escape = new Uint8Array(4).fill(0xff);
-    this.#keyLengths = [];
     this.#keys = [];
-    this.#valueLengths = [];
     this.#values = [];
     this.#blockBytes = 0;
     return this.#out.add(Buffer.concat([escape, this.#sync, putVint(count), ...parts]));

@@ -97,15 +97,10 @@ function findColumns(
 }
 
 async function* unpackedChunks(env: Env, path: string): AsyncGenerator<Uint8Array> {
-  async function* copies(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunksOf(env, path)) yield Buffer.from(chunk);
-  }
-  if (!/\.gz$/i.test(path)) {
-    yield* copies();
-    return;
-  }
+  const chunks = chunksOf(env, path);
+  if (!/\.gz$/i.test(path)) return yield* chunks;
   try {
-    yield* gunzipChunks(copies());
+    yield* gunzipChunks(chunks);
   } catch (cause) {
     if (cause instanceof StoreException) throw cause;
     throw new CorruptionException(`the file is cut off or damaged (${String(cause)})`, path, 0, {

@@ -5,13 +5,10 @@
  * and holds the write number and timestamp of a loaded or staged file. The merge puts both into
  * the cells. It drops nothing, so markers, versions and TTLs mean in HBase what they mean here.
  */
-import { READY, WAIT } from '../../cell/index.ts';
-import type { CellSource } from '../../cell/index.ts';
-import { readerStampOf, rowsOf } from '../../engine/index.ts';
+import { drainerOf, eachCell, openCells } from '../../backup/common/cell_files.ts';
+import { rowsOf } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import {
-  BlockCache,
-  HFileReader,
   HFileWriter,
   hbaseFileOptions,
   javascriptChecksums,
@@ -19,10 +16,8 @@ import {
 } from '../../hfile/index.ts';
 import type { FileRecord, SnapshotRegion } from '../../manifest/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
-import { mergeOf, rowRangeOf } from '../../region/index.ts';
-import type { Work } from '../../work/index.ts';
 
-const CACHE_BYTES: number = 4 * 1024 * 1024;
+import type { Work } from '../../work/index.ts';
 
 export interface SnapshotStore {
   readonly region: SnapshotRegion;
@@ -46,8 +41,6 @@ export async function mergeStore(
   path: string,
 ): Promise<number | null> {
   const checksums = host.files.nativeChecksums ? await loadChecksums() : javascriptChecksums;
-  const cache = new BlockCache(CACHE_BYTES);
-  const readers: HFileReader[] = [];
   const writer = await HFileWriter.create(work.env.fs, path, {
     createdMs,
     ...hbaseFileOptions(settings),
@@ -57,39 +50,15 @@ export async function mergeStore(
     checksums,
   });
   try {
-    const sources: CellSource[] = [];
-    for (const file of files) {
-      const options = { stamp: readerStampOf(file), checksums };
-      const from = host.layout.resolve(file.path);
-      const reader = await HFileReader.open(host.env.fs, from, cache, options);
-      readers.push(reader);
-      const { fromRow, toRow } = rowsOf(file, region);
-      const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
-      sources.push(rowRangeOf(cursor, fromRow, toRow));
-    }
-    await copyCells(work, mergeOf(sources, false), writer);
+    const cells = await openCells(host, files, (file) => rowsOf(file, region), { checksums });
+    const drain = drainerOf(work, writer);
+    await eachCell(cells.source, (cell) => {
+      work.cells++;
+      return writer.append(cell) ? drain() : null;
+    }).finally(cells.close);
+    await drain();
     return writer.cellCount === 0 ? null : (await writer.finish()).sizeBytes;
   } finally {
     await writer.abort();
-    for (const reader of readers) await reader.close();
   }
-}
-
-async function copyCells(work: Work, source: CellSource, writer: HFileWriter): Promise<void> {
-  let reportedBytes = 0;
-  const report = async (): Promise<void> => {
-    await work.step(writer.sizeBytes - reportedBytes);
-    reportedBytes = writer.sizeBytes;
-  };
-  let state = source.seekToFirst();
-  for (; state === WAIT; state = source.seekToFirst()) await source.load();
-  while (state === READY) {
-    work.cells++;
-    if (writer.append(source.cell)) {
-      await writer.drain();
-      await report();
-    }
-    for (state = source.next(); state === WAIT; state = source.next()) await source.load();
-  }
-  await report();
 }

@@ -12,9 +12,10 @@ import type { Env } from '../../io/index.ts';
 import { refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
 import { SnapshotExistsException } from '../../model/index.ts';
 import { ensureDurableFolder, syncFolders } from '../../backup/common/checked_file.ts';
-import { lockWithin } from '../../backup/common/folder_lock.ts';
+import { withLock } from '../../backup/common/folder_lock.ts';
 import { newFoldersOf } from '../../backup/common/new_folders.ts';
 import type { Work } from '../../work/index.ts';
+import { writeSynced } from '../../backup/common/file_sink.ts';
 
 const STAGING = '.cellar-snapshot.tmp';
 /** In a snapshot's folder: the store and TSO that it came from. HBase does not read it. */
@@ -49,12 +50,9 @@ export async function publishSnapshots(
   const removeNewFolders = await newFoldersOf(env, root);
   try {
     await ensureDurableFolder(env, root);
-    const lock = await lockWithin(work, root, LOCK_WAIT_MS);
-    try {
-      return await stageAndPublish(work, { ...target, root }, write);
-    } finally {
-      await lock.release();
-    }
+    return await withLock(work, root, LOCK_WAIT_MS, () =>
+      stageAndPublish(work, { ...target, root }, write),
+    );
   } catch (error) {
     await removeNewFolders();
     throw error;
@@ -124,16 +122,6 @@ async function publishFolder(
   const folder = `${SNAPSHOTS}/${snapshot.name}`;
   if ((await fs.stat(`${root}/${folder}`)) === null) return moves.move(staged, folder);
   for (const name of contents.keys()) await moves.move(`${staged}/${name}`, `${folder}/${name}`);
-}
-
-async function writeSynced({ fs }: Env, path: string, bytes: Uint8Array): Promise<void> {
-  const handle = await fs.open(path, 'create');
-  try {
-    await handle.write(bytes, 0);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 /** Renames into the root, and remembers what is new there. */

@@ -4,6 +4,8 @@
 import { OutcomeUnknownException } from '../../client/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
 import { TAG_TTL, TIMESTAMP_SIZE, toStringBinary, u16, u32, u64 } from '../../cell/index.ts';
+import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
+import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT } from '../../cell/index.ts';
 import type {
   CellInput,
   DeleteSpec,
@@ -15,11 +17,6 @@ import { hasMobReference } from '../../mutation/index.ts';
 import { PackedCell } from '../../region/index.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 
-const PUT = 4;
-const DELETE = 8;
-const DELETE_FAMILY_VERSION = 10;
-const DELETE_COLUMN = 12;
-const DELETE_FAMILY = 14;
 const ATTEMPTS_MAX = 5;
 
 interface CellParts {
@@ -68,7 +65,7 @@ export class CellWriter {
         endRow();
         row = parts.row;
       }
-      if (parts.type === PUT) {
+      if (parts.type === TYPE_PUT) {
         values.push(parts.input);
         this.puts++;
       } else {
@@ -137,13 +134,13 @@ export class CellWriter {
     const { family, qualifier, ts } = input;
     const common = { ts: ts!, ...(durability === undefined ? {} : { durability }) };
     switch (type) {
-      case DELETE:
+      case TYPE_DELETE:
         return { ...common, versions: [[family, qualifier]] };
-      case DELETE_COLUMN:
+      case TYPE_DELETE_COLUMN:
         return { ...common, columns: [[family, qualifier]] };
-      case DELETE_FAMILY:
+      case TYPE_DELETE_FAMILY:
         return { ...common, families: [family] };
-      case DELETE_FAMILY_VERSION:
+      case TYPE_DELETE_FAMILY_VERSION:
         return { ...common, familyVersions: [family] };
       default:
         throw new ExportFormatException(`row ${toStringBinary(row)} has a cell of type ${type}`);

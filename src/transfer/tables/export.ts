@@ -6,6 +6,7 @@ import { afterPrefix, compareBytes, lesserEnd, toBytes, toStringBinary } from '.
 import type { RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection } from '../../engine/index.ts';
 import { compressionNamed } from '../../codec/index.ts';
+import { parentOf } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import {
   DoNotRetryIOException,
@@ -26,13 +27,8 @@ import type {
   ScanOptions,
   TableDescription,
 } from '../../model/index.ts';
-import { foldersOf, syncFolders } from '../../backup/common/checked_file.ts';
-import {
-  EXPORT_FORMATS,
-  EXPORT_MARKER,
-  tableDir,
-  writeExportManifest,
-} from '../formats/export_manifest.ts';
+import { syncFolders } from '../../backup/common/checked_file.ts';
+import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
 import type {
   ExportedFile,
   ExportedTable,
@@ -40,7 +36,7 @@ import type {
   ExportManifest,
 } from '../formats/export_manifest.ts';
 import { countPuts, openSink } from '../formats/export_sinks.ts';
-import { emptyOut, lockOut, prepareOut } from './export_folder.ts';
+import { writeOut } from './export_folder.ts';
 import { holdMoment } from './export_moment.ts';
 import type { ExportMoment, MomentOptions } from './export_moment.ts';
 import { keepsMarkers } from './markers.ts';
@@ -85,6 +81,7 @@ interface Plan {
   readonly format: ExportFormat;
   readonly compress: string;
   readonly raw: boolean;
+  readonly keys: KeyRange;
   readonly scan: ScanOptions;
   readonly notes: readonly string[];
   readonly options: Readonly<Record<string, unknown>>;
@@ -112,19 +109,8 @@ export async function exportTables(
     const names = described.map(({ name }) => name);
     const skipped =
       options.skipDamaged === true ? await findSkippedRows(store, names, moment.tso, options) : [];
-    const lock = await lockOut(work, out);
-    try {
-      await prepareOut(env, out);
-      const run = { store, work, out, plan, moment, skipped };
-      try {
-        return await exportAll(run, described, options.parallel ?? 2);
-      } catch (error) {
-        await emptyOut(env, out);
-        throw error;
-      }
-    } finally {
-      await lock.release();
-    }
+    const run = { store, work, out, plan, moment, skipped };
+    return await writeOut(work, out, () => exportAll(run, described, options.parallel ?? 2));
   } finally {
     await moment.release();
   }
@@ -136,8 +122,8 @@ async function tablesAt(
   tables: readonly string[] | null,
   tso: bigint,
 ): Promise<TableDescription[]> {
-  const past =
-    store instanceof EmbeddedConnection && momentOf(store) === null ? store.server.past : null;
+  const isBackup = store instanceof ReadOnlyConnection && store.moment !== null;
+  const past = store instanceof EmbeddedConnection && !isBackup ? store.server.past : null;
   const isOwn = (name: string): boolean => parseTableName(name).namespace !== SYSTEM_NAMESPACE;
   const names =
     tables?.map(canonicalTableName) ??
@@ -150,10 +136,6 @@ async function tablesAt(
   }
   return described;
 }
-
-/** Returns the TSO that an opened backup shows; null for any other store. */
-const momentOf = (store: PortableConnection): bigint | null =>
-  store instanceof ReadOnlyConnection ? store.moment : null;
 
 function planOf(options: ExportOptions, moment: ExportMoment): Plan {
   const { format = 'sequencefile', raw = false } = options;
@@ -176,15 +158,18 @@ function planOf(options: ExportOptions, moment: ExportMoment): Plan {
       'cannot export raw with a filter on cells: it may drop a delete marker and keep the deleted cell; filter by row, or export without raw',
     );
   }
+  // A prefix becomes a key range, which each part can cut.
+  const keys =
+    prefix === undefined
+      ? { from: toBytes(start ?? ''), to: toBytes(stop ?? '') }
+      : { from: toBytes(prefix), to: afterPrefix(toBytes(prefix)) };
   const scan: ScanOptions = {
     versions,
     cacheBlocks: false,
     ...(raw ? { raw } : {}),
     ...moment.scan,
     ...(columns === undefined ? {} : { columns }),
-    ...(prefix === undefined ? {} : { prefix }),
-    ...(start === undefined ? {} : { start }),
-    ...(stop === undefined ? {} : { stop }),
+
     ...(filter === undefined ? { batch: BATCH_CELLS } : { filter }),
   };
   const text = (bytes: Bytes | undefined): string | undefined =>
@@ -193,6 +178,7 @@ function planOf(options: ExportOptions, moment: ExportMoment): Plan {
     format,
     compress,
     raw,
+    keys,
     scan,
     notes,
     options: {
@@ -255,21 +241,14 @@ async function exportAll(
   const { env } = work;
   const id = Buffer.from(env.random.bytes(8)).toString('hex');
   const names = tables.map(({ name }) => name);
-  const dirOf = ({ name }: TableDescription): string => tableDir(name, names);
-  const parts: Part[] = [];
-  for (const table of tables) parts.push(...partsOf(table, id, dirOf(table)));
+
+  const parts = tables.flatMap((table) => partsOf(table, id, tableDir(table.name, names)));
   await sideBySide(parts, parallel, (part) => exportPart(run, part));
-  const exported = tables.map((table) =>
-    tableOf(
-      table,
-      dirOf(table),
-      parts.filter((part) => part.table === table),
-    ),
-  );
+  const exported = tables.map((table) => tableOf(table, parts));
   const paths = exported.flatMap(({ files }) => files.map(({ path }) => `${out}/${path}`));
-  await syncFolders(env, foldersOf(paths), out);
+  await syncFolders(env, paths.map(parentOf), out);
   const deletes = exported.reduce((sum, table) => sum + table.deletes, 0);
-  const manifest = {
+  return writeExportManifest(env, out, {
     id,
     createdMs: env.clock.nowMs(),
     tso: String(moment.tso),
@@ -284,11 +263,7 @@ async function exportAll(
       ...run.skipped.map(skipNote),
       ...(await moment.leftOut(names)),
     ],
-  };
-  const written = await writeExportManifest(env, out, manifest);
-  await env.fs.remove(`${out}/${EXPORT_MARKER}`);
-  await env.fs.syncFolder(out);
-  return written;
+  });
 }
 
 function skipNote({ table, from, to, path }: SkippedRows): string {
@@ -332,7 +307,7 @@ function partsOf(table: TableDescription, id: string, dir: string): Part[] {
 async function exportPart(run: ExportContext, part: Part): Promise<void> {
   const { work, out, plan, moment } = run;
   const holes = run.skipped.filter(({ table }) => table === part.table.name);
-  const scans = without(part, holes).flatMap((range) => cutScan(plan.scan, range) ?? []);
+  const scans = without(part, holes).flatMap((range) => cutScan(plan, range) ?? []);
   if (scans.length === 0) return;
   const { table, number, id } = part;
   work.begin(table.name);
@@ -350,7 +325,7 @@ async function exportPart(run: ExportContext, part: Part): Promise<void> {
   });
   try {
     for (const scan of scans) await copyRows(run, part, scan, sink);
-    part.files = await sink.finish();
+    part.files = await sink.finish(part);
   } catch (error) {
     await sink.abort();
     throw error;
@@ -380,40 +355,23 @@ async function copyRows(
   }
 }
 
-/** The scan's rows that lie in the part; null if none do. */
-function cutScan(scan: ScanOptions, { from, to }: KeyRange): ScanOptions | null {
-  if (scan.prefix !== undefined) {
-    const prefix = toBytes(scan.prefix);
-    if (to.length > 0 && compareBytes(prefix, to) >= 0) return null;
-    if (compareBytes(prefix, from) >= 0)
-      return to.length === 0 ? scan : withinPrefix(scan, prefix, to);
-    const isBeyond = compareBytes(from.subarray(0, prefix.length), prefix) !== 0;
-    return isBeyond ? null : withinPrefix(scan, from, to);
-  }
-  const start = scan.start === undefined ? from : later(toBytes(scan.start), from);
-  const stop = scan.stop === undefined ? to : lesserEnd(toBytes(scan.stop), to);
-  if (stop.length > 0 && compareBytes(start, stop) >= 0) return null;
-  return { ...scan, start, ...(stop.length === 0 ? {} : { stop }) };
+/** Returns the scan of the wanted rows that lie in a range; null if none do. */
+function cutScan({ scan, keys }: Plan, { from, to }: KeyRange): ScanOptions | null {
+  const start = compareBytes(keys.from, from) > 0 ? keys.from : from;
+  const stop = lesserEnd(keys.to, to);
+  if (stop.length === 0) return { ...scan, start };
+  return compareBytes(start, stop) < 0 ? { ...scan, start, stop } : null;
 }
 
-/** Converts a prefix scan into a key range, because a scan takes a prefix or bounds, not both. */
-function withinPrefix(scan: ScanOptions, start: Uint8Array, to: Uint8Array): ScanOptions {
-  const { prefix, ...rest } = scan;
-  const end = afterPrefix(toBytes(prefix!));
-  const stop = lesserEnd(end, to);
-  return { ...rest, start, ...(stop.length === 0 ? {} : { stop }) };
-}
-
-const later = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) > 0 ? a : b);
-
-function tableOf(table: TableDescription, dir: string, parts: readonly Part[]): ExportedTable {
+function tableOf(table: TableDescription, all: readonly Part[]): ExportedTable {
+  const parts = all.filter((part) => part.table === table);
   const sum = (of: (part: Part) => number): number => parts.reduce((n, part) => n + of(part), 0);
   const cells = sum((part) => part.cells);
   const puts = sum((part) => part.puts);
   const { name, attributes, configuration, families } = table;
   return {
     name,
-    dir,
+    dir: parts[0]!.dir,
     schema: { name, attributes, configuration, families },
     rows: sum((part) => part.rows),
     cells,

@@ -1,9 +1,9 @@
 /** Locks, prepares and cleans up the destination folder of an export. */
 import { IoException, isLockFileName, removeIfEmpty } from '../../io/index.ts';
-import type { Env, FolderLock } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
 import { refuseManagedPlace } from '../../manifest/index.ts';
 import { ensureDurableFolder } from '../../backup/common/checked_file.ts';
-import { lockWithin } from '../../backup/common/folder_lock.ts';
+import { withLock } from '../../backup/common/folder_lock.ts';
 import { LOST_AND_FOUND } from '../../backup/common/store_place.ts';
 import type { Work } from '../../work/index.ts';
 import { EXPORT_MANIFEST, EXPORT_MARKER } from '../formats/export_manifest.ts';
@@ -19,21 +19,33 @@ const FOLDER_DEPTH_MAX = 3;
 const isIgnored = (name: string): boolean => isLockFileName(name) || name === LOST_AND_FOUND;
 
 /**
- * Makes and locks the folder. Throws FolderLockedException, IllegalArgumentException for a folder
- * that a store manages, and IoException if it holds anything but an unfinished export.
+ * Runs `write` in the locked and emptied folder, and removes its files if it fails. Throws
+ * FolderLockedException, IllegalArgumentException for a folder that a store manages, and IoException
+ * if it holds anything but an unfinished export.
  */
-export async function lockOut(work: Work, out: string): Promise<FolderLock> {
+export async function writeOut<T>(work: Work, out: string, write: () => Promise<T>): Promise<T> {
   const { env } = work;
   await refuseManagedPlace(env.fs, out, 'export to');
   const stat = await env.fs.stat(out);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${out} is a file`, out);
   if (stat !== null) await refuseUnlessUnfinished(env, out);
   await ensureDurableFolder(env, out);
-  return lockWithin(work, out, LOCK_WAIT_MS);
+  return withLock(work, out, LOCK_WAIT_MS, async () => {
+    await prepareOut(env, out);
+    try {
+      const written = await write();
+      await env.fs.remove(`${out}/${EXPORT_MARKER}`);
+      await env.fs.syncFolder(out);
+      return written;
+    } catch (error) {
+      await emptyOut(env, out);
+      throw error;
+    }
+  });
 }
 
-/** Empties the locked folder and marks it as unfinished. Throws as `lockOut` does. */
-export async function prepareOut(env: Env, out: string): Promise<void> {
+/** Empties the locked folder and marks it as unfinished. */
+async function prepareOut(env: Env, out: string): Promise<void> {
   // Another export may have finished while the lock was awaited.
   await refuseUnlessUnfinished(env, out);
   const { foreign } = await survey(env, out);
@@ -43,13 +55,12 @@ export async function prepareOut(env: Env, out: string): Promise<void> {
   }
   await emptyOut(env, out);
   const marker = await env.fs.open(`${out}/${EXPORT_MARKER}`, 'create');
-  await marker.sync();
-  await marker.close();
+  await marker.sync().finally(() => marker.close());
   await env.fs.syncFolder(out);
 }
 
 /** Removes what an export wrote. The marker goes last, so that a crash leaves it recognisable. */
-export async function emptyOut(env: Env, out: string): Promise<void> {
+async function emptyOut(env: Env, out: string): Promise<void> {
   const { own, folders } = await survey(env, out);
   for (const path of own) await env.fs.remove(path);
   for (const folder of folders) await removeIfEmpty(env.fs, folder);

@@ -120,9 +120,9 @@ export async function importTables(
     specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
   );
   for (const spec of specs) parseTable(spec);
-  for (const { table, target } of chosen.filter((one) => !missing.has(one.target))) {
-    await new TableImport({ store, work, source, table, target, options }).check();
-  }
+  const context = { store, work, source, options };
+  for (const one of chosen)
+    if (!missing.has(one.target)) await new TableImport(context, one).check();
   for (const spec of specs) await createTable(store, spec);
   const parts = chosen.flatMap((one) => {
     const { table } = one;
@@ -132,9 +132,8 @@ export async function importTables(
   });
   const done = new Map(chosen.map((one) => [one, NOTHING]));
   await sideBySide(parts, options.parallel ?? 2, async ({ of, table }) => {
-    const { target } = of;
-    work.begin(target);
-    const counts = await new TableImport({ store, work, source, table, target, options }).run();
+    work.begin(of.target);
+    const counts = await new TableImport(context, { ...of, table }).run();
     done.set(of, sumOf(done.get(of)!, counts));
   });
   const imported: ImportedTable[] = [];
@@ -188,6 +187,13 @@ const sumOf = (a: Counts, b: Counts): Counts => ({
   resumed: a.resumed + b.resumed,
   tagsLost: a.tagsLost + b.tagsLost,
 });
+
+interface ImportContext {
+  readonly store: Connection | RemoteConnection;
+  readonly work: Work;
+  readonly source: ImportSource;
+  readonly options: ImportOptions;
+}
 
 interface Chosen {
   readonly table: SourceTable;
@@ -308,15 +314,7 @@ class TableImport {
   #row: Uint8Array = new Uint8Array(0);
   #isRowFiltered = false;
 
-  constructor(deps: {
-    readonly store: Connection | RemoteConnection;
-    readonly work: Work;
-    readonly source: ImportSource;
-    readonly table: SourceTable;
-    readonly target: string;
-    readonly options: ImportOptions;
-  }) {
-    const { store, work, source, table, target, options } = deps;
+  constructor({ store, work, source, options }: ImportContext, { table, target }: Chosen) {
     this.#store = store;
     this.#work = work;
     this.#source = source;
@@ -390,13 +388,8 @@ class TableImport {
     const store = this.#loadingStore();
     if (store !== null) await this.#bulkLoad(store);
     else await this.#writeAll().catch(explainDuplicate);
-    return {
-      puts: this.#writer.puts,
-      deletes: this.#writer.deletes,
-      filtered: this.#filtered,
-      resumed: this.#resumed,
-      tagsLost: this.#writer.tagsLost,
-    };
+    const { puts, deletes, tagsLost } = this.#writer;
+    return { puts, deletes, filtered: this.#filtered, resumed: this.#resumed, tagsLost };
   }
 
   async #bulkLoad({ admin }: Connection): Promise<void> {
@@ -423,7 +416,8 @@ class TableImport {
       await this.#writeFile(index, file, index === began.file ? began.cells : 0);
       await this.#note(index + 1, 0);
     }
-    await this.#forget();
+    if (!(this.#store instanceof EmbeddedConnection)) return;
+    await this.#store.server.manifest.saveSetting(this.#setting, null);
   }
 
   /** Writes the cells of a file after the first `skip`. */
@@ -441,7 +435,11 @@ class TableImport {
         }
         pending.push(cell);
         if (pending.length < batch) continue;
-        await this.#writeOrNote(pending, index, seen);
+        await this.#write(pending).catch(async (error: unknown) => {
+          // A cancellation is noticed only after the write, so that progress is saved.
+          if (error instanceof InterruptedIOException) await this.#note(index, seen, true);
+          throw error;
+        });
         pending = [];
         if (seen - noted < NOTE_EVERY) continue;
         await this.#note(index, seen);
@@ -449,16 +447,6 @@ class TableImport {
       }
     }
     await this.#write(pending);
-  }
-
-  /** Writes cells. A cancellation is noticed only after the write, so their progress is saved. */
-  async #writeOrNote(cells: readonly Uint8Array[], index: number, seen: number): Promise<void> {
-    try {
-      await this.#write(cells);
-    } catch (error) {
-      if (error instanceof InterruptedIOException) await this.#note(index, seen, true);
-      throw error;
-    }
   }
 
   get #setting(): string {
@@ -511,11 +499,6 @@ class TableImport {
     await this.#store.sync();
     const value = `${file}:${cells}:${this.#tableId}:${this.#choice}`;
     await this.#store.server.manifest.saveSetting(this.#setting, value);
-  }
-
-  async #forget(): Promise<void> {
-    if (!(this.#store instanceof EmbeddedConnection)) return;
-    await this.#store.server.manifest.saveSetting(this.#setting, null);
   }
 
   /** Returns the cells that the filter keeps. Throws for a marker that the target cannot take. */

@@ -5,7 +5,7 @@
  */
 import path from 'node:path';
 import type { BackupHost } from '../../engine/index.ts';
-import { highOf, joinHalves, lowOf, END, READY, WAIT, compareBytes } from '../../cell/index.ts';
+import { joinHalves } from '../../cell/index.ts';
 import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { HFileWriter, hbaseFileOptions } from '../../hfile/index.ts';
@@ -21,16 +21,16 @@ import {
   isHiddenTable,
   tableSettings,
 } from '../../model/index.ts';
-import type { Connection, FamilySettings } from '../../model/index.ts';
+import type { Connection } from '../../model/index.ts';
 import { Memstore } from '../../region/index.ts';
 import { KIND_COMMIT, LogReader, addsFiles, controlOf } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { readingBackups } from '../../backup/manage/readers.ts';
 import type { SkippedRange } from '../../backup/chain/format.ts';
-import { chainOf, holdsBackups, listBackups } from '../../backup/chain/chains.ts';
+import { chainOf, holdsBackups } from '../../backup/chain/chains.ts';
 import type { BackupSet } from '../../backup/chain/chains.ts';
-import { logOfPart } from '../../backup/chain/part_log.ts';
+import { logOfPart, readerFrom } from '../../backup/chain/part_log.ts';
 import type { BoundedLog } from '../../backup/chain/part_log.ts';
 import { BackupException } from '../../backup/common/errors.ts';
 import { syncFolders } from '../../backup/common/checked_file.ts';
@@ -41,8 +41,8 @@ import { isVacant } from '../../backup/common/store_place.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { Timelines, linesText } from '../../backup/chain/timelines.ts';
+import { eachCell, firstOfKeys } from '../../backup/common/cell_files.ts';
 
-const BEFORE_GROUP_BIT = 0x80000000;
 const BATCH_CELLS = 2000;
 const HFILE_GATHER_BYTES: number = 32 * 1024 * 1024;
 const MAX_TSO: bigint = (1n << 63n) - 1n;
@@ -82,7 +82,7 @@ export interface ReplayReport {
 /**
  * Returns an open store's WAL up to the durable point. The caller syncs first, and holds the WAL.
  */
-export function logOfServer(engine: BackupHost): LogSource {
+function logOfServer(engine: BackupHost): LogSource {
   const { layout, env, manifest, readPoint } = engine;
   const dirs = [layout.archivedWal, layout.wal];
   const bounds = { writer: engine.log };
@@ -136,11 +136,7 @@ function requireWhole(set: BackupSet): void {
   for (const backup of set.backups) chainOf(set, backup);
 }
 
-/** The logs of all backups in a folder. Throws FileNotFoundException, BackupException. */
-export async function logOfBackups(env: Env, dest: string): Promise<LogSource> {
-  return logOfSet(env, await listBackups(env, dest));
-}
-
+/** Returns the logs of all backups in a folder. Throws BackupException. */
 function logOfSet(env: Env, set: BackupSet): LogSource {
   const dest = set.dir;
   requireWhole(set);
@@ -207,32 +203,36 @@ export async function withLogSource<T>(
   }
 }
 
-/** Takes the cells of one family of a table, in the order of their commits. */
-interface CellTarget {
-  add(cell: Uint8Array): void;
+/** Where the cells of one table of the log go. */
+interface Route {
+  /** The name of the table that takes them. */
+  readonly table: string;
+  readonly record: TableRecord;
+  /** The names of its present families by their ids; null for the entries of an index. */
+  readonly families: ReadonlyMap<number, string | null>;
 }
 
 interface Target {
-  /** By table name. */
-  open(table: string, record: TableRecord): void;
-  family(table: string, family: string): CellTarget;
+  /** Takes a cell. They come in the order of their commits. */
+  add(route: Route, family: string, cell: Uint8Array): void;
   /** Throws if the table would refuse cells of these families. Called before the first cell. */
   check?(table: string, families: ReadonlySet<string>): Promise<void>;
-  /** Called between batches of the log. */
-  relieve(): Promise<void>;
-  finish(): Promise<void>;
+  /** Called between batches of the log, and at its end. */
+  write(isLast: boolean): Promise<void>;
 }
 
 /** Replays into tables of a store, which must be there with their families. */
-export function replayInto(
+export async function replayInto(
   source: LogSource,
   store: Connection,
   options: ReplayOptions = {},
 ): Promise<ReplayReport> {
-  return replay(source, new TableTarget(store), options, async (table) => {
-    if (await store.admin.tableExists(table)) return;
+  const routes = routeTables(source, options);
+  for (const { table } of routes.values()) {
+    if (await store.admin.tableExists(table)) continue;
     throw new TableNotFoundException(`Table '${table}' was not found: create it first`);
-  });
+  }
+  return new Replay(source, routes, new TableTarget(store), options).run();
 }
 
 /**
@@ -247,26 +247,38 @@ export async function replayToHFiles(
 ): Promise<ReplayReport> {
   if (!(await isVacant(env, out))) throw new IoException(`${out} is not empty`, out);
   await refuseManagedPlace(env.fs, out, 'write HFiles to');
-  const target = new HFileTarget(new Work(env, options), out);
-  return replay(source, target, options, async (table) => void target.tables.push(table));
+  const routes = routeTables(source, options);
+  const target = new HFileTarget(new Work(env, options), out, [...routes.values()]);
+  return new Replay(source, routes, target, options).run();
 }
 
-async function replay(
-  source: LogSource,
-  target: Target,
-  options: ReplayOptions,
-  check: (table: string) => Promise<void>,
-): Promise<ReplayReport> {
-  const run = new Replay(source, target, options);
-  for (const table of run.targets()) await check(table);
-  await requireHeld(source, options);
-  return run.run();
+/** Returns the routes of the wanted tables by their ids. Throws TableNotFoundException. */
+function routeTables({ tables }: LogSource, options: ReplayOptions): Map<number, Route> {
+  const wanted = options.tables?.map(canonicalTableName) ?? null;
+  const rename = new Map(
+    Object.entries(options.rename ?? {}).map(([from, to]) => [canonicalTableName(from), to]),
+  );
+  for (const name of [...(wanted ?? []), ...rename.keys()]) {
+    if (tables.some((record) => record.name === name)) continue;
+    throw new TableNotFoundException(`the log has no table ${name}`);
+  }
+  const routes = new Map<number, Route>();
+  for (const record of tables) {
+    const { id, name, schemas } = record;
+    if (wanted === null ? name.startsWith('hbase:') : !wanted.includes(name)) continue;
+    const families = new Map<number, string | null>();
+    for (const [family, at] of Object.entries(schemas.at(-1)!.familyIds)) families.set(at, family);
+    // The target makes the entries of its indexes itself.
+    for (const { schema, familyIds } of schemas) {
+      for (const family of schema.families)
+        if (indexStateOf(family) !== null) families.set(familyIds[family.name]!, null);
+    }
+    routes.set(id, { table: canonicalTableName(rename.get(name) ?? name), record, families });
+  }
+  return routes;
 }
 
-async function requireHeld(
-  source: LogSource,
-  { from = 0n, to = MAX_TSO }: ReplayOptions,
-): Promise<void> {
+async function requireHeld(source: LogSource, from: bigint, to: bigint): Promise<void> {
   for (const { first, last } of await source.holes()) {
     if (last < from || first > to || (first === 0n && from === 0n)) continue;
     throw new BackupException(
@@ -281,96 +293,55 @@ type Visitor = (record: LogRecord) => void;
 
 class Replay {
   readonly #source: LogSource;
+  readonly #routes: ReadonlyMap<number, Route>;
   readonly #target: Target;
   readonly #work: Work;
   readonly #from: bigint;
   readonly #to: bigint;
-  readonly #entries = new Set<number>();
-  /** New names by table id; families by `<table id>/<family id>`. */
-  readonly #tables = new Map<number, string>();
-  readonly #families = new Map<string, { readonly name: string; readonly cells: CellTarget }>();
+  readonly #hidden: ReadonlySet<number>;
+  readonly #counts = { commits: 0, cells: 0, dropped: 0, skipped: 0, inFiles: 0 };
   readonly #seen = new Set<string>();
-  readonly #hidden = new Set<number>();
-  #commits = 0;
-  #cells = 0;
-  #dropped = 0;
-  #skipped = 0;
-  #inFiles = 0;
 
-  constructor(source: LogSource, target: Target, options: ReplayOptions) {
+  constructor(
+    source: LogSource,
+    routes: Map<number, Route>,
+    target: Target,
+    options: ReplayOptions,
+  ) {
     this.#source = source;
+    this.#routes = routes;
     this.#target = target;
     this.#work = new Work(source.env, options);
     this.#from = options.from ?? 0n;
     this.#to = options.to ?? MAX_TSO;
-    const wanted = options.tables?.map(canonicalTableName) ?? null;
-    const names = new Set(source.tables.map(({ name }) => name));
-    for (const name of [
-      ...(wanted ?? []),
-      ...Object.keys(options.rename ?? {}).map(canonicalTableName),
-    ]) {
-      if (!names.has(name)) throw new TableNotFoundException(`the log has no table ${name}`);
-    }
-    const rename = new Map(
-      Object.entries(options.rename ?? {}).map(([from, to]) => [canonicalTableName(from), to]),
+    this.#hidden = new Set(
+      source.tables.filter(({ name }) => isHiddenTable(name)).map(({ id }) => id),
     );
-    for (const record of source.tables) {
-      if (isHiddenTable(record.name)) this.#hidden.add(record.id);
-      if (wanted === null ? record.name.startsWith('hbase:') : !wanted.includes(record.name))
-        continue;
-      const table = canonicalTableName(rename.get(record.name) ?? record.name);
-      this.#tables.set(record.id, table);
-      this.#target.open(table, record);
-      // The target makes the entries of its indexes itself.
-      for (const { schema, familyIds } of record.schemas) {
-        for (const family of schema.families)
-          if (indexStateOf(family) !== null) this.#entries.add(familyIds[family.name]!);
-      }
-      const current = record.schemas.at(-1)!;
-      for (const [family, id] of Object.entries(current.familyIds)) {
-        if (this.#entries.has(id)) continue;
-        this.#families.set(`${record.id}/${id}`, {
-          name: family,
-          cells: target.family(table, family),
-        });
-      }
-    }
-  }
-
-  targets(): ReadonlySet<string> {
-    return new Set(this.#tables.values());
   }
 
   async run(): Promise<ReplayReport> {
+    await requireHeld(this.#source, this.#from, this.#to);
     // The range is read twice, so that damage, or a table that takes no writes, refuses the replay
     // before it has written anything.
     const written = new Map<string, Set<string>>();
     await this.#walk({ isCounted: false }, (record) => this.#noteFamilies(record, written));
     for (const [table, families] of written) await this.#target.check?.(table, families);
     await this.#walk({ isCounted: true }, (record) => {
-      if (record.hasSkipped) this.#skipped++;
+      if (record.hasSkipped) this.#counts.skipped++;
       if (record.kind === KIND_COMMIT) this.#commit(record);
-      else if (isUnlogged(record)) this.#inFiles++;
+      else if (isUnlogged(record)) this.#counts.inFiles++;
     });
-    await this.#target.finish();
-    return {
-      commits: this.#commits,
-      cells: this.#cells,
-      dropped: this.#dropped,
-      skipped: this.#skipped,
-      inFiles: this.#inFiles,
-      tables: [...this.#seen].sort(),
-    };
+    await this.#target.write(true);
+    return { ...this.#counts, tables: [...this.#seen].sort() };
   }
 
   /** Adds the families that the record would write to, by table. */
   #noteFamilies(record: LogRecord, written: Map<string, Set<string>>): void {
-    if (record.kind !== KIND_COMMIT) return;
     while (record.nextGroup()) {
-      const family = this.#families.get(`${record.tableId}/${record.familyId}`);
-      if (family === undefined) continue;
-      const table = this.#tables.get(record.tableId)!;
-      written.set(table, (written.get(table) ?? new Set<string>()).add(family.name));
+      const route = this.#routes.get(record.tableId);
+      const family = route?.families.get(record.familyId) ?? null;
+      if (route === undefined || family === null) continue;
+      written.set(route.table, (written.get(route.table) ?? new Set<string>()).add(family));
     }
   }
 
@@ -385,16 +356,12 @@ class Replay {
   }
 
   async #log(
-    { dirs, bounds }: BoundedLog,
+    log: BoundedLog,
     { from, to, isCounted }: Readonly<{ from: bigint; to: bigint; isCounted: boolean }>,
     visit: Visitor,
   ): Promise<void> {
-    this.#work.begin(dirs.at(-1)!);
-    await using reader = new LogReader(this.#source.env, dirs, {
-      ...bounds,
-      fromHigh: highOf(from),
-      fromLow: lowOf(from),
-    });
+    this.#work.begin(log.dirs.at(-1)!);
+    await using reader = readerFrom(this.#source.env, log, from);
     while (await reader.nextBatch()) {
       let bytes = 0;
       while (reader.next()) {
@@ -406,7 +373,7 @@ class Replay {
         // Damage after the last requested commit does not concern this replay.
         if (tso === this.#to) return;
       }
-      await this.#target.relieve();
+      await this.#target.write(false);
       await this.#work.step(isCounted ? bytes : 0);
     }
   }
@@ -417,24 +384,23 @@ class Replay {
     let isInFiles = record.transaction !== null;
     while (record.nextGroup()) {
       if (!this.#hidden.has(record.tableId)) isInFiles = false;
-      const table = this.#tables.get(record.tableId);
-      const isBefore = (record.familyId & BEFORE_GROUP_BIT) !== 0;
-      const target = this.#families.get(`${record.tableId}/${record.familyId}`);
+      const route = this.#routes.get(record.tableId);
+      const family = route?.families.get(record.familyId);
       while (record.nextCell()) {
-        if (table === undefined || isBefore || this.#entries.has(record.familyId)) continue;
-        if (target === undefined) {
-          this.#dropped++;
+        if (route === undefined || family === null) continue;
+        if (family === undefined) {
+          this.#counts.dropped++;
           continue;
         }
         const { cellBuf: buf, cellAt, cellLength } = record;
-        target.cells.add(buf.slice(cellAt, cellAt + cellLength));
-        this.#cells++;
-        this.#seen.add(table);
+        this.#target.add(route, family, buf.slice(cellAt, cellAt + cellLength));
+        this.#counts.cells++;
+        this.#seen.add(route.table);
         isOurs = true;
       }
     }
-    if (isOurs) this.#commits++;
-    if (isInFiles) this.#inFiles++;
+    if (isOurs) this.#counts.commits++;
+    if (isInFiles) this.#counts.inFiles++;
   }
 }
 
@@ -445,20 +411,16 @@ function isUnlogged(record: LogRecord): boolean {
 
 class TableTarget implements Target {
   readonly #store: Connection;
-  readonly #tables = new Map<string, { readonly writer: CellWriter; cells: Uint8Array[] }>();
+  /** By table. */
+  readonly #pending = new Map<string, Uint8Array[]>();
 
   constructor(store: Connection) {
     this.#store = store;
   }
 
-  open(table: string): void {
-    if (this.#tables.has(table)) return;
-    this.#tables.set(table, { writer: new CellWriter(this.#store.table(table)), cells: [] });
-  }
-
-  family(table: string): CellTarget {
-    const pending = this.#tables.get(table)!;
-    return { add: (cell) => void pending.cells.push(cell) };
+  add({ table }: Route, _: string, cell: Uint8Array): void {
+    if (!this.#pending.has(table)) this.#pending.set(table, []);
+    this.#pending.get(table)!.push(cell);
   }
 
   async check(table: string, families: ReadonlySet<string>): Promise<void> {
@@ -475,108 +437,74 @@ class TableTarget implements Target {
     }
   }
 
-  async relieve(): Promise<void> {
-    for (const pending of this.#tables.values()) {
-      const cells = pending.cells;
-      pending.cells = [];
+  async write(): Promise<void> {
+    for (const [table, cells] of this.#pending) {
+      const writer = new CellWriter(this.#store.table(table));
       for (let at = 0; at < cells.length; at += BATCH_CELLS) {
-        await pending.writer.write(cells.slice(at, at + BATCH_CELLS));
+        await writer.write(cells.slice(at, at + BATCH_CELLS));
       }
     }
-  }
-
-  finish(): Promise<void> {
-    return this.relieve();
+    this.#pending.clear();
   }
 }
 
 interface GatheredFamily {
   readonly table: string;
-  readonly settings: FamilySettings;
-  memstore: Memstore;
+  readonly family: string;
+  readonly memstore: Memstore;
 }
 
 class HFileTarget implements Target {
-  /** Every table that may be written. */
-  readonly tables: string[] = [];
   readonly #work: Work;
   readonly #out: string;
-  readonly #settings = new Map<string, FamilySettings>();
-  readonly #families = new Map<string, GatheredFamily>();
+  readonly #routes: readonly Route[];
+  /** By `<table>/<family>`. */
+  readonly #gathered = new Map<string, GatheredFamily>();
   /** Later cells of equal keys are newer: they get greater write numbers, which the files do not keep. */
   #order = 0;
 
-  constructor(work: Work, out: string) {
+  constructor(work: Work, out: string, routes: readonly Route[]) {
     this.#work = work;
     this.#out = out;
+    this.#routes = routes;
   }
 
-  open(table: string, record: TableRecord): void {
-    for (const family of record.schemas.at(-1)!.schema.families) {
-      this.#settings.set(`${table}/${family.name}`, familySettings(family));
-    }
-  }
-
-  family(table: string, family: string): CellTarget {
+  add({ table }: Route, family: string, cell: Uint8Array): void {
     const key = `${table}/${family}`;
-    const gathered: GatheredFamily = this.#families.get(key) ?? {
-      table,
-      settings: this.#settings.get(key)!,
-      memstore: new Memstore(),
-    };
-    this.#families.set(key, gathered);
-    return {
-      add: (cell) => {
-        this.#order++;
-        gathered.memstore.insert(cell, 0, cell.length, 0, this.#order);
-      },
-    };
+    if (!this.#gathered.has(key))
+      this.#gathered.set(key, { table, family, memstore: new Memstore() });
+    this.#gathered.get(key)!.memstore.insert(cell, 0, cell.length, 0, ++this.#order);
   }
 
-  async relieve(): Promise<void> {
-    let bytes = 0;
-    for (const { memstore } of this.#families.values()) {
-      if (memstore.cellCount > 0) bytes += memstore.heapBytes;
-    }
-    if (bytes > HFILE_GATHER_BYTES) await this.finish();
+  async write(isLast: boolean): Promise<void> {
+    const all = [...this.#gathered.values()];
+    const bytes = all.reduce((sum, { memstore }) => sum + memstore.heapBytes, 0);
+    if (!isLast && bytes <= HFILE_GATHER_BYTES) return;
+    for (const family of all) await this.#writeFile(family);
+    this.#gathered.clear();
   }
 
-  async finish(): Promise<void> {
-    for (const family of this.#families.values()) {
-      if (family.memstore.cellCount > 0) await this.#write(family);
-      family.memstore = new Memstore();
-    }
-  }
-
-  async #write({ table, settings, memstore }: GatheredFamily): Promise<void> {
+  async #writeFile({ table, family, memstore }: GatheredFamily): Promise<void> {
     const { env } = this.#work;
-    const keys = [...this.#settings.keys()].filter((key) => key.startsWith(`${table}/`));
-    const families = keys.map((key) => key.slice(table.length + 1));
-    const family = exchangeName(settings.name, families);
-    const folder = `${this.#out}/${tableDir(table, this.tables)}/${family}`;
+    const tables = [...new Set(this.#routes.map((route) => route.table))];
+    const families = this.#routes
+      .filter((route) => route.table === table)
+      .flatMap(({ record }) => record.schemas.at(-1)!.schema.families);
+    const names = [...new Set(families.map(({ name }) => name))];
+    const folder = `${this.#out}/${tableDir(table, tables)}/${exchangeName(family, names)}`;
     await env.fs.ensureFolder(folder);
-    const name = Buffer.from(env.random.bytes(16)).toString('hex');
-    const writer = await HFileWriter.create(env.fs, `${folder}/${name}`, {
+    const file = Buffer.from(env.random.bytes(16)).toString('hex');
+    const writer = await HFileWriter.create(env.fs, `${folder}/${file}`, {
       createdMs: env.clock.nowMs(),
-      ...hbaseFileOptions(settings),
+      ...hbaseFileOptions(familySettings(families.find(({ name }) => name === family)!)),
       hasTags: true,
       hasWriteNumbers: false,
       isMajorCompaction: true,
     });
-    const cursor = memstore.cursor();
-    let key: Uint8Array = new Uint8Array(0);
-    let state = cursor.seekToFirst();
-    while (state !== END) {
-      if (state === WAIT) await cursor.load();
-      const { cell } = cursor;
-      const isRepeat =
-        compareBytes(cell.block.subarray(cell.rowAt, cell.timestampAt + 9), key) === 0;
-      if (!isRepeat) {
-        key = cell.block.slice(cell.rowAt, cell.timestampAt + 9);
-        if (state === READY && writer.append(cell)) await writer.drain();
-      }
-      state = cursor.next();
-    }
+    const isFirst = firstOfKeys();
+    await eachCell(memstore.cursor(), (cell) =>
+      isFirst(cell) && writer.append(cell) ? writer.drain() : null,
+    );
     await writer.finish();
     await syncFolders(env, [folder], this.#out);
     this.#work.check();

@@ -9,7 +9,7 @@ import type {
   Scanner,
   TableDescription,
 } from '../../model/index.ts';
-import { compareKeyValues, compareRanges, u32 } from '../../cell/index.ts';
+import { compareKeyValues, compareRanges } from '../../cell/index.ts';
 import { PackedCell } from '../../region/index.ts';
 import type { Cell } from '../../model/index.ts';
 import { scanFor } from '../../work/index.ts';
@@ -40,11 +40,11 @@ class Side {
   readonly #view = new PackedCell();
   #results: readonly Result[] = [];
   #resultAt = 0;
-  #result: Result | null = null;
-  #cells: readonly Cell[] = [];
+  /** The current cell's index in its result, and the next one's offset in that result's bytes. */
   #cellAt = 0;
+  #nextAt = 0;
   #packed: Uint8Array = new Uint8Array(0);
-  #packedAt = 0;
+  #cells: readonly Cell[] | null = null;
 
   constructor(scanner: Scanner, work: Work | null) {
     this.#scanner = scanner;
@@ -54,24 +54,19 @@ class Side {
   /** Moves to the next cell and returns it; null at the end. */
   async next(): Promise<PackedCell | null> {
     this.#cellAt++;
-    if (this.#packed.length > 0) {
-      this.#packedAt += PACKED_CELL_HEADER + u32(this.#packed, this.#packedAt);
-    }
-    while (this.#packedAt >= this.#packed.length) {
-      if (this.#resultAt >= this.#results.length) {
+    while (this.#nextAt >= this.#packed.length) {
+      if (++this.#resultAt >= this.#results.length) {
         this.#results = await this.#scanner.nextBatch();
         this.#resultAt = 0;
         if (this.#results.length === 0) return null;
         await this.#tell();
       }
-      const result = this.#results[this.#resultAt++]!;
-      this.#packed = result.packed;
-      this.#packedAt = 0;
-      this.#cells = [];
-      this.#cellAt = 0;
-      this.#result = result;
+      this.#packed = this.#results[this.#resultAt]!.packed;
+      this.#nextAt = this.#cellAt = 0;
+      this.#cells = null;
     }
-    this.#view.set(this.#packed, this.#packedAt);
+    this.#view.set(this.#packed, this.#nextAt);
+    this.#nextAt += PACKED_CELL_HEADER + this.#view.length;
     return this.#view;
   }
 
@@ -83,12 +78,7 @@ class Side {
 
   /** The cell, decoded. */
   get cell(): Cell {
-    if (this.#cells.length === 0) this.#cells = this.#result!.cells;
-    return this.#cells[this.#cellAt]!;
-  }
-
-  close(): Promise<void> {
-    return this.#scanner.close();
+    return (this.#cells ??= this.#results[this.#resultAt]!.cells)[this.#cellAt]!;
   }
 }
 
@@ -100,11 +90,11 @@ function sameContent(a: PackedCell, b: PackedCell): boolean {
 }
 
 /** The differences of two scans, in the order of the cells. Closes both. */
-export async function* diffScans(
+async function* diffScans(
   table: string,
   before: Scanner,
   after: Scanner,
-  work: Work | null = null,
+  work: Work | null,
 ): AsyncGenerator<Difference> {
   const old = new Side(before, work);
   const now = new Side(after, work);
@@ -124,8 +114,8 @@ export async function* diffScans(
       if (order >= 0) b = await now.next();
     }
   } finally {
-    await old.close();
-    await now.close();
+    await before.close();
+    await after.close();
   }
 }
 

@@ -24,8 +24,8 @@ import type { WorkOptions } from '../../work/index.ts';
 /** Where a view's own files lie, in a file system of its own. */
 const VIEW_ROOT = '/cellar-view';
 const VIEW_STORE = `${VIEW_ROOT}/store`;
-/** Small, because segments are allocated whole, here in memory, and nothing is committed. */
-const VIEW_SEGMENT_BYTES: number = 64 * 1024;
+/** Segments are small, because they are allocated whole, here in memory, and nothing is committed. */
+const VIEW_OPTIONS: OpenOptions = { autoCompact: false, logSegmentBytes: 64 * 1024 };
 
 /** The options of {@link openReadOnly}. */
 export interface ReadOnlyOptions extends WorkOptions {
@@ -85,12 +85,7 @@ async function openView(
   await view.fs.ensureFolder(VIEW_ROOT);
   const { logger } = options;
   const open = (): Promise<RegionServer> =>
-    openRegionServer(VIEW_STORE, {
-      env: view,
-      autoCompact: false,
-      logSegmentBytes: VIEW_SEGMENT_BYTES,
-      ...(logger === undefined ? {} : { logger }),
-    });
+    openRegionServer(VIEW_STORE, { ...VIEW_OPTIONS, env: view, ...(logger && { logger }) });
   const backup = await backupAt(env, dir, options.id ?? null);
   if (backup !== null) {
     const { dest, id } = backup;
@@ -111,7 +106,7 @@ async function openView(
     }
   }
   await refuseUnlessFree(env, dir);
-  await linkTree(env, view, dir, VIEW_STORE, true);
+  await linkTree(env, view, dir, VIEW_STORE);
   return new ReadOnlyConnection(await open().catch((error) => throwForFolder(error, dir)), null);
 }
 
@@ -124,9 +119,8 @@ export async function viewOfFolder(
   dir: string,
 ): Promise<{ readonly dir: string; readonly options: OpenOptions }> {
   const view = viewEnv(env, VIEW_ROOT);
-  await linkTree(env, view, dir, VIEW_STORE, true);
-  const options = { env: view, autoCompact: false, logSegmentBytes: VIEW_SEGMENT_BYTES };
-  return { dir: VIEW_STORE, options: { ...options, logger: SILENT } };
+  await linkTree(env, view, dir, VIEW_STORE);
+  return { dir: VIEW_STORE, options: { ...VIEW_OPTIONS, env: view, logger: SILENT } };
 }
 
 /** Throws the error of a view of the data folder `dir`, with damage at the file's real path. */
@@ -164,16 +158,10 @@ async function refuseUnlessFree(env: Env, dir: string): Promise<void> {
   );
 }
 
-async function linkTree(
-  env: Env,
-  view: Env,
-  from: string,
-  to: string,
-  isTop = false,
-): Promise<void> {
+async function linkTree(env: Env, view: Env, from: string, to: string): Promise<void> {
   await view.fs.ensureFolder(to);
   for (const name of await listIfPermitted(env.fs, from)) {
-    if (isTop && (name === 'tmp' || !STORE_ENTRIES.includes(name))) continue;
+    if (to === VIEW_STORE && (name === 'tmp' || !STORE_ENTRIES.includes(name))) continue;
     const stat = await env.fs.stat(`${from}/${name}`);
     if (stat?.isDirectory === true) await linkTree(env, view, `${from}/${name}`, `${to}/${name}`);
     else if (stat !== null) await view.fs.link(`${from}/${name}`, `${to}/${name}`);

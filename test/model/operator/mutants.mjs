@@ -292,7 +292,7 @@ export const OPERATOR_MUTANTS = [
     name: 'a copy takes the lease of its running original',
     theme: 'deploys',
     file: 'src/backup/schedule/lease.ts',
-    from: '&& (await isClaimedHere(engine, claim))',
+    from: '&& isClaimedAt(claim, here)',
     to: '',
   },
   {

@@ -12,7 +12,7 @@ import {
   type BackupOptions,
   type RestoreOptions,
 } from '../../../src/backup/index.ts';
-import { logOfBackups, openReadOnly } from '../../../src/transfer/index.ts';
+import { openReadOnly, withLogSource } from '../../../src/transfer/index.ts';
 import { writeBackup } from '../../support/backup_manifest.ts';
 import { recordOf } from '../../../src/backup/create/classify.ts';
 import { open, type StoreConnection } from '../../../src/embedded/index.ts';
@@ -193,7 +193,9 @@ describe('two copies that run on', () => {
       await site.backUp('/copy', 'z', INCREMENTAL);
       expect(await pruneBackups(site.env, '/b', { chains: 1 }).then(prunedIds)).toEqual([]);
       await expect(site.restored()).rejects.toThrow(/several copies.*\/db.*\/copy.*--id/);
-      await expect(logOfBackups(site.env, '/b')).rejects.toThrow('several stores');
+      await expect(withLogSource(site.env, '/b', null, () => Promise.resolve())).rejects.toThrow(
+        'several stores',
+      );
       expect(await site.restored({ id })).toBe('abc');
       expect(await site.restored(OVERWRITE, '/db')).toBe('abc');
       expect(await site.restored(OVERWRITE, '/copy')).toBe('axyz');

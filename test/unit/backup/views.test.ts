@@ -5,8 +5,7 @@ import {
   diffMoments,
   diffStores,
   forkStore,
-  logOfBackups,
-  logOfServer,
+  withLogSource,
   openReadOnly,
   replayInto,
   replayToHFiles,
@@ -199,18 +198,21 @@ describe('replay of the log', () => {
       return found;
     };
     const want = ['f@2 Put', 'f@1 DeleteColumn', 'g@2 Put'];
-    await expect(replayInto(logOfServer(store.server), store, options)).rejects.toThrow(
-      /'c' was not found/,
-    );
-    for (const source of [logOfServer(store.server), await logOfBackups(env, 'backups')]) {
+    const own = store.server.layout.dir;
+    const replay = (src: string) =>
+      withLogSource(env, src, store.server, (source) => replayInto(source, store, options));
+    await expect(replay(own)).rejects.toThrow(/'c' was not found/);
+    for (const src of [own, 'backups']) {
       await store.admin.createTable({ name: 'c', families: ['f', 'g'] });
-      const report = await replayInto(source, store, options);
+      const report = await replay(src);
       expect(report).toMatchObject({ commits: 2, cells: 3, dropped: 0, tables: ['c'] });
       expect(await raw('c')).toEqual(want);
       await store.admin.disableTable('c');
       await store.admin.dropTable('c');
     }
-    await replayToHFiles(logOfServer(store.server), env, 'out', options);
+    await withLogSource(env, own, store.server, (source) =>
+      replayToHFiles(source, env, 'out', options),
+    );
     await store.admin.createTable({ name: 'c', families: ['f', 'g'] });
     await store.admin.bulkLoad('c', 'out/default/c');
     expect(await raw('c')).toEqual(want);

@@ -1,0 +1,95 @@
+/** Reads the cells of store files as one source, and writes the cells of a source into a file. */
+import {
+  READY,
+  ROW_LENGTH_SIZE,
+  TIMESTAMP_FROM_KEY_END,
+  WAIT,
+  equalBytes,
+} from '../../cell/index.ts';
+import type { CellSource, CellView } from '../../cell/index.ts';
+import { readerStampOf } from '../../engine/index.ts';
+import type { BackupHost } from '../../engine/index.ts';
+import { BlockCache, HFileReader } from '../../hfile/index.ts';
+import type { HFileReaderOptions, HFileWriter, RowRange } from '../../hfile/index.ts';
+import type { FileRecord } from '../../manifest/index.ts';
+import { mergeOf, rowRangeOf } from '../../region/index.ts';
+import type { Work } from '../../work/index.ts';
+
+const CACHE_BYTES: number = 4 << 20;
+
+/** Cells of files, read as one. */
+export interface OpenedCells {
+  readonly source: CellSource;
+  readonly hasTags: boolean;
+  readonly close: () => Promise<void>;
+}
+
+/** Opens the given rows of files in the data folder. The caller closes them. */
+export async function openCells<F extends Pick<FileRecord, 'path' | 'stamp' | 'maxTimestamp'>>(
+  { env, layout }: BackupHost,
+  files: readonly F[],
+  rowsOf: (file: F) => RowRange,
+  options: HFileReaderOptions = {},
+): Promise<OpenedCells> {
+  const cache = new BlockCache(CACHE_BYTES);
+  const readers: HFileReader[] = [];
+  const sources: CellSource[] = [];
+  const close = async (): Promise<void> => {
+    for (const source of sources) source.close();
+    for (const reader of readers) await reader.close();
+  };
+  try {
+    for (const file of files) {
+      const stamped = { ...options, stamp: readerStampOf(file) };
+      const reader = await HFileReader.open(env.fs, layout.resolve(file.path), cache, stamped);
+      readers.push(reader);
+      const { fromRow, toRow } = rowsOf(file);
+      const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
+      sources.push(rowRangeOf(cursor, fromRow, toRow));
+    }
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  const hasTags = readers.some(({ properties }) => properties.hasTags);
+  return { source: mergeOf(sources, false), hasTags, close };
+}
+
+/** Passes each cell to `visit`, and waits only if that returns a promise. */
+export async function eachCell(
+  source: CellSource,
+  visit: (cell: CellView) => Promise<void> | null,
+): Promise<void> {
+  let state = source.seekToFirst();
+  for (; state === WAIT; state = source.seekToFirst()) await source.load();
+  while (state === READY) {
+    const visited = visit(source.cell);
+    if (visited !== null) await visited;
+    for (state = source.next(); state === WAIT; state = source.next()) await source.load();
+  }
+}
+
+/** Returns a cell's length without the empty tags field that it has in a file with tags. */
+export const bareLength = (cell: CellView): number =>
+  cell.tagsLength === 0 ? cell.valueAt + cell.valueLength - cell.at : cell.length;
+
+/** Returns a test that passes only the first of equal keys in a source, which is the newest. */
+export function firstOfKeys(): (cell: CellView) => boolean {
+  let last: Uint8Array = new Uint8Array(0);
+  return ({ block, rowAt, timestampAt }) => {
+    const key = block.subarray(rowAt - ROW_LENGTH_SIZE, timestampAt + TIMESTAMP_FROM_KEY_END);
+    if (equalBytes(key, last)) return false;
+    last = Uint8Array.prototype.slice.call(key);
+    return true;
+  };
+}
+
+/** Returns a function that drains the writer, and reports its growth to `work`. */
+export function drainerOf(work: Work, writer: HFileWriter): () => Promise<void> {
+  let reportedBytes = 0;
+  return async () => {
+    await writer.drain();
+    await work.step(writer.sizeBytes - reportedBytes);
+    reportedBytes = writer.sizeBytes;
+  };
+}
