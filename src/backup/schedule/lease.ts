@@ -125,7 +125,8 @@ export class Lease {
       if (claim === null || !(await hasHead(engine, dest, state, claim))) return false;
       if (claim.tokens.includes(state.holder) && isClaimedAt(claim, here)) return true;
       isUndecided = this.#seen === null || this.#seen.etag === etag;
-      return this.#hasEnded(env, state, etag);
+      // A copy that has seen its original alive must not take over when that stops for a deploy.
+      return (isUndecided || isClaimedAt(claim, here)) && this.#hasEnded(env, state, etag);
     };
     if ((await canLease(env, dest)) && (await this.#take(env, key, mayTake, engine, false))) return;
     if (isUndecided) throw new BackupException(`another store may still hold the lease of ${dest}`);

@@ -106,7 +106,8 @@ test('a restore at another path does not take the line while production has stop
 test('a restore at the same path that has seen the holder alive never takes the line', async () => {
   const site = await begin(BUCKET);
   const machine = new TestMachine({ now: site.machine.clock.nowMs(), seed: 1 });
-  const env = { ...machine.env, buckets: site.buckets.open };
+  const fs = overriding(machine.env.fs, { inodeOf: () => Promise.resolve('8') });
+  const env = { ...machine.env, fs, buckets: site.buckets.open };
   await restoreBackup(env, BUCKET, '/data');
   await using staging = await openAt(site, '/data', env);
   await staging.table('t').put('staging', { 'f:q': 'v' });
