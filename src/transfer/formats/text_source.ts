@@ -98,7 +98,10 @@ function findColumns(
 
 async function* unpackedChunks(env: Env, path: string): AsyncGenerator<Uint8Array> {
   const chunks = chunksOf(env, path);
-  if (!/\.gz$/i.test(path)) return yield* chunks;
+  if (!/\.gz$/i.test(path)) {
+    yield* chunks;
+    return;
+  }
   try {
     yield* gunzipChunks(chunks);
   } catch (cause) {
