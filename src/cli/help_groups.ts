@@ -2,6 +2,8 @@
 import { Help, type Command, type Option } from 'commander';
 import { CONNECTION_GROUP } from './targets/connect_options.ts';
 
+const HELP_GROUP = 'Help:';
+
 const GROUPS: Readonly<Record<string, string>> = {
   'Tables:': 'create list describe alter types index exists drop disable enable truncate namespace',
   'Rows:': 'put incr append get scan count delete explain shell',
@@ -9,9 +11,10 @@ const GROUPS: Readonly<Record<string, string>> = {
   'To and from a cluster:': 'push pull',
   'Backups and history:': 'backup restore snapshot fork at diff changes',
   'Regions and store files:': 'flush compact maintain vacuum split merge normalize hfile',
-  'Checks and statistics:': 'verify check stats wal',
+  'Checks and statistics:': 'verify check stats wal unlock',
   'Transactions:': 'txn tso',
   'Server:': 'serve gateway config advertise fixture reset hash-password',
+  [HELP_GROUP]: 'completion',
 };
 
 /** Puts each of the program's commands under its heading. */
@@ -19,8 +22,10 @@ export function groupCommands(program: Command): void {
   const headings = Object.keys(GROUPS);
   for (const command of program.commands) {
     const heading = headings.find((one) => GROUPS[one]!.split(' ').includes(command.name()));
-    command.helpGroup(heading ?? 'Commands:');
+    if (heading !== undefined) command.helpGroup(heading);
   }
+  // Commander's own command `help` is not among `program.commands`.
+  program.commandsGroup(HELP_GROUP).helpCommand(true);
 }
 
 /** Commander's `Help#groupItems`, with the connection options after a command's own. */

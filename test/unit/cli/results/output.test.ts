@@ -86,7 +86,10 @@ test('a time ago counts back from now', () => {
 });
 
 test('the help lists the commands in groups', async () => {
-  expect(await printed('--help')).toMatch(/^Tables:\n {2}create [^]*^Rows:\n {2}put /m);
+  const help = await printed('--help');
+  expect(help).toMatch(/^Tables:\n {2}create [^]*^Rows:\n {2}put /m);
+  // Commander gives this heading to a command that has no group.
+  expect(help).not.toContain('Commands:');
 });
 
 test.each(['fork [DIR] <NEWDIR>', 'export <TABLE...> <OUT>', 'get <TABLE> <ROW> [COLUMN...]'])(
