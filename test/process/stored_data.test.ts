@@ -185,7 +185,7 @@ describe.each(RELEASES)('written by %s', (release) => {
     const { pruned, spared } = await pruneBackups(env, to, { chains: 1 });
     // Later releases name the data folder in a backup, and the unpacked fixture is a copy of that.
     const verdicts = [...pruned.map(() => 'pruned'), ...spared.map(({ reason }) => reason)];
-    expect(verdicts).toEqual([['0.1.0', 'bb5429d'].includes(release) ? 'pruned' : 'other-copy']);
+    expect(verdicts).toEqual([['0.1.0', '0.1.0-2'].includes(release) ? 'pruned' : 'other-copy']);
   });
 
   test.each(['killed', 'closed'])('the chains of a %s store go on', async (name) => {
@@ -205,7 +205,7 @@ describe.each(RELEASES)('written by %s', (release) => {
   });
 });
 
-describe.each(RELEASES.slice(1))('formats since bb5429d, written by %s', (release) => {
+describe.each(RELEASES.slice(1))('formats since 0.1.0-2, written by %s', (release) => {
   test('a merged backup goes on', async () => {
     const chain = unpack(release, 'chain-merged');
     const db = await openAt(unpack(release, 'killed'));
@@ -231,7 +231,7 @@ describe.each(RELEASES.slice(1))('formats since bb5429d, written by %s', (releas
   });
 });
 
-describe.each(RELEASES.slice(2))('formats since f2c2e52f, written by %s', (release) => {
+describe.each(RELEASES.slice(2))('formats since 0.2.0, written by %s', (release) => {
   test('row blocks are read by scans and gets, and column types are known', async () => {
     await using db = await openAt(unpack(release, 'rows'));
     const cells: string[] = [];
@@ -279,7 +279,7 @@ describe.each(RELEASES.slice(2))('formats since f2c2e52f, written by %s', (relea
   });
 });
 
-describe.each(RELEASES.slice(3))('formats since 38d85fbc, written by %s', (release) => {
+describe.each(RELEASES.slice(3))('formats since 0.3.0, written by %s', (release) => {
   const RECORDS = [
     [['a', 3], { 'f:at': new Date(3), 'f:json': [3, -0], 'f:pack': { id: 3 } }],
     [['a', 2], { 'f:at': new Date(2), 'f:json': [2, -0], 'f:pack': { id: 2 } }],

@@ -4,12 +4,12 @@ import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import type { Connection, ScanOptions } from '../../src/index.ts';
 
-/** The commit of each published release, by the name of its fixtures. */
+/** The commit of each published release. `0.1.0-2` is the second release that reports 0.1.0. */
 export const COMMITS = {
   '0.1.0': 'c8962ba',
-  bb5429d: 'bb5429d',
-  f2c2e52f: 'f2c2e52f',
-  '38d85fbc': '38d85fbc',
+  '0.1.0-2': 'bb5429d',
+  '0.2.0': 'f2c2e52f',
+  '0.3.0': '38d85fbc',
   '0.4.0': 'bfd7c640',
 };
 export const PUBLISHED = Object.keys(COMMITS);

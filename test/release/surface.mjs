@@ -109,7 +109,7 @@ async function listCommands() {
     listCommand('command', this);
   };
   const { runCli } = await load('cli/run.js');
-  // The second path is that of the releases up to bb5429d.
+  // The second path is that of the releases up to 0.1.0-2.
   const { processHost } = await load('cli/runtime/host.js').catch(() => load('cli/serve.js'));
   const env = library.realEnv();
   const { stdout, stderr } = process;

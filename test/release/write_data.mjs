@@ -93,7 +93,7 @@ const readTree = (from, to) => {
 readTree('store', 'killed');
 await db.close();
 
-// The rest came after the archive of bb5429d: row blocks, column types, backup format 4, the
+// The rest came after the archive of 0.1.0-2: row blocks, column types, backup format 4, the
 // holder's file and the repair journal.
 const options = { env: { ...real, clock }, logSegmentBytes: 65_536 };
 const rows = await open(at('rows'), options);
@@ -139,7 +139,7 @@ await repairFolder(
   { dryRun: false, onReport: () => Promise.reject(interruption) },
 ).catch((error) => (error === interruption ? null : Promise.reject(error)));
 
-// The rest came after the archive of f2c2e52f: WAL edits of several cells, ordered keys, dates,
+// The rest came after the archive of 0.2.0: WAL edits of several cells, ordered keys, dates,
 // replaced rows, backup format 5 and the state of automatic backups.
 const records = await open(at('records'), options);
 await records.admin.createTable({ name: 't', families: ['f'] });
@@ -177,7 +177,7 @@ if ('DuplicateValueException' in (await import(library.href))) {
   await indexed.close();
 }
 
-// The rest came after the archive of 38d85fbc: declared tables, and backup format 6.
+// The rest came after the archive of 0.3.0: declared tables, and backup format 6.
 if (declareTable !== undefined) {
   const declared = await open(at('declared'), options);
   const fields = { at: codecs.date, n: codecs.long, pack: codecs.msgpack() };

@@ -1,7 +1,7 @@
 // Writes unfinished and finished pushes and pulls with a built release, for
 // test/process/migration/released_states.test.ts.
 //
-//   node test/release/write_migrations.mjs CHECKOUT test/release/migrations-COMMIT.json.gz
+//   node test/release/write_migrations.mjs CHECKOUT test/release/migrations-VERSION.json.gz
 //
 // The archive is gzipped JSON: each path maps to its bytes in base64, or to null for a folder.
 import fs from 'node:fs';

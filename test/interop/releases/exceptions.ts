@@ -51,16 +51,14 @@ export const CORRECTIONS: readonly Correction[] = [
   },
   {
     result: 'Backups go to s3:// URLs. Other URLs are still refused.',
-    edits: [
-      { releases: ['38d85fbc'], file: '/schedule/option.test.ts', was: 's3://', now: 'gs://' },
-    ],
+    edits: [{ releases: ['0.3.0'], file: '/schedule/option.test.ts', was: 's3://', now: 'gs://' }],
   },
   {
     result:
       "A test's driver imports an internal module, which has moved. The package never exported it.",
     edits: [
       {
-        releases: ['0.1.0', 'bb5429d', 'f2c2e52f', '38d85fbc', '0.4.0'],
+        releases: ['0.1.0', '0.1.0-2', '0.2.0', '0.3.0', '0.4.0'],
         file: '/backup_driver.mjs',
         was: 'dist/backup/index.js',
         now: 'dist/transfer/index.js',
@@ -83,13 +81,13 @@ export const CORRECTIONS: readonly Correction[] = [
     edits: [
       { was: 'inMemory: false,', now: '$& hasHBaseLayout: false,' },
       { was: 'changeBefore: false,', now: '$& compactionEnabled: true,' },
-    ].map((edit) => ({ releases: ['0.1.0', 'bb5429d'], file: '/schema_parse.test.ts', ...edit })),
+    ].map((edit) => ({ releases: ['0.1.0', '0.1.0-2'], file: '/schema_parse.test.ts', ...edit })),
   },
   {
     result: 'An interrupted first backup removes the folder that it made.',
     edits: [
       {
-        releases: ['0.1.0', 'bb5429d'],
+        releases: ['0.1.0', '0.1.0-2'],
         file: '/interrupt.test.ts',
         was: /expect\(await listBackups\(env, backups\)\).*/,
         now: 'await expect.poll(() => existsSync(backups), { timeout: 30_000 }).toBe(false);',
@@ -100,13 +98,13 @@ export const CORRECTIONS: readonly Correction[] = [
     result: 'An embedded store has further members that only its own process can use.',
     edits: [
       {
-        releases: ['bb5429d'],
+        releases: ['0.1.0-2'],
         file: '/cellar_server.test.ts',
         was: "'service',",
         now: "$& 'leasedPins', 'commitOf', 'followRows',",
       },
       {
-        releases: ['bb5429d', 'f2c2e52f'],
+        releases: ['0.1.0-2', '0.2.0'],
         file: '/cellar_server.test.ts',
         was: "'leasedPins',",
         now: "$& 'backupSchedule',",
@@ -117,7 +115,7 @@ export const CORRECTIONS: readonly Correction[] = [
     result: 'The holder of a shared folder starts the backups that a later caller asks for.',
     edits: [
       {
-        releases: ['38d85fbc'],
+        releases: ['0.3.0'],
         file: '/process/backup/schedule.test.ts',
         was: "await expect(openShared(data, { backup: { to } })).rejects.toThrow('its holder takes none');",
         now: 'await (await openShared(data, { backup: { to } })).close();',
@@ -128,7 +126,7 @@ export const CORRECTIONS: readonly Correction[] = [
     result: 'The result of a scan with a WhileMatchFilter no longer depends on its page size.',
     edits: [
       {
-        releases: ['0.1.0', 'bb5429d', 'f2c2e52f'],
+        releases: ['0.1.0', '0.1.0-2', '0.2.0'],
         file: '/region_filters.test.ts',
         was: "{}, 1)).toEqual(['b1'",
         now: "$&, 'c1', 'd1'",
@@ -146,20 +144,20 @@ export const CORRECTIONS: readonly Correction[] = [
         was: 'kept++;',
         now: "if (name === 'bytes' && /string|bigint/.test(typeof value)) return true; $&",
       },
-    ].map((edit) => ({ releases: ['38d85fbc'], file: '/typed_table.test.ts', ...edit })),
+    ].map((edit) => ({ releases: ['0.3.0'], file: '/typed_table.test.ts', ...edit })),
   },
   {
     result:
       'The later write wins: a delete no longer hides a later put of its batch or transaction.',
     edits: [
       {
-        releases: ['0.1.0', 'bb5429d', 'f2c2e52f', '38d85fbc'],
+        releases: ['0.1.0', '0.1.0-2', '0.2.0', '0.3.0'],
         file: '/batch_time.test.ts',
         was: '([DELETE, PUT])).toBe(false)',
         now: '([DELETE, PUT])).toBe(true)',
       },
       {
-        releases: ['38d85fbc'],
+        releases: ['0.3.0'],
         file: '/client/records.test.ts',
         was: 'await table.transact(row, async (tx) => (tx.delete(row), tx.put(row, A)));',
         // mutateRow keeps HBase's result, and the warning.

@@ -9,8 +9,8 @@ import { COMMITS } from '../../release/fixture.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
-/** c8962ba has no client, and bb5429d has no shared folders. */
-const RELEASES = Object.values(COMMITS).slice(1);
+/** 0.1.0 has no client, and 0.1.0-2 has no shared folders. */
+const RELEASES = Object.keys(COMMITS).slice(1);
 const ONE = { 'f:n': 1n };
 const require = createRequire(import.meta.url);
 const home = mkdtempSync(path.join(tmpdir(), 'cellar-releases-'));
@@ -20,9 +20,12 @@ beforeAll(() => {
   symlinkSync(path.join(ROOT, 'node_modules'), path.join(home, 'node_modules'));
   for (const release of RELEASES) {
     const files = 'src data package.json tsconfig.json';
-    execSync(`git archive --prefix=${release}/ ${release} ${files} | tar -x -C '${home}'`, {
-      cwd: ROOT,
-    });
+    execSync(
+      `git archive --prefix=${release}/ ${COMMITS[release]} ${files} | tar -x -C '${home}'`,
+      {
+        cwd: ROOT,
+      },
+    );
     execSync(`node_modules/.bin/tsc --noCheck -p ${release}`, { cwd: home });
     builds[release] = require(path.join(home, release, 'dist/index.js'));
   }
@@ -118,7 +121,7 @@ test.each(RELEASES.slice(1).flatMap(bothWays))(
     });
     await holder.close();
     // 0.2.0 cannot take over a WAL of a newer version, and leaves it as it is.
-    const isTooOld = caller === 'f2c2e52f';
+    const isTooOld = caller === '0.2.0';
     if (isTooOld) await expect(db.table('t').get('n')).rejects.toThrow('log version 2');
     const next = isTooOld ? closing(await builds.current.openShared(folder)) : db;
     expect([(await next.table('t').get('n')).int64('f:n'), next.isHolder]).toEqual([11n, true]);
@@ -127,7 +130,7 @@ test.each(RELEASES.slice(1).flatMap(bothWays))(
 
 test('a write is refused by a holder that would weaken its durability', async () => {
   const folder = scratchFolder();
-  const holder = closing(await builds.f2c2e52f.openShared(folder, { durability: 'SKIP_WAL' }));
+  const holder = closing(await builds['0.2.0'].openShared(folder, { durability: 'SKIP_WAL' }));
   const db = closing(await builds.current.openShared(folder, { durability: 'SYNC_WAL' }));
   await db.admin.createTable({ name: 't', families: ['f'] });
   const table = db.table('t');
