@@ -46,7 +46,7 @@ test(
     const withCode = PAGES.filter((page) => /^```[jt]s$/m.test(textOf(page)));
     expect(withCode).toContain('README.md');
     expect([...pages]).toEqual(withCode.map((page) => path.basename(page)));
-    for (const name of ['generic_records.mts', 'declared_records.mts'])
+    for (const name of ['generic_records.mts', 'declared_records.mts', 'record_mistakes.mts'])
       programs.set(path.join(ROOT, name), textOf(`test/release/types/${name}.txt`));
     const host = ts.createCompilerHost(OPTIONS);
     host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);

@@ -1,5 +1,5 @@
 /**
- * Every command and option on exports, backups, restores and the past (docs/backup.md), on a running server under its writers, and on a
+ * Every command and option on exports, backups, restores and the past, on a running server under its writers, and on a
  * folder: what each leaves or prints is compared with the model of what the writers wrote (backup_host.mjs, backup_model.mjs).
  * A line a command; the last one counts them; ends with status 1 when one failed. Needs the built project.
  * `--only server|folder`; `--processes`: each command as a process of its own.

@@ -1,25 +1,25 @@
-/** Runs the examples of docs/cli.md. */
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
+/** Runs the transcripts and the shell script of the manual, and compares their output. */
 import { expect, test } from 'vitest';
 import { CliHarness, masked, words } from '../../support/cli.ts';
+import { blocksOf } from '../../support/pages.ts';
 
-const PAGE = readFileSync(path.join(import.meta.dirname, '../../../docs/cli.md'), 'utf8');
-const example = (language: string) => PAGE.split(`\`\`\`${language}\n`)[1]!.split('```')[0]!;
+const example = (page: string, language: string) =>
+  blocksOf(`docs/${page}`).find((block) => block.language === language)!.code;
 
-test('the first example prints what the page shows', async () => {
+test.each(['cli.md', 'load.md'])('the first example of %s prints what it shows', async (page) => {
   const harness = new CliHarness();
-  await harness.writeFile('people.csv', example('csv'));
+  await harness.writeFile('people.csv', example('load.md', 'csv'));
   let transcript = '';
-  for (const [line, command] of example('console').matchAll(/^\$ cellar (.*)$/gm)) {
+  for (const [line, command] of example(page, 'console').matchAll(/^\$ cellar (.*)$/gm)) {
     const { stdout, stderr } = await harness.run(words(command!));
     transcript += `${line}\n${stdout}${stderr}`;
   }
-  expect(masked(transcript)).toBe(masked(example('console')));
+  expect(masked(transcript)).toBe(masked(example(page, 'console')));
 });
 
 test('the shell script runs', async () => {
-  const ran = await new CliHarness().run(['shell'], { stdin: `${example('ruby')}t.count` });
+  const stdin = `${example('shell.md', 'ruby')}t.count`;
+  const ran = await new CliHarness().run(['shell'], { stdin });
   expect(ran).toMatchObject({ status: 0, stderr: '' });
   expect(ran.stdout).toMatch(/row-002 +column=f:n, timestamp=\d+, value=2\n[^]*=> 1\n/);
 });

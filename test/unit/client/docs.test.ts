@@ -1,4 +1,4 @@
-/** The examples of docs/api.md and docs/cluster.md print the same through `connect()`. */
+/** The examples of the library's pages print the same through `connect()`. */
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import ts from 'typescript';
@@ -9,8 +9,8 @@ import { HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
 
 const AsyncFunction = Object.getPrototypeOf(async () => undefined).constructor;
 
-/** Statements that no connection can run: synchronous reads, filters in JavaScript, serving. */
-const LOCAL = /getSync|FirstRows|\bserver\b|db\.status\(\)|durablePoint/;
+/** Statements that no connection can run: synchronous reads and serving. */
+const LOCAL = /getSync|\bserver\b|db\.status\(\)|durablePoint/;
 /** Statements that use what only Cellar has, or a value that such a statement made. */
 const CELLAR_ONLY =
   /typeof first|nonce|explain|\bwhy\b|asOf|\bpin\b|[pP]ins?\(|\bsame\b|db\.(tso|files|sync)\(|onHidden/;
@@ -56,11 +56,13 @@ const opening = (url: string) => ({
   open: (folder?: string) => (folder === undefined ? cellar.open() : client.connect(url)),
 });
 
-test('the API page on a Cellar server', async () => {
+test.each([
+  { page: 'api.md', printsMin: 29 },
+  { page: 'history.md', printsMin: 4 },
+])('$page on a Cellar server', async ({ page, printsMin }) => {
   await using server = await cellar.startServer();
-  expect(
-    await runPage('api.md', [LOCAL], opening(`hbase+rpc://${server.addresses.rpc}`)),
-  ).toBeGreaterThan(30);
+  const printed = await runPage(page, [LOCAL], opening(`hbase+rpc://${server.addresses.rpc}`));
+  expect(printed).toBeGreaterThanOrEqual(printsMin);
 });
 
 test.runIf(HBASE_URL !== undefined)(

@@ -131,17 +131,6 @@ test('every default in the table is the one in the code', () => {
   expect(wrong).toEqual([]);
 });
 
-test('docs/limits.md repeats rows of the table', () => {
-  const rows = [...read('docs/limits.md').matchAll(/^\| .+ \| (\d.*?) \|(.*)\|$/gm)];
-  expect(rows.length).toBeGreaterThan(10);
-  const unknown = rows.filter(([, amount, settings]) => {
-    const name = /`(.*?)`/.exec(settings!)?.[1] ?? '';
-    const stated = amount!.replace(' bytes', '');
-    return !ROWS.some((row) => row.stated === stated && row.setting.includes(name));
-  });
-  expect(unknown.map(([row]) => row)).toEqual([]);
-});
-
 test('the table has every limit of the listeners, and every constant above', () => {
   const named = new Set(ROWS.flatMap(({ limit, setting }) => [limit, setting.replaceAll('`', '')]));
   const wanted = [...LISTENER_LIMITS.map(([name]) => name), ...Object.keys(CONSTANTS)];

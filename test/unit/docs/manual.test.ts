@@ -1,5 +1,5 @@
 /** Links lead somewhere, examples have a runner, and the public API is documented. */
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { PAGES, ROOT, blocksOf, textOf } from '../../support/pages.ts';
@@ -29,6 +29,15 @@ test.each([...PAGES, 'CHANGELOG.md'])('the links of %s lead somewhere', (page) =
 test('the README links every page', () => {
   const readme = textOf('README.md');
   expect(PAGES.slice(1).filter((page) => !readme.includes(`(${page}`))).toEqual([]);
+});
+
+test('the source files that the architecture names exist', () => {
+  const sources = readdirSync(path.join(ROOT, 'src'), { recursive: true, encoding: 'utf8' }).map(
+    (file) => `/src/${file.replaceAll('\\', '/')}`,
+  );
+  const named = textOf('docs/architecture.md').match(/(?<=`)(?!test\/)[\w/]+\.ts(?=`)/g)!;
+  expect(named.length).toBeGreaterThan(50);
+  expect(named.filter((name) => !sources.some((file) => file.endsWith(`/${name}`)))).toEqual([]);
 });
 
 test('a script that is said to run an example exists', () => {

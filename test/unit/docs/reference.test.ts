@@ -137,7 +137,7 @@ const HONOURED = {
   DATA_BLOCK_ENCODING: '`PREFIX`, `DIFF`, `FAST_DIFF` or `ROW_INDEX_V1`',
   BLOCKSIZE: 'bytes after which a block ends',
   FILE_LAYOUT:
-    '* `CELLAR`, as when unset, or `HBASE`: [exactly](concepts.md#store-files) that encoding and block size',
+    '* `CELLAR`, as when unset, or `HBASE`: [exactly](how-storage-works.md#store-files) that encoding and block size',
   DURABILITY: 'see [Durability](concepts.md#durability); * of a family',
   STORE_FILE_SYNC: '* whether a flush waits for its sync',
   CHANGE_BEFORE: '* logs old rows for [the feed](changes.md#formats)',

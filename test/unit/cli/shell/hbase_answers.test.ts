@@ -15,7 +15,7 @@ const ROW_WITH_COLON = [
   '1 row(s)',
 ];
 
-/** Lines whose answer differs on purpose, with Cellar's. docs/cli.md lists the reasons. */
+/** Lines whose answer differs on purpose, with Cellar's. docs/shell.md lists the reasons. */
 const DIFFERENCES: Record<string, string[]> = {
   // HBase drops `:b` of the qualifier `a:b`.
   "get 'sh_l', 'c'": ROW_WITH_COLON,
