@@ -31,6 +31,12 @@ test('the README links every page', () => {
   expect(PAGES.slice(1).filter((page) => !readme.includes(`(${page}`))).toEqual([]);
 });
 
+test('each release in the changelog opens with at most five highlights', () => {
+  const releases = textOf('CHANGELOG.md').split(/^## /m).slice(1);
+  const counts = releases.map((text) => text.split(/^### /m)[0]!.match(/^- /gm)?.length ?? 0);
+  expect(Math.max(...counts)).toBeLessThanOrEqual(5);
+});
+
 test('the source files that the architecture names exist', () => {
   const sources = readdirSync(path.join(ROOT, 'src'), { recursive: true, encoding: 'utf8' }).map(
     (file) => `/src/${file.replaceAll('\\', '/')}`,
