@@ -136,8 +136,8 @@ test.skipIf(process.platform === 'win32')(
   },
 );
 
-test('the example of docs/cluster.md, and a handover at SIGTERM', async () => {
-  const page = readFileSync(new URL('../../../docs/cluster.md', import.meta.url), 'utf8');
+test('the example of docs/oracle.md, and a handover at SIGTERM', async () => {
+  const page = readFileSync(new URL('../../../docs/oracle.md', import.meta.url), 'utf8');
   const nodes: Served[] = [];
   let output = '';
   for (const line of /```sh\n(cellar tso [^`]*)```/.exec(page)![1]!.trim().split('\n')) {
