@@ -197,7 +197,7 @@ async function fullAt(env: SimEnv, one: Case, n: number): Promise<boolean> {
       connection = await openOn(env, one.options);
       // The failed call may have decided a commit, which then is whole.
       const status = await connection.transactions.status(NAME).catch(() => null);
-      const isCommitted = status?.state === 'COMMITTED' || status?.state === 'VISIBLE';
+      const isCommitted = status?.state === 'COMMITTED';
       expect((await contentOf(connection)).sort()).toEqual(isCommitted ? linesOf(0, 1, 2) : []);
       if (one.before === prepared) {
         await one.verb(connection);
