@@ -6,7 +6,7 @@
  *     offset  size  field of the header
  *          0     8  magic        "CELLMANI"
  *          8     4  version      FORMAT_VERSION
- *         12     4  generation   1 for a new folder; each checkpoint makes the next
+ *         12     4  generation   1 for a new folder; each checkpoint makes a higher one
  *         16    16  store id
  *         32     4  0
  *         36     4  crc          CRC-32C of bytes 0 … 35

@@ -75,6 +75,7 @@ export class Journal {
   /** Edits were appended beyond the `syncedTo` recorded in CURRENT. */
   #hasAppended = false;
   #isParentSynced = true;
+  #generationMin = 0;
 
   constructor(
     env: Env,
@@ -174,9 +175,15 @@ export class Journal {
     }
   }
 
+  /** Makes the next checkpoint leave out `count` generations. */
+  skipGenerations(count: number): void {
+    this.#generationMin = this.generation + 1 + count;
+  }
+
   /** Writes a new record file that holds these edits, synced, and does not use it yet. Removes it again if that fails. */
   async writeCheckpoint(edits: readonly AnyEdit[]): Promise<RecordFile> {
-    const identity = { ...this.#file.identity, generation: this.generation + 1 };
+    const generation = Math.max(this.generation + 1, this.#generationMin);
+    const identity = { ...this.#file.identity, generation };
     return createRecordFile(this.#env, this.#folder, this.#packer, identity, edits);
   }
 

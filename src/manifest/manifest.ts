@@ -258,6 +258,11 @@ export class Manifest {
     await this.#enqueue([], {});
   }
 
+  /** Makes the next checkpoint leave out `count` generations. */
+  skipGenerations(count: number): void {
+    this.#journal?.skipGenerations(count);
+  }
+
   /**
    * Replaces the record file and its copy by a checkpoint, durably, so that neither has the bytes
    * of a removed record. Commits wait meanwhile. Throws as `commit` does, and IoException.

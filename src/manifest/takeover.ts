@@ -2,7 +2,7 @@
  * Protects a data folder from a holder that lost its lock while it was stalled. That holder may be
  * between its check of the lock and a change. A write goes through a descriptor that is already
  * open, so it does no harm once a copy has taken the file's name. Creating, renaming or removing a
- * segment does no harm if no later segment gets the same number.
+ * segment or a manifest file does no harm if no later one gets the same number.
  */
 import { DISPLACED_NAME, IoException, listIfFolder, parentOf } from '../io/index.ts';
 import type { Env, FileSystem } from '../io/index.ts';
@@ -48,8 +48,8 @@ export async function detachDisplacedHolder(fs: FileSystem, layout: DataLayout):
 
 /**
  * Returns the number of the WAL's next segment, given the one that recovery proposes. After a
- * takeover it skips the numbers that the displaced holder may use, and records that for later
- * opens. Throws ManifestFailedException. After an IoException, the next open tries again.
+ * takeover it skips the segment numbers and manifest generations that the displaced holder may use,
+ * and records that for later opens. Throws ManifestFailedException. After an IoException, the next open tries again.
  */
 export async function finishTakeover(
   {
@@ -63,9 +63,11 @@ export async function finishTakeover(
   const skipped = takeover === 'none' ? 0 : SKIPPED_NUMBERS;
   // Readers know a log's beginning by the number 1. That segment is never discarded unused.
   const next = proposed === 1 ? 1 : Math.max(proposed, logNextOf(manifest)) + skipped;
+  manifest.skipGenerations(skipped);
   if (takeover !== 'detached') return next;
   try {
     await manifest.commit([putLogNext(next)]);
+    await manifest.rewrite();
     await env.fs.remove(`${dir}/${DISPLACED_NAME}`);
   } catch (error) {
     if (!(error instanceof IoException)) throw error;

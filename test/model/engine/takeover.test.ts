@@ -101,6 +101,34 @@ test.each(CASES)('a late operation does no harm: %o', async ({ feed, restarts, f
   }
 });
 
+test.each([0, 1, 2])(
+  'a late removal of a checkpoint does no harm: %i restarts',
+  async (restarts) => {
+    const machine = new TestMachine();
+    const rows = [];
+    const holder = await machine.open(DIR);
+    await holder.admin.createTable({ name: 't', families: ['f'] });
+    await fill(holder, rows, 2);
+    // The holder was about to discard its next checkpoint.
+    const late = `${DIR}/manifest/MANIFEST-000002`;
+    expect((await machine.env.fs.list(`${DIR}/manifest`)).toSorted()).toEqual([
+      'CURRENT',
+      'MANIFEST-000001',
+    ]);
+    await displace(machine);
+
+    for (let i = 0; i < restarts; i++) await (await machine.open(DIR)).close();
+    const successor = await machine.open(DIR);
+    await successor.server.manifest.checkpoint();
+    await machine.env.fs.remove(late);
+    await fill(successor, rows, 2);
+    await machine.kill();
+
+    await using db = await machine.open(DIR);
+    expect(await rowsInTable(db)).toEqual(rows);
+  },
+);
+
 const WITH_FEED = { logSegmentBytes: 65_536, oracle: { enable_feature_binlog: true } };
 
 test('the feed of a store that was taken over while empty starts at its first commit', async () => {
