@@ -12,7 +12,6 @@
  * Each build has a new random id, so that no reader takes the entries of one for those of another.
  */
 import { readIndexMember, type TypesHolder } from '../column_types/attribute.ts';
-import type { ScanOptions } from '../requests.ts';
 
 /** Stored in tables: these never change. */
 export const INDEX_ATTRIBUTE = 'CELLAR_INDEX';
@@ -78,7 +77,10 @@ export const recordFamiliesOf = <F extends Family>(table: { families: readonly F
   table.families.filter((family) => indexStateOf(family) === null);
 
 /** Returns the scan without the entries of the table's indexes, which Apache HBase would return as rows. */
-export const scanOfRecords = (table: IndexHolder, scan: ScanOptions): ScanOptions =>
+export const scanOfRecords = <T extends { columns?: unknown; families?: unknown }>(
+  table: IndexHolder,
+  scan: T,
+): T =>
   (scan.columns ?? scan.families) !== undefined || readIndexes(table).length === 0
     ? scan
     : { ...scan, families: recordFamiliesOf(table).map(({ name }) => name) };
