@@ -223,7 +223,8 @@ test(
     await pushed.put('c', { owner: 'cy', n: 3, hits: 2n });
     expect(await rowsOf(pushed.index('byOwner').scan())).toEqual(['b', 'c']);
     await cancelPush(s.store);
-    await pullTables(s.store, s.url, { tables, replace: true });
+    const report = await pullTables(s.store, s.url, { tables, replace: true });
+    expect(report.tables[0]!.unbuiltIndexes).toEqual(['byOwner', 'byHits']);
     const pulled = await declareTable(s.store, declaration);
     expect(await rowsOf(pulled.index('byOwner').scan())).toEqual(['b', 'c']);
     expect(await pulled.raw.count()).toBe(2);
