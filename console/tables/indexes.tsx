@@ -31,6 +31,7 @@ export function Indexes({
               ),
           },
           { title: 'Fields', class: 'wide', cell: (index) => partNamesOf(index).join(', ') },
+          { title: 'Family', class: 'mono', cell: ({ family }) => family },
           { title: 'Unique', cell: ({ isUnique }) => (isUnique ? 'yes' : 'no') },
           { title: 'State', cell: ({ state }) => state },
         ]}

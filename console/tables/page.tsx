@@ -1,6 +1,7 @@
 /** The list of tables, and one table's schema, column types, regions and store files. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { recordFamiliesOf } from '../../src/model/indexes/definition.ts';
 import { TYPES_ATTRIBUTE, hasUnreadableTypes } from '../../src/model/column_types/attribute.ts';
 import type {
   FileJson,
@@ -106,7 +107,7 @@ function Families({ schema }: { schema: TableJson }): JSX.Element {
     <Card title="Schema" aside="attributes that are not listed have HBase's defaults">
       <List
         label="Column families"
-        items={schema.families}
+        items={recordFamiliesOf(schema)}
         columns={[
           { title: 'Family', class: 'mono', cell: (family) => family.name },
           {

@@ -395,3 +395,40 @@ test('a map is one column of the grid', async () => {
   const page = await openPage(`${url}rows?table=devices`);
   await firstRow(page).toEqual(['ada', 'volts: 230, watts: -1.5']);
 });
+
+test("a table's indexes are listed, order its rows, and refuse a duplicate", async () => {
+  const { url, store } = await stock();
+  const tools = await declareTable(store, {
+    name: 'tools',
+    fields: { serial: codecs.text, owner: codecs.text, year: codecs.int },
+    indexes: {
+      bySerial: { on: ['serial'], unique: true },
+      byOwner: { on: ['owner', 'year desc'] },
+    },
+  });
+  await tools.put('axe', { serial: 'S-3', owner: 'bo', year: 2020 });
+  await tools.put('drill', { serial: 'S-2', owner: 'ada', year: 2021 });
+  await tools.put('saw', { serial: 'S-1', owner: 'ada', year: 2024 });
+  const page = await openPage(`${url}tables?table=tools`);
+  await page.getByText('owner, year desc').scrollIntoViewIfNeeded();
+  expect(await page.getByText('CELLAR_INDEX').count()).toBe(0);
+  await checkPage(page, 'indexes');
+  await page.getByRole('link', { name: 'byOwner' }).click();
+  await keys(page).toEqual(['saw', 'drill', 'axe']);
+  await field(page, 'Prefix').fill('[ada]');
+  await button(page, 'Scan').click();
+  await keys(page).toEqual(['saw', 'drill']);
+  await checkPage(page, 'index-rows');
+  expect(await downloadRows(page, 'CSV')).toMatch(/\nsaw,.*\ndrill,.*\n$/);
+  await page.getByLabel('Order').selectOption('bySerial');
+  await keys(page).toEqual(['saw', 'drill', 'axe']);
+  await edit(page, url, 'tools', 'axe', 'd:serial');
+  await keys(page).toEqual(['axe', 'drill', 'saw']);
+  await field(page, 'Value').fill('S-1');
+  await dialog(page).getByRole('button', { name: 'Put', exact: true }).click();
+  await page.getByText("has the same values as record 'saw'").waitFor();
+  await checkPage(page, 'index-duplicate');
+  await field(page, 'Value').fill('S-0');
+  await confirm(page, 'Put');
+  expect((await tools.index('bySerial').get(['S-0']))?.row).toBe('axe');
+});
