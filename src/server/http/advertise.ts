@@ -6,15 +6,17 @@
  *
  * It redirects all clients, so only an administrator may set it.
  */
-import type { FastifyInstance } from 'fastify';
-import { credentialsRefusal } from '../../wire/extension/index.ts';
+import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ApiClient } from '../../client/txn/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
+import { HttpRefusal } from './api/answers.ts';
 import type { Authenticator } from './api/index.ts';
+import { Router } from './router.ts';
 import { hostPortText, parseHostPort } from '../net/place.ts';
 import type { HostPort } from '../net/place.ts';
+import { addRoute } from './routes.ts';
 
-/** Where what is advertised is kept. */
+/** Holds the advertised address. Null: each client gets the address that it connected to. */
 export interface Advertiser {
   advertised: HostPort | null;
 }
@@ -27,38 +29,29 @@ export function addAdvertiseRoutes(
   const shown = (): { address: string | null } => ({
     address: advertiser.advertised === null ? null : hostPortText(advertiser.advertised),
   });
-  app.get('/advertise', () => shown());
-  app.put('/advertise', async (request, reply) => {
-    const caller = await authenticator.authenticate(request.headers.authorization);
-    if (caller === null) {
-      return reply
-        .code(401)
-        .header('www-authenticate', 'Basic realm="cellar"')
-        .send({
-          error: 'UNAUTHORIZED',
-          message: credentialsRefusal(request.headers.authorization),
-        });
-    }
-    if (!caller.isAdmin) {
-      const message = `${caller.name} is not an administrator`;
-      return reply.code(403).send({ error: 'FORBIDDEN', message });
-    }
-    const { address } = (request.body ?? {}) as { address?: unknown };
+  addRoute(app, 'GET /advertise', shown);
+  const set = ({ body }: { readonly body: unknown }): object => {
+    const { address } = (body ?? {}) as { address?: unknown };
     const parsed = typeof address === 'string' ? parseHostPort(address) : null;
     if (parsed === null && address !== null) {
-      return reply.code(400).send({
-        error: 'IllegalArgumentException',
-        message: 'send {"address": "host:port"}, or null for none',
-      });
+      const message = 'send {"address": "host:port"}, or null for none';
+      throw new HttpRefusal(400, 'IllegalArgumentException', message);
     }
     advertiser.advertised = parsed;
-    return reply.send(shown());
-  });
+    return shown();
+  };
+  new Router(app, authenticator).add('PUT /advertise', set, sendRefusal);
+}
+
+/** Sends an error in the short form of the routes outside /api. */
+function sendRefusal(reply: FastifyReply, error: unknown): FastifyReply {
+  if (!(error instanceof HttpRefusal)) throw error;
+  return reply.code(error.statusCode).send({ error: error.error, message: error.message });
 }
 
 /**
- * Tells the server that `client` calls; with null that it shall tell each client where it has arrived. Throws
- * IllegalArgumentException, NoAnswerException, or ApiException for what the server answers.
+ * Sets the advertised address of the server that `client` calls, or with null removes it. Throws
+ * IllegalArgumentException, NoAnswerException, or ApiException if the server refuses.
  */
 export async function advertiseAt(client: ApiClient, address: string | null): Promise<void> {
   if (address !== null && parseHostPort(address) === null) {

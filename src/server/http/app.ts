@@ -27,6 +27,7 @@ import type { ApiOptions } from './api/index.ts';
 import type { HttpLimits } from './limits.ts';
 import { addMonitoringRoutes } from './monitoring.ts';
 import { openApiDocument } from './openapi/document.ts';
+import { addRoute } from './routes.ts';
 import { addRpcTunnel } from './rpc_tunnel.ts';
 import { addWarnings } from './warnings.ts';
 
@@ -47,7 +48,7 @@ export interface HttpServerOptions {
   readonly acceptRpc?: (socket: Socket) => void;
   /** Confines the paths of tasks. Absent: they may name any. */
   readonly paths?: AllowedPaths;
-  /** The listener's, for requests that are forwarded to another server. */
+  /** The listener's TLS settings, for requests that are forwarded to another server. */
   readonly tls?: ServerTls | null;
   /** Absent: nothing is logged. */
   readonly logger?: FastifyBaseLogger;
@@ -90,7 +91,7 @@ export class HttpServer implements ProtocolServer {
     addWarnings(app);
     addErrorHandlers(app);
     addConsoleRoutes(app);
-    app.get('/api/openapi.json', () => openApiDocument(routes));
+    addRoute(app, 'GET /api/openapi.json', () => openApiDocument(routes));
     const { connection, env, fixtures, requests = new RequestLog(env.clock) } = options;
     const { paths = AllowedPaths.unconfined(env.fs) } = options;
     addMonitoringRoutes(app, connection, watch, requests);
@@ -106,18 +107,19 @@ export class HttpServer implements ProtocolServer {
       await app.close();
       throw error;
     }
-    // Node watches the times of headers and requests from this event on, which a server that is handed its sockets never has.
+    // Node enforces the header timeout only after this event, which a server that does not listen
+    // never emits by itself.
     app.server.emit('listening');
     return new HttpServer({ app, watch, sockets, routes }, options);
   }
 
   accept(socket: Socket): void {
-    if (socket.destroyed) return; // Its 'close' may be past, and would be waited for in vain.
+    if (socket.destroyed) return; // It may have emitted 'close' already, for which `close` would wait.
     this.#app.server.emit('connection', socket);
     socket.resume();
   }
 
-  /** Takes no more requests, lets running ones finish for a bounded time, closes the other connections. */
+  /** Closes idle connections at once, and the others when their requests end or time out. */
   async close(): Promise<void> {
     this.#watch.close();
     await this.#sockets.closeWith(this.#app, this.#options.env, this.#options.limits);
@@ -131,10 +133,13 @@ interface HttpServerDependencies {
   readonly routes: readonly string[];
 }
 
-/** The open connections, and which of them a request runs on: Node takes one that never sent any for busy. */
+/**
+ * Tracks the open connections and their running requests. Node's own tracking counts a connection
+ * that has never sent a request as busy, which would delay a close.
+ */
 export class Sockets {
   readonly #open = new Set<Socket>();
-  /** Requests that are not answered yet: a client may send several ahead. */
+  /** The number of requests without a response. A client may pipeline several. */
   readonly #running = new WeakMap<Socket, number>();
   #isClosing = false;
 
@@ -180,7 +185,7 @@ export class Sockets {
   }
 }
 
-/** Returns an app without routes that keeps to the limits. */
+/** Returns an app without routes that enforces the limits. */
 export async function makeApp({
   limits,
   logger,

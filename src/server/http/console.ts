@@ -12,14 +12,7 @@
 import { fileURLToPath } from 'node:url';
 import type { FastifyInstance } from 'fastify';
 import { FileNotFoundException, realEnv } from '../../io/index.ts';
-
-/** Content types by file name. No other file is served. */
-export const CONSOLE_FILES: Readonly<Record<string, string>> = {
-  'console.js': 'text/javascript; charset=utf-8',
-  'console.css': 'text/css; charset=utf-8',
-  'icon.svg': 'image/svg+xml',
-  'LICENCES.txt': 'text/plain; charset=utf-8',
-};
+import { ROUTES, addRoute } from './routes.ts';
 
 const HEADERS = {
   'content-security-policy':
@@ -32,16 +25,19 @@ const HEADERS = {
 };
 
 export function addConsoleRoutes(app: FastifyInstance): void {
-  const add = (path: string, name: string, type: string): void => {
-    app.get(path, async (_request, reply) => {
+  const add = (route: string, name: string, type: string): void => {
+    addRoute(app, route, async (_request, reply) => {
       const content = await readConsoleFile(name);
       if (content !== null) return reply.headers(HEADERS).type(type).send(content);
       const message = `cannot serve the console: dist/console/${name} is missing; run "npm run build"`;
       return reply.code(503).send({ error: 'ConsoleNotBuilt', message });
     });
   };
-  add('/', 'index.html', 'text/html; charset=utf-8');
-  for (const [name, type] of Object.entries(CONSOLE_FILES)) add(`/console/${name}`, name, type);
+  add('GET /', 'index.html', 'text/html; charset=utf-8');
+  for (const [route, { returns }] of Object.entries(ROUTES)) {
+    const [, name] = route.split(' /console/');
+    if (name !== undefined) add(route, name, returns);
+  }
 }
 
 /** Returns null if the file is missing. Reads the real disk, even if the store's is simulated. */

@@ -1,4 +1,4 @@
-/** Large responses of the HTTP API and of REST count in the request memory until they are taken. */
+/** Large responses of the HTTP API and of REST count in the request memory until they are sent. */
 import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { HttpRefusal, shownError } from './api/answers.ts';
@@ -16,7 +16,7 @@ export function* slicesOf(bytes: Uint8Array): Generator<Uint8Array> {
 }
 
 /**
- * Makes the API answer 503 to a read whose response does not fit. The response to a write is only
+ * Makes the API respond with 503 to a read whose response does not fit. The response to a write is only
  * counted. Streams count through `countedStream`.
  */
 export function addResponseHook(scope: FastifyInstance, deps: ApiDependencies): void {
@@ -28,7 +28,7 @@ export function addResponseHook(scope: FastifyInstance, deps: ApiDependencies): 
     const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload;
     const hold = pool.hold();
     hold.set(bytes.length);
-    // Only reads have a `BinaryAnswer`.
+    // Only reads respond with a Buffer.
     const isRead = request.method === 'GET' || bytes === payload;
     if (isRead && !hold.mayGrow()) {
       hold.set(0);

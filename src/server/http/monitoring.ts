@@ -10,6 +10,7 @@ import { requestMetrics } from '../metrics/request_metrics.ts';
 import { storeMetrics } from '../metrics/store_metrics.ts';
 import { transactionMetrics } from '../metrics/txn_metrics.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
+import { addRoute } from './routes.ts';
 
 export function addMonitoringRoutes(
   app: FastifyInstance,
@@ -18,7 +19,7 @@ export function addMonitoringRoutes(
   requests: RequestLog,
 ): void {
   const store = connection instanceof StoreConnection ? connection : null;
-  app.get('/health', (_request, reply) => {
+  addRoute(app, 'GET /health', (_request, reply) => {
     const now = connection.status();
     const { status, problems } = judgeHealth(connection, now);
     const { data, durability, readPoint, tables, transactions, backup } = now;
@@ -51,7 +52,7 @@ export function addMonitoringRoutes(
 
 /** With `legacy=false`, the route leaves out the released names in `_ms`, which promtool objects to. */
 export function addMetricsRoute(app: FastifyInstance, collect: () => readonly Metric[]): void {
-  app.get('/metrics', async (request, reply) => {
+  addRoute(app, 'GET /metrics', async (request, reply) => {
     const hasLegacy = (request.query as { legacy?: unknown }).legacy !== 'false';
     const metrics = collect().filter(({ name }) => hasLegacy || !name.endsWith('_ms'));
     return reply

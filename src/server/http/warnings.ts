@@ -2,11 +2,11 @@
  * Warnings about parameters that a route does not read. They are not refused, so that a newer
  * client works with an older server, but a misspelt `timout` must not pass unnoticed either.
  *
- * A JSON answer gets a `warnings` member. Every answer, also a stream of lines or the metrics,
+ * A JSON response gets a `warnings` member. Every response, also a stream of lines or the metrics,
  * gets the same list in the header `x-warnings`.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { NESTED_MEMBERS, ROUTE_PARAMETERS } from './route_parameters.ts';
+import { NESTED_MEMBERS, routeOf } from './routes.ts';
 
 const WARNINGS_MAX = 10;
 const NAME_LENGTH_MAX = 60;
@@ -26,16 +26,15 @@ export function addWarnings(app: FastifyInstance): void {
   });
 }
 
-/** Returns `{ warnings }` to spread into the last line of a streamed answer; `{}` without any. */
+/** Returns `{ warnings }` to spread into the last line of a streamed response; `{}` without any. */
 export function warningsMember(request: FastifyRequest): { warnings?: string[] } {
   const warnings = warningsOf(request);
   return warnings.length === 0 ? {} : { warnings };
 }
 
 function warningsOf(request: FastifyRequest): string[] {
-  const { url } = request.routeOptions;
-  if (url === undefined) return [];
-  const { query = [], body = [] } = ROUTE_PARAMETERS[url] ?? {};
+  const route = routeOf(request);
+  if (route === undefined) return [];
   const found = new Set<string>();
   const collect = (given: object, known: readonly string[], where: string): void => {
     for (const [name, value] of Object.entries(given) as [string, unknown][]) {
@@ -49,9 +48,9 @@ function warningsOf(request: FastifyRequest): string[] {
       }
     }
   };
-  collect(request.query ?? {}, query, 'in the query');
+  collect(request.query ?? {}, route.query, 'in the query');
   // A body that was not read as JSON is still an `UnreadBody`.
-  if (isPlainObject(request.body)) collect(request.body, body, 'in the body');
+  if (isPlainObject(request.body)) collect(request.body, route.body, 'in the body');
   return [...found];
 }
 

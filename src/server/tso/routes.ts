@@ -5,13 +5,18 @@ import type { KnobValue } from '../../embedded/index.ts';
 import type { Logger } from '../../engine/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { FailoverOracle, TsoKnobs } from '../../tso/index.ts';
+import { ok } from '../http/api/answers.ts';
 import type { Answer } from '../http/api/answers.ts';
 import { addApiScope } from '../http/api/api.ts';
-import { readKnobChange } from '../http/api/config.ts';
+import { parseKnobChange } from '../http/api/config.ts';
 import { forward, isForwardedTo } from '../http/api/forward.ts';
 import type { RouteDependencies } from '../http/api/dependencies.ts';
+import type { Caller } from '../http/api/auth.ts';
+import { jsonBody } from '../http/api/request.ts';
+import { sendAnswer } from '../http/router.ts';
 import { addTsoRoutes } from '../http/api/tso.ts';
 import { addMetricsRoute } from '../http/monitoring.ts';
+import { addRoute } from '../http/routes.ts';
 import { oracleMetrics } from '../metrics/txn_metrics.ts';
 
 export interface OracleDependencies extends RouteDependencies {
@@ -21,7 +26,7 @@ export interface OracleDependencies extends RouteDependencies {
 
 export function addOracleRoutes(app: FastifyInstance, deps: OracleDependencies): void {
   const { oracle } = deps;
-  app.get('/health', (_request, reply) => {
+  addRoute(app, 'GET /health', (_request, reply) => {
     const { role, term, problem } = oracle.membership();
     return reply
       .code(problem === null ? 200 : 503)
@@ -29,17 +34,17 @@ export function addOracleRoutes(app: FastifyInstance, deps: OracleDependencies):
       .send({ status: problem === null ? 'ok' : 'failing', reason: problem, role, term });
   });
   addMetricsRoute(app, () => oracleMetrics(oracle.metrics, oracle.localSnapshot()));
-  addApiScope(app, deps, (scope) => {
-    addTsoRoutes(scope, deps, oracle);
-    deps.add(scope, ['GET'], '/api/config', async (request) => {
-      deps.callerOf(request, true);
-      return { status: 200, body: { status: 'OK', knobs: listKnobs(oracle) } };
-    });
-    deps.add(scope, ['POST', 'PUT'], '/api/config', (request) => changeKnob(deps, request));
+  const serverId = (): string => oracle.id;
+  addApiScope(app, deps, serverId, (router) => {
+    addTsoRoutes(router, deps, oracle);
+    router.addJson('GET /api/config', () => ({ knobs: listKnobs(oracle) }));
+    router.add('POST /api/config', async (request, reply, caller) =>
+      sendAnswer(reply, await changeKnob(deps, request, caller)),
+    );
   });
 }
 
-/** Returns the knobs that an oracle without a store uses. */
+/** Returns the settings that an oracle without a store uses. */
 function listKnobs({ knobs }: FailoverOracle): KnobValue[] {
   return KNOBS.filter(({ name }) => /^(?:enable_)?tso_/.test(name)).map((knob) => ({
     ...knob,
@@ -47,11 +52,14 @@ function listKnobs({ knobs }: FailoverOracle): KnobValue[] {
   }));
 }
 
-/** As in Doris, a master-only knob is changed on the master, and any other where it is asked. */
-async function changeKnob(deps: OracleDependencies, request: FastifyRequest): Promise<Answer> {
+/** As in Doris, a master-only setting is changed on the master, and any other in this process. */
+async function changeKnob(
+  deps: OracleDependencies,
+  request: FastifyRequest,
+  caller: Caller,
+): Promise<Answer> {
   const { oracle } = deps;
-  const caller = deps.callerOf(request, true);
-  const { name, value, keep } = await readKnobChange(request);
+  const { name, value, keep } = parseKnobChange(await jsonBody(request));
   const find = (): KnobValue | undefined => listKnobs(oracle).find((knob) => knob.name === name);
   const { masterOnly } = findKnob(name);
   if (find() === undefined) {
@@ -71,5 +79,5 @@ async function changeKnob(deps: OracleDependencies, request: FastifyRequest): Pr
   }
   oracle.setKnob(name, knobValue(name, value));
   deps.logger?.warn({ who: caller.name, knob: name, value }, 'changed a setting');
-  return { status: 200, body: { status: 'OK', ...find() } };
+  return ok({ ...find() });
 }

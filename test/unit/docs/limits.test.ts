@@ -53,7 +53,7 @@ const CONSTANTS: Readonly<Record<string, string>> = {
     'budget/lease_table.ts#SWEEP_MS',
   'Finished procedures': 'server/master/procedures.ts#KEPT_MAX',
   'Table, region and namespace locks': 'server/master/locks.ts#LOCKS_MAX',
-  'Body of a put or delete': 'server/http/api/row_writes.ts#BODY_BYTES_MAX',
+  'Body of a put or delete': 'server/http/routes.ts#WRITE_BYTES_MAX',
   'All JSON bodies that are arriving or unanswered': 'server/http/api/body.ts#BODIES_BYTES_MAX',
   'Buffers of all loads': 'server/http/api/load_bodies.ts#HELD_BYTES_MAX',
   'Operation labels of the metrics, for each protocol':

@@ -11,8 +11,7 @@ import { KNOBS } from '../../../src/embedded/knobs.ts';
 import { OPEN_OPTIONS } from '../../../src/embedded/named_options.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES } from '../../../src/model/index.ts';
-import { operations } from '../../../src/server/http/openapi/operations.ts';
-import { ROUTE_PARAMETERS } from '../../../src/server/http/route_parameters.ts';
+import { ROUTES } from '../../../src/server/http/routes.ts';
 import { ROOT, textOf } from '../../support/pages.ts';
 
 const code = (text: string): string => `\`${text}\``;
@@ -54,12 +53,10 @@ const knobs = (): string =>
   );
 
 function routes(): string {
-  const rows = Object.entries(operations())
+  const rows = Object.entries(ROUTES)
     .filter(([route]) => !route.includes(' /console/'))
-    .map(([route, { summary, access }]) => {
-      const [method, routePath] = route.split(' ');
-      const { query = [], body = [] } = ROUTE_PARAMETERS[routePath!] ?? {};
-      const names = method === 'GET' || body.length === 0 ? query : body;
+    .map(([route, { summary, access, query, body }]) => {
+      const names = body.length === 0 ? query : body;
       return [code(route), summary, access, names.map(code).join(' ')];
     });
   return table(['route', 'does', 'access', 'parameters'], rows);

@@ -1,4 +1,4 @@
-/** What the HTTP API answers: shapes and statuses. */
+/** The JSON responses of the HTTP API, and the status of each error. */
 import { ReaderException } from '../../../feed/index.ts';
 import type { ReaderErrorCode } from '../../../feed/index.ts';
 import { DiskFullException, StoreException, toError } from '../../../io/index.ts';
@@ -64,7 +64,13 @@ const READER_STATUS_OF: Readonly<Record<ReaderErrorCode, number>> = {
   TOO_MANY_PINS: 429,
 };
 
-/** Leaves out what is not known. */
+/** Returns a success with these members. */
+export const ok = (members: object): Answer => ({
+  status: 200,
+  body: { status: 'OK', ...members },
+});
+
+/** Returns the members that are neither null nor undefined. */
 export function given(
   members: Readonly<Record<string, unknown>>,
 ): Readonly<Record<string, unknown>> {
@@ -76,7 +82,7 @@ export function given(
 const decimal = (value: bigint | null | undefined): string | null =>
   value === null || value === undefined ? null : String(value);
 
-/** A transaction as every answer shows it. */
+/** Returns the members by which every response describes a transaction. */
 export function shownStatus(status: TransactionStatus): Readonly<Record<string, unknown>> {
   return given({
     txn_id: decimal(status.txnId),
@@ -103,35 +109,17 @@ export function shownStatus(status: TransactionStatus): Readonly<Record<string, 
   });
 }
 
-export function shownAnswer(answer: TransactionAnswer, serverId: string): Answer {
+export function shownAnswer(answer: TransactionAnswer, serverId: string): object {
   const { already, empty } = answer;
-  return {
-    status: 200,
-    body: {
-      status: 'OK',
-      ...shownStatus(answer),
-      already,
-      ...(empty ? { empty } : {}),
-      server_id: serverId,
-    },
-  };
+  return { ...shownStatus(answer), already, ...(empty ? { empty } : {}), server_id: serverId };
 }
 
-export function shownRollback(answer: RollbackAnswer): Answer {
-  const { notFound, already, empty, status } = answer;
-  if (notFound) return { status: 200, body: { status: 'OK', not_found: true, already: false } };
-  return {
-    status: 200,
-    body: {
-      status: 'OK',
-      ...(status === null ? {} : shownStatus(status)),
-      already,
-      ...(empty ? { empty } : {}),
-    },
-  };
+export function shownRollback({ notFound, already, empty, status }: RollbackAnswer): object {
+  if (notFound) return { not_found: true, already: false };
+  return { ...(status === null ? {} : shownStatus(status)), already, ...(empty ? { empty } : {}) };
 }
 
-/** The answer to a request that failed. */
+/** Returns the response to a request that failed with this error. */
 export function shownError(error: unknown): Answer {
   const { message } = toError(error);
   const failed = (

@@ -1,40 +1,33 @@
 /** `GET /api/changes`: the change feed as lines of JSON, streamed as fast as the client takes them. */
 import { createGzip, constants } from 'node:zlib';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../../feed/index.ts';
 import type { ChangesOptions, FormatOptions } from '../../../feed/index.ts';
 import { countedStream } from '../large_responses.ts';
 import { warningsMember } from '../warnings.ts';
-import { shownError } from './answers.ts';
-import { sendAnswer } from './dependencies.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
+import { LINES_TYPE, sendAs } from '../router.ts';
+import type { Router } from '../router.ts';
 
-/** Lines are sent in pieces of about so many characters. */
+/** Lines are sent in pieces of about this many characters. */
 const PIECE_LENGTH: number = 64 * 1024;
 const HEARTBEAT_MS = 1_000;
 
-export function addChangesRoute(app: FastifyInstance, deps: ApiDependencies): void {
+export function addChangesRoute(router: Router, deps: ApiDependencies): void {
   // A followed feed never ends by itself, so a server that closes does not wait for it.
   const followers = new Set<FastifyReply>();
-  app.addHook('preClose', (done) => {
+  router.scope.addHook('preClose', (done) => {
     for (const reply of followers) reply.raw.destroy();
     done();
   });
-  app.get('/api/changes', async (request, reply) => {
-    try {
-      deps.callerOf(request, false);
-      if (flagOf(request.query as Parameters, 'follow')) {
-        followers.add(reply);
-        reply.raw.once('close', () => followers.delete(reply));
-      }
-      return await send(deps, request, reply);
-    } catch (error) {
-      const answer = shownError(error);
-      if (answer.status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
-      return sendAnswer(reply, answer);
+  router.add('GET /api/changes', (request, reply) => {
+    if (flagOf(request.query as Parameters, 'follow')) {
+      followers.add(reply);
+      reply.raw.once('close', () => followers.delete(reply));
     }
+    return send(deps, request, reply);
   });
 }
 
@@ -45,7 +38,7 @@ async function send(
 ): Promise<FastifyReply> {
   const query = request.query as Parameters;
   const stop = new AbortController();
-  // Of this answer: its connection may carry many.
+  // Watch the response, not its connection, which may carry many more requests.
   reply.raw.once('close', () => stop.abort());
   const options = changesOptionsOf(query, stop.signal);
   const { service } = deps.connection;
@@ -53,35 +46,33 @@ async function send(
   const page: Page = {
     next: null,
     gaps: 0,
-    tells: formatter.tellsProgress,
+    hasProgressLines: formatter.tellsProgress,
     closing: warningsMember(request),
   };
   // MIN_DELTA has its lines only at the window's end.
   const limit = query['mode'] === 'MIN_DELTA' ? undefined : numberOf(query, 'limit');
   const pieces = piecesOf(deps, options, formatter, limit, page);
-  // What is wrong with the request shows at the first step, while a status can still be sent.
+  // Read the first piece now, so that a bad request fails while a status can still be sent.
   const first = await pieces.next();
-  reply.header('content-type', 'application/x-ndjson; charset=utf-8');
-  reply.header('cache-control', 'no-store');
-  // For every format: where the next page begins.
+  // Trailers report the start of the next page even in formats that have no line for it.
   reply.trailer('x-next-from-tso', (_reply, _payload, done) => {
     done(null, page.next === null ? '' : String(page.next));
   });
   reply.trailer('x-gaps', (_reply, _payload, done) => done(null, String(page.gaps)));
   const lines = countedStream(deps, reply, withFirst(first, pieces));
-  // The first line may be long in coming.
+  // Send the headers at once, because the first change may come much later.
   if (options.follow === true) reply.raw.once('pipe', () => reply.raw.flushHeaders());
   const takesGzip = /\bgzip\b/.test(request.headers['accept-encoding'] ?? '');
-  if (!takesGzip) return reply.send(lines);
+  if (!takesGzip) return sendAs(reply, LINES_TYPE, lines);
   reply.header('content-encoding', 'gzip');
   const gzip = createGzip({ flush: constants.Z_SYNC_FLUSH });
   lines.once('error', (error) => gzip.destroy(error));
-  // A feed that is left open holds the log.
+  // A feed that is left open keeps its WAL segments.
   gzip.once('close', () => lines.destroy());
-  return reply.send(lines.pipe(gzip));
+  return sendAs(reply, LINES_TYPE, lines.pipe(gzip));
 }
 
-export function changesOptionsOf(query: Parameters, signal: AbortSignal): ChangesOptions {
+function changesOptionsOf(query: Parameters, signal: AbortSignal): ChangesOptions {
   const from = bigintOf(query, 'from_tso');
   const to = bigintOf(query, 'to_tso');
   const table = textOf(query, 'table');
@@ -125,17 +116,17 @@ function formatOptionsOf(query: Parameters, serverId: string): FormatOptions {
   };
 }
 
-/** How far a page came. */
+/** The progress of a page, for its last line and its trailers. */
 interface Page {
   next: bigint | null;
   gaps: number;
-  /** Lines that are no changes may stand in it. */
-  readonly tells: boolean;
-  /** Further members of the line that closes it. */
+  /** The format allows lines that are not changes. */
+  readonly hasProgressLines: boolean;
+  /** Further members of its last line. */
   readonly closing: object;
 }
 
-/** Lines in pieces; a page ends after the commit that reaches `limit` lines, and says where to go on. */
+/** Yields the lines in pieces. A page ends after the commit that reaches `limit` lines. */
 async function* piecesOf(
   deps: ApiDependencies,
   options: ChangesOptions,
@@ -149,7 +140,7 @@ async function* piecesOf(
     const lines = formatter.lines(change);
     for (const line of lines) text += `${line}\n`;
     count += lines.length;
-    // Once a request: a followed feed has no trailers, and its reader would never know.
+    // Log the first gap of a request: a followed feed has no trailers to report it in.
     if (change.kind === 'gap' && ++page.gaps === 1 && lines.length === 0) {
       deps.connection.service.logger.warn(
         { first: String(change.first), last: String(change.last), tables: change.tables },
@@ -166,7 +157,7 @@ async function* piecesOf(
     }
     if (isFull) break;
   }
-  if (page.next !== null && page.tells && options.follow !== true) {
+  if (page.next !== null && page.hasProgressLines && options.follow !== true) {
     text += `${JSON.stringify({ next_from_tso: String(page.next), ...page.closing })}\n`;
   }
   if (text !== '') yield text;

@@ -1,14 +1,18 @@
-/** A request's parameters, from the query, the JSON body and, as StarRocks's clients send them, headers. */
+/**
+ * Reads a request's parameters from the query, the JSON body and the headers that StarRocks's clients
+ * send. The readers of one parameter return undefined if it is absent, and throw BAD_REQUEST.
+ */
 import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../model/index.ts';
 import type { TransactionName } from '../../../model/index.ts';
 import { readWholeBody } from '../body_reader.ts';
-import { HttpRefusal } from './answers.ts';
+import { routeOf } from '../routes.ts';
 import { bodyOf } from './body.ts';
 
 export type Parameters = Readonly<Record<string, unknown>>;
 
-/** Header → parameter. */
+const BODY_BYTES_MAX: number = 1024 * 1024;
+
 const HEADERS: readonly (readonly [header: string, parameter: string])[] = [
   ['label', 'label'],
   ['db', 'namespace'],
@@ -18,7 +22,37 @@ const HEADERS: readonly (readonly [header: string, parameter: string])[] = [
   ['prepared_timeout', 'prepared_timeout'],
 ];
 
-/** Parameters that came as headers. */
+/**
+ * Returns the parameters from the places that the request's route declares, the body's over the
+ * query's. Throws as `jsonBody` does, BAD_REQUEST for an unknown parameter of a strict route, and
+ * WRONG_SERVER if the route takes `server_id` and that is not `serverId`.
+ */
+export async function readParameters(
+  request: FastifyRequest,
+  serverId?: string,
+): Promise<Parameters> {
+  const route = routeOf(request)!;
+  const query = request.query as Parameters;
+  const body = route.body.length === 0 ? {} : await jsonBody(request);
+  const unknown = route.isStrict
+    ? (Object.keys(query)[0] ?? Object.keys(body).find((name) => !route.body.includes(name)))
+    : undefined;
+  if (unknown !== undefined) {
+    throw badRequest(
+      `'${unknown.slice(0, 60)}' is not read here: send a JSON body with ${route.body.join(', ')}`,
+    );
+  }
+  const parameters = route.query.length === 0 ? body : { ...query, ...body };
+  const isPinned = route.query.includes('server_id') || route.body.includes('server_id');
+  if (isPinned) checkServer(parameters, serverId!);
+  return parameters;
+}
+
+/** Returns the table in the path of a route under `/api/tables/:table`. */
+export const tableNameOf = (request: FastifyRequest): string =>
+  (request.params as { table: string }).table;
+
+/** Returns the parameters that came as headers. */
 export function headerParameters(request: FastifyRequest): Parameters {
   const found: Record<string, unknown> = {};
   for (const [header, parameter] of HEADERS) {
@@ -28,9 +62,12 @@ export function headerParameters(request: FastifyRequest): Parameters {
   return found;
 }
 
-/** Returns the JSON object of a body, empty for none, and leaves it in `request.body`. */
-export async function jsonBody(request: FastifyRequest, bytesMax: number): Promise<Parameters> {
-  const body = bodyOf(request, bytesMax);
+/**
+ * Returns the JSON object of a body, empty for none, and leaves it in `request.body`. Throws
+ * BAD_REQUEST, and the errors of body.ts, such as for a body above the route's limit.
+ */
+export async function jsonBody(request: FastifyRequest): Promise<Parameters> {
+  const body = bodyOf(request, routeOf(request)!.bodyBytesMax ?? BODY_BYTES_MAX);
   if (body === null) return {};
   const bytes = await readWholeBody(body);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8').trim();
@@ -52,7 +89,7 @@ export function badRequest(message: string): TransactionException {
   return new TransactionException('BAD_REQUEST', message);
 }
 
-/** A text parameter; undefined: not given. */
+/** Returns a string, or a number as text. */
 export function textOf(parameters: Parameters, name: string): string | undefined {
   const value = parameters[name];
   if (value === undefined || value === null) return undefined;
@@ -61,7 +98,7 @@ export function textOf(parameters: Parameters, name: string): string | undefined
   throw badRequest(`${name} must be text`);
 }
 
-/** A whole number, also as text. */
+/** Returns a whole number that is not negative. It may be given as text. */
 export function numberOf(parameters: Parameters, name: string): number | undefined {
   const value = parameters[name];
   if (value === undefined || value === null || value === '') return undefined;
@@ -70,7 +107,7 @@ export function numberOf(parameters: Parameters, name: string): number | undefin
   throw badRequest(`${name} must be a whole number, not ${JSON.stringify(value)}`);
 }
 
-/** A 64-bit number as decimal text (a JSON number only where it is exact). */
+/** Returns a 64-bit number that is given as decimal text, or as a JSON number below 2^53. */
 export function bigintOf(parameters: Parameters, name: string): bigint | undefined {
   const value = parameters[name];
   if (value === undefined || value === null || value === '') return undefined;
@@ -79,6 +116,7 @@ export function bigintOf(parameters: Parameters, name: string): bigint | undefin
   throw badRequest(`${name} must be a decimal number as text, not ${JSON.stringify(value)}`);
 }
 
+/** Returns false if the parameter is absent. */
 export function flagOf(parameters: Parameters, name: string): boolean {
   const value = parameters[name];
   if (value === undefined || value === null) return false;
@@ -87,13 +125,13 @@ export function flagOf(parameters: Parameters, name: string): boolean {
   throw badRequest(`${name} must be true or false`);
 }
 
-/** Milliseconds of a parameter in seconds. */
+/** Returns the milliseconds of a parameter that is given in seconds. */
 export function secondsOf(parameters: Parameters, name: string): number | undefined {
   const seconds = numberOf(parameters, name);
   return seconds === undefined ? undefined : seconds * 1000;
 }
 
-/** Whom a verb is about. */
+/** Returns the transaction that the parameters name. Throws BAD_REQUEST if they name none. */
 export function nameOf(parameters: Parameters): TransactionName {
   const label = textOf(parameters, 'label');
   const txnId = bigintOf(parameters, 'txn_id');
@@ -106,7 +144,7 @@ export function nameOf(parameters: Parameters): TransactionName {
   };
 }
 
-/** Refuses verbs for another server: a transaction is pinned to the one that began it. */
+/** Throws WRONG_SERVER for another `server_id`: only the server that began a transaction knows it. */
 export function checkServer(parameters: Parameters, serverId: string): void {
   const wanted = textOf(parameters, 'server_id');
   if (wanted === undefined || wanted === serverId) return;
@@ -115,9 +153,4 @@ export function checkServer(parameters: Parameters, serverId: string): void {
     `this is server ${serverId}, the request is for server ${wanted}`,
     { serverId },
   );
-}
-
-/** Refuses a method or path that is none. */
-export function refuse(status: number, error: string, message: string): HttpRefusal {
-  return new HttpRefusal(status, error, message);
 }

@@ -1,43 +1,37 @@
 /**
- * Bringing the store back between tests, for tests that are not written for Node. For administrators.
+ * Resets the store between tests that are not written for Node.
  *
- *     POST /api/admin/fixture?fixture=NAME    names what the store holds now
- *     POST /api/admin/reset?fixture=NAME      returns to that; without a fixture, to nothing
+ *     POST /api/admin/fixture?fixture=NAME    saves the store's content under a name
+ *     POST /api/admin/reset?fixture=NAME      returns to it; without a fixture, empties the store
  *
- * The fixture may stand in a JSON body instead. A store in a folder is refused unless the server was told otherwise.
+ * A store in a folder is refused unless the server has `allowReset`.
  */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyRequest } from 'fastify';
 import type { Fixtures } from '../../admin/fixtures.ts';
-import { HttpRefusal } from './answers.ts';
+import { HttpRefusal, ok } from './answers.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { badRequest, jsonBody } from './request.ts';
-import type { Parameters } from './request.ts';
+import { badRequest, readParameters } from './request.ts';
+import { sendAnswer } from '../router.ts';
+import type { Router } from '../router.ts';
 
-const BODY_BYTES_MAX = 4096;
-
-export function addResetRoutes(
-  app: FastifyInstance,
-  deps: ApiDependencies,
-  fixtures: Fixtures,
-): void {
-  deps.add(app, ['POST'], '/api/admin/fixture', async (request) => {
-    checkAllowed(request, deps);
+export function addResetRoutes(router: Router, deps: ApiDependencies, fixtures: Fixtures): void {
+  router.add('POST /api/admin/fixture', async (request, reply) => {
+    checkAllowed(deps);
     const fixture = await fixtureOf(request);
     if (fixture === undefined) throw badRequest('fixture is missing');
     await fixtures.keep(fixture);
-    return { status: 200, body: { status: 'OK', fixture } };
+    return sendAnswer(reply, ok({ fixture }));
   });
-  deps.add(app, ['POST'], '/api/admin/reset', async (request, caller) => {
-    checkAllowed(request, deps);
+  router.add('POST /api/admin/reset', async (request, reply, caller) => {
+    checkAllowed(deps);
     const fixture = await fixtureOf(request);
     await fixtures.reset(fixture);
     deps.connection.service.logger.info({ who: caller.name, fixture }, 'the store was reset');
-    return { status: 200, body: { status: 'OK', fixture: fixture ?? null } };
+    return sendAnswer(reply, ok({ fixture: fixture ?? null }));
   });
 }
 
-function checkAllowed(request: FastifyRequest, deps: ApiDependencies): void {
-  deps.callerOf(request, true);
+function checkAllowed(deps: ApiDependencies): void {
   if (deps.connection.status().data === null || deps.options.allowReset === true) return;
   throw new HttpRefusal(
     403,
@@ -46,10 +40,9 @@ function checkAllowed(request: FastifyRequest, deps: ApiDependencies): void {
   );
 }
 
-/** Strict, since what is misspelt or empty must not pass for "no fixture" and empty the store. */
+/** Throws BAD_REQUEST for a misspelt or empty parameter, which would otherwise empty the store. */
 async function fixtureOf(request: FastifyRequest): Promise<string | undefined> {
-  const given = { ...(request.query as Parameters), ...(await jsonBody(request, BODY_BYTES_MAX)) };
-  const { fixture, ...others } = given;
+  const { fixture, ...others } = await readParameters(request);
   const [other] = Object.keys(others);
   if (other !== undefined) throw badRequest(`'${other.slice(0, 200)}' is unknown: send fixture`);
   if (fixture === undefined || (typeof fixture === 'string' && fixture !== '')) return fixture;

@@ -1,12 +1,6 @@
-/**
- * Reads of rows, for any caller who may use the API:
- *
- *     GET /api/tables/NAME/rows       one page of a scan
- *     GET /api/tables/NAME/row        one row
- *     GET /api/tables/NAME/explain    what that scan, or with `row` that get, looks at
- */
+/** The routes that read rows as JSON: a page of a scan, one row, and the explanation of either. */
 import { isUtf8 } from 'node:buffer';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyRequest } from 'fastify';
 import { UntypedIndex } from '../../../front/index.ts';
 import { isBytes } from '../../../io/index.ts';
 import { Work, scanFor } from '../../../work/index.ts';
@@ -15,48 +9,42 @@ import { byteTextOf, rowOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { limitOf, readOptionsOf, scanOptionsOf } from './read_options.ts';
-import { badRequest, flagOf, numberOf, textOf } from './request.ts';
+import { badRequest, flagOf, numberOf, tableNameOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
+import type { Router } from '../router.ts';
 import type { CellJson, RowJson, RowsJson } from './shapes.ts';
-import { tableNameOf } from './tables.ts';
 
 /** A page ends with the row that reaches this many stored bytes. */
 const PAGE_BYTES: number = 8 * 1024 * 1024;
 
-export function addRowReadRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+export function addRowReadRoutes(router: Router, deps: ApiDependencies): void {
   const { connection, env } = deps;
-  deps.add(app, ['GET'], '/api/tables/:table/rows', async (request) => ({
-    status: 200,
-    body: { status: 'OK', ...(await readPage(deps, request)) },
-  }));
-  deps.add(app, ['GET'], '/api/tables/:table/row', async (request) => {
-    const query = request.query as Parameters;
+  router.addJson('GET /api/tables/:table/rows', (query, request) =>
+    ((textOf(query, 'index') ?? '') === '' ? readPage : readIndexPage)(deps, query, request),
+  );
+  router.addJson('GET /api/tables/:table/row', async (query, request) => {
     const format = formatOf(query);
     const row = rowOf(query);
     const result = await connection
       .table(tableNameOf(request))
       .get(row, readOptionsOf(query, env.clock.nowMs()));
-    const json = rowJson(row, result?.cells ?? [], format);
-    return { status: 200, body: { status: 'OK', ...json } };
+    return rowJson(row, result?.cells ?? [], format);
   });
-  deps.add(app, ['GET'], '/api/tables/:table/explain', async (request) => {
-    const query = request.query as Parameters;
+  router.addJson('GET /api/tables/:table/explain', async (query, request) => {
     const target =
       query['row'] === undefined
         ? { scan: scanOptionsOf(query, env.clock.nowMs()) }
         : { get: rowOf(query), options: readOptionsOf(query, env.clock.nowMs()) };
     const explanation = await connection.table(tableNameOf(request)).explain(target);
-    const json = plainJson(explanation, byteTextOf(query));
-    return { status: 200, body: { status: 'OK', explanation: json } };
+    return { explanation: plainJson(explanation, byteTextOf(query)) };
   });
 }
 
 async function readPage(
   { connection, env }: ApiDependencies,
+  query: Parameters,
   request: FastifyRequest,
 ): Promise<RowsJson> {
-  const query = request.query as Parameters;
-  if ((textOf(query, 'index') ?? '') !== '') return readIndexPage({ connection, env }, request);
   const format = formatOf(query);
   const options = scanOptionsOf(query, env.clock.nowMs());
   const startMs = env.clock.monotonicMs();
@@ -81,12 +69,12 @@ async function readPage(
   };
 }
 
-/** The bounds are values of the index, and `after` is a cursor. */
+/** Returns a page in the order of an index. The bounds are its values, and `after` is a cursor. */
 async function readIndexPage(
-  { connection, env }: Pick<ApiDependencies, 'connection' | 'env'>,
+  { connection, env }: ApiDependencies,
+  query: Parameters,
   request: FastifyRequest,
 ): Promise<RowsJson> {
-  const query = request.query as Parameters;
   const [name, prefix, lower, upper, cursor] = ['index', 'prefix', 'start', 'stop', 'after'].map(
     (one) => textOf(query, one),
   );

@@ -1,57 +1,30 @@
 /**
- * Changes of one row, for administrators. Each is one commit and returns its TSO.
+ * The routes that change one row. Each request is one commit and returns its TSO.
  *
  *     POST /api/tables/NAME/put       {"row":"r","cells":{"f:q":"v"},"ts":…}
  *     POST /api/tables/NAME/delete    {"row":"r","columns":["f","g:q"],"ts":…}
  */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CellInput, DeleteSpec, HiddenPut } from '../../../model/index.ts';
-import { ROUTE_PARAMETERS } from '../route_parameters.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { badRequest, bigintOf, jsonBody } from './request.ts';
+import { badRequest, bigintOf, tableNameOf } from './request.ts';
 import type { Parameters } from './request.ts';
-import { tableNameOf } from './tables.ts';
+import type { Router } from '../router.ts';
 
-const BODY_BYTES_MAX: number = 16 * 1024 * 1024;
-
-export function addRowWriteRoutes(app: FastifyInstance, deps: ApiDependencies): void {
-  const { connection } = deps;
-  deps.add(app, ['POST'], '/api/tables/:table/put', async (request) => {
-    const body = await checkedBody(deps, request);
+export function addRowWriteRoutes(router: Router, { connection }: ApiDependencies): void {
+  router.addJson('POST /api/tables/:table/put', async (body, request) => {
     const hidden: string[] = [];
     const onHidden = ({ family, qualifier }: HiddenPut): void => {
       hidden.push(`${family}:${byteTextOf(body).write(qualifier)}`);
     };
     const table = connection.table(tableNameOf(request));
     const tso = await table.put(rowOf(body), cellsOf(body), { ...timestampOf(body), onHidden });
-    return { status: 200, body: { status: 'OK', tso: String(tso), hidden } };
+    return { tso: String(tso), hidden };
   });
-  deps.add(app, ['POST'], '/api/tables/:table/delete', async (request) => {
-    const body = await checkedBody(deps, request);
+  router.addJson('POST /api/tables/:table/delete', async (body, request) => {
     const tso = await connection.table(tableNameOf(request)).delete(rowOf(body), deleteOf(body));
-    return { status: 200, body: { status: 'OK', tso: String(tso) } };
+    return { tso: String(tso) };
   });
-}
-
-/**
- * Returns the body of an administrator's write. Refuses unknown parameters: with a misspelt
- * `columns`, a delete would take the whole row.
- */
-export async function checkedBody(
-  deps: ApiDependencies,
-  request: FastifyRequest,
-): Promise<Parameters> {
-  deps.callerOf(request, true);
-  const body = await jsonBody(request, BODY_BYTES_MAX);
-  const known = ROUTE_PARAMETERS[request.routeOptions.url!]!.body!;
-  const unknown =
-    Object.keys(request.query as Parameters)[0] ??
-    Object.keys(body).find((name) => !known.includes(name));
-  if (unknown === undefined) return body;
-  throw badRequest(
-    `'${unknown.slice(0, 60)}' is not read here: send a JSON body with ${known.join(', ')}`,
-  );
 }
 
 function timestampOf(body: Parameters): { ts?: bigint } {

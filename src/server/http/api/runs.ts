@@ -1,38 +1,23 @@
 /** The routes that start the sink of a stream job: `/api/transaction/{check,join,takeover}`. */
-import type { FastifyInstance } from 'fastify';
 import { RUN_NAMES } from '../../../txn/index.ts';
 import type { Origin, StartRequest, Subtask } from '../../../txn/index.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import {
-  badRequest,
-  bigintOf,
-  checkServer,
-  flagOf,
-  jsonBody,
-  numberOf,
-  textOf,
-} from './request.ts';
+import { badRequest, bigintOf, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
+import type { Router } from '../router.ts';
 
-const BODY_BYTES_MAX: number = 4 * 1024 * 1024;
-
-export function addRunRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+export function addRunRoutes(router: Router, deps: ApiDependencies): void {
   const { transactions } = deps.connection;
-  const route = (name: string, run: (body: Parameters) => Promise<object | void>): void => {
-    deps.add(app, ['POST'], `/api/transaction/${name}`, async (request) => {
-      const body = await jsonBody(request, BODY_BYTES_MAX);
-      checkServer(body, transactions.serverId);
-      return { status: 200, body: { status: 'OK', ...(await run(body)) } };
-    });
-  };
-  route('check', (body) => transactions.withRuns((runs) => runs.check(parseStart(body))));
-  route('join', async (body) => {
+  router.addJson('POST /api/transaction/check', (body) =>
+    transactions.withRuns((runs) => runs.check(parseStart(body))),
+  );
+  router.addJson('POST /api/transaction/join', async (body) => {
     const sink = parseName(body, 'sink', RUN_NAMES.id);
     const request = { ...parseStart(body), ...parseSubtask(body), sink };
     const answer = await transactions.withRuns((runs) => runs.join(request));
     return { ...answer, since: String(answer.since) };
   });
-  route('takeover', async (body) => {
+  router.addJson('POST /api/transaction/takeover', async (body) => {
     const request = {
       ...parseSubtask(body),
       run: parseName(body, 'run', RUN_NAMES.run),

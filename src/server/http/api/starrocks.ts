@@ -1,9 +1,9 @@
-/** The members that StarRocks's clients look for, when parameters came as headers, as they send them. */
+/** Adds to a response the members that StarRocks's clients read. */
 import type { Answer } from './answers.ts';
 import { given } from './answers.ts';
 import type { Parameters } from './request.ts';
 
-/** OPEN → RUNNING and so on: StarRocks's words for what a label is used by. */
+/** StarRocks's name for each state of the transaction that already has a label. */
 const JOB_STATUS: Readonly<Record<string, string>> = {
   OPEN: 'RUNNING',
   PREPARED: 'PREPARED',

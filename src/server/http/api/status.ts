@@ -1,26 +1,21 @@
 /** `GET /api/status`: health, memory, counters, request latency and slow requests. */
-import type { FastifyInstance } from 'fastify';
 import type { BackupStatus } from '../../../model/index.ts';
 import { judgeHealth } from '../../metrics/health.ts';
 import { REQUEST_BOUNDS_MS } from '../../metrics/request_log.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
+import { routeOf } from '../routes.ts';
 import type { Caller } from './auth.ts';
 import type { ApiDependencies } from './dependencies.ts';
+import type { Router } from '../router.ts';
 import type { StatusJson } from './shapes.ts';
 
-/** Routes that monitors poll, and streams, which last as long as their client wants. */
-const UNCOUNTED = ['/api/status', '/api/changes', '/api/tables/:table/changes', '/api/admin/tasks'];
 const SLOW_SHOWN_MAX = 50;
 
 /** Adds the route, and counts the requests of all API routes in `requests`. */
-export function addStatusRoute(
-  app: FastifyInstance,
-  deps: ApiDependencies,
-  requests: RequestLog,
-): void {
+export function addStatusRoute(router: Router, deps: ApiDependencies, requests: RequestLog): void {
   const { clock } = deps.env;
-  app.addHook('onRequest', (request, reply, done) => {
-    if (UNCOUNTED.includes(request.routeOptions.url ?? '')) return done();
+  router.scope.addHook('onRequest', (request, reply, done) => {
+    if (routeOf(request)?.isUncounted) return done();
     const startMs = clock.monotonicMs();
     const client = request.socket.remoteAddress ?? '';
     // Not Fastify's onResponse, which misses a request so slow that its client gave up.
@@ -34,10 +29,9 @@ export function addStatusRoute(
     });
     done();
   });
-  deps.add(app, ['GET'], '/api/status', async (_request, caller) => ({
-    status: 200,
-    body: { status: 'OK', ...collectStatus(deps, requests, caller) },
-  }));
+  router.addJson('GET /api/status', (_query, _request, caller) =>
+    collectStatus(deps, requests, caller),
+  );
 }
 
 const backupJson = (backup: BackupStatus): StatusJson['backup'] => ({
@@ -68,7 +62,7 @@ function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Call
     read_point: String(status.readPoint),
     durable_point: String(status.durablePoint),
     tables: status.tables,
-    // `status.regions` also counts the region of the hidden transaction ledger.
+    // `status.regions` also counts the region of the hidden transaction status table.
     regions: connection.service.catalog.userTables().flatMap(({ regions }) => regions).length,
     log_bytes: status.logBytes,
     history_bytes: status.history.bytes,

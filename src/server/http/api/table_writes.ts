@@ -1,35 +1,29 @@
 /**
- * Changes of the schema, for administrators.
+ * The routes that change a schema:
  *
  *     POST /api/tables/NAME/create    {"families":["f",{"name":"g","VERSIONS":3}],"splits":["m"]}
  *     POST /api/tables/NAME/types     {"types":{"f:n":"long","f:old":null}}
  */
-import type { FastifyInstance } from 'fastify';
 import { canonicalTableName, saveColumnTypes, toValueType } from '../../../model/index.ts';
 import type { FamilySpec, ValueType } from '../../../model/index.ts';
 import { checkNewTable } from '../../master/master.ts';
 import { byteTextOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { badRequest } from './request.ts';
+import { badRequest, tableNameOf } from './request.ts';
 import type { Parameters } from './request.ts';
-import { checkedBody } from './row_writes.ts';
-import { tableNameOf } from './tables.ts';
+import type { Router } from '../router.ts';
 
-export function addTableWriteRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+export function addTableWriteRoutes(router: Router, deps: ApiDependencies): void {
   const { admin } = deps.connection;
-  deps.add(app, ['POST'], '/api/tables/:table/create', async (request) => {
-    const body = await checkedBody(deps, request);
+  router.addJson('POST /api/tables/:table/create', async (body, request) => {
     const name = canonicalTableName(tableNameOf(request));
     checkNewTable(name);
     // `createTable` checks the families.
     const families = (body['families'] ?? []) as (FamilySpec | string)[];
     await admin.createTable({ name, families, ...splitsOf(body) });
-    return { status: 200, body: { status: 'OK' } };
   });
-  deps.add(app, ['POST'], '/api/tables/:table/types', async (request) => {
-    const changes = typesOf(await checkedBody(deps, request));
-    await saveColumnTypes(admin, tableNameOf(request), changes);
-    return { status: 200, body: { status: 'OK' } };
+  router.addJson('POST /api/tables/:table/types', async (body, request) => {
+    await saveColumnTypes(admin, tableNameOf(request), typesOf(body));
   });
 }
 

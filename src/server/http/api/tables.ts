@@ -1,33 +1,19 @@
-/**
- * The schema, for any caller who may use the API:
- *
- *     GET /api/tables?namespace=&pattern=     names, states and families
- *     GET /api/tables/NAME                    one table with its attributes and split keys
- *     GET /api/tables/NAME/regions            key ranges, sizes and request counts
- *     GET /api/tables/NAME/files              store files with their ranges of commit TSOs
- *     GET /api/tables/NAME/history            how far back the table can be read
- */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+/** The routes that describe tables: their schemas, regions, store files and history. */
 import { mapExistingTables } from '../../../model/existing_tables.ts';
 import type { FileDescription, RegionDescription } from '../../../model/index.ts';
 import { given } from './answers.ts';
 import { byteTextOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { checkServer, textOf } from './request.ts';
+import { tableNameOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
+import type { Router } from '../router.ts';
 import type { FileJson, HistoryJson, RegionJson } from './shapes.ts';
 
-/** Returns the table in the path of a route under `/api/tables/:table`. */
-export const tableNameOf = (request: FastifyRequest): string =>
-  (request.params as { table: string }).table;
-
-export function addTableRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+export function addTableRoutes(router: Router, deps: ApiDependencies): void {
   const { admin, transactions } = deps.connection;
   const { serverId } = transactions;
-  deps.add(app, ['GET'], '/api/tables', async (request) => {
-    const query = request.query as Parameters;
-    checkServer(query, serverId);
+  router.addJson('GET /api/tables', async (query) => {
     const names = await admin.listTables(
       given({ namespace: textOf(query, 'namespace'), pattern: textOf(query, 'pattern') }),
     );
@@ -38,27 +24,21 @@ export function addTableRoutes(app: FastifyInstance, deps: ApiDependencies): voi
       families: families.map((family) => family.name),
       regions: splits.length,
     }));
-    return { status: 200, body: { status: 'OK', tables, server_id: serverId } };
+    return { tables, server_id: serverId };
   });
-  deps.add(app, ['GET'], '/api/tables/:table', async (request) => {
-    checkServer(request.query as Parameters, serverId);
+  router.addJson('GET /api/tables/:table', async (_query, request) => {
     const { splits, ...schema } = await admin.describeTable(tableNameOf(request));
     const startKeys = splits.map((key) => Buffer.from(key).toString('base64'));
-    return {
-      status: 200,
-      body: { status: 'OK', ...schema, start_keys: startKeys, server_id: serverId },
-    };
+    return { ...schema, start_keys: startKeys, server_id: serverId };
   });
-  addStorageRoutes(app, deps);
+  addStorageRoutes(router, deps);
 }
 
-function addStorageRoutes(app: FastifyInstance, deps: ApiDependencies): void {
-  const { connection } = deps;
+function addStorageRoutes(router: Router, { connection }: ApiDependencies): void {
   const add = (path: string, describe: (table: string, text: ByteText) => Promise<object>): void =>
-    deps.add(app, ['GET'], `/api/tables/:table/${path}`, async (request) => {
+    router.addJson(`GET /api/tables/:table/${path}`, async (_query, request) => {
       const { name } = await connection.admin.describeTable(tableNameOf(request));
-      const body = await describe(name, byteTextOf(request.query as Parameters));
-      return { status: 200, body: { status: 'OK', ...body } };
+      return describe(name, byteTextOf(request.query as Parameters));
     });
   add('regions', async (table, text) => ({
     regions: (await connection.regions(table)).map((region) => regionJson(region, text)),

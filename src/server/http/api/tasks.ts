@@ -1,6 +1,5 @@
 /**
- * `POST /api/admin/tasks` runs a task (tasks/task_types.ts) for an administrator. The response is
- * lines of JSON:
+ * `POST /api/admin/tasks` runs a task (tasks/task_types.ts). The response is lines of JSON:
  *
  *     {"progress":{"what":…,"bytes":…,"bytesTotal":…,"rows":…,"cells":…}}   twice a second
  *     {"item":…}                                                            of a diff or a read
@@ -9,7 +8,6 @@
  * If the client disconnects, the task is cancelled. Its partial work is rolled back or can be resumed.
  */
 import { PassThrough } from 'node:stream';
-import type { FastifyInstance } from 'fastify';
 import { plainOf, richOf } from '../../../codec/index.ts';
 import { runTask, taskOf } from '../../../tasks/index.ts';
 import type { WorkFigures } from '../../../work/index.ts';
@@ -17,32 +15,22 @@ import type { Task, TaskWork } from '../../../tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
 import { countedStream, whenClosed } from '../large_responses.ts';
 import { warningsMember } from '../warnings.ts';
-import { shownError } from './answers.ts';
-import { sendAnswer } from './dependencies.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { jsonBody } from './request.ts';
+import { LINES_TYPE, sendAs } from '../router.ts';
+import type { Router } from '../router.ts';
 
-const BODY_BYTES_MAX: number = 1024 * 1024;
 const PROGRESS_EVERY_MS = 500;
 
-export function addTaskRoute(app: FastifyInstance, deps: ApiDependencies): void {
-  app.post('/api/admin/tasks', async (request, reply) => {
-    let task: Task;
-    try {
-      deps.callerOf(request, true);
-      task = taskOf(richOf(await jsonBody(request, BODY_BYTES_MAX)));
-      await deps.paths.checkTask(task);
-    } catch (error) {
-      const answer = shownError(error);
-      if (answer.status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
-      return sendAnswer(reply, answer);
-    }
+export function addTaskRoute(router: Router, deps: ApiDependencies): void {
+  router.add('POST /api/admin/tasks', async (request, reply) => {
+    const task = taskOf(richOf(await jsonBody(request)));
+    await deps.paths.checkTask(task);
     const lines = new PassThrough();
     whenClosed(reply, () => lines.destroy());
     const closing = warningsMember(request);
     void report(deps, task, lines).then((last) => lines.end(lineOf({ ...last, ...closing })));
-    reply.header('content-type', 'application/x-ndjson; charset=utf-8');
-    return reply.header('cache-control', 'no-store').send(countedStream(deps, reply, lines));
+    return sendAs(reply, LINES_TYPE, countedStream(deps, reply, lines));
   });
 }
 
@@ -73,7 +61,7 @@ async function report(
     },
   };
   try {
-    // Nobody could fetch an export from the files of a store in memory.
+    // A store in memory has a simulated disk, from which the client could not fetch an export.
     const files = service.isInMemory ? env : service.env;
     return { result: plainOf(await runTask(connection, task, work, files)) };
   } catch (error) {

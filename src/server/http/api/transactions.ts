@@ -1,6 +1,6 @@
 /** The routes of two-phase transactions, `/api/transaction/*`. */
 import { isUtf8 } from 'node:buffer';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../model/index.ts';
 import type {
   LoadResult,
@@ -9,7 +9,7 @@ import type {
   TransactionPhase,
   TransactionStatus,
 } from '../../../model/index.ts';
-import { given, shownAnswer, shownError, shownRollback, shownStatus } from './answers.ts';
+import { given, ok, shownAnswer, shownError, shownRollback, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { streamLoad } from './load_bodies.ts';
 import type { ApiDependencies } from './dependencies.ts';
@@ -27,68 +27,66 @@ import {
   textOf,
 } from './request.ts';
 import type { Parameters } from './request.ts';
+import { BYTES_TYPE, sendAnswer } from '../router.ts';
+import type { Router } from '../router.ts';
 import { addRunRoutes } from './runs.ts';
 import { starrocksAnswer } from './starrocks.ts';
 
-const BODY_BYTES_MAX: number = 4 * 1024 * 1024;
 const ITEMS_MAX = 10_000;
 const PHASES: ReadonlySet<string> = new Set(['OPEN', 'PREPARED', 'COMMITTED', 'ABORTED']);
-/** The binary form of a load: KeyValues, each behind its u32 length. */
-const CELLS_TYPE = 'application/octet-stream';
 
-type Verb = (parameters: Parameters, caller: Caller) => Promise<Answer>;
+type Step = (parameters: Parameters, caller: Caller) => Promise<object>;
 
-export function addTransactionRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+export function addTransactionRoutes(router: Router, deps: ApiDependencies): void {
   const { transactions } = deps.connection;
-  const verb = (name: string, run: Verb, takesItems: boolean = false): void => {
-    deps.add(app, ['POST', 'PUT'], `/api/transaction/${name}`, async (request, caller) => {
-      const header = headerParameters(request);
-      const isStarRocks = Object.keys(header).length > 0;
-      const query = request.query as Parameters;
-      const body = await jsonBody(request, BODY_BYTES_MAX);
-      const parameters = { ...header, ...query, ...body };
-      const { items } = body;
-      if (takesItems && items !== undefined) return runItems(items, parameters, run, caller);
-      const answer = await answerOf(() => run(parameters, caller));
-      return isStarRocks ? starrocksAnswer(answer, parameters) : answer;
+  const addStep = (name: string, step: Step, takesItems: boolean = false): void =>
+    router.add(`POST /api/transaction/${name}`, async (request, reply, caller) => {
+      const run = (parameters: Parameters): Promise<Answer> =>
+        answerOf(deps, parameters, () => step(parameters, caller));
+      const body = await jsonBody(request);
+      const parameters = {
+        ...headerParameters(request),
+        ...(request.query as Parameters),
+        ...body,
+      };
+      if (takesItems && body['items'] !== undefined) {
+        return sendAnswer(reply, await runItems(body['items'], parameters, run));
+      }
+      return sendAnswer(reply, inClientsForm(request, await run(parameters), parameters));
     });
-  };
-  verb('fence', async (parameters) => {
-    checkServer(parameters, transactions.serverId);
+  addStep('fence', async (parameters) => {
     const { epoch, aborted } = await transactions.fence(textOf(parameters, 'producer') ?? '');
-    return { status: 200, body: { status: 'OK', epoch, aborted } };
+    return { epoch, aborted };
   });
-  verb('begin', async (parameters) => {
-    checkServer(parameters, transactions.serverId);
-    return shownAnswer(await transactions.begin(beginOf(parameters)), transactions.serverId);
-  });
-  verb('prepare', async (parameters) => {
-    checkServer(parameters, transactions.serverId);
+  addStep('begin', async (parameters) =>
+    shownAnswer(await transactions.begin(beginOf(parameters)), transactions.serverId),
+  );
+  addStep('prepare', async (parameters) => {
     const answer = await transactions.prepare(nameOf(parameters), prepareOf(parameters));
     return shownAnswer(answer, transactions.serverId);
   });
-  const commit: Verb = async (parameters, caller) => {
-    checkServer(parameters, transactions.serverId);
+  const commit: Step = async (parameters, caller) => {
     const onePhase = flagOf(parameters, 'one_phase');
     const answer = await transactions.commit(nameOf(parameters), { onePhase });
     audit(deps, 'commit', parameters, caller, answer);
     return shownAnswer(answer, transactions.serverId);
   };
-  verb('commit', commit, true);
-  const rollback: Verb = async (parameters, caller) => {
-    checkServer(parameters, transactions.serverId);
+  addStep('commit', commit, true);
+  const rollback: Step = async (parameters, caller) => {
     const tombstone = flagOf(parameters, 'tombstone');
     const answer = await transactions.rollback(nameOf(parameters), { tombstone });
     audit(deps, 'rollback', parameters, caller, answer.status);
     return shownRollback(answer);
   };
-  verb('rollback', rollback, true);
-  deps.add(app, ['POST', 'PUT'], '/api/transaction/load', (request) => load(deps, request));
-  addRunRoutes(app, deps);
-  addQuestions(app, deps);
+  addStep('rollback', rollback, true);
+  router.add('POST /api/transaction/load', async (request, reply) =>
+    sendAnswer(reply, await load(deps, request)),
+  );
+  addRunRoutes(router, deps);
+  addReadRoutes(router, deps);
 }
 
-/** A decision by hand leaves a line in the server's log, at a level that is on by default; those of programs are many. */
+/** Logs a decision that has `by_hand`, as a warning so that it shows by default. */
 function audit(
   { connection, env }: ApiDependencies,
   what: 'commit' | 'rollback',
@@ -115,44 +113,29 @@ function audit(
   );
 }
 
-/** What changes nothing. */
-function addQuestions(app: FastifyInstance, deps: ApiDependencies): void {
+function addReadRoutes(router: Router, deps: ApiDependencies): void {
   const { transactions } = deps.connection;
-  deps.add(app, ['GET'], '/api/transaction/status', async (request) => {
-    const query = request.query as Parameters;
-    checkServer(query, transactions.serverId);
-    const status = await transactions.status(nameOf(query));
-    return {
-      status: 200,
-      body: { status: 'OK', ...shownStatus(status), server_id: transactions.serverId },
-    };
-  });
-  deps.add(app, ['GET'], '/api/transaction/get', (request) =>
-    getRow(deps, request.query as Parameters),
-  );
-  deps.add(app, ['GET'], '/api/transaction/list', async (request) => {
-    const query = request.query as Parameters;
-    checkServer(query, transactions.serverId);
+  router.addJson('GET /api/transaction/status', async (query) => ({
+    ...shownStatus(await transactions.status(nameOf(query))),
+    server_id: transactions.serverId,
+  }));
+  router.addJson('GET /api/transaction/get', (query) => getRow(deps, query));
+  router.addJson('GET /api/transaction/list', async (query) => {
     const filter = filterOf(query);
     const found = await transactions.list(filter);
     const last = found.at(-1);
     const more = last !== undefined && found.length === (filter.limit ?? 100);
     return {
-      status: 200,
-      body: {
-        status: 'OK',
-        transactions: found.map(shownStatus),
-        ...(more ? { next_after: String(last.txnId) } : {}),
-        server_id: transactions.serverId,
-      },
+      transactions: found.map(shownStatus),
+      ...(more ? { next_after: String(last.txnId) } : {}),
+      server_id: transactions.serverId,
     };
   });
 }
 
-/** The newest cells of a row as a snapshot transaction sees them. Row, qualifiers and values are in the request's encoding. */
-async function getRow(deps: ApiDependencies, query: Parameters): Promise<Answer> {
+/** Returns the newest cells of a row as a snapshot transaction sees them, in the query's encoding. */
+async function getRow(deps: ApiDependencies, query: Parameters): Promise<object> {
   const { transactions } = deps.connection;
-  checkServer(query, transactions.serverId);
   const encoding = encodingOf(query);
   const table = textOf(query, 'table');
   const rowText = textOf(query, 'row');
@@ -171,7 +154,7 @@ async function getRow(deps: ApiDependencies, query: Parameters): Promise<Answer>
     ts: String(ts),
     value: shown(value),
   }));
-  return { status: 200, body: { status: 'OK', cells } };
+  return { cells };
 }
 
 function encodingOf(parameters: Parameters): 'base64' | 'utf8' {
@@ -180,20 +163,29 @@ function encodingOf(parameters: Parameters): 'base64' | 'utf8' {
   return encoding;
 }
 
-async function answerOf(run: () => Promise<Answer>): Promise<Answer> {
+/** Returns the response to `run`, or to its error. A request for another server is not run. */
+async function answerOf(
+  { connection }: ApiDependencies,
+  parameters: Parameters,
+  run: () => Promise<object>,
+): Promise<Answer> {
   try {
-    return await run();
+    checkServer(parameters, connection.transactions.serverId);
+    return ok(await run());
   } catch (error) {
     return shownError(error);
   }
 }
 
-/** Each item answered by itself, in order; together they are not atomic. */
+/** A client that sends parameters as headers is one of StarRocks's, and expects its members. */
+const inClientsForm = (request: FastifyRequest, answer: Answer, parameters: Parameters): Answer =>
+  Object.keys(headerParameters(request)).length > 0 ? starrocksAnswer(answer, parameters) : answer;
+
+/** Runs the items in order, and returns a result for each. Together they are not atomic. */
 async function runItems(
   items: unknown,
   common: Parameters,
-  run: Verb,
-  caller: Caller,
+  run: (parameters: Parameters) => Promise<Answer>,
 ): Promise<Answer> {
   if (!Array.isArray(items) || items.length > ITEMS_MAX) {
     throw badRequest(`items is a list of at most ${ITEMS_MAX}`);
@@ -201,10 +193,10 @@ async function runItems(
   const answers: unknown[] = [];
   for (const item of items as unknown[]) {
     if (typeof item !== 'object' || item === null) throw badRequest('an item is an object');
-    const answer = await answerOf(() => run({ ...common, ...(item as Parameters) }, caller));
+    const answer = await run({ ...common, ...(item as Parameters) });
     answers.push({ code: answer.status, ...answer.body });
   }
-  return { status: 200, body: { status: 'OK', items: answers } };
+  return ok({ items: answers });
 }
 
 export function beginOf(parameters: Parameters): TransactionOptions {
@@ -250,7 +242,7 @@ function prepareOf(parameters: Parameters): {
   };
 }
 
-export function filterOf(query: Parameters): TransactionFilter {
+function filterOf(query: Parameters): TransactionFilter {
   const state = textOf(query, 'state');
   if (state !== undefined && !PHASES.has(state)) {
     throw badRequest(`state is one of ${[...PHASES].join(', ')}`);
@@ -268,23 +260,16 @@ export function filterOf(query: Parameters): TransactionFilter {
   };
 }
 
-/** The body is lines of JSON, or cells; everything else is in the query or in headers. */
+/** The body is lines of JSON or cells, so the parameters are in the query or in headers. */
 async function load(deps: ApiDependencies, request: FastifyRequest): Promise<Answer> {
-  const header = headerParameters(request);
-  const isStarRocks = Object.keys(header).length > 0;
-  const parameters = { ...header, ...(request.query as Parameters) };
-  const { transactions } = deps.connection;
-  const answer = await answerOf(async () => {
-    checkServer(parameters, transactions.serverId);
-    const result = await loadBody(deps, request, parameters);
-    return { status: 200, body: { status: 'OK', ...result } };
-  });
+  const parameters = { ...headerParameters(request), ...(request.query as Parameters) };
+  const answer = await answerOf(deps, parameters, () => loadBody(deps, request, parameters));
   const { body } = answer;
   const withState =
     answer.status >= 400 && body['state'] === undefined
       ? { ...answer, body: { ...body, ...(await stateOf(deps, parameters)) } }
       : answer;
-  return isStarRocks ? starrocksAnswer(withState, parameters) : withState;
+  return inClientsForm(request, withState, parameters);
 }
 
 /** Loads the body of a request into the transaction that the parameters name. */
@@ -306,14 +291,14 @@ export async function loadBody(
   const name = nameOf(parameters);
   // Base64 and the names of members take about as much again as the cells.
   const bytesMax = transactions.knobs.txn_max_request_bytes * 2 + 1024;
-  const isCells = request.headers['content-type']?.startsWith(CELLS_TYPE) === true;
+  const isCells = request.headers['content-type']?.startsWith(BYTES_TYPE) === true;
   const load = transactions.streamLoad(name, seq, options);
   deps.deadlines.allowStreaming(request.raw);
   const format = isCells ? 'cells' : encoding;
   return streamLoad(request, { format, bytesMax, memory: deps.memory }, load);
 }
 
-/** A refused load says how the transaction stands. */
+/** Returns the transaction's state for the response to a refused load, or `{}` if it has none. */
 async function stateOf(deps: ApiDependencies, parameters: Parameters): Promise<Parameters> {
   try {
     const { state } = await deps.connection.transactions.status(nameOf(parameters));

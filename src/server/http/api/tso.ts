@@ -1,9 +1,7 @@
-/**
- * `GET` and `POST /api/tso` in Doris's envelope, for a store's oracle and for one that fails over.
- * Doris's four integers are written as exact JSON integers, so the JSON is built as text.
- */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { StoreException } from '../../../io/index.ts';
+/** `GET` and `POST /api/tso` in Doris's envelope, for a store's oracle and for one that fails over. */
+import { STATUS_CODES } from 'node:http';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { StoreException, toError } from '../../../io/index.ts';
 import { StoreClosedException, TransactionException } from '../../../model/index.ts';
 import { formatTso } from '../../../tso/index.ts';
 import type { Membership, OracleSnapshot } from '../../../tso/index.ts';
@@ -12,14 +10,16 @@ import { forward, isForwardedTo } from './forward.ts';
 import type { Master, TextAnswer } from './forward.ts';
 import type { ApiDependencies, RouteDependencies } from './dependencies.ts';
 import { badRequest, jsonBody, numberOf } from './request.ts';
+import type { Parameters } from './request.ts';
+import { JSON_TYPE, sendAs } from '../router.ts';
+import type { Router } from '../router.ts';
 
 const COUNT_MAX = 10_000;
-const BODY_BYTES_MAX = 64 * 1024;
 
 /** The oracle behind the routes. */
 export interface TsoSource {
   readonly id: string;
-  /** Returns the server that answers such a request, or null for this one. */
+  /** Returns the server that handles such a request, or null for this one. */
   remoteMaster(method: 'GET' | 'POST'): Master | null;
   localSnapshot(): OracleSnapshot;
   snapshot(): OracleSnapshot | Promise<OracleSnapshot>;
@@ -31,15 +31,15 @@ export interface TsoSource {
  * Adds the routes of a store's oracle. An allocation does not wait until the commits below it are
  * visible, as `Connection#tso` does, so the next reads of tables in this scope wait instead.
  */
-export function addStoreTsoRoutes(scope: FastifyInstance, deps: ApiDependencies): void {
+export function addStoreTsoRoutes(router: Router, deps: ApiDependencies): void {
   const { readPoint } = deps.connection.service;
   let visible: Promise<void> | undefined;
   const allocated = (): void => {
     // After a WAL failure, reads go on at the last read point.
     visible = readPoint.whenAllApplied()?.catch(() => undefined);
   };
-  addTsoRoutes(scope, deps, storeTsoSource(deps, allocated));
-  scope.addHook('preHandler', ({ method, routeOptions: { url = '' } }, _reply, done) => {
+  addTsoRoutes(router, deps, storeTsoSource(deps, allocated));
+  router.scope.addHook('preHandler', ({ method, routeOptions: { url = '' } }, _reply, done) => {
     const readsTable =
       url.startsWith('/api/tables') && (method === 'GET' || url.endsWith('/cells'));
     if (readsTable && visible !== undefined) void visible.then(() => done());
@@ -73,43 +73,35 @@ function storeTsoSource(
   };
 }
 
-export function addTsoRoutes(
-  app: FastifyInstance,
-  deps: RouteDependencies,
-  source: TsoSource,
-): void {
-  const route = (
-    method: 'GET' | 'POST',
-    handler: (request: FastifyRequest) => Promise<TextAnswer>,
-  ): void => {
-    app.route({
-      method,
-      url: '/api/tso',
-      handler: async (request, reply) => {
-        let envelope: TextAnswer;
-        try {
-          deps.callerOf(request, true);
-          envelope = await handler(request);
-        } catch (error) {
-          envelope = failure(error);
-        }
-        return send(reply, envelope, deps.options.dorisStatusCodes === true);
-      },
-    });
+export function addTsoRoutes(router: Router, deps: RouteDependencies, source: TsoSource): void {
+  const send = (reply: FastifyReply, { status, text }: TextAnswer): FastifyReply => {
+    // The master may have refused the credentials of a forwarded request.
+    if (status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
+    return sendAs(
+      reply.code(deps.options.dorisStatusCodes === true ? 200 : status),
+      JSON_TYPE,
+      text,
+    );
   };
+  const add = (name: string, run: (request: FastifyRequest) => Promise<TextAnswer>): void =>
+    router.add(
+      name,
+      async (request, reply) => send(reply, await run(request)),
+      (reply, error) => send(reply, failure(error)),
+    );
   const state = (snapshot: OracleSnapshot): TextAnswer =>
-    success(snapshotText(snapshot, source.membership?.()));
-  route('GET', async (request) => {
-    const query = request.query as Readonly<Record<string, unknown>>;
+    success(snapshotJson(snapshot, source.membership?.()));
+  add('GET /api/tso', async (request) => {
+    const query = request.query as Parameters;
     if (query['local'] === 'true') return state(source.localSnapshot());
     const master = isForwardedTo(request, source.id) ? null : source.remoteMaster('GET');
     if (master === null) return state(await source.snapshot());
-    // A master without an id is not told that the request was forwarded.
+    // A master without an id gets no header that marks the request as forwarded.
     const path = master.id === undefined ? '/api/tso?local=true' : '/api/tso';
     return withAddress(await forward(deps, master, request, { path }), master);
   });
-  route('POST', async (request) => {
-    const count = numberOf(await jsonBody(request, BODY_BYTES_MAX), 'count') ?? 1;
+  add('POST /api/tso', async (request) => {
+    const count = numberOf(await jsonBody(request), 'count') ?? 1;
     if (count < 1 || count > COUNT_MAX) throw badRequest(`count is from 1 to ${COUNT_MAX}`);
     const master = isForwardedTo(request, source.id) ? null : source.remoteMaster('POST');
     if (master !== null) {
@@ -117,46 +109,40 @@ export function addTsoRoutes(
       return withAddress(await forward(deps, master, request, call), master);
     }
     const { first, last } = await source.allocate(count);
-    return success(`{"first":"${first}","last":"${last}"}`);
+    return success({ first: String(first), last: String(last) });
   });
 }
 
-function send(reply: FastifyReply, { status, text }: TextAnswer, isDoris: boolean): FastifyReply {
-  if (status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
-  return reply
-    .code(isDoris ? 200 : status)
-    .header('content-type', 'application/json; charset=utf-8')
-    .header('cache-control', 'no-store')
-    .send(text);
-}
-
-const success = (data: string): TextAnswer => ({
+const success = (data: object): TextAnswer => ({
   status: 200,
-  text: `{"code":0,"msg":"success","data":${data}}`,
+  text: exactJson({ code: 0, msg: 'success', data }),
 });
 
-function snapshotText(snapshot: OracleSnapshot, membership: Membership | undefined): string {
+function snapshotJson(snapshot: OracleSnapshot, membership: Membership | undefined): object {
   const { role, term, masterUrl, problem } = membership ?? {};
-  const members = JSON.stringify({ role, term, master_url: masterUrl, problem }).slice(1, -1);
   const { currentTso, committedTso, initialized, reason, serverId } = snapshot;
-  return (
-    `{"window_end_physical_time":${snapshot.windowEndPhysicalTime},"current_tso":${currentTso},` +
-    `"current_tso_physical_time":${snapshot.currentTsoPhysicalTime},` +
-    `"current_tso_logical_counter":${snapshot.currentTsoLogicalCounter},` +
-    `"current_tso_text":"${currentTso}","current_tso_time":${JSON.stringify(formatTso(currentTso))},` +
-    `"committed_tso":"${committedTso}",` +
-    `"initialized":${initialized},"reason":${JSON.stringify(reason)},"server_id":${JSON.stringify(serverId)}` +
-    `${members === '' ? '' : `,${members}`}}`
-  );
+  return {
+    window_end_physical_time: snapshot.windowEndPhysicalTime,
+    current_tso: currentTso,
+    current_tso_physical_time: snapshot.currentTsoPhysicalTime,
+    current_tso_logical_counter: snapshot.currentTsoLogicalCounter,
+    current_tso_text: String(currentTso),
+    current_tso_time: formatTso(currentTso),
+    committed_tso: String(committedTso),
+    initialized,
+    reason,
+    server_id: serverId,
+    role,
+    term,
+    master_url: masterUrl,
+    problem,
+  };
 }
 
 function failure(error: unknown): TextAnswer {
-  const message = error instanceof Error ? error.message : String(error);
   const status = statusOf(error);
-  return {
-    status,
-    text: JSON.stringify({ code: status, msg: wordOf(status), data: message }),
-  };
+  const envelope = { code: status, msg: STATUS_CODES[status], data: toError(error).message };
+  return { status, text: JSON.stringify(envelope) };
 }
 
 function statusOf(error: unknown): number {
@@ -166,31 +152,33 @@ function statusOf(error: unknown): number {
   return error instanceof StoreException && error.retryable ? 503 : 500;
 }
 
-function wordOf(status: number): string {
-  switch (status) {
-    case 400:
-      return 'Bad Request';
-    case 401:
-      return 'Unauthorized';
-    case 403:
-      return 'Forbidden';
-    case 502:
-      return 'Bad Gateway';
-    case 503:
-      return 'Service Unavailable';
-    case 504:
-      return 'Gateway Timeout';
-    default:
-      return 'Internal Server Error';
+/** Returns the master's response with its address added. A 200 that is no success becomes a 502. */
+function withAddress(answer: TextAnswer, { url }: Master): TextAnswer {
+  if (answer.status !== 200) return answer;
+  const data = parseData(answer.text);
+  if (data === null) return { ...answer, status: 502 };
+  return success({ master_fe_addr: new URL(url).host, ...data });
+}
+
+/** Returns the object `data` of an envelope, or null if the text has none. */
+function parseData(text: string): object | null {
+  // JSON.parse rounds this member, and before Node 21 does not give a reviver the digits.
+  const digits = /"current_tso":\s*(\d+)/.exec(text)?.[1];
+  const revive = (key: string, value: unknown): unknown =>
+    key === 'current_tso' && digits !== undefined ? BigInt(digits) : value;
+  try {
+    const { data } = JSON.parse(text, revive) as { data?: unknown };
+    return typeof data === 'object' ? data : null;
+  } catch {
+    return null;
   }
 }
 
-/** Returns the master's answer with its address added. */
-function withAddress({ status, text }: TextAnswer, { url }: Master): TextAnswer {
-  const opening = '"data":{';
-  const at = text.indexOf(opening);
-  if (status !== 200 || at < 0) return { status: status === 200 ? 502 : status, text };
-  const cut = at + opening.length;
-  const address = JSON.stringify(new URL(url).host);
-  return { status, text: `${text.slice(0, cut)}"master_fe_addr":${address},${text.slice(cut)}` };
+/** As JSON.stringify, but writes a bigint member as an integer, which is how Doris sends a TSO. */
+function exactJson(value: unknown): string {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    return JSON.stringify(value);
+  const members = Object.entries(value).filter(([, member]) => member !== undefined);
+  return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${exactJson(member)}`).join(',')}}`;
 }

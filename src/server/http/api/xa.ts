@@ -1,16 +1,16 @@
-/** `/api/xa/*`: XA's verbs; an xid is `{"format":n,"gtrid":hex,"bqual":hex}`. */
-import type { FastifyInstance } from 'fastify';
+/** `/api/xa/*`: XA's operations. An xid is `{"format":n,"gtrid":hex,"bqual":hex}`. */
+import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../model/index.ts';
 import type { TransactionStatus, XaCode, Xid } from '../../../model/index.ts';
 import { XaVerbs, labelOfXid, xaExceptionOf } from '../../../txn/index.ts';
-import { shownError, shownStatus } from './answers.ts';
+import { given, ok, shownError, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { bigintOf, checkServer, flagOf, jsonBody, numberOf, textOf } from './request.ts';
+import { bigintOf, flagOf, numberOf, readParameters, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
+import { sendAnswer } from '../router.ts';
+import type { Router } from '../router.ts';
 import { beginOf, loadBody } from './transactions.ts';
-
-const BODY_BYTES_MAX: number = 1024 * 1024;
 
 const STATUS_OF: Readonly<Record<XaCode, number>> = {
   XAER_DUPID: 409,
@@ -25,21 +25,21 @@ const STATUS_OF: Readonly<Record<XaCode, number>> = {
   XA_RBTIMEOUT: 409,
 };
 
-type Verb = (xid: Xid, parameters: Parameters) => Promise<Readonly<Record<string, unknown>>>;
+type Operation = (parameters: Parameters, request: FastifyRequest) => Promise<object>;
 
-export function addXaRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+export function addXaRoutes(router: Router, deps: ApiDependencies): void {
   const { transactions } = deps.connection;
   const xa = new XaVerbs(transactions);
-  const verb = (name: string, run: Verb): void => {
-    deps.add(app, ['POST', 'PUT'], `/api/xa/${name}`, async (request) => {
-      return answerOf(async () => {
-        const parameters = await jsonBody(request, BODY_BYTES_MAX);
-        checkServer(parameters, transactions.serverId);
-        return run(xidOf(parameters), parameters);
-      });
+  const add = (name: string, run: Operation): void =>
+    router.add(name, async (request, reply) => {
+      const answer = await readParameters(request, transactions.serverId)
+        .then((parameters) => run(parameters, request))
+        .then(ok, shownXaError);
+      return sendAnswer(reply, answer);
     });
-  };
-  verb('start', async (xid, parameters) => {
+  const onBranch = (name: string, run: (xid: Xid, body: Parameters) => Promise<object>): void =>
+    add(`POST /api/xa/${name}`, (body) => run(xidOf(body), body));
+  onBranch('start', async (xid, parameters) => {
     const options = beginOf({ ...parameters, label: 'xa' });
     const { txnId } = await xa.start(xid, options);
     return {
@@ -49,50 +49,37 @@ export function addXaRoutes(app: FastifyInstance, deps: ApiDependencies): void {
       server_id: transactions.serverId,
     };
   });
-  verb('end', async (xid, parameters) => {
+  onBranch('end', async (xid, parameters) => {
     const resume = flagOf(parameters, 'resume');
     await xa.end(xid, { resume });
     return { xa: 'XA_OK', state: resume ? 'ACTIVE' : 'IDLE' };
   });
-  verb('prepare', async (xid) => ({ xa: await xa.prepare(xid) }));
-  verb('commit', async (xid, parameters) => {
+  onBranch('prepare', async (xid) => ({ xa: await xa.prepare(xid) }));
+  onBranch('commit', async (xid, parameters) => {
     const answer = await xa.commit(xid, { onePhase: flagOf(parameters, 'onephase') });
     return { xa: 'XA_OK', already: answer.already, ...shownStatus(answer), ...heuristicOf(answer) };
   });
-  verb('rollback', async (xid) => {
+  onBranch('rollback', async (xid) => {
     return { xa: 'XA_OK', ...heuristicOf(await xa.rollbackStatus(xid)) };
   });
-  verb('forget', async (xid) => {
+  onBranch('forget', async (xid) => {
     await xa.forget(xid);
     return { xa: 'XA_OK' };
   });
-  deps.add(app, ['POST', 'PUT'], '/api/xa/load', async (request) => {
-    const query = request.query as Parameters;
-    return answerOf(async () => {
-      checkServer(query, transactions.serverId);
-      const name = { label: labelOfXid(xidOf(query)), namespace: 'default' };
-      const result = await loadBody(deps, request, { ...query, ...name });
-      return { xa: 'XA_OK', ...result };
-    });
+  add('POST /api/xa/load', async (query, request) => {
+    const name = { label: labelOfXid(xidOf(query)), namespace: 'default' };
+    return { xa: 'XA_OK', ...(await loadBody(deps, request, { ...query, ...name })) };
   });
-  deps.add(app, ['GET'], '/api/xa/recover', async (request) => {
-    const query = request.query as Parameters;
-    return answerOf(async () => {
-      checkServer(query, transactions.serverId);
-      const limit = numberOf(query, 'limit');
-      const after = bigintOf(query, 'after');
-      const found = await xa.recover({
-        prefix: textOf(query, 'prefix') ?? '',
-        ...(limit === undefined ? {} : { limit }),
-        ...(after === undefined ? {} : { after }),
-      });
-      const last = found.at(-1);
-      return {
-        xa: 'XA_OK',
-        xids: found.map(({ xid }) => xid),
-        ...(last !== undefined && found.length === limit ? { next_after: String(last.txnId) } : {}),
-      };
-    });
+  add('GET /api/xa/recover', async (query) => {
+    const limit = numberOf(query, 'limit');
+    const page = given({ limit, after: bigintOf(query, 'after') });
+    const found = await xa.recover({ prefix: textOf(query, 'prefix') ?? '', ...page });
+    const last = found.at(-1);
+    return {
+      xa: 'XA_OK',
+      xids: found.map(({ xid }) => xid),
+      ...(last !== undefined && found.length === limit ? { next_after: String(last.txnId) } : {}),
+    };
   });
 }
 
@@ -102,36 +89,31 @@ function heuristicOf({ heuristic }: TransactionStatus): { readonly heuristic?: t
 }
 
 function xidOf(parameters: Parameters): Xid {
-  const given = (parameters['xid'] ?? parameters) as Parameters;
+  const xid = (parameters['xid'] ?? parameters) as Parameters;
   // A format may be negative, which `numberOf` refuses.
-  const text =
-    typeof given['format'] === 'number' ? String(given['format']) : textOf(given, 'format');
+  const text = typeof xid['format'] === 'number' ? String(xid['format']) : textOf(xid, 'format');
   const format = /^-?\d+$/.test(text ?? '') ? Number(text) : NaN;
-  const gtrid = (textOf(given, 'gtrid') ?? '').toLowerCase();
-  const bqual = (textOf(given, 'bqual') ?? '').toLowerCase();
+  const gtrid = (textOf(xid, 'gtrid') ?? '').toLowerCase();
+  const bqual = (textOf(xid, 'bqual') ?? '').toLowerCase();
   return { format, gtrid, bqual };
 }
 
-async function answerOf(run: () => Promise<Readonly<Record<string, unknown>>>): Promise<Answer> {
-  try {
-    return { status: 200, body: { status: 'OK', ...(await run()) } };
-  } catch (error) {
-    // Pinning belongs to the HTTP layer, not to XA.
-    if (error instanceof TransactionException && error.code === 'WRONG_SERVER') {
-      return shownError(error);
-    }
-    const refusal = xaExceptionOf(error);
-    const { cause } = refusal;
-    const since = cause instanceof TransactionException ? cause.facts.recordsSince : undefined;
-    return {
-      status: STATUS_OF[refusal.code],
-      body: {
-        status: 'FAILED',
-        error: refusal.code,
-        message: refusal.message,
-        retryable: refusal.retryable,
-        ...(since === undefined ? {} : { records_since: String(since) }),
-      },
-    };
+function shownXaError(error: unknown): Answer {
+  // XA has no code for a request that has reached another server.
+  if (error instanceof TransactionException && error.code === 'WRONG_SERVER') {
+    return shownError(error);
   }
+  const refusal = xaExceptionOf(error);
+  const { cause } = refusal;
+  const since = cause instanceof TransactionException ? cause.facts.recordsSince : undefined;
+  return {
+    status: STATUS_OF[refusal.code],
+    body: {
+      status: 'FAILED',
+      error: refusal.code,
+      message: refusal.message,
+      retryable: refusal.retryable,
+      ...(since === undefined ? {} : { records_since: String(since) }),
+    },
+  };
 }

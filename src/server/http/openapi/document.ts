@@ -1,7 +1,6 @@
 /** Builds the OpenAPI 3.1 document of a server from its registered routes. */
-import { ROUTE_PARAMETERS } from '../route_parameters.ts';
-import { operations } from './operations.ts';
-import type { Operation } from './operations.ts';
+import { ROUTES } from '../routes.ts';
+import type { Route } from '../routes.ts';
 import { parameterSchemas } from './parameters.ts';
 import type { Schema } from './parameters.ts';
 import { responseSchemas, schemaRef } from './responses.ts';
@@ -10,13 +9,12 @@ const DESCRIPTION =
   'TSOs, transaction ids and cell timestamps are decimal strings, because they need 64 bits. ' +
   'A server without users asks for no credentials. Every GET also answers HEAD.';
 
-/** Returns the document for routes in the form `METHOD /path`, without those it does not know. */
+/** Returns the document for routes in the form `METHOD /path`. It leaves out HEAD. */
 export function openApiDocument(routes: readonly string[]): Schema {
-  const known = operations();
   const paths: Record<string, Record<string, Schema>> = {};
   for (const route of routes) {
     const [method, path] = route.split(' ') as [string, string];
-    const operation = known[route] ?? (method === 'PUT' ? known[`POST ${path}`] : undefined);
+    const operation = ROUTES[route] ?? (method === 'PUT' ? ROUTES[`POST ${path}`] : undefined);
     if (operation === undefined) continue;
     const item = (paths[path.replace(':table', '{table}')] ??= {});
     item[method.toLowerCase()] = describeOperation(method, path, operation);
@@ -36,10 +34,10 @@ export function openApiDocument(routes: readonly string[]): Schema {
   };
 }
 
-function describeOperation(method: string, path: string, operation: Operation): Schema {
+function describeOperation(method: string, path: string, operation: Route): Schema {
   const { summary, returns, access, required = [] } = operation;
   const schemas = parameterSchemas(path);
-  const query = (ROUTE_PARAMETERS[path]?.query ?? []).map((name) => ({
+  const query = operation.query.map((name) => ({
     name,
     in: 'query',
     required: method === 'GET' && required.includes(name),
@@ -47,7 +45,7 @@ function describeOperation(method: string, path: string, operation: Operation): 
   }));
   const table = { name: 'table', in: 'path', required: true, schema: { type: 'string' } };
   const json = (name: string): Schema => ({ 'application/json': { schema: schemaRef(name) } });
-  // These two keep the shape of their success.
+  // The failures of these two have the schema of their success.
   const failure = returns === 'Oracle' || returns === 'Health' ? returns : 'Error';
   return {
     operationId: `${method.toLowerCase()}${path.replace(/\W+/g, '_')}`,
@@ -67,9 +65,8 @@ function describeOperation(method: string, path: string, operation: Operation): 
   };
 }
 
-function describeBody(path: string, { takes, required = [] }: Operation): Schema {
+function describeBody(path: string, { takes, body, required = [] }: Route): Schema {
   if (takes !== undefined) return { content: Object.fromEntries(takes.map((type) => [type, {}])) };
-  const { body = [] } = ROUTE_PARAMETERS[path] ?? {};
   const schemas = parameterSchemas(path);
   const properties = Object.fromEntries(body.map((name) => [name, schemas[name]]));
   return {

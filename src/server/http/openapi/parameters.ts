@@ -1,4 +1,4 @@
-/** Types and meanings of the parameters that route_parameters.ts lists, as JSON Schema. */
+/** Types and meanings of the parameters that routes.ts lists, as JSON Schema. */
 import { FEED_FORMATS, FEED_MODES } from '../../../feed/index.ts';
 import { VALUE_TYPES } from '../../../model/index.ts';
 

@@ -7,8 +7,7 @@ import { realEnv } from '../../../../src/io/index.ts';
 import { Fixtures } from '../../../../src/server/admin/fixtures.ts';
 import { HttpServer } from '../../../../src/server/http/app.ts';
 import { HTTP_LIMITS } from '../../../../src/server/http/limits.ts';
-import { operations } from '../../../../src/server/http/openapi/operations.ts';
-import { ROUTE_PARAMETERS } from '../../../../src/server/http/route_parameters.ts';
+import { ROUTES, addRoute } from '../../../../src/server/http/routes.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import { served } from './served.ts';
 
@@ -42,15 +41,21 @@ test('the document has exactly the registered routes, and describes each paramet
     ({ method, path }) => `${method} ${path.replace('{table}', ':table')}`,
   );
   expect(documented.sort()).toEqual(registered.sort());
-  expect(registered).toEqual(expect.arrayContaining(Object.keys(operations())));
+  expect(registered).toEqual(expect.arrayContaining(Object.keys(ROUTES)));
   for (const { method, path, operation } of routes) {
     for (const { name, schema } of operation.parameters)
       expect(schema, `${path} ${name}`).toBeDefined();
-    const { body } = ROUTE_PARAMETERS[path.replace('{table}', ':table')] ?? {};
-    if (method === 'GET' || body === undefined) continue;
+    const body = ROUTES[`${method} ${path.replace('{table}', ':table')}`]?.body ?? [];
+    if (body.length === 0) continue;
     const { properties } = operation.requestBody.content['application/json'].schema;
     expect(Object.keys(properties), path).toEqual(body);
   }
+});
+
+test('a route cannot be added without its declaration or its access check', () => {
+  const add = (name: string) => () => addRoute(fastify(), name, () => 'data');
+  expect(add('GET /api/secrets')).toThrow('GET /api/secrets is declared');
+  expect(add('GET /api/tables')).toThrow('GET /api/tables checks its caller');
 });
 
 test('each route asks for the credentials that the document names', async () => {

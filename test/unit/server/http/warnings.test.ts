@@ -1,6 +1,6 @@
 /** Parameters that a route does not read are named in its answer. */
 import { expect, test } from 'vitest';
-import { ROUTE_PARAMETERS } from '../../../../src/server/http/route_parameters.ts';
+import { ROUTES } from '../../../../src/server/http/routes.ts';
 import { served } from './served.ts';
 
 const unknown = (name: string, where: string) =>
@@ -8,12 +8,10 @@ const unknown = (name: string, where: string) =>
 
 test('every route names an unknown parameter of the query', async () => {
   const { send } = await served();
-  const notJson = ['/metrics', '/api/tables/:table/cells'];
-  const routes = Object.keys(ROUTE_PARAMETERS).filter((route) => !notJson.includes(route));
-  for (const route of ['/health', ...routes]) {
-    const path = `${route.replace(':table', 't')}?nonsense=1&from_tso=x`;
-    let answer = await send('GET', path);
-    if (answer['error'] === 'NotFound') answer = await send('POST', path, {});
+  for (const route of Object.keys(ROUTES).filter((name) => !/ \/($|console|metrics)/.test(name))) {
+    const [method, path] = route.replace(':table', 'absent').split(' ');
+    const body = method === 'GET' ? undefined : {};
+    const answer = await send(method!, `${path}?nonsense=1&from_tso=x`, body);
     expect(answer['warnings'], route).toContain(unknown('nonsense', 'the query'));
   }
 });

@@ -3,7 +3,6 @@
  * region's scanner writes itself. The server keeps no cursor. The header `x-tso` has the read
  * point, and `x-next-start` the `start` of the next page in base64, unless the range has ended.
  */
-import type { FastifyInstance } from 'fastify';
 import { END, NO_BYTES, WAIT, compareBytes, joinHalves } from '../../../../cell/index.ts';
 import type { RegionService } from '../../../../engine/index.ts';
 import { nextTurn } from '../../../../io/index.ts';
@@ -11,27 +10,20 @@ import { canonicalTableName, normalizeScan } from '../../../../model/index.ts';
 import type { ScanSpec } from '../../../../model/index.ts';
 import { CellBatch } from '../../../../region/index.ts';
 import type { RegionRows } from '../../../../region/index.ts';
+import { HttpRefusal } from '../answers.ts';
 import { bytesOf } from '../byte_text.ts';
 import { project, projectionOf, refuseTtl } from './cell_blocks.ts';
 import type { ApiDependencies } from '../dependencies.ts';
 import { selectedColumns } from '../read_options.ts';
-import {
-  badRequest,
-  bigintOf,
-  checkServer,
-  flagOf,
-  jsonBody,
-  numberOf,
-  refuse,
-} from '../request.ts';
+import { badRequest, bigintOf, flagOf, numberOf, readParameters, tableNameOf } from '../request.ts';
 import type { Parameters } from '../request.ts';
-import { tableNameOf } from '../tables.ts';
+import { BYTES_TYPE, sendAs } from '../../router.ts';
+import type { Router } from '../../router.ts';
 
-const BODY_BYTES_MAX: number = 1024 * 1024;
 /** A page ends with the row that reaches this size, or with its region. */
 const PAGE_BYTES: number = 2 * 1024 * 1024;
 const CHUNK_BYTES: number = 256 * 1024;
-/** Other requests get their turn after so many cells. */
+/** The scan yields to other requests after it has examined this many cells. */
 const EXAMINED_MAX = 20_000;
 
 interface Page {
@@ -40,11 +32,10 @@ interface Page {
   readonly nextStart: Uint8Array | null;
 }
 
-export function addCellPageRoute(app: FastifyInstance, deps: ApiDependencies): void {
+export function addCellPageRoute(router: Router, deps: ApiDependencies): void {
   const { service, leasedPins, transactions } = deps.connection;
-  deps.add(app, ['POST'], '/api/tables/:table/cells', async (request) => {
-    const body = await jsonBody(request, BODY_BYTES_MAX);
-    checkServer(body, transactions.serverId);
+  router.add('POST /api/tables/:table/cells', async (request, reply) => {
+    const body = await readParameters(request, transactions.serverId);
     const spec = specOf(body);
     const projection = projectionOf(body);
     if (spec.asOf !== null) leasedPins.check(spec.asOf);
@@ -52,8 +43,10 @@ export function addCellPageRoute(app: FastifyInstance, deps: ApiDependencies): v
     const { block, tso, nextStart } = await service.track(() =>
       readPage(service, name, spec, flagOf(body, 'refuse_ttl'), () => request.socket.destroyed),
     );
-    const next = nextStart && { 'x-next-start': Buffer.from(nextStart).toString('base64') };
-    return { bytes: project(block, projection), headers: { 'x-tso': String(tso), ...next } };
+    const bytes = project(block, projection);
+    reply.header('x-tso', String(tso));
+    if (nextStart !== null) reply.header('x-next-start', Buffer.from(nextStart).toString('base64'));
+    return sendAs(reply, BYTES_TYPE, bytes);
   });
 }
 
@@ -117,6 +110,6 @@ async function fill(
     if (batch.size >= rowsMax || batch.bytes >= PAGE_BYTES) return false;
     if (state === END) return true;
     await (state === WAIT ? scanner.load() : nextTurn(env.timers));
-    if (isAbandoned()) throw refuse(400, 'ABANDONED', 'the client has left');
+    if (isAbandoned()) throw new HttpRefusal(400, 'ABANDONED', 'the client has left');
   }
 }

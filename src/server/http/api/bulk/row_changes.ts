@@ -12,7 +12,6 @@
  * A frame's TSO and row are the `after_tso` and `after` that resume the stream after it. The first
  * frame, and one each second without changes, has no rows.
  */
-import type { FastifyInstance } from 'fastify';
 import { NO_BYTES } from '../../../../cell/index.ts';
 import type { ChangeCell, RowChanges, RowFeedOptions } from '../../../../feed/index.ts';
 import { countedStream } from '../../large_responses.ts';
@@ -22,26 +21,25 @@ import { encodeRow, project, projectionOf } from './cell_blocks.ts';
 import type { Projection } from './cell_blocks.ts';
 import type { ApiDependencies } from '../dependencies.ts';
 import { columnsOf } from '../read_options.ts';
-import { badRequest, bigintOf, checkServer, flagOf, jsonBody } from '../request.ts';
+import { badRequest, bigintOf, flagOf, readParameters, tableNameOf } from '../request.ts';
 import type { Parameters } from '../request.ts';
-import { tableNameOf } from '../tables.ts';
+import { BYTES_TYPE, sendAs } from '../../router.ts';
+import type { Router } from '../../router.ts';
 
 // On the wire.
 const KIND_ROWS = 1;
 const KIND_ERROR = 2;
 const KIND_PROGRESS = 3;
 
-const BODY_BYTES_MAX: number = 1024 * 1024;
-
-export function addRowChangesRoute(app: FastifyInstance, deps: ApiDependencies): void {
+export function addRowChangesRoute(router: Router, deps: ApiDependencies): void {
   const { connection } = deps;
   // These responses never end, so a server that closes does not wait for them.
   const closers = new Set<() => void>();
-  app.addHook('preClose', (done) => {
+  router.scope.addHook('preClose', (done) => {
     for (const close of closers) close();
     done();
   });
-  deps.add(app, ['POST'], '/api/tables/:table/changes', async (request, _caller, reply) => {
+  router.add('POST /api/tables/:table/changes', async (request, reply) => {
     const stop = new AbortController();
     const close = (): void => void reply.raw.destroy();
     closers.add(close);
@@ -49,12 +47,11 @@ export function addRowChangesRoute(app: FastifyInstance, deps: ApiDependencies):
       closers.delete(close);
       stop.abort();
     });
-    const body = await jsonBody(request, BODY_BYTES_MAX);
-    checkServer(body, connection.transactions.serverId);
+    const body = await readParameters(request, connection.transactions.serverId);
     const projection = projectionOf(body);
     const hasProgress = flagOf(body, 'progress');
     const feed = connection.followRows(optionsOf(body, tableNameOf(request), stop.signal));
-    // A refusal shows at the first step, while a status can still be sent.
+    // Read the first frame now, so that a refusal comes while a status can still be sent.
     const first = await feed.next();
     // An open feed holds the WAL, also if the response is never read.
     const release = (): void => void feed.return().catch((error) => request.log.warn(error));
@@ -63,7 +60,7 @@ export function addRowChangesRoute(app: FastifyInstance, deps: ApiDependencies):
     const frames = framesOf(first.value!, feed, (changes) =>
       rowsFrame(changes, projection, hasProgress),
     );
-    return { bytes: countedStream(deps, reply, frames), headers: {} };
+    return sendAs(reply, BYTES_TYPE, countedStream(deps, reply, frames));
   });
 }
 
