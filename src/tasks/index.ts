@@ -1,8 +1,7 @@
 /** Serializable jobs that the command line and the HTTP API share. */
-export { managerOf, syncBackups, resolvePaths, runTask, taskOf } from './tasks.ts';
+export { resolvePaths, runPortableTask, runTask, taskOf } from './tasks.ts';
+export { TASKS, managerOf, syncBackups } from './task_table.ts';
 export type { Task, TaskResults, TaskWork } from './task_types.ts';
-export { isPortable, runPortableTask } from './portable_tasks.ts';
-export type { PortableTask } from './portable_tasks.ts';
 export { checkLines, engineLines } from './check_task.ts';
 export type { CheckLine } from './check_task.ts';
 export { resultsOf } from './read_task.ts';

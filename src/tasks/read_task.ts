@@ -1,11 +1,11 @@
-/** Gets, scans and counts as tasks: what they find goes out in pieces of whole results, so that a reader far away is sent them as they come. */
+/** Gets, scans and counts as tasks. Results go out in pieces, so that they can be streamed. */
 import type { Env } from '../io/index.ts';
 import { Result, recordedTypes } from '../model/index.ts';
 import type { PortableConnection, ReadOptions, ScanOptions, ValueType } from '../model/index.ts';
 import { Work, countFor, scanFor } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 
-/** Bytes of a piece, but for a single result that is larger. */
+/** A piece ends with the result that reaches this size. */
 const PIECE_BYTES = 64 * 1024;
 const RESULTS_AT_ONCE = 100;
 
@@ -33,11 +33,11 @@ export interface ReadReport {
   readonly rows: number;
 }
 
-/** The results of a piece. */
+/** Returns the results of a piece. */
 export const resultsOf = ({ results }: ReadRows): Result[] =>
   results.map(({ packed, size, partial }) => new Result(packed, 0, packed.length, size, partial));
 
-/** Does the read. Throws what gets and scans throw, and InterruptedIOException. */
+/** Runs the read and passes its pieces to `onItem`. Throws what gets and scans throw, and InterruptedIOException. */
 export async function readFor(
   connection: PortableConnection,
   tableName: string,

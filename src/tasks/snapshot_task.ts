@@ -6,11 +6,11 @@ export type SnapshotAction =
   | { readonly create: string; readonly tables: readonly string[] }
   | { readonly list: string | null }
   | { readonly delete: string }
-  /** `to`: the new table, or of several tables a name for each. */
+  /** `to`: the name of the new table, or a name for each table of the snapshot. */
   | { readonly clone: string; readonly to: string | Readonly<Record<string, string>> }
   | { readonly restore: string };
 
-/** Does it; answers what `list` finds, else nothing. Throws what the methods of `admin` throw. */
+/** Runs the action. Returns the snapshots for `list`, else none. Throws what `admin` throws. */
 export async function snapshotFor(
   store: PortableConnection,
   action: SnapshotAction,
@@ -27,7 +27,7 @@ export async function snapshotFor(
   return [];
 }
 
-/** Checks what came from outside. Throws IllegalArgumentException. */
+/** Returns an action that came from outside, after a check. Throws IllegalArgumentException. */
 export function snapshotActionOf(value: unknown): SnapshotAction {
   const action = (typeof value === 'object' ? value : null) as Readonly<
     Record<string, unknown>

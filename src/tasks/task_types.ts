@@ -21,6 +21,8 @@ import type {
   ReplayReport,
 } from '../transfer/index.ts';
 import type { VacuumPlan } from '../engine/index.ts';
+import type { Following, PeerOptions, PullOptions, PullReport } from '../migration/index.ts';
+import type { PullStatus, PushOptions, PushReport, PushStatus } from '../migration/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import type {
   AsOf,
@@ -32,76 +34,62 @@ import type {
   SnapshotDescription,
 } from '../model/index.ts';
 import type { CheckLine } from './check_task.ts';
-import type { MigrationResults, MigrationTask } from './migration_tasks.ts';
 import type { ReadReport, ReadRows, ReadTask } from './read_task.ts';
 import type { SnapshotAction } from './snapshot_task.ts';
 
-export type Task =
-  | MigrationTask
-  | {
-      readonly task: 'export';
-      readonly tables: readonly string[] | null;
-      readonly out: string;
-      readonly options: ExportOptions;
-    }
-  | { readonly task: 'import'; readonly dir: string; readonly options: ImportOptions }
-  | { readonly task: 'backup'; readonly dest: string; readonly options: BackupOptions }
-  | { readonly task: 'restore'; readonly dest: string; readonly options: RestoreOptions }
-  | { readonly task: 'fork'; readonly dir: string; readonly options: ForkOptions }
-  | {
-      readonly task: 'replay';
-      readonly src: string;
-      /** A folder for HFiles, instead of tables of the store. */
-      readonly hfiles?: string;
-      readonly options: ReplayOptions;
-    }
-  /** Keeps the log from now on (true), or no longer (false); null: as it is. */
-  | { readonly task: 'archive'; readonly keep: boolean | null }
-  | {
-      readonly task: 'diff';
-      readonly table: string;
-      readonly from: AsOf;
-      readonly to: AsOf;
-      readonly options: Pick<DiffOptions, 'raw' | 'versions'>;
-    }
-  | { readonly task: 'check'; readonly options: Pick<WorkOptions, 'bytesPerSecondMax'> }
-  | { readonly task: 'explain'; readonly table: string; readonly target: ExplainTarget }
-  | ({ readonly task: 'read'; readonly table: string } & ReadTask)
-  | { readonly task: 'snapshot'; readonly action: SnapshotAction }
-  | { readonly task: 'snapshot-export'; readonly snapshot: string; readonly out: string }
-  | { readonly task: 'maintain'; readonly options: Pick<MaintainOptions, 'dryRun'> }
-  | { readonly task: 'vacuum-plan'; readonly table: string }
+/** The members and the result of each kind of task. `TASKS` in task_table.ts implements them. */
+interface Signatures {
+  /** `tables`: null for all. */
+  export: [
+    { tables: readonly string[] | null; out: string; options: ExportOptions },
+    ExportManifest,
+  ];
+  import: [{ dir: string; options: ImportOptions }, readonly ImportedTable[]];
+  backup: [{ dest: string; options: BackupOptions }, BackupSummary];
+  restore: [{ dest: string; options: RestoreOptions }, RestoreReport];
+  fork: [{ dir: string; options: ForkOptions }, ForkReport];
+  /** With `hfiles`, writes HFiles into that folder instead of the store's tables. */
+  replay: [{ src: string; hfiles?: string; options: ReplayOptions }, ReplayReport];
+  /** Starts (true) or stops (false) archiving the WAL. Null only reports the state. */
+  archive: [{ keep: boolean | null }, LogKeeping];
+  /** Each difference is an item. */
+  diff: [
+    { table: string; from: AsOf; to: AsOf; options: Pick<DiffOptions, 'raw' | 'versions'> },
+    { readonly count: number },
+  ];
+  check: [{ options: Pick<WorkOptions, 'bytesPerSecondMax'> }, readonly CheckLine[]];
+  explain: [{ table: string; target: ExplainTarget }, ReadExplanation];
+  read: [{ table: string } & ReadTask, ReadReport];
+  snapshot: [{ action: SnapshotAction }, readonly (SnapshotDescription | PortableSnapshot)[]];
+  'snapshot-export': [{ snapshot: string; out: string }, readonly ExportedSnapshot[]];
+  maintain: [{ options: Pick<MaintainOptions, 'dryRun'> }, MaintainResult];
+  'vacuum-plan': [{ table: string }, VacuumPlan];
   /** Names the store and its backups in this folder, to limit a prune to them. */
-  | { readonly task: 'backup-owner'; readonly dest: string }
+  'backup-owner': [{ dest: string }, BackupOwner];
   /** Waits until the automatic backups have all earlier commits. */
-  | { readonly task: 'backup-sync' }
-  /** Backups in this folder were deleted: the log that only they needed may go. */
-  | { readonly task: 'reconcile'; readonly dest: string };
-
-export interface TaskResults extends MigrationResults {
-  readonly export: ExportManifest;
-  readonly import: readonly ImportedTable[];
-  readonly backup: BackupSummary;
-  readonly restore: RestoreReport;
-  readonly fork: ForkReport;
-  readonly replay: ReplayReport;
-  readonly archive: LogKeeping;
-  /** The count of differences, each of which was an item. */
-  readonly diff: { readonly count: number };
-  readonly check: readonly CheckLine[];
-  readonly explain: ReadExplanation;
-  readonly read: ReadReport;
-  readonly snapshot: readonly (SnapshotDescription | PortableSnapshot)[];
-  readonly 'snapshot-export': readonly ExportedSnapshot[];
-  readonly 'backup-owner': BackupOwner;
-  readonly 'vacuum-plan': VacuumPlan;
-  readonly maintain: MaintainResult;
-  readonly 'backup-sync': null;
-  readonly reconcile: null;
+  'backup-sync': [object, null];
+  /** Deletes the archived WAL that only backups deleted from this folder needed. */
+  reconcile: [{ dest: string }, null];
+  push: [{ url: string; options: PushOptions }, PushReport];
+  /** The status is in a member, because a task that was interrupted returns null. */
+  'push-status': [object, { readonly push: PushStatus | null }];
+  'push-cancel': [object, { readonly push: PushStatus | null }];
+  pull: [{ url: string; options: PullOptions }, PullReport];
+  'pull-status': [{ options: PeerOptions }, PullStatus];
+  unfollow: [
+    { options: PeerOptions & { force?: boolean } },
+    { readonly following: Following | null },
+  ];
 }
 
-/** How the work is stopped and told of, and where what it finds goes one by one. */
+export type TaskKind = keyof Signatures;
+export type Task<K extends TaskKind = TaskKind> = {
+  [One in K]: { readonly task: One } & Readonly<Signatures[One][0]>;
+}[K];
+export type TaskResults = { readonly [K in TaskKind]: Signatures[K][1] };
+
+/** A task's cancellation and progress callback, and the receiver of its items. */
 export interface TaskWork extends WorkOptions {
-  /** Settles when there is room for more; false: nobody wants any more. */
+  /** Resolves when the receiver can take more, or with false to stop the task. */
   readonly onItem?: (item: Difference | ReadRows) => Promise<boolean>;
 }

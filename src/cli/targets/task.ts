@@ -6,8 +6,8 @@ import type { RemoteConnection } from '../../client/index.ts';
 import { ApiException, NoAnswerException } from '../../client/txn/index.ts';
 import type { ApiClient } from '../../client/txn/index.ts';
 import { EmbeddedConnection } from '../../engine/index.ts';
-import { isPortable, resolvePaths, runPortableTask, runTask } from '../../tasks/index.ts';
-import type { PortableTask, Task, TaskResults, TaskWork } from '../../tasks/index.ts';
+import { TASKS, resolvePaths, runPortableTask, runTask } from '../../tasks/index.ts';
+import type { Task, TaskResults, TaskWork } from '../../tasks/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, StoreAccess } from '../runtime/context.ts';
 import { apiOf, withTarget } from './target.ts';
@@ -20,34 +20,6 @@ export type TaskItem = (
   item: Parameters<NonNullable<TaskWork['onItem']>>[0],
   progress: WorkProgress,
 ) => Promise<boolean>;
-
-const USE_SNAPSHOTS = 'use cellar snapshot, or cellar export and import';
-const NAME_THE_STORE = 'give the Cellar store as --data or --server, and the cluster as URL';
-
-/** The tasks that need Cellar's engine: the command of each, and what to use on Apache HBase. */
-const ENGINE_TASKS: Readonly<
-  Record<Exclude<Task['task'], PortableTask['task']>, readonly [string, string]>
-> = {
-  backup: ['backup', USE_SNAPSHOTS],
-  'backup-owner': ['backup', USE_SNAPSHOTS],
-  'backup-sync': ['backup', USE_SNAPSHOTS],
-  'vacuum-plan': ['vacuum', 'use cellar compact --major'],
-  maintain: ['maintain', 'use cellar compact --major'],
-  reconcile: ['backup', USE_SNAPSHOTS],
-  restore: ['restore', USE_SNAPSHOTS],
-  fork: ['fork', 'use cellar snapshot clone'],
-  'snapshot-export': ['snapshot export', "use HBase's ExportSnapshot"],
-  replay: ['wal replay', "use HBase's WALPlayer"],
-  archive: ['wal archive', 'set hbase.master.logcleaner.ttl'],
-  diff: ['diff', 'use cellar scan --raw --time-range'],
-  push: ['push', NAME_THE_STORE],
-  'push-status': ['push', NAME_THE_STORE],
-  'pull-status': ['pull', NAME_THE_STORE],
-  'push-cancel': ['push', NAME_THE_STORE],
-  pull: ['pull', NAME_THE_STORE],
-  unfollow: ['pull', NAME_THE_STORE],
-  check: ['check', 'use hbck'],
-};
 
 /**
  * Returns the result of a task, which may be built once the target is open; null after Ctrl-C.
@@ -88,14 +60,15 @@ async function runOn(
     return runTask(store, task, work, context.io.env);
   }
   if (target.kind === 'http') return ask(target.api, task, work);
-  if (isPortable(task)) return runRemotely(target.store, task, work, context);
-  return ask(await apiOf(target, ...ENGINE_TASKS[task.task]), task, work);
+  const entry = TASKS[task.task];
+  if ('runAnywhere' in entry) return runRemotely(target.store, task, work, context);
+  return ask(await apiOf(target, ...entry.onHBase), task, work);
 }
 
 /** Ctrl-C also ends a call that is waiting for a server. */
 async function runRemotely(
   store: RemoteConnection,
-  task: PortableTask,
+  task: Task,
   work: TaskWork,
   { io }: CliContext,
 ): Promise<unknown> {

@@ -1,18 +1,8 @@
-/** `admin.maintain` or a method of `backups`, run for a client, which polls for its progress and its result. */
+/** Runs `admin.maintain` or a method of `backups` for a client that polls for progress and result. */
 import type { WorkFigures } from '../../work/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import { runTask, taskOf } from '../../tasks/index.ts';
+import { TASKS, runTask, taskOf } from '../../tasks/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
-
-const KINDS: ReadonlySet<string> = new Set([
-  'export',
-  'import',
-  'backup',
-  'backup-sync',
-  'restore',
-  'fork',
-  'maintain',
-]);
 
 export class PolledTask {
   /** Settles as the task does. Rejects with AccessDeniedException for a path that is not allowed. */
@@ -26,7 +16,7 @@ export class PolledTask {
     request: unknown,
   ) {
     const task = taskOf(request);
-    if (!KINDS.has(task.task)) {
+    if (TASKS[task.task].isPolled !== true) {
       throw new IllegalArgumentException(`the task ${task.task} is served over HTTP only`);
     }
     this.ended = paths.checkTask(task).then(async () => ({
