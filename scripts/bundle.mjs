@@ -25,7 +25,6 @@ import { splitBundle } from './split_bundle.mjs';
 const LATER = [
   /^@node-rs\//,
   'fastify',
-  'protobufjs',
   'prom-client',
   /^csv-parse/,
   'iconv-lite',

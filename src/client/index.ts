@@ -15,7 +15,7 @@
  *
  * `rpc/channel.ts` knows for each call whether it was sent. `Operation#judge` in `session.ts`
  * decides on retries by that. Data messages are written by hand; administrative ones go through
- * protobufjs, loaded at first use. The ZooKeeper reader is our own: it needs one `getData`,
+ * `wire/admin/codec.ts`. The ZooKeeper reader is our own: it needs one `getData`,
  * `zookeeper` is a native addon, and `node-zookeeper-client` is not maintained.
  */
 export { BufferedWriteException, BufferedWriter } from './buffered_writer.ts';

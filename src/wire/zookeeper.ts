@@ -13,7 +13,6 @@
 import { MalformedMessageException } from './errors.ts';
 
 /** Types of requests; on the wire. */
-export const ZK_CREATE = 1;
 export const ZK_EXISTS = 3;
 export const ZK_GET_DATA = 4;
 export const ZK_GET_ACL = 6;

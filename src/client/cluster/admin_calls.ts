@@ -1,6 +1,6 @@
 /** The calls that make up one administrative operation. */
 import { NO_BYTES } from '../../cell/index.ts';
-import { loadAdminCodec } from '../../wire/admin/codec.ts';
+import { decodeResponse, encodeRequest } from '../../wire/admin/codec.ts';
 import type { AdminMethod, AdminRequest, AdminResponse } from '../../wire/admin/schema.ts';
 import { errorOfFailure } from '../errors.ts';
 import { requestOf } from '../rpc/session.ts';
@@ -46,9 +46,8 @@ export class AdminCalls {
     fields: AdminRequest<M>,
     isRepeatable: boolean,
   ): Promise<AdminResponse<M>> {
-    const codec = await loadAdminCodec();
-    const request = requestOf(method, codec.encode(method, fields));
-    return codec.decode(
+    const request = requestOf(method, encodeRequest(method, fields));
+    return decodeResponse(
       method,
       await this.#cluster.callMaster(this.#op, request, copyMessage, isRepeatable),
     );
@@ -104,7 +103,6 @@ export class AdminCalls {
     row: Uint8Array,
     fields: AdminRequest<M>,
   ): Promise<AdminResponse<M>> {
-    const codec = await loadAdminCodec();
     const message = await this.#cluster.callRegion(this.#op, {
       table,
       row,
@@ -112,8 +110,8 @@ export class AdminCalls {
       isRepeatable: true,
       decode: copyMessage,
       request: ({ specifier }) =>
-        requestOf(method, codec.encode(method, { ...fields, region: specifier })),
+        requestOf(method, encodeRequest(method, { ...fields, region: specifier })),
     });
-    return codec.decode(method, message);
+    return decodeResponse(method, message);
   }
 }

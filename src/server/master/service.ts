@@ -1,5 +1,5 @@
 /** Services whose messages are those of `wire/admin/schema.ts`. */
-import { loadAdminCodec } from '../../wire/admin/codec.ts';
+import { decodeRequest, encodeResponse } from '../../wire/admin/codec.ts';
 import type { AdminMethod, Decoded, Encodable } from '../../wire/admin/schema.ts';
 import type { RequestName, ResponseName } from '../../wire/admin/schema.ts';
 import { Fields } from '../../wire/index.ts';
@@ -16,7 +16,7 @@ export type AdminHandler<M extends AdminMethod> = (
 
 export type AdminHandlers = { readonly [M in AdminMethod]?: AdminHandler<M> };
 
-/** Returns a service. The `plain` methods need no schema, so they do not load protobufjs. */
+/** Returns a service. The `plain` methods read and write their messages without the schema. */
 export function schemaService(
   name: string,
   handlers: AdminHandlers,
@@ -26,9 +26,8 @@ export function schemaService(
   const add = <M extends AdminMethod>(method: M): void => {
     const handler: AdminHandler<M> = handlers[method]!;
     methods.set(method, async (call) => {
-      const codec = await loadAdminCodec();
-      const response = await handler(codec.decodeRequest(method, call.param), call);
-      return { message: codec.encodeResponse(method, response) };
+      const response = await handler(decodeRequest(method, call.param), call);
+      return { message: encodeResponse(method, response) };
     });
   };
   for (const method of Object.keys(handlers)) add(method as AdminMethod);

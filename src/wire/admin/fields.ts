@@ -1,22 +1,21 @@
 /**
- * Protobuf messages read and written by field number, without loading protobufjs (`codec.ts`): what
- * hbase:meta, znodes and files hold, and what a client reads before its first row. These classes
- * trade the speed of `ProtoReader` and `ProtoWriter` for convenience.
+ * Reads and writes protobuf messages by field number: those in hbase:meta, znodes and files. These
+ * classes trade the speed of `ProtoReader` and `ProtoWriter` for convenience.
  */
 import { DoNotRetryIOException } from '../../model/index.ts';
 import { MalformedMessageException } from '../errors.ts';
 import { ProtoReader, WIRE_BYTES, WIRE_VARINT } from '../proto_reader.ts';
 import { ProtoWriter } from '../proto_writer.ts';
 
-/** Each becomes an object, many times its two bytes. */
+/** Bounds memory: a field of two bytes becomes an object of many times that size. */
 export const FIELDS_MAX = 1_000_000;
 const SMALL_MAX = 0x7fffffff;
 
-/** The fields of a message. Bytes handed out are views of the message. */
+/** The fields of a message. The bytes that it returns are views of the message. */
 export class Fields {
   readonly #values = new Map<number, (bigint | Uint8Array)[]>();
 
-  /** Throws DoNotRetryIOException for bytes that are no message. */
+  /** Throws DoNotRetryIOException for a malformed message. */
   constructor(message: Uint8Array) {
     const reader = new ProtoReader(message);
     try {
@@ -27,9 +26,7 @@ export class Fields {
         else kept.push(valueOf(reader));
       }
     } catch (error) {
-      throw error instanceof MalformedMessageException
-        ? malformed(error.message.replace('Malformed message: ', ''))
-        : error;
+      throw error instanceof MalformedMessageException ? malformed(error) : error;
     }
   }
 
@@ -37,7 +34,7 @@ export class Fields {
     return this.#values.has(number);
   }
 
-  /** The last value of a field, as protobuf has it; null if absent. */
+  /** Returns the last value of a field, as protobuf requires, or null if it is absent. */
   bytes(number: number): Uint8Array | null {
     return bytesOf(number, this.#values.get(number)?.at(-1));
   }
@@ -74,7 +71,7 @@ export class Fields {
     return value === null ? absent : value !== 0n;
   }
 
-  /** As an unsigned 64-bit number; null if absent. */
+  /** Returns an unsigned 64-bit number, or null if the field is absent. */
   big(number: number): bigint | null {
     const value = this.#values.get(number)?.at(-1);
     if (value === undefined) return null;
@@ -82,39 +79,29 @@ export class Fields {
     return value;
   }
 
-  /** An int32, int64 or enum; numbers beyond 53 bits are rounded. */
+  /** Returns an int32, int64 or enum. Numbers beyond 53 bits are rounded. */
   int(number: number, absent: number): number {
     const value = this.big(number);
     return value === null ? absent : Number(BigInt.asIntN(64, value));
-  }
-
-  /** A repeated enum or int, packed or not. */
-  ints(number: number): number[] {
-    return (this.#values.get(number) ?? []).flatMap((value) => {
-      if (typeof value === 'bigint') return [Number(BigInt.asIntN(64, value))];
-      const packed: number[] = [];
-      for (const reader = new ProtoReader(value); reader.at < reader.end;) {
-        reader.uint64Bare();
-        packed.push((reader.high | 0) * 0x100000000 + reader.low);
-      }
-      return packed;
-    });
   }
 }
 
 /** Returns a number, unsigned, or a view of the bytes. */
 function valueOf(reader: ProtoReader): bigint | Uint8Array {
   if (reader.wireType === WIRE_VARINT) return reader.bigUint64();
-  if (reader.wireType === WIRE_BYTES) {
-    const end = reader.enter();
-    const bytes = reader.buf.subarray(reader.at, end);
-    reader.at = end;
-    return bytes;
-  }
+  if (reader.wireType === WIRE_BYTES) return viewOfField(reader);
   const from = reader.at;
   reader.skip();
   const fixed = reader.buf.subarray(from, reader.at);
   return fixed.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n);
+}
+
+/** Reads a length-delimited field. The view is a Buffer if the message is one. */
+export function viewOfField(reader: ProtoReader): Uint8Array {
+  const end = reader.enter();
+  const bytes = reader.buf.subarray(reader.at, end);
+  reader.at = end;
+  return bytes;
 }
 
 function bytesOf(number: number, value: bigint | Uint8Array | undefined): Uint8Array | null {
@@ -123,7 +110,9 @@ function bytesOf(number: number, value: bigint | Uint8Array | undefined): Uint8A
   return value;
 }
 
-export function malformed(what: string): DoNotRetryIOException {
+/** Returns the error for a malformed message, which fails the call but not its connection. */
+export function malformed(cause: string | MalformedMessageException): DoNotRetryIOException {
+  const what = typeof cause === 'string' ? cause : cause.message.replace('Malformed message: ', '');
   return new DoNotRetryIOException(`A protobuf message is malformed: ${what}`);
 }
 

@@ -5,8 +5,7 @@
  * share a name.
  *
  * Table names, descriptors and regions are declared as bytes, which is the same on the wire.
- * `messages.ts` converts them, because hbase:meta, znodes and files also hold them and are read
- * without waiting for protobufjs to load.
+ * `messages.ts` converts them, because hbase:meta, znodes and files also hold them.
  */
 import { SERVER_MESSAGES, SERVER_METHODS } from './server_schema.ts';
 

@@ -9,6 +9,14 @@ const CODEC = 'org.apache.hadoop.hbase.codec.KeyValueCodecWithTags';
 /** Servers choose features by the client's version, such as cell blocks for gets. */
 const PROTOCOL_VERSION = '2.4.0';
 
+// The field numbers of RPC.proto's messages, and of HBase.proto's VersionInfo.
+const CONNECTION_HEADER = { userInfo: 1, serviceName: 2, codecClass: 3, versionInfo: 5 };
+const USER_INFORMATION = { effectiveUser: 1 };
+const VERSION_INFO = { version: 1, url: 2, revision: 3, user: 4, date: 5, srcChecksum: 6 };
+const REQUEST_HEADER = { callId: 1, method: 3, hasParam: 4, cellBlock: 5, priority: 6, timeout: 7 };
+const CELL_BLOCK_META = { length: 1 };
+const EXCEPTION_RESPONSE = { className: 1, stackTrace: 2, doNotRetry: 5 };
+
 export function encodePreamble(authentication: number): Uint8Array {
   return Buffer.concat([Buffer.from(MAGIC), Uint8Array.of(RPC_VERSION, authentication)]);
 }
@@ -18,16 +26,17 @@ export function encodeConnectionHeader(service: string, user: string | null): Ui
   const writer = new ProtoWriter();
   writer.at = 4;
   if (user !== null) {
-    const mark = writer.begin(1);
-    writer.string(1, user);
+    const mark = writer.begin(CONNECTION_HEADER.userInfo);
+    writer.string(USER_INFORMATION.effectiveUser, user);
     writer.end(mark);
   }
-  writer.string(2, service);
-  writer.string(3, CODEC);
-  const version = writer.begin(5);
-  writer.string(1, PROTOCOL_VERSION);
-  writer.string(2, 'cellardb');
-  for (let required = 3; required <= 6; required++) writer.string(required, '');
+  writer.string(CONNECTION_HEADER.serviceName, service);
+  writer.string(CONNECTION_HEADER.codecClass, CODEC);
+  const version = writer.begin(CONNECTION_HEADER.versionInfo);
+  writer.string(VERSION_INFO.version, PROTOCOL_VERSION);
+  writer.string(VERSION_INFO.url, 'cellardb');
+  const { revision, user: builder, date, srcChecksum } = VERSION_INFO;
+  for (const required of [revision, builder, date, srcChecksum]) writer.string(required, '');
   writer.end(version);
   putU32(writer.buf, 0, writer.at - 4);
   return writer.take();
@@ -51,17 +60,17 @@ export function writeRequest(
 ): void {
   out.reserve(64 + method.length + message.length + cells.length);
   const start = out.at;
-  out.at += 5;
-  out.uint32(1, callId);
-  out.bytes(3, method);
-  out.bool(4, true);
+  out.at += 5; // The frame's length, and one byte for the header's.
+  out.uint32(REQUEST_HEADER.callId, callId);
+  out.bytes(REQUEST_HEADER.method, method);
+  out.bool(REQUEST_HEADER.hasParam, true);
   if (cells.length > 0) {
-    const meta = out.begin(5);
-    out.uint32(1, cells.length);
+    const meta = out.begin(REQUEST_HEADER.cellBlock);
+    out.uint32(CELL_BLOCK_META.length, cells.length);
     out.end(meta);
   }
-  if (priority !== 0) out.uint32(6, priority);
-  out.uint32(7, Math.min(Math.ceil(timeoutMs), 0x7fffffff));
+  if (priority !== 0) out.uint32(REQUEST_HEADER.priority, priority);
+  out.uint32(REQUEST_HEADER.timeout, Math.min(Math.ceil(timeoutMs), 0x7fffffff));
   out.end(start + 4);
   out.uint32Bare(message.length);
   out.raw(message);
@@ -82,9 +91,9 @@ export interface RemoteFailure {
 export function readException(reader: ProtoReader): RemoteFailure {
   const failure = { className: '', text: '', doNotRetry: false };
   while (reader.next()) {
-    if (reader.field === 1) failure.className = reader.string();
-    else if (reader.field === 2) failure.text = reader.string();
-    else if (reader.field === 5) failure.doNotRetry = reader.bool();
+    if (reader.field === EXCEPTION_RESPONSE.className) failure.className = reader.string();
+    else if (reader.field === EXCEPTION_RESPONSE.stackTrace) failure.text = reader.string();
+    else if (reader.field === EXCEPTION_RESPONSE.doNotRetry) failure.doNotRetry = reader.bool();
     else reader.skip();
   }
   return failure;

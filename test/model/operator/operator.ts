@@ -14,7 +14,6 @@
  */
 import { Codecs } from '../../../src/codec/index.ts';
 import { loadChecksums } from '../../../src/hfile/checksums.ts';
-import { loadAdminCodec } from '../../../src/wire/admin/codec.ts';
 import { Journal } from '../sim/journal.ts';
 import { createStore, truncateInShell, work } from './application.ts';
 import { backup, restore, restoreAfterPartial } from './backups.ts';
@@ -188,5 +187,5 @@ export class OperatorSimulation {
 
 /** Virtual time cannot wait for a module to load. */
 async function loadModules() {
-  await Promise.all([loadAdminCodec(), loadChecksums(), new Codecs().loadAll()]);
+  await Promise.all([loadChecksums(), new Codecs().loadAll()]);
 }

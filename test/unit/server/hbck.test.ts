@@ -94,10 +94,10 @@ describe('HbckService', () => {
 
   test('assigning and unassigning: a finished procedure, or none', async () => {
     const none = 'f'.repeat(32);
-    const assigned = await hbck.fields('Assigns', regions([region, none]));
-    expect(assigned.ints(1)).toEqual([-1, -1]);
-    const overridden = (await hbck.fields('Assigns', regions([region, none], true))).ints(1);
-    const unassigned = (await hbck.fields('Unassigns', regions([region]))).ints(1);
+    const assigned = await hbck.longs('Assigns', regions([region, none]));
+    expect(assigned).toEqual([-1, -1]);
+    const overridden = await hbck.longs('Assigns', regions([region, none], true));
+    const unassigned = await hbck.longs('Unassigns', regions([region]));
     expect(overridden[1]).toBe(-1);
     const master = await FrameClient.connect(server.addresses.rpc!, { service: 'MasterService' });
     for (const id of [overridden[0]!, unassigned[0]!]) {
@@ -110,16 +110,16 @@ describe('HbckService', () => {
 
   test('what a single server has not: nothing was begun, nothing is wrong', async () => {
     const name = encodeServerName({ host: 'gone', port: 1, startCode: 2 });
-    const scheduled = await hbck.fields(
+    const scheduled = await hbck.longs(
       'ScheduleServerCrashProcedure',
       message().allBytes(1, [name, name]).finish(),
     );
-    expect(scheduled.ints(1)).toEqual([-1, -1]);
-    expect((await hbck.fields('ScheduleSCPsForUnknownServers')).ints(1)).toEqual([]);
+    expect(scheduled).toEqual([-1, -1]);
+    expect(await hbck.longs('ScheduleSCPsForUnknownServers')).toEqual([]);
     expect((await hbck.fields('RunHbckChore')).bool(1, false)).toBe(true);
     await hbck.fields('FixMeta');
     const bypass = message().int(1, 7).int(1, 8).int(2, 100).finish();
-    expect((await hbck.fields('BypassProcedure', bypass)).ints(1)).toEqual([0, 0]);
+    expect(await hbck.longs('BypassProcedure', bypass)).toEqual([0, 0]);
   });
 });
 

@@ -388,7 +388,7 @@ describe('the cluster', () => {
     expect((await master.fields('SetBalancerRunning', off)).bool(1, false)).toBe(true);
     expect((await master.fields('SetBalancerRunning', off)).bool(1, true)).toBe(false);
     const both = message().bool(1, false).int(3, 0).int(3, 1).finish();
-    expect((await master.fields('SetSplitOrMergeEnabled', both)).ints(1)).toEqual([1, 1]);
+    expect(await master.longs('SetSplitOrMergeEnabled', both)).toEqual([1, 1]);
     const merge = message().int(1, 1).finish();
     expect((await master.fields('IsSplitOrMergeEnabled', merge)).bool(1, true)).toBe(false);
   });

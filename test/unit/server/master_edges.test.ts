@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
-import { loadAdminCodec } from '../../../src/wire/admin/codec.ts';
+import { decodeRequest } from '../../../src/wire/admin/codec.ts';
 import {
   Fields,
   MessageWriter,
@@ -147,18 +147,15 @@ test('a message of millions of fields is refused before they are objects', () =>
   expect(() => new Fields(empty)).toThrow('more than 1000000 fields');
 });
 
-test('so is such a request, packed or not, and one that is cut short', async () => {
-  const codec = await loadAdminCodec();
+test('so is such a request, packed or not, and one that is cut short', () => {
   const empty = Buffer.alloc(2 * 1_000_001, Uint8Array.of(0x08, 0));
   const packed = new MessageWriter().bytes(1, Buffer.alloc(1_000_001)).finish();
   for (const method of ['GetClusterStatus', 'BypassProcedure'] as const) {
-    expect(() => codec.decodeRequest(method, packed)).toThrow('more than 1000000 fields');
+    expect(() => decodeRequest(method, packed)).toThrow('more than 1000000 fields');
   }
-  expect(() => codec.decodeRequest('GetClusterStatus', empty)).toThrow('more than 1000000 fields');
-  expect(codec.decodeRequest('GetClusterStatus', Uint8Array.of(10, 2, 4, 8)).values).toEqual([
-    4, 8,
-  ]);
-  expect(() => codec.decodeRequest('GetTableNames', Uint8Array.of(10, 5, 97))).toThrow(
+  expect(() => decodeRequest('GetClusterStatus', empty)).toThrow('more than 1000000 fields');
+  expect(decodeRequest('GetClusterStatus', Uint8Array.of(10, 2, 4, 8)).values).toEqual([4, 8]);
+  expect(() => decodeRequest('GetTableNames', Uint8Array.of(10, 5, 97))).toThrow(
     expect.objectContaining({ code: 'DoNotRetryIOException' }),
   );
 });

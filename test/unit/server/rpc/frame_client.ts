@@ -90,6 +90,14 @@ export class FrameClient {
     return new Fields((await this.call(method, param)).message);
   }
 
+  /** Returns the numbers of a response that has only a repeated field. */
+  async longs(method: string, param: Uint8Array = new Uint8Array(0)): Promise<number[]> {
+    const reader = new ProtoReader((await this.call(method, param)).message);
+    const values: number[] = [];
+    while (reader.next()) values.push(Number(BigInt.asIntN(64, reader.bigUint64())));
+    return values;
+  }
+
   /** Returns the next `size` bytes, or fewer if the server closes. No call may be waiting. */
   async receive(size: number): Promise<Buffer> {
     while (this.input.length < size && !this.socket.closed) {
