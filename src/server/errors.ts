@@ -14,7 +14,7 @@ export class BindException extends StoreException {
   }
 }
 
-/** The BindException of the system's error. */
+/** Returns the BindException for an error of `listen`. */
 export function bindException(
   error: unknown,
   at: { readonly host: string; readonly port: number },

@@ -31,8 +31,8 @@
  * - gateway: listeners for `gateway/`. The `thrift` package gives the protocols; its transports are
  *   replaced, because they parse a request again for each chunk and have no limits. REST uses
  *   `node:http`, because fastify's router refuses keys that are not UTF-8.
- * - http: fastify, with a bound on everything a client can make it hold. A new route lists its
- *   parameters in `route_parameters.ts`; the OpenAPI document is built from that list.
+ * - http: fastify, with a bound on everything a client can make it hold. `routes.ts` declares each
+ *   route, from which its access check, its parameters and the OpenAPI document follow.
  *
  * To simulate an outage for a test kit, the process closes the server and starts a new one over the
  * same open store (`start/restartable.ts`), on commands from standard input. The Java kit's

@@ -303,6 +303,6 @@ export function hasReferences(region: Region): boolean {
 
 function noSplitPoint(region: Region): DoNotRetryIOException {
   return new DoNotRetryIOException(
-    `Region ${region.encodedName} is not splittable because bestSplitPoint = null: it has less than two rows in files. Give a split row.`,
+    `Region ${region.encodedName} is not splittable because bestSplitPoint = null: its store files have fewer than two rows. Flush it, or give a split row.`,
   );
 }

@@ -277,7 +277,9 @@ function cloneNames(
     }
     const canonical = canonicalTableName(name);
     if (!isHiddenTable(canonical)) return canonical;
-    throw new IllegalArgumentException(`the name ${canonical} is the store's own`);
+    throw new IllegalArgumentException(
+      `cannot clone to ${canonical}: the store reserves this name for its own table`,
+    );
   });
   const [unknownName] = [...named.keys()].filter((name) => !sources.includes(name));
   if (unknownName !== undefined) {

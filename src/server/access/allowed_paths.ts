@@ -127,7 +127,10 @@ export class AllowedPaths {
     );
   }
 
-  /** After a link, `..` means one place to the system and another to code that shortens the text. */
+  /**
+   * Returns both readings of a path, because after a link the system resolves `..` differently than
+   * code that normalizes the text.
+   */
   async #targetsOf(given: string): Promise<(string | null)[]> {
     if (isBucketUrl(given)) return [absoluteDest(this.#fs, given)];
     const path = withSlashes(given);
@@ -152,6 +155,6 @@ export class AllowedPaths {
   }
 }
 
-/** Elsewhere a backslash is an ordinary character of a name. */
+/** Converts backslashes on Windows. On other systems they are ordinary characters of a name. */
 const withSlashes = (path: string): string =>
   process.platform === 'win32' ? path.replaceAll('\\', '/') : path;

@@ -53,8 +53,8 @@ export class ClusterFiles {
   }
 
   /**
-   * Makes room for a new snapshot. Throws SnapshotExistsException if the folder has one of this name
-   * from elsewhere, which jobs would read in the place of the new one.
+   * Prepares the folder for a new snapshot. Throws SnapshotExistsException if it has a foreign
+   * snapshot of this name, which jobs would read instead of the new one.
    */
   async prepareSnapshot(name: string): Promise<void> {
     const { snapshotDir } = this.#folders;

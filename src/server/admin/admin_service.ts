@@ -133,7 +133,10 @@ function regionHandlers(cluster: Cluster): AdminHandlers {
   };
 }
 
-/** Keeps a compaction visible for a while: clients poll until they have seen it begin. */
+/**
+ * Keeps a compaction's state visible for a minimum time, because clients poll until they have seen
+ * it begin.
+ */
 async function shown({ env }: RegionService, compaction: Promise<void>): Promise<void> {
   // Not `sleep`, which would keep the process alive after the server has closed.
   const shownLong = new Promise<void>((resolve) => env.timers.after(COMPACTION_SHOWN_MS, resolve));

@@ -1,4 +1,4 @@
-/** What is being compacted because a client asked for it: a region, or a table's large values. */
+/** Tracks the compactions that clients have requested, of a region or of a table's MOB files. */
 
 /** Numbers on the wire: GetRegionInfoResponse.CompactionState. */
 const NONE = 0;
@@ -9,7 +9,7 @@ const MAJOR_AND_MINOR = 3;
 export class CompactionStates {
   readonly #running = new Map<object, { minor: number; major: number }>();
 
-  /** Notes work that is under way; `failed` is told of its error. */
+  /** Records a compaction of `what` until `work` settles. `failed` is called with its error. */
   begin(
     what: object,
     isMajor: boolean,

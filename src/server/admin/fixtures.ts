@@ -1,6 +1,6 @@
 /**
- * Bringing a store back between tests: to nothing, or to what it held when a fixture was named. A fixture is a snapshot of all
- * tables, so nothing is copied, and naming it or returning to it takes milliseconds.
+ * Resets a store between tests, to an empty state or to a named fixture. A fixture is a snapshot of
+ * all tables, so saving and restoring it copies nothing and takes milliseconds.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../io/index.ts';
@@ -20,7 +20,9 @@ export interface StoreTime {
 /** The clock of a store whose time tests may move. */
 export interface FixtureClock {
   now(): StoreTime;
-  /** Sets the clock as far ahead as it was then. Only namespaces and snapshots are sure to stay. */
+  /**
+   * Restores the clock's offset. This may replace the store, keeping only namespaces and snapshots.
+   */
   returnTo(time: StoreTime): Promise<void>;
 }
 
@@ -34,11 +36,11 @@ interface Fixture {
   readonly disabled: ReadonlySet<string>;
   /** The attributes of each namespace. */
   readonly namespaces: ReadonlyMap<string, Record<string, string>>;
-  /** The snapshots that were there before it. */
+  /** The snapshots that existed when the fixture was saved. */
   readonly snapshots: readonly string[];
 }
 
-/** Its own calls run one after the other. Not safe against others who create or drop tables meanwhile. */
+/** Runs its operations one at a time. No other caller may create or drop tables meanwhile. */
 export class Fixtures {
   readonly #connection: Connection;
   readonly #files: ClusterFiles | undefined;
@@ -52,12 +54,15 @@ export class Fixtures {
     this.#clock = clock;
   }
 
-  /** Names what the store holds now; the name may be used again. */
+  /** Saves the store's content under a name, replacing any fixture of that name. */
   keep(name: string): Promise<void> {
     return this.#mutex.run(() => this.#keep(name));
   }
 
-  /** Returns to the fixture or, without a name, to an empty store: then fixtures and snapshots go, too. */
+  /**
+   * Restores the fixture. Without a name it empties the store, and deletes all fixtures and
+   * snapshots. Throws IllegalArgumentException for an unknown or lost fixture.
+   */
   reset(name?: string): Promise<void> {
     return this.#mutex.run(() => (name === undefined ? this.#empty() : this.#returnTo(name)));
   }
@@ -66,7 +71,7 @@ export class Fixtures {
     const { admin } = this.#connection;
     const snapshotName = snapshotNameOf(name);
     const snapshots = (await admin.listSnapshots()).map((one) => one.name);
-    // In a folder it may be that of an earlier server.
+    // In a folder, an earlier server may have left a snapshot of this name.
     if (snapshots.includes(snapshotName)) await admin.deleteSnapshot(snapshotName);
     const tables = await admin.listTables();
     const snapshot = tables.length === 0 ? null : snapshotName;
@@ -88,7 +93,7 @@ export class Fixtures {
         `there is no fixture '${name}': name it by keepFixture, 'cellar fixture' or POST /api/admin/fixture; a reset to nothing removes fixtures`,
       );
     }
-    // Before anything is dropped or disabled: an application that tidies up snapshots may have taken it.
+    // Check before anything is dropped or disabled: the application may have deleted the snapshot.
     const snapshots = (await this.#connection.admin.listSnapshots()).map((one) => one.name);
     if (fixture.snapshot !== null && !snapshots.includes(fixture.snapshot)) {
       throw new IllegalArgumentException(
@@ -134,7 +139,9 @@ export class Fixtures {
     await this.#dropNamespaces(RESERVED);
   }
 
-  /** What a test left prepared would keep its tables from being dropped or restored. */
+  /**
+   * Rolls back open and prepared transactions, which would block the drop or restore of a table.
+   */
   async #rollBackUndecided(): Promise<void> {
     if (!(this.#connection instanceof StoreConnection)) return;
     const { transactions } = this.#connection;
@@ -169,7 +176,9 @@ export class Fixtures {
   }
 }
 
-/** A fixture's name is any text, a snapshot's is not: other characters stand as their code between dots. */
+/**
+ * Returns a valid snapshot name, with each other character written as its hex code between dots.
+ */
 function snapshotNameOf(fixture: string): string {
   return `fixture.${fixture.replace(/[^\w-]/g, (other) => `.${other.charCodeAt(0).toString(16)}.`)}`;
 }

@@ -1,5 +1,5 @@
 /**
- * HBase's slow-log calls of AdminService, answered from the request log.
+ * Serves the slow-log calls of AdminService from the request log.
  *
  *     LogRequest, LogEntry    1 log_class_name · 2 log_message
  *     SlowLogResponseRequest  1 region_name · 2 table_name · 3 client_address · 4 user_name · 5 limit ·

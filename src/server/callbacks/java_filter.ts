@@ -27,7 +27,7 @@ import {
 } from './jvm.ts';
 import type { Jvm } from './jvm.ts';
 
-/** A call takes about as long as looking at so many cells. */
+/** A call to the JVM costs about as much as examining this many cells. */
 const CELLS_PER_CALL = 200;
 /** HBase: KeyValue.Type.Minimum. With an empty column, it marks the key after a row's last cell. */
 const TYPE_MINIMUM = 0;

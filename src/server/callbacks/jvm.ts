@@ -49,14 +49,16 @@ export function u32Bytes(value: number): Buffer {
   return bytes;
 }
 
-/** Returns the error for a reply that the kit cannot have meant, or a cell that cannot be sent. */
+/** Returns the error for a malformed reply, or for a cell that cannot be sent. */
 export const badReply = (fault: string): Error =>
   new DoNotRetryIOException(`a filter or comparator in the test's JVM gave a bad result: ${fault}`);
 
 export class Jvm {
   readonly #exchange: (line: string) => string;
   readonly #unused: number[] = [];
-  /** A filter is not told when its read ends, so its Java object lives until it is collected. */
+  /**
+   * A filter is not notified when its read ends, so its Java object lives until it is collected.
+   */
   readonly #owners = new FinalizationRegistry<number>((id) => this.#unused.push(id));
   #lastId = 0;
 

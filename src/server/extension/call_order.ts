@@ -6,7 +6,7 @@ const ignore = (): void => undefined;
 export class CallOrder {
   /** Settles when all calls so far have begun; null if they have. */
   #backlog: Promise<void> | null = null;
-  /** The wait that the call which is beginning has asked for. */
+  /** The promise that the call now beginning has passed to `holdLaterCalls`. */
   #held: Promise<unknown> | null = null;
   #lastNumber: unknown = 0;
 
@@ -30,7 +30,9 @@ export class CallOrder {
     return begun.then(({ result }) => result);
   }
 
-  /** Called from within `begin`, by a call that begins in parts. */
+  /**
+   * Delays later calls until `until` settles. A call that begins in parts calls it from `begin`.
+   */
   holdLaterCalls(until: Promise<unknown>): void {
     this.#held = until;
   }

@@ -1,4 +1,6 @@
-/** The calls of a shared folder's holder: those of any client, without a socket or an encoding. */
+/**
+ * Runs the calls of a shared folder's holder as a client's, but without a socket or an encoding.
+ */
 import type { LocalCall } from '../../client/index.ts';
 import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';

@@ -23,7 +23,7 @@ import { TABLE, callMethod } from './methods.ts';
 
 /** Bytes of the rows that one `getMany` returns. */
 export const GET_MANY_BYTES_MAX: number = 1024 * 1024 * 1024;
-/** Gets under way at a time: their size is known only when they are done. */
+/** Limits the gets that run at a time, because their size is known only when they are done. */
 export const GETS_PER_PART = 256;
 
 export interface LongCallContext {

@@ -85,12 +85,14 @@ type FeedItem = Change | Uint8Array[];
 
 interface Feed extends Resource {
   readonly changes: AsyncGenerator<FeedItem, void, void>;
-  /** The change that an earlier call stopped waiting for. */
+  /** The pending read of a change, for which an earlier call stopped waiting. */
   next: Promise<IteratorResult<FeedItem, void>> | null;
 }
 
 export class ClientSession {
-  /** The size of the call that is being dispatched. A scanner that it opens counts as much. */
+  /**
+   * The size of the call that is being dispatched. A scanner that it opens is charged this much.
+   */
   requestBytes = 0;
   caller: Caller;
   readonly order: CallOrder = new CallOrder();
@@ -110,7 +112,7 @@ export class ClientSession {
   #endFeedWait: (() => void) | null = null;
   readonly #isDirect: boolean;
 
-  /** With `isDirect`, the client is in this process, and its calls begin whole before they return. */
+  /** With `isDirect`, the client is in this process, and its calls are never begun in parts. */
   constructor(
     deps: SessionDependencies,
     ended: AbortSignal,
@@ -175,7 +177,10 @@ export class ClientSession {
     }
   }
 
-  /** With `wantsAsOf`, a page that is not the last has the TSO at which to resume the scan. */
+  /**
+   * Opens a scan and returns its first page. With `wantsAsOf`, a page that is not the last has the
+   * TSO at which to resume the scan.
+   */
   async scanOpen(table: string, options: ScanOptions, wantsAsOf?: boolean): Promise<ScanPage> {
     const id = this.#newId('scan', this.requestBytes);
     const { scanBytesMax } = this.#deps.limits;
@@ -187,7 +192,7 @@ export class ClientSession {
     return wantsAsOf === true && page.id !== null ? { ...page, asOf: await scanner.asOf() } : page;
   }
 
-  /** A scan whose end is known ends with its last rows, which saves a round trip. */
+  /** Returns the next page. If the scan is known to have ended, it is closed and `id` is null. */
   async scanNext(id: string): Promise<ScanPage> {
     try {
       const scanner = this.#find<EmbeddedScanner>('scan', id);
@@ -257,7 +262,7 @@ export class ClientSession {
         feed.next,
         page.length === 0 ? Math.min(waitMs, WAIT_MS_MAX) : 0,
       ).catch(
-        // The changes before a failure go out first; the next call meets it again.
+        // Send the changes before a failure first. The next call gets the same rejection.
         (error: unknown) => (page.length === 0 ? Promise.reject(error as Error) : null),
       );
       if (step === null) break;
@@ -361,7 +366,8 @@ export class ClientSession {
 
   /**
    * Returns the transaction's next step, or `waiting` if it still waits for a turn after `waitMs`.
-   * With `nonces`, all that the commit may have had, the call may be repeated on a new socket.
+   * `nonces` are all that the commit may have used. They let a client repeat this call on a new
+   * socket.
    */
   transactWait(id: string, nonces?: Nonce[], waitMs?: number): Promise<TransactStep> {
     if (nonces !== undefined && !this.#resources.has(id)) return this.#outcomeOf(nonces);

@@ -83,7 +83,7 @@ export class DrivenTransaction {
     return this.#callOn(work.tx, table, method, args);
   }
 
-  /** Ends the work with its last writes; null says that it failed. */
+  /** Ends the work with its last writes, or with null if it failed. Returns the next step. */
   end(writes: readonly QueuedWrite[] | null): Promise<TransactStep> {
     const { resolve, reject, failure } = this.#apply(writes ?? []);
     const step = this.#nextStep();
@@ -109,7 +109,7 @@ export class DrivenTransaction {
     return work;
   }
 
-  /** Ends the transaction without a commit, unless that has begun. */
+  /** Aborts the transaction, unless its commit has begun. */
   close(): void {
     this.#isAbandoned = true;
     this.#work?.reject(new WorkFailed());

@@ -3,7 +3,7 @@ import { ConnectionException, TimeoutException } from '../../client/index.ts';
 import type { GatewayContext } from './context.ts';
 
 const PROBE_INTERVAL_MS = 5000;
-/** The client retries for much longer before it throws. */
+/** A probe counts as failed after this time. The client would retry for much longer. */
 const PROBE_PATIENCE_MS = 5000;
 
 /** Probes the cluster with one call at a time. Returns a function that ends the watch. */
@@ -20,7 +20,7 @@ export function watchCluster(
   const settle = (error: unknown): void => {
     if (isStopped) return;
     timer.cancel();
-    // Any other error is the cluster's response.
+    // Any other error came from the cluster, which is therefore reachable.
     if (error instanceof ConnectionException || error instanceof TimeoutException) {
       lost(error.message);
     } else if (isLost) {

@@ -10,7 +10,7 @@ import type { ParkedWrites } from '../rpc/parked_calls.ts';
 
 export const RUNNING_BYTES_MAX: number = 4 * 1024 * 1024;
 
-/** Requests of `RUNNING_BYTES_MAX` together, or a single one of any size. */
+/** Admits requests up to `RUNNING_BYTES_MAX` in total, or a single one of any size. */
 class Budget {
   readonly requests = new Map<object, number>();
   #bytes = 0;

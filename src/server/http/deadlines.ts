@@ -1,13 +1,14 @@
 /**
- * Time limits for bodies. Node has one limit for the whole of every request, which would
- * cut off a load that streams for a checkpoint interval; such a body may only not stand still.
+ * Time limits for request bodies and for unread responses. Node's own limit covers a whole request,
+ * and would cut off a load that streams for a checkpoint interval. Such a body times out only if it
+ * stalls.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Env } from '../../io/index.ts';
 import type { HttpLimits } from './limits.ts';
 
-/** A stalled body is noticed at most one such part of its time-out late. */
+/** A timeout is noticed late by at most its length divided by this. */
 const CHECKS_PER_TIMEOUT = 4;
 
 export class BodyDeadlines {
@@ -58,7 +59,7 @@ export class BodyDeadlines {
     const idleMs = loadIdleTimeoutMs || Infinity;
     const periodMs = Math.min(wholeMs, idleMs) / CHECKS_PER_TIMEOUT;
     if (periodMs === Infinity) return;
-    // Counted in checks, not by the clock: time in which the server stalls is not the client's.
+    // Count checks, not time, so that a pause of the server does not count against the client.
     let waitedMs = 0;
     let bytesRead = request.socket.bytesRead;
     const check = (): void => {
@@ -80,13 +81,15 @@ export class BodyDeadlines {
       timer.cancel();
       request.socket.off('close', cancel);
     };
-    // A request that was answered early is not told when its connection closes.
+    // A request that already has its response emits no 'close' when its connection closes.
     request.socket.once('close', cancel);
     request.once('close', cancel);
   }
 }
 
-/** Answers on the socket itself: the route's handler still owns the response. */
+/**
+ * Writes a 408 to the socket itself, because the handler still owns the response, and closes it.
+ */
 function expire({ headersSent, req: { socket } }: ServerResponse, message: string): void {
   const body = JSON.stringify({
     status: 'FAILED',

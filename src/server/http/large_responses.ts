@@ -91,7 +91,9 @@ export function countedStream(
   return Readable.from(slices(), { objectMode: false });
 }
 
-/** Calls `release`, perhaps twice, when the response is sent or its connection has closed. */
+/**
+ * Calls `release` when the response is sent or its connection has closed. It may be called twice.
+ */
 export function whenClosed({ raw, request: { socket } }: FastifyReply, release: () => void): void {
   if (socket.destroyed) return release();
   const onClose = (): void => {

@@ -28,7 +28,8 @@ export class LazyHttpServer implements ProtocolServer {
     }
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
-    // Until the framework has the socket nobody else hears of a reset, and an error unheard ends the process.
+    // Fastify has no error listener on the socket yet, and an unhandled reset would end the
+    // process.
     socket.on('error', () => socket.destroy());
     this.#server ??= HttpServer.start(this.#options);
     this.#server.then(

@@ -1,6 +1,6 @@
-/** What HTTP takes by default; apart from the server itself, which is loaded when the first request comes. */
+/** The defaults of the HTTP listener. They are apart from app.ts, which the first request loads. */
 
-/** The default port, HBase's own range (16000 master, 16020 region server). */
+/** The default port, that of an HBase region server's web interface. */
 export const HTTP_PORT = 16030;
 /** Loopback by default, because a server without users or client certificates trusts everyone. */
 export const HTTP_HOST = '127.0.0.1';
@@ -11,8 +11,9 @@ export interface HttpLimits {
   readonly headerBytesMax: number;
   readonly connectionsMax: number;
   /**
-   * Milliseconds for the body of a request to arrive, unless it is a load, and that a large
-   * response may stand unread. For a stream this holds only while the request memory is used up.
+   * Milliseconds in which a request's body must arrive, unless it is a load. A client that reads
+   * none of a large response for this long is dropped; of a stream, only while the request memory
+   * is used up.
    */
   readonly requestTimeoutMs: number;
   /** Milliseconds that the body of a load may stand still. Default: `requestTimeoutMs`. */

@@ -7,7 +7,9 @@ import { StoreClosedException } from '../../model/index.ts';
 import { readLine } from '../../wire/extension/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 
-/** Starts the backups that the caller asks for, or responds with the reason against them. */
+/**
+ * Starts the requested backups. Responds with a line of JSON: null, or the reason for a refusal.
+ */
 export async function serveBackupRequest(
   socket: Socket,
   { connection, env, paths }: Pick<ServerDependencies, 'connection' | 'env' | 'paths'>,

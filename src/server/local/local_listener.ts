@@ -13,7 +13,9 @@ const HANDSHAKES_MAX = 256;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const CALLER = { host: '', port: 0, key: 'a caller' };
 
-/** Returns what takes a proven caller's paused socket over; null refuses the purpose. */
+/**
+ * Returns the handler of an authenticated caller's paused socket, or null to refuse the purpose.
+ */
 export type Admit = (purpose: LocalPurpose) => Promise<((socket: Socket) => void) | null>;
 
 /** Neither the listener nor its sockets keep the process alive. */
@@ -63,7 +65,7 @@ export class LocalListener {
   #accept(socket: Socket): void {
     const drop = (): void => void socket.destroy();
     socket.unref().on('error', drop);
-    // The oldest goes, so that silent strangers cannot lock out a caller that is quick.
+    // Drop the oldest, so that silent connections cannot lock out a prompt caller.
     const [oldest] = this.#handshakes;
     if (oldest !== undefined && this.#handshakes.size >= this.#handshakesMax) {
       this.#handshakes.delete(oldest.destroy());

@@ -28,7 +28,7 @@ import { LocalListener } from './local_listener.ts';
 export interface LocalServerOptions {
   /** As in `ServerOptions`. Default: callers may read, write and remove any path. */
   readonly allowedPaths?: readonly string[] | undefined;
-  /** That of the process's server, if it has one. */
+  /** The request memory of the process's server, if it has one. */
   readonly memory?: RequestMemory;
   /** Called when a server asks for the folder. Absent: the request is refused. */
   readonly onHandOver?: () => void;
@@ -99,7 +99,7 @@ export class LocalServer {
     return server;
   }
 
-  /** Makes a call of the holder itself. */
+  /** The function through which the holder makes its own calls. */
   get call(): LocalCall {
     return this.#direct.call;
   }

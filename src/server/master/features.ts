@@ -1,6 +1,6 @@
 /**
- * MasterService where a cluster of one server without security, quotas and replication has nothing to say: it answers as
- * HBase does with the feature off.
+ * MasterService's methods on procedures, and on features that a single server lacks: security,
+ * quotas and replication. Those respond as HBase does with the feature turned off.
  */
 import { DoNotRetryIOException } from '../../model/index.ts';
 import type { Decoded } from '../../wire/admin/schema.ts';
@@ -13,9 +13,9 @@ import type { AdminHandlers } from './service.ts';
 
 /** SecurityCapabilitiesResponse.Capability */
 const SIMPLE_AUTHENTICATION = 0;
-/** The procedure that flushed a table before FlushTable was there. */
+/** The procedure by which clients that lack FlushTable flush a table. */
 const FLUSH_PROCEDURE = 'flush-table-proc';
-/** The one behind a snapshot of an enabled table: the instance is its name, the table a setting. */
+/** The procedure that snapshots an enabled table. Its instance is the snapshot's name. */
 const SNAPSHOT_PROCEDURE = 'online-snapshot';
 const EXPECTED_TIMEOUT_MS = 60_000;
 
@@ -30,7 +30,7 @@ const noSecurity: Handler = refuse(
 );
 const noQuotas: Handler = refuse('java.lang.UnsupportedOperationException: quota support disabled');
 
-/** Returns the methods whose answer does not depend on the request. */
+/** Returns the methods whose response does not depend on the request. */
 export function plainHandlers(master: Master): Handlers {
   const noReplication: Handler = () => {
     if (!master.cluster.switches.isOn('replicationPeerModification')) {
@@ -100,7 +100,7 @@ export function featureHandlers(master: Master): AdminHandlers {
   };
 }
 
-/** The job is done when this returns. */
+/** Runs a flush or snapshot procedure to its end. Throws DoNotRetryIOException for any other. */
 async function execute({ engine }: Master, job: Decoded<'Job'> | undefined): Promise<void> {
   const { signature = '', instance = '', settings = [] } = job ?? {};
   if (signature === FLUSH_PROCEDURE) {

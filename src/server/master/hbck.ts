@@ -18,7 +18,7 @@ import type { Master } from './master.ts';
 import { isMeta, regionOf } from './regions.ts';
 import { nested, schemaService } from './service.ts';
 
-/** Procedure.NO_PROC_ID: nothing was begun. */
+/** HBase: Procedure.NO_PROC_ID, which means that no procedure was started. */
 const NO_PROCEDURE = -1;
 /** RegionState.State */
 const OPEN = 3;
@@ -32,10 +32,10 @@ export function hbckService(master: Master): RpcService {
       SetTableStateInMeta: (request) => setTableState(master, request),
       SetRegionStateInMeta: (request) => {
         checkRegionStates(master, request);
-        // The response has the states before, and each region was in the state asked for.
+        // The response lists the earlier states, which the check has shown to be those requested.
         return request;
       },
-      // Without override HBase refuses to open what is open.
+      // Without `override`, HBase refuses to assign a region that is open.
       Assigns: ({ regions, override = false }, call) =>
         transits(master, regions, call, (isOpen) => !isOpen || override),
       Unassigns: ({ regions }, call) => transits(master, regions, call, () => true),
@@ -48,7 +48,7 @@ export function hbckService(master: Master): RpcService {
   );
 }
 
-/** Returns the state before. */
+/** Enables or disables the table, and returns its earlier state. */
 async function setTableState(
   master: Master,
   request: Decoded<'SetTableState'>,
@@ -67,7 +67,7 @@ async function setTableState(
   return { value: encodeTableState(was) };
 }
 
-/** A region's state is its table's; null for a region that is not known. */
+/** Returns OPEN or CLOSED according to the region's table, or null for an unknown region. */
 function stateOf(master: Master, name: Uint8Array): number | null {
   if (isMeta(name)) return OPEN;
   try {
@@ -91,7 +91,10 @@ function checkRegionStates(master: Master, { states }: Decoded<'RegionsInStates'
   }
 }
 
-/** Regions stay where they are; a procedure that has nothing to do tells so. */
+/**
+ * Returns for each region the id of a procedure that does nothing, or NO_PROCEDURE if the region is
+ * unknown or `isWanted` refuses it.
+ */
 async function transits(
   master: Master,
   regions: readonly Uint8Array[],

@@ -1,7 +1,8 @@
 /**
- * LockService: locks that clients hold on namespaces, tables and regions. A lock is asked for
- * once and then kept alive by its heartbeats, which also tell when it is got; who is silent for LOCK_TIMEOUT_MS loses it. They
- * hold up other locks only: nothing that the server does itself takes one.
+ * LockService: the locks that clients hold on namespaces, tables and regions. A client requests a
+ * lock once and then sends heartbeats, whose responses report whether it is granted. A lock expires
+ * after LOCK_TIMEOUT_MS without one. Locks block only other locks, because no operation of the
+ * server takes one.
  */
 import type { Env } from '../../io/index.ts';
 import { encodedRegionName } from '../../manifest/index.ts';
@@ -16,7 +17,7 @@ import { nested, schemaService } from './service.ts';
 
 /** HBase: hbase.master.procedure.remotelocktimeout.ms. */
 export const LOCK_TIMEOUT_MS = 30_000;
-/** Locks asked for and not given back, and things that they are of. */
+/** Limits of the locks that are held or waiting, and of their claims in total. */
 const LOCKS_MAX = 10_000;
 const CLAIMS_MAX = 100_000;
 
@@ -27,11 +28,11 @@ const TABLE = 3;
 const REGION = 4;
 const UNLOCKED = 1;
 const LOCKED = 2;
-/** Procedure states: waiting, and runnable. */
+/** Numbers on the wire: ProcedureState. */
 const WAITING = 3;
 const RUNNABLE = 2;
 
-/** A lock on one thing. What contains a thing is locked as shared with it. */
+/** A lock's claim on one resource. The lock also has shared claims on the resource's parents. */
 interface Claim {
   readonly type: number;
   readonly name: string;
@@ -46,15 +47,15 @@ interface Lock {
   readonly claims: readonly Claim[];
   readonly submittedMs: number;
   updatedMs: number;
-  /** Its last sign of life, on the steady clock. */
-  heardMs: number;
+  /** The time of its last heartbeat, on the monotonic clock. */
+  heartbeatMs: number;
   isHeld: boolean;
 }
 
 export class Locks {
   readonly #env: Pick<Env, 'clock'>;
   readonly #procedures: Pick<Procedures, 'takeId'>;
-  /** In the order in which they were asked for. */
+  /** In the order of their requests. */
   readonly #locks = new Map<number, Lock>();
 
   constructor(env: Pick<Env, 'clock'>, procedures: Pick<Procedures, 'takeId'>) {
@@ -62,7 +63,10 @@ export class Locks {
     this.#procedures = procedures;
   }
 
-  /** Asks for a lock and answers its number; the same one for the same nonce. */
+  /**
+   * Requests a lock and returns its id, which is the same for a repeated nonce. Throws
+   * RegionTooBusyException beyond the limits.
+   */
   request(claims: readonly Claim[], owner: string, nonce: string | null): number {
     this.#settle();
     if (nonce !== null) {
@@ -87,7 +91,7 @@ export class Locks {
       claims,
       submittedMs: nowMs,
       updatedMs: nowMs,
-      heardMs: clock.monotonicMs(),
+      heartbeatMs: clock.monotonicMs(),
       isHeld: false,
     };
     this.#locks.set(lock.id, lock);
@@ -95,12 +99,12 @@ export class Locks {
     return lock.id;
   }
 
-  /** Keeps the lock, or gives it back; whether it is held. False for one that is not known. */
+  /** Renews or releases the lock. Returns whether it is held now; false for an unknown id. */
   heartbeat(id: number, keepAlive: boolean): boolean {
     const lock = this.#locks.get(id);
     if (lock !== undefined) {
       const { clock } = this.#env;
-      if (keepAlive && !this.#isSilent(lock)) lock.heardMs = clock.monotonicMs();
+      if (keepAlive && !this.#isSilent(lock)) lock.heartbeatMs = clock.monotonicMs();
       else this.#locks.delete(id);
       lock.updatedMs = clock.nowMs();
     }
@@ -109,37 +113,37 @@ export class Locks {
   }
 
   #isSilent(lock: Lock): boolean {
-    return this.#env.clock.monotonicMs() - lock.heardMs > LOCK_TIMEOUT_MS;
+    return this.#env.clock.monotonicMs() - lock.heartbeatMs > LOCK_TIMEOUT_MS;
   }
 
-  /** Drops those that are silent, then gives locks to those who wait, the first before the others. */
+  /** Drops expired locks, then grants waiting ones in the order of their requests. */
   #settle(): void {
     for (const lock of this.#locks.values()) if (this.#isSilent(lock)) this.#locks.delete(lock.id);
-    /** Things asked for so far, and whether by somebody who wants to be alone. */
+    /** For each resource that an earlier lock claims, whether any of those claims is exclusive. */
     const before = new Map<string, boolean>();
     for (const lock of this.#locks.values()) {
-      lock.isHeld ||= lock.claims.every((claim) => isFree(claim, before.get(thingOf(claim))));
+      lock.isHeld ||= lock.claims.every((claim) => isFree(claim, before.get(resourceOf(claim))));
       for (const claim of lock.claims) {
-        const thing = thingOf(claim);
-        before.set(thing, claim.isExclusive || before.get(thing) === true);
+        const resource = resourceOf(claim);
+        before.set(resource, claim.isExclusive || before.get(resource) === true);
       }
     }
   }
 
-  /** Returns what is held, and who waits for it. */
+  /** Returns the locked resources, each with its holder and its waiting locks. */
   resources(): Encodable<'LockedResource'>[] {
     this.#settle();
-    const byThing = new Map<string, { claim: Claim; held: Lock[]; waiting: Lock[] }>();
+    const byResource = new Map<string, { claim: Claim; held: Lock[]; waiting: Lock[] }>();
     for (const lock of this.#locks.values()) {
       for (const claim of lock.claims) {
-        const key = thingOf(claim);
-        const thing = byThing.get(key) ?? { claim, held: [], waiting: [] };
-        byThing.set(key, thing);
-        (lock.isHeld ? thing.held : thing.waiting).push(lock);
-        if (lock.isHeld && claim.isExclusive) thing.claim = claim;
+        const key = resourceOf(claim);
+        const resource = byResource.get(key) ?? { claim, held: [], waiting: [] };
+        byResource.set(key, resource);
+        (lock.isHeld ? resource.held : resource.waiting).push(lock);
+        if (lock.isHeld && claim.isExclusive) resource.claim = claim;
       }
     }
-    return [...byThing.values()]
+    return [...byResource.values()]
       .filter(({ held }) => held.length > 0)
       .map(({ claim: { type, name, isExclusive }, held, waiting }) => ({
         type,
@@ -152,9 +156,11 @@ export class Locks {
   }
 }
 
-const thingOf = ({ type, name }: Claim): string => `${type} ${name}`;
+const resourceOf = ({ type, name }: Claim): string => `${type} ${name}`;
 
-/** `others`: whether one of those before wants to be alone; undefined where there is none. */
+/**
+ * `others` is true if an earlier claim is exclusive, and undefined if there is no earlier claim.
+ */
 const isFree = ({ isExclusive }: Claim, others: boolean | undefined): boolean =>
   others === undefined || (!others && !isExclusive);
 
@@ -189,7 +195,7 @@ function claimsOf(request: Decoded<'RequestLock'>): Claim[] {
   if (name === undefined) {
     throw new IllegalArgumentException('one of table/namespace/region should be specified');
   }
-  // It is kept as long as the lock.
+  // The check also bounds the name's length, since the lock keeps it in memory.
   checkNamespaceName(name);
   return [{ type: NAMESPACE, name, isExclusive }];
 }

@@ -1,4 +1,4 @@
-/** What the parts of MasterService share. */
+/** The state and checks that the handlers of the master's services share. */
 import {
   ConstraintException,
   NamespaceNotFoundException,
@@ -42,7 +42,7 @@ export class Master {
     throw new NamespaceNotFoundException(name);
   }
 
-  /** When a region was last compacted as a whole, Unix milliseconds; 0: its files come from no such compaction. */
+  /** Returns the time of the region's oldest file from a major compaction, in Unix ms, or 0. */
   majorCompactionMs(region: Region): number {
     const stamps = region.stores.flatMap(({ files }) =>
       files.flatMap(({ info }) => {
@@ -53,7 +53,7 @@ export class Master {
     return stamps.length === 0 ? 0 : Math.min(...stamps);
   }
 
-  /** A user's table. Throws TableNotFoundException with the bare name, as HBase does. */
+  /** Returns a user's table. Throws TableNotFoundException with the bare name, as HBase does. */
   table(name: string): TableState {
     const table = this.engine.catalog.find(name);
     if (table === undefined) throw new TableNotFoundException(name);
@@ -65,20 +65,26 @@ export interface ProcedureCall {
   readonly request: Nonced;
   readonly call: RpcCall;
   readonly kind: string;
-  /** As with HBase, a failure is told by the procedure's result only: default false. */
+  /** A failure is reported only in the procedure's result, as HBase does here. Default false. */
   readonly failsLater?: boolean;
 }
 
 export const isSystemTable = (name: string): boolean =>
   name === META_TABLE || name === NAMESPACE_TABLE || name === FILES_TABLE;
 
-/** Throws ConstraintException for the tables that nobody may change. */
+/** Throws ConstraintException for a system table. `what` is the refused operation. */
 export function refuseSystemTable(name: string, what: string): void {
   if (isSystemTable(name)) throw new ConstraintException(`Cannot ${what} catalog table ${name}`);
 }
 
-/** Throws for names that the catalog does not know and that are taken all the same. */
+/**
+ * Throws TableExistsException for a system table's name, and ConstraintException for a hidden
+ * one's.
+ */
 export function checkNewTable(name: string): void {
   if (isSystemTable(name)) throw new TableExistsException(name);
-  if (isHiddenTable(name)) throw new ConstraintException(`The name ${name} is the store's own`);
+  if (isHiddenTable(name))
+    throw new ConstraintException(
+      `Cannot create table ${name}: the store reserves this name for its own table`,
+    );
 }

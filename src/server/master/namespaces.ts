@@ -40,7 +40,7 @@ export function namespaceHandlers(master: Master): AdminHandlers {
   };
 }
 
-/** Throws ConstraintException in HBase's words. */
+/** Throws ConstraintException, with HBase's message, if the namespace has tables. */
 function checkEmpty({ engine }: Master, name: string): void {
   const tables = engine.catalog
     .userTables()

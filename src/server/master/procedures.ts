@@ -1,7 +1,8 @@
 /**
- * Procedures. The work is done at once; what takes longer than a client should wait for one
- * answer goes on under its number, and the client polls. A failure that comes before the first answer is that answer. A
- * request that is repeated (same nonce) gets the number of the first, unless that was answered with a failure that asks for a repeat.
+ * The master's procedures. The work starts at once. If it ends within FIRST_ANSWER_MS, a failure is
+ * the response to the request. Otherwise the client gets the procedure's id and polls for the
+ * result. A request that repeats a nonce gets the first request's procedure, unless that failed
+ * with a retryable error.
  */
 import { toError } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -13,9 +14,9 @@ const RESULT = { notFound: 0, running: 1, finished: 2 } as const;
 /** ProcedureState. */
 const STATE = { runnable: 2, success: 6, failed: 7 } as const;
 
-/** A first answer is given after this, done or not: well below a client's time-out. */
+/** The request gets its response after this time at the latest, well before a client's timeout. */
 const FIRST_ANSWER_MS = 5_000;
-/** Finished procedures that are remembered; more than clients ever poll. */
+/** Limits the finished procedures that are kept for clients that poll. */
 const KEPT_MAX = 1_000;
 
 interface Procedure {
@@ -30,12 +31,12 @@ interface Procedure {
 }
 
 export interface ProcedureRequest {
-  /** What is told of it in lists: HBase's class of such a procedure. */
+  /** The name of HBase's class for such a procedure, which lists show. */
   readonly kind: string;
   readonly owner: string;
-  /** Of the request; null: it has none. */
+  /** The request's nonce, or null if it has none. */
   readonly nonce: string | null;
-  /** Its failure is told by its result only. */
+  /** A failure is reported only in the procedure's result. */
   readonly failsLater?: boolean;
 }
 
@@ -49,12 +50,15 @@ export class Procedures {
     this.#env = env;
   }
 
-  /** A number of its own for what is told as a procedure and kept elsewhere. */
+  /** Returns a new procedure id. Locks take theirs from here too. */
   takeId(): number {
     return ++this.#lastId;
   }
 
-  /** Runs the work and answers its number. Throws what it throws, if that is soon. */
+  /**
+   * Runs the work and returns its id. Throws the work's error if it fails within FIRST_ANSWER_MS,
+   * unless the request has `failsLater`.
+   */
   async run(request: ProcedureRequest, work: () => Promise<void>): Promise<number> {
     const { nonce } = request;
     const known = nonce === null ? undefined : this.#byNonce.get(nonce);
@@ -63,7 +67,7 @@ export class Procedures {
     await this.#firstAnswer(procedure);
     const { id, error } = procedure;
     if (error === null || request.failsLater === true) return id;
-    // The client will try again with this nonce, and would hear the same until it has no tries left.
+    // Forget the nonce, or each retry of the client would get this same error.
     const isRetried = nonce !== null && !exceptionOf(error).doNotRetry;
     if (isRetried && this.#byNonce.get(nonce) === procedure) this.#byNonce.delete(nonce);
     throw error;
@@ -122,7 +126,7 @@ export class Procedures {
     return { state: isDone ? RESULT.finished : RESULT.running, submittedMs, updatedMs, failure };
   }
 
-  /** Returns all that are remembered, the newest last. */
+  /** Returns the running and the kept procedures, the newest last. */
   list(): Encodable<'ProcedureInfo'>[] {
     return [...this.#byId.values()].map((procedure) => {
       const ended = procedure.error === null ? STATE.success : STATE.failed;

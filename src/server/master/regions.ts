@@ -1,6 +1,5 @@
 /**
- * MasterService on regions. There is one server, so that moves and assignments find every
- * region where it is.
+ * MasterService's methods on regions. With one server, moves and assignments have nothing to do.
  */
 import { encodedRegionName } from '../../manifest/index.ts';
 import { ConstraintException, UnknownRegionException } from '../../model/index.ts';
@@ -19,7 +18,7 @@ const MERGE_MIN = 2;
 
 export function regionHandlers(master: Master): AdminHandlers {
   const { splitter, regionChanges, catalog } = master.engine;
-  /** The region is there, and stays where it is. */
+  /** Only checks that the region exists. */
   const stay: AdminHandler<'MoveRegion'> = (request) => {
     const name = decodeRegionSpecifier(nested(request.value));
     if (!isMeta(name)) regionOf(master, name);
@@ -63,7 +62,7 @@ export function regionHandlers(master: Master): AdminHandlers {
   };
 }
 
-/** Two neighbours or more become one, step by step. */
+/** Merges two or more adjacent regions, a pair at a time. Throws MergeRegionException. */
 async function merge(master: Master, regions: readonly Uint8Array[]): Promise<void> {
   const { splitter } = master.engine;
   const places = regions.map((message) => regionOf(master, decodeRegionSpecifier(nested(message))));
@@ -102,7 +101,7 @@ export interface PlaceOfRegion {
   readonly region: Region;
 }
 
-/** Of a user's table, by full or encoded name. Throws UnknownRegionException. */
+/** Returns a user's region by its full or encoded name. Throws UnknownRegionException. */
 export function regionOf({ engine }: Master, name: Uint8Array): PlaceOfRegion {
   const text = Buffer.from(name).toString('latin1');
   const table = engine.splitter.tableOfRegion(text);
@@ -117,7 +116,7 @@ function regionNamed(master: Master, info: RegionInfo): PlaceOfRegion {
   return regionOf(master, Buffer.from(encodedRegionName(info), 'latin1'));
 }
 
-/** Whether the name, full or encoded, is that of hbase:meta's region. */
+/** Returns whether the name, full or encoded, is that of hbase:meta's region. */
 export function isMeta(name: Uint8Array): boolean {
   const text = Buffer.from(name).toString('latin1');
   return text === META_REGION_NAME || text === META_ENCODED_NAME;

@@ -1,6 +1,6 @@
 /**
- * MasterService's methods on snapshots. Type, owner and TTL are remembered while the server runs;
- * a snapshot holds its table at one moment, whatever its type.
+ * MasterService's methods on snapshots. Type, owner and TTL are kept in memory, only to be
+ * reported. A snapshot is consistent at one TSO, whatever its type.
  */
 import {
   DoNotRetryIOException,
@@ -16,14 +16,14 @@ import { checkNewTable } from './master.ts';
 import type { Master } from './master.ts';
 import type { AdminHandlers } from './service.ts';
 
-/** What clients may wait for one, in milliseconds. */
+/** The time for which clients are asked to wait for a snapshot. */
 const EXPECTED_TIMEOUT_MS = 300_000;
 /** Failures that are remembered for clients that poll by name. */
 const FAILURES_MAX = 100;
 const FLUSH = 1;
 const LAYOUT_VERSION = 2;
 
-interface Told {
+interface Requested {
   readonly type: number;
   readonly owner: string;
   readonly ttl: string;
@@ -32,10 +32,10 @@ interface Told {
 
 export function snapshotHandlers(master: Master, files?: ClusterFiles): AdminHandlers {
   const { snapshots } = master.engine;
-  /** What was asked for with each. */
-  const told = new Map<string, Told>();
+  /** The details of each snapshot's request, by its name. */
+  const requested = new Map<string, Requested>();
   const all = (): SnapshotDescription[] => snapshots.list(() => true);
-  const takings = new Takings();
+  const pending = new PendingSnapshots();
   return {
     Snapshot: async (request, call) => {
       const asked = snapshotOf(request);
@@ -49,31 +49,31 @@ export function snapshotHandlers(master: Master, files?: ClusterFiles): AdminHan
           }
           const { type = FLUSH, ttl = '0', maxFileSize = null } = asked;
           const options = { MAX_FILESIZE: maxFileSize ?? 0 };
-          await takings.run(name, async () => {
+          await pending.run(name, async () => {
             await files?.prepareSnapshot(name);
             await snapshots.create(name, snapshotTable(master, asked), options);
             await files?.publishSnapshot(name);
           });
-          told.set(name, { type, owner: call.peer.user, ttl, maxFileSize });
+          requested.set(name, { type, owner: call.peer.user, ttl, maxFileSize });
         },
       );
       return { expectedTimeoutMs: EXPECTED_TIMEOUT_MS, procId };
     },
     GetCompletedSnapshots: () => ({
-      snapshots: all().map((snapshot) => describe(snapshot, told.get(snapshot.name))),
+      snapshots: all().map((snapshot) => describe(snapshot, requested.get(snapshot.name))),
     }),
     DeleteSnapshot: async (request) => {
       const name = snapshotOf(request).name ?? '';
       await snapshots.delete(name);
-      told.delete(name);
+      requested.delete(name);
       await files?.withdrawSnapshot(name);
       return {};
     },
     IsSnapshotDone: (request) => {
       const name = snapshotOf(request).name ?? '';
-      if (takings.isRunning(name)) return { value: false };
+      if (pending.isRunning(name)) return { value: false };
       if (all().some((snapshot) => snapshot.name === name)) return { value: true };
-      takings.throwFailure(name);
+      pending.throwFailure(name);
       throw new RemoteException(
         'UnknownSnapshotException',
         `Snapshot ${name} is not currently running or one of the known completed snapshots.`,
@@ -86,8 +86,11 @@ export function snapshotHandlers(master: Master, files?: ClusterFiles): AdminHan
   };
 }
 
-/** Snapshots that are not there yet. Clients before 2.6 know no procedure for them, and poll by name. */
-class Takings {
+/**
+ * Tracks running and failed snapshots by name. Clients before 2.6 poll by name, not by procedure
+ * id.
+ */
+class PendingSnapshots {
   readonly #running = new Set<{ readonly name: string }>();
   readonly #failures = new Map<string, unknown>();
 
@@ -110,7 +113,7 @@ class Takings {
     return [...this.#running].some((taking) => taking.name === name);
   }
 
-  /** Throws what the last one of this name failed with, if it failed. */
+  /** Throws the error of the last snapshot of this name, if it failed. */
   throwFailure(name: string): void {
     if (this.#failures.has(name)) throw this.#failures.get(name);
   }
@@ -132,7 +135,10 @@ function snapshotTable(master: Master, asked: Decoded<'Snapshot'>): string {
   );
 }
 
-/** Into the table it is of, if that is there (it must be disabled), or else into a new one. */
+/**
+ * Restores a snapshot into its own table, which must be disabled, or clones it if the target does
+ * not exist. Throws DoNotRetryIOException if the target is another existing table.
+ */
 async function restore({ engine }: Master, asked: Decoded<'Snapshot'>): Promise<void> {
   const name = asked.name ?? '';
   const [snapshot] = engine.snapshots.list((other) => other === name);
@@ -148,9 +154,9 @@ async function restore({ engine }: Master, asked: Decoded<'Snapshot'>): Promise<
   return engine.snapshots.restore(name);
 }
 
-function describe(snapshot: SnapshotDescription, told: Told | undefined): Encodable<'Snapshot'> {
+function describe(snapshot: SnapshotDescription, requested: Requested | undefined): Encodable<'Snapshot'> {
   const { name, tables, createdMs } = snapshot;
-  const { type = FLUSH, owner = '', ttl = '0', maxFileSize = null } = told ?? {};
+  const { type = FLUSH, owner = '', ttl = '0', maxFileSize = null } = requested ?? {};
   return {
     name,
     table: tables[0] ?? '',

@@ -1,6 +1,6 @@
 /**
- * MasterService's switches and what a cluster does by itself. One server has nothing to
- * balance; split, merge and normalizer are the engine's own, the others keep what they were set to.
+ * MasterService's switches and chores. The switches for splits, merges and the normalizer control
+ * the engine. The others only keep their value, since a single server has none of those chores.
  */
 import { parseTableName } from '../../model/index.ts';
 import type { Decoded } from '../../wire/admin/schema.ts';
@@ -55,7 +55,10 @@ export function switchHandlers(master: Master): AdminHandlers {
 
 const switchOf = (type: number): 'split' | 'merge' => SWITCH_TYPES[type] ?? 'split';
 
-/** The tables named, or that match, or else those that ask for it. */
+/**
+ * Normalizes the tables that have NORMALIZATION_ENABLED and match the request's names, pattern and
+ * namespace. Returns false if the normalizer is off.
+ */
 async function normalize({ engine }: Master, request: Decoded<'Normalize'>): Promise<boolean> {
   const { splitter, catalog } = engine;
   if (!splitter.isOn('normalizer')) return false;

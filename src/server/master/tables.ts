@@ -131,7 +131,7 @@ function changers(master: Master): AdminHandlers {
         refuseSystemTable(name, 'modify');
         master.table(name);
         const next = decodeTable(nested(request.schema));
-        // As a change, it would be refused with InvalidFamilyOperationException for the last family.
+        // Check first: as a list of changes, this would fail with InvalidFamilyOperationException.
         checkHasFamily(next);
         await schema.redescribe(name, (old) =>
           checked(
@@ -225,7 +225,7 @@ function changeable(master: Master, request: TableRequest): { name: string; sche
   return master.table(name);
 }
 
-/** Throws TableNotFoundException, TableNotDisabledException with HBase's words. */
+/** Throws TableNotFoundException, or TableNotDisabledException with HBase's message. */
 function checkDisabled(master: Master, name: string): void {
   if (!master.table(name).enabled) return;
   throw new TableNotDisabledException(`Not DISABLED; tableName=${name}, state=ENABLED`);
@@ -237,7 +237,7 @@ function checked(master: Master, old: TableSchema, next: TableSchema): TableSche
   return next;
 }
 
-/** Split keys are where the second and later regions begin: the client has left out the first. */
+/** Returns copies of the start keys of all regions but the first. Throws for an empty key. */
 function splitKeysOf(keys: readonly Uint8Array[]): Uint8Array[] {
   if (keys.some((key) => key.length === 0)) {
     throw new IllegalArgumentException('Split keys must not be empty');
@@ -253,7 +253,7 @@ function descriptorsMessage(schemas: readonly TableSchema[]): Encodable<'Descrip
   return { schemas: schemas.map((schema) => encodeTable(withSentDefaults(schema))) };
 }
 
-/** All descriptors, those of system tables too, by namespace and name. */
+/** Returns the descriptors of all tables, system tables included, sorted by namespace and name. */
 function schemasOf(master: Master): TableSchema[] {
   const user = master.engine.catalog.userTables().map(({ schema }) => schema);
   return [...user, ...master.cluster.system.schemas].sort((a, b) => compareNames(a.name, b.name));
@@ -288,10 +288,10 @@ function selectTables(master: Master, request: Decoded<'GetNames'>): TableSchema
   });
 }
 
-/** The coprocessors whose work the server does itself (client_service/endpoints.ts). */
+/** The coprocessors that the server implements itself (rpc/client_service/endpoints.ts). */
 const BUILT_IN = /\.coprocessor\.(MultiRowMutationEndpoint|AggregateImplementation)(\||$)/;
 
-/** A test of an application would pass without its observer, and nobody would know. */
+/** Logs each coprocessor that will not run. Otherwise a test could pass unnoticed without it. */
 function warnOfCoprocessors({ engine }: Master, table: TableSchema): void {
   for (const coprocessor of coprocessorsOf(table)) {
     if (BUILT_IN.test(coprocessor)) continue;

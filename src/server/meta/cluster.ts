@@ -1,4 +1,4 @@
-/** The one process that stands for a cluster: its id, its tables of tables, and the address that clients are told. */
+/** Presents this process as a cluster: its id, its system tables and its advertised names. */
 import type { RegionService } from '../../engine/index.ts';
 import type { ServerName } from '../../wire/index.ts';
 import type { ServerPlace } from '../net/place.ts';
@@ -6,7 +6,7 @@ import type { SystemRegion } from '../rpc/service.ts';
 import { Switches } from './switches.ts';
 import { SystemTables } from './system_tables.ts';
 
-/** The version that clients are told; they choose by it what they may ask. */
+/** The version that is reported to clients, which choose their requests by it. */
 export const HBASE_VERSION = '2.6.3';
 
 export class Cluster {
@@ -25,7 +25,7 @@ export class Cluster {
     return this.place.clusterId;
   }
 
-  /** Engine and place stay the caller's; the cluster must be closed before the engine. */
+  /** The caller still owns `engine` and `place`, and must close the cluster before the engine. */
   static async start(engine: RegionService, place: ServerPlace): Promise<Cluster> {
     return new Cluster(engine, place, await SystemTables.open(engine, place));
   }
@@ -35,7 +35,9 @@ export class Cluster {
     return this.system.regions;
   }
 
-  /** This server as a client is told it whose connection arrived at `localAddress`. */
+  /**
+   * Returns the server name to advertise to a client whose connection arrived at `localAddress`.
+   */
   serverName(peer: { readonly localAddress: string }): ServerName {
     return { ...this.place.addressFor(peer), startCode: this.place.startCode };
   }

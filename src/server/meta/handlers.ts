@@ -1,13 +1,13 @@
-/** Services whose methods take and give messages only: no cells beside them. */
+/** Builds services whose requests and responses have no cell blocks. */
 import { EMPTY_MESSAGE, Fields, MessageWriter } from '../../wire/index.ts';
 import type { RpcCall, RpcMethod, RpcService } from '../rpc/service.ts';
 
-/** Answers a message with another; `EMPTY_MESSAGE` where it has no fields. */
+/** Returns the response to a request: `EMPTY_MESSAGE` if it has no fields. */
 export type Handler = (request: Fields, call: RpcCall) => Uint8Array | Promise<Uint8Array>;
 
 export type Handlers = Readonly<Record<string, Handler>>;
 
-/** A service by its methods' names. */
+/** Returns a service with these handlers as its methods. */
 export function serviceOf(name: string, handlers: Handlers): RpcService {
   const methods = new Map<string, RpcMethod>();
   for (const [method, handler] of Object.entries(handlers)) {
@@ -16,17 +16,17 @@ export function serviceOf(name: string, handlers: Handlers): RpcService {
   return { name, methods };
 }
 
-/** A message whose one field is a bool. */
+/** Returns a message whose only field is a bool. */
 export function boolMessage(number: number, value: boolean): Uint8Array {
   return new MessageWriter().bool(number, value).finish();
 }
 
-/** Asks for nothing, gets nothing. */
+/** Ignores the request, and responds with an empty message. */
 export const nothing: Handler = () => EMPTY_MESSAGE;
 
 /**
- * Logs that HBase keeps in memory (slow and large requests, what the balancer decided): there are none here. LogRequest
- * and LogEntry: 1 log_class_name, 2 log_message; the answer's class goes by the request's.
+ * Responds to GetLogEntries with an empty log. LogRequest and LogEntry both have 1 log_class_name
+ * and 2 log_message. The response's class name is derived from the request's.
  */
 export const noLogEntries: Handler = (request) => {
   const asked = request.text(1) ?? '';

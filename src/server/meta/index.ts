@@ -1,4 +1,4 @@
-/** The cluster that clients see: who its one server is, and its tables of tables. */
+/** The cluster that clients see: the identity of its one server, and its system tables. */
 export { Cluster, HBASE_VERSION } from './cluster.ts';
 export { regionInfosOf } from './meta_rows.ts';
 export { compareMetaRows } from './row_order.ts';

@@ -1,8 +1,8 @@
 /**
- * What regions and the server hold and do, as cluster metrics tell it (ClusterStatus.proto).
+ * Encodes the load of regions and of the server for cluster metrics (ClusterStatus.proto).
  *
  *     RegionLoad   1 region_specifier, 2 stores, 3 storefiles, 4 store_uncompressed_size_MB, 5 storefile_size_MB,
- *                  6 mem_store_size_MB, 8 read_requests_count, 9 write_requests_count, 17 last_major_compaction_ts,
+ *                  6 mem_store_size_MB, 8 read_requests_count, 9 write_requests_count,
  *                  21 store_ref_count, 28 region_size_MB
  *     ServerLoad   1 number_of_requests, 2 total_number_of_requests, 3 used_heap_MB, 4 max_heap_MB, 5 region_loads,
  *                  7 report_start_time, 8 report_end_time, 9 info_server_port
@@ -14,7 +14,9 @@ import { fullName } from './system_tables.ts';
 
 const MIB = 1024 * 1024;
 
-/** RegionLoad of every region of a table, or of all, those of system tables included. */
+/**
+ * Returns a RegionLoad for each region of a table, or with null of all tables and system regions.
+ */
 export function regionLoads(cluster: Cluster, table: string | null): Uint8Array[] {
   const { engine, system } = cluster;
   const described =

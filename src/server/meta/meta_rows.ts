@@ -1,5 +1,5 @@
 /**
- * What stands in hbase:meta for the tables of a store:
+ * Builds the rows of hbase:meta for the tables of a store:
  *
  *     row <table>            table:state            TableState
  *     row <region name>      info:regioninfo        "PBUF" RegionInfo
@@ -8,8 +8,8 @@
  *                            info:seqnumDuringOpen  int64
  *                            info:sn                host,port,startcode
  *                            info:state             OPEN, or CLOSED for a disabled table
- * For the n-th replica of a region (REGION_REPLICATION) server, serverstartcode, seqnumDuringOpen, sn and state stand there
- * once more, with `_` and n as four hexadecimal digits behind. All of them are this server.
+ * Replica n of a region (REGION_REPLICATION) repeats the columns from info:server on, with the
+ * suffix `_` and n as four hexadecimal digits. All replicas name this server.
  */
 import { regionName } from '../../manifest/index.ts';
 import type { RegionService, TableState } from '../../engine/index.ts';
@@ -23,19 +23,19 @@ import {
   type ServerName,
 } from '../../wire/index.ts';
 
-/** Says nothing here; clients want one. */
+/** Clients require this column. Its value has no meaning here. */
 const OPEN_SEQUENCE_NUMBER = 2;
 const REPLICAS_MAX = 100;
 
 /** A row to put. */
 export interface MetaRow {
-  /** The row as text, a character a byte: tells rows apart. */
+  /** The row key as Latin-1 text, for use as a key of maps. */
   readonly key: string;
   readonly row: Uint8Array;
   readonly values: Readonly<Record<string, Uint8Array>>;
 }
 
-/** The regions of a table as clients know them, in order. */
+/** Returns the RegionInfo of each region of a table, in key order. */
 export function regionInfosOf(
   manifest: RegionService['manifest'],
   table: TableState,
@@ -59,7 +59,7 @@ export interface TableRows {
   readonly regions: ReadonlyMap<Region, MetaRow>;
 }
 
-/** The rows of a table whose regions are all on this server. Rows that there are already for a region are taken as they are. */
+/** Returns a table's rows, with all regions on `server`. It reuses the rows in `known`. */
 export function metaRowsOf(
   manifest: RegionService['manifest'],
   table: TableState,

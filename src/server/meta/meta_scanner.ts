@@ -1,6 +1,7 @@
 /**
- * Reads hbase:meta in its own order, out of a region that keeps rows in the order of their bytes. Where both orders agree
- * the rows are read in one run; a start key with bytes below the comma, beside one that is its prefix, makes several.
+ * Scans hbase:meta in its own order (row_order.ts) from a region that sorts rows by their bytes. A
+ * range in which both orders agree takes one scan. They differ where one start key extends another
+ * by a byte below the comma, and the range then takes several.
  */
 import { END, WAIT } from '../../cell/index.ts';
 import type { SourceState } from '../../cell/index.ts';
@@ -9,14 +10,16 @@ import type { BatchLimits, CellBatch } from '../../region/index.ts';
 import type { RowScanner } from '../rpc/service.ts';
 import { compareMetaRows } from './row_order.ts';
 
-/** Rows in the order of hbase:meta, each with its place in the order of bytes. */
+/** Rows in the order of hbase:meta. `places` has the index of each in byte order. */
 export interface OrderedRows {
   readonly rows: readonly Uint8Array[];
   /** Null: the orders are the same. */
   readonly places: readonly number[] | null;
 }
 
-/** Sorts rows (their array becomes the caller's). */
+/**
+ * Returns the rows in the order of hbase:meta. It sorts `rows` in place, and may return that array.
+ */
 export function orderRows(rows: Uint8Array[]): OrderedRows {
   const plain = rows.sort((a, b) => Buffer.compare(a, b));
   if (plain.every((row, i) => i === 0 || compareMetaRows(plain[i - 1]!, row) <= 0)) {
@@ -27,13 +30,15 @@ export function orderRows(rows: Uint8Array[]): OrderedRows {
   return { rows: placed.map(({ row }) => row), places: placed.map(({ place }) => place) };
 }
 
-/** Ranges in the order of bytes which, one after the other, hold the rows of [from, to) in the order of hbase:meta. */
+/**
+ * Returns the byte ranges whose scans, in turn, yield the rows of [from, to) in hbase:meta's order.
+ */
 export function runsOf(
   ordered: OrderedRows,
   { from, to, reversed }: Pick<ScanSpec, 'from' | 'to' | 'reversed'>,
 ): { readonly from: Uint8Array; readonly to: Uint8Array }[] {
   const { rows, places } = ordered;
-  // Even where the orders agree, the bounds of a scan need not be where the order of bytes would have them.
+  // Map the bounds to rows even if the orders agree on all rows: they may disagree on a bound.
   const first = lowerBound(rows, from);
   const end = to.length === 0 ? rows.length : lowerBound(rows, to);
   const runs: { from: Uint8Array; to: Uint8Array }[] = [];
@@ -46,7 +51,7 @@ export function runsOf(
   return reversed ? runs.reverse() : runs;
 }
 
-/** The first row at or behind `key`. */
+/** Returns the index of the first row at or after `key`. */
 function lowerBound(rows: readonly Uint8Array[], key: Uint8Array): number {
   let low = 0;
   let high = rows.length;
@@ -58,7 +63,7 @@ function lowerBound(rows: readonly Uint8Array[], key: Uint8Array): number {
   return low;
 }
 
-/** Several scanners one after the other. A filter begins anew with each. */
+/** Runs several scanners in turn. Each gets a new filter. */
 export class RunScanner implements RowScanner {
   readonly #open: readonly ((limit: number) => RowScanner | null)[];
   #at = 0;
@@ -97,7 +102,7 @@ export class RunScanner implements RowScanner {
   }
 }
 
-/** A scanner that is made by the first `load`. */
+/** A scanner that is created asynchronously, by the first `load`. */
 export class LateScanner implements RowScanner {
   readonly #make: () => Promise<RowScanner>;
   #made: RowScanner | null = null;

@@ -1,13 +1,16 @@
-/** Patterns over names, as Java clients write them. On the filters' engine: JavaScript's own may take for ever. */
+/**
+ * Matches names with Java's patterns. It uses the filters' regex engine, because JavaScript's own
+ * may backtrack without bound.
+ */
 import { Meter, comparatorOf } from '../../filter/index.ts';
 import type { Comparator } from '../../filter/index.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
 
-/** A test of whole names. Throws DoNotRetryIOException. */
+/** Returns a function that matches whole names. Throws DoNotRetryIOException for a bad pattern. */
 export function namePattern(pattern: string): (name: string) => boolean {
   const isQuoteOpen = pattern.match(/\\Q.*?(?:\\E|$)|\\./gs)?.some(isOpenQuote) === true;
   try {
-    // Alone first: within ours its parentheses might pair otherwise.
+    // Compile it alone first: inside our group, unbalanced parentheses could pair with ours.
     compiled(pattern);
     const whole = compiled(`\\A(?:${pattern}${isQuoteOpen ? '\\E' : ''})\\z`);
     return (name) => {

@@ -1,13 +1,14 @@
 /**
- * The order of rows in hbase:meta, which is not that of their bytes (HBase: MetaCellComparator). A row is
- * `<table>,<start key>,<region id>…`; the parts are compared one after the other, so that a start key with bytes below the
- * comma sorts where its region lies. A row with fewer parts comes first.
+ * The order of rows in hbase:meta, which is not that of their bytes (HBase: MetaCellComparator). A
+ * row is `<table>,<start key>,<region id>…`; the parts are compared one after the other, so that a
+ * start key with bytes below the comma sorts where its region lies. A row with fewer parts comes
+ * first.
  */
 import { compareRanges } from '../../cell/index.ts';
 
 const COMMA = 0x2c;
 
-/** Negative, 0 or positive. */
+/** Returns a negative number, 0 or a positive number as `a` is before, equal to or after `b`. */
 export function compareMetaRows(a: Uint8Array, b: Uint8Array): number {
   const aTableEnd = a.indexOf(COMMA);
   const bTableEnd = b.indexOf(COMMA);
@@ -29,7 +30,10 @@ export function compareMetaRows(a: Uint8Array, b: Uint8Array): number {
   return compareParts(a, aKeyEnd + 1, a.length, b, bKeyEnd + 1, b.length);
 }
 
-/** The least key behind a row: one that lacks parts gets an empty one. An empty row is an open end and stays. */
+/**
+ * Returns the least key after a row. A row that lacks parts gets an empty one. The empty row, which
+ * is an open end, is returned unchanged.
+ */
 export function justAfterMetaRow(row: Uint8Array): Uint8Array {
   if (row.length === 0) return row;
   const isWhole = lastCommaBehind(row, row.indexOf(COMMA)) >= 0;
@@ -40,7 +44,7 @@ const endOf = (row: Uint8Array, comma: number): number => (comma < 0 ? row.lengt
 
 const countParts = (comma: number): number => (comma < 0 ? 0 : 1);
 
-/** -1 when there is none behind `first`. */
+/** Returns the offset of the last comma, or -1 if there is none after `first`. */
 function lastCommaBehind(row: Uint8Array, first: number): number {
   const last = row.lastIndexOf(COMMA);
   return last > first ? last : -1;

@@ -1,4 +1,4 @@
-/** Switches that a cluster has and one server has no use for: they keep what they were set to, as long as it runs. */
+/** The cluster's switches that have no effect on a single server. They are kept in memory. */
 export type SwitchName =
   | 'balancer'
   | 'catalogJanitor'
@@ -17,7 +17,7 @@ export class Switches {
     return this.#states.get(name) ?? !OFF_AT_FIRST.has(name);
   }
 
-  /** Answers what it was. */
+  /** Sets the switch and returns its earlier value. */
   turn(name: SwitchName, on: boolean): boolean {
     const was = this.isOn(name);
     this.#states.set(name, on);

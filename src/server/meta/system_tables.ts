@@ -26,11 +26,11 @@ export const META_TABLE = 'hbase:meta';
 export const NAMESPACE_TABLE = 'hbase:namespace';
 export const FILES_TABLE = 'hbase:storefiles';
 export const META_REGION_NAME = 'hbase:meta,,1';
-/** Not a digest like that of other regions. */
+/** HBase's fixed encoded name. Those of other regions are MD5 digests. */
 export const META_ENCODED_NAME = '1588230740';
 /** How far a client's clock may be behind. */
 const CLOCK_SKEW_MS = 10_000;
-/** Addresses told at the same time; the one least asked for is forgotten beyond this. */
+/** Limits the copies of hbase:meta. Beyond it, the least recently used one is dropped. */
 const VIEWS_MAX = 16;
 
 export const META_REGION: RegionInfo = {
@@ -53,7 +53,7 @@ function metaSpec(name: string): TableSpec {
   return { name, families, IS_META: true };
 }
 
-/** hbase:meta with one server's name in it. */
+/** The copy of hbase:meta for one advertised server name. */
 class MetaView {
   readonly tableName: string;
   readonly server: ServerName;
@@ -68,13 +68,13 @@ class MetaView {
 }
 
 /**
- * Timestamps of rows, each above the one before. They lie in the past, for clients read the state of a table up to the time
- * of their own clock, exclusively: a change is not newer than the client that has been told of it.
+ * Issues increasing cell timestamps that lie in the past. A client reads a table's state with a
+ * time range that ends at its own clock, exclusively, and would miss a cell with the current time.
  */
 class Stamps {
   #last = 0;
 
-  /** The next one; it is used up by `use`. */
+  /** Returns the next timestamp. It is consumed only by `use`. */
   next(nowMs: number): number {
     return Math.max(this.#last + 1, nowMs - CLOCK_SKEW_MS);
   }
@@ -84,7 +84,7 @@ class Stamps {
   }
 }
 
-/** A table as its rows were made; what differs now is made again. */
+/** A table's state when its rows were built, to detect changes at the next refresh. */
 interface KnownTable {
   readonly state: TableState;
   readonly regions: readonly Region[];
@@ -100,7 +100,7 @@ export class SystemTables {
   readonly #store: EmbeddedConnection;
   readonly #metaSchema: TableSchema = parseTable(metaSpec(META_TABLE));
   readonly regions: readonly SystemRegion[];
-  /** By the text of the server's name, the least recently asked for first. */
+  /** By server name, the least recently used first. */
   readonly #views = new Map<string, MetaView>();
   readonly #namespaces = new Map<string, string>();
   readonly #namespaceStamps = new Stamps();
@@ -146,7 +146,10 @@ export class SystemTables {
     return [this.#metaSchema, ...this.#listed().map(({ schema }) => schema)];
   }
 
-  /** The system regions in the cluster's metrics: those that HBase has, so that counts agree. */
+  /**
+   * Returns the system regions for cluster metrics: only those that HBase has, so that counts
+   * agree.
+   */
   regionInfos(): RegionInfo[] {
     return [META_REGION, this.regionInfo(NAMESPACE_TABLE)];
   }
@@ -157,7 +160,10 @@ export class SystemTables {
     return regionInfosOf(this.#store.service.manifest, this.#table(name))[0]!;
   }
 
-  /** A user's table that is older than a system table of its name stays readable in its place. */
+  /**
+   * Returns the listed system tables. A user's table of the same name hides one, and stays
+   * readable.
+   */
   #listed(): TableState[] {
     const names = LISTED.filter((name) => this.#served.catalog.find(name) === undefined);
     return names.map((name) => this.#table(name));
@@ -192,7 +198,7 @@ export class SystemTables {
     };
   }
 
-  /** One scanner for these ranges of rows, one after the other. */
+  /** Returns a scanner that reads these ranges of rows in turn. */
   async #scan(
     name: string,
     ranges: readonly Pick<ScanSpec, 'from' | 'to'>[],
@@ -232,7 +238,7 @@ export class SystemTables {
     return new MetaView(name, server);
   }
 
-  /** Brings the rows of a view to what the catalogs say; cheap when nothing has changed. */
+  /** Updates the view's rows from the catalogs. It is cheap if nothing has changed. */
   async #refresh(view: MetaView): Promise<void> {
     const operations: Operation[] = [];
     const ts = view.stamps.next(this.#served.env.clock.nowMs());
@@ -247,7 +253,7 @@ export class SystemTables {
         continue;
       }
       const { manifest } = this.#ownerOf(table);
-      // Rows of regions hold while nothing but the regions has changed.
+      // The rows of unchanged regions stay valid if only the list of regions has changed.
       const isSame = known?.enabled === table.enabled && known.schema === table.schema;
       const before = isSame ? known.rows.regions : NO_ROWS;
       const rows = metaRowsOf(manifest, table, view.server, before);
@@ -360,7 +366,7 @@ function hasSameValues(a: MetaRow, b: MetaRow): boolean {
   );
 }
 
-/** The full name of a region as its bytes. */
+/** Returns the bytes of a region's full name. */
 export function fullName(region: RegionInfo): Uint8Array {
   return region.table === META_TABLE ? Buffer.from(META_REGION_NAME) : regionName(region);
 }

@@ -53,7 +53,7 @@ export class ProcessWatch {
   }
 }
 
-/** The histogram counts nanoseconds from one tick to the next, the asked-for interval included. */
+/** Converts the nanoseconds between two ticks, which include the timer's interval, to a delay. */
 function delaySeconds(ns: number): number {
   return Math.max(0, ns / 1e6 - RESOLUTION_MS) / 1000;
 }

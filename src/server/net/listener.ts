@@ -99,7 +99,7 @@ function createSecureServer(
   }, logger);
   return server.on('connection', (socket: Socket) => {
     const key = keyOf(socket);
-    // The oldest goes, so that silent strangers cannot lock out a client that is quick.
+    // Drop the oldest, so that silent connections cannot lock out a prompt client.
     if (handshakes.size >= handshakesMax) handshakes.values().next().value?.destroy();
     handshakes.set(key, socket);
     socket.once('close', () => {
@@ -118,7 +118,7 @@ export interface SharedProtocols {
 /** One byte is not enough: an HTTP method and HBase's preamble may begin alike ("HE", "HB"). */
 const HEAD_SIZE = 2;
 const HEAD_TIMEOUT_MS = 20_000;
-/** Connections of which nothing has arrived yet. */
+/** Limits the connections whose first bytes have not arrived. */
 const SILENT_MAX = 1024;
 const VERBS: ReadonlySet<string> = new Set(['GE', 'HE', 'PO', 'PU', 'DE', 'OP', 'PA', 'TR', 'CO']);
 
@@ -187,7 +187,7 @@ export class PortSharing {
     return rpc;
   }
 
-  /** Ends the connections of which nothing has arrived. */
+  /** Ends the connections whose protocol is not known yet. */
   close(): void {
     for (const socket of this.#silent) socket.destroy();
   }

@@ -1,4 +1,4 @@
-/** Who a running server is, and at which address its clients find it. */
+/** The identity of a running server, and the addresses that it advertises. */
 
 /** A network address. */
 export interface HostPort {
@@ -9,15 +9,15 @@ export interface HostPort {
 export class ServerPlace {
   /** Start of the server, Unix milliseconds: the third part of HBase's server names. */
   readonly startCode: number;
-  /** A UUID, the store's own. */
+  /** The store's id as a UUID. */
   readonly clusterId: string;
   /** The address that clients are sent to; null: the one they connected to. May change at any time. */
   advertised: HostPort | null;
-  /** Where the native RPC listens; 0 as long as it does not. */
+  /** The port of the native RPC; 0 while it does not listen. */
   rpcPort = 0;
   /** The shared port, if it serves RPC. A client that came to it is not sent to `rpcPort`. */
   sharedRpcPort: number | undefined;
-  /** Where HTTP listens; 0: nowhere. */
+  /** The port of HTTP; 0 if it is off. */
   httpPort = 0;
   /** The listeners use TLS. */
   isSecure = false;
@@ -34,14 +34,16 @@ export class ServerPlace {
     this.advertised = deps.advertised;
   }
 
-  /** Where a client whose connection arrived at `localAddress` finds the native RPC. */
+  /**
+   * Returns the RPC address to advertise to a client whose connection arrived at `localAddress`.
+   */
   addressFor(peer: { readonly localAddress: string; readonly localPort?: number }): HostPort {
     const shared = peer.localPort === this.sharedRpcPort ? peer.localPort : undefined;
     const port = shared ?? this.rpcPort;
     return this.advertised ?? { host: plainAddress(peer.localAddress), port };
   }
 
-  /** Returns where that client finds the HTTP API; null if it is off. */
+  /** Returns the URL of the HTTP API to advertise to that client; null if HTTP is off. */
   httpUrlFor(peer: { readonly localAddress: string }): string | null {
     if (this.httpPort === 0) return null;
     const rpc = this.addressFor(peer);
@@ -50,18 +52,21 @@ export class ServerPlace {
   }
 }
 
-/** An IPv4 address in IPv6 clothes as itself. HBase's `host:port` has no place for colons in a host: `::1` is localhost. */
+/**
+ * Returns an IPv4-mapped address as IPv4, and `::1` as localhost, because HBase's `host:port`
+ * allows no colon in the host.
+ */
 function plainAddress(address: string): string {
   if (address === '::1' || address === '') return 'localhost';
   return address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
 }
 
-/** 32 hexadecimal digits as a UUID. */
+/** Returns 32 hexadecimal digits in the form of a UUID. */
 export function uuidOf(hex: string): string {
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }
 
-/** `host:port`, an IPv6 address in brackets; null for anything else. */
+/** Parses `host:port`, with an IPv6 address in brackets. Returns null for any other text. */
 export function parseHostPort(text: string): HostPort | null {
   const found = /^(?:\[([0-9a-fA-F:]{2,39})\]|([A-Za-z0-9_.-]{1,253})):(\d{1,5})$/.exec(text);
   const port = Number(found?.[3]);

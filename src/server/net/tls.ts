@@ -137,7 +137,9 @@ function describeHandshakeFailure(error: NodeJS.ErrnoException, socket: TLSSocke
 const openSslReason = (error: Error): string =>
   'reason' in error && typeof error.reason === 'string' ? error.reason : error.message;
 
-/** The message never quotes the value, which may be a key. */
+/**
+ * Returns PEM text. Throws IllegalArgumentException without quoting the value, which may be a key.
+ */
 function pemText(what: string, value: unknown): string {
   const text = isBytes(value) ? Buffer.from(value).toString() : value;
   if (typeof text === 'string' && text.includes('-----BEGIN ')) return text;

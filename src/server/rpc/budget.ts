@@ -1,5 +1,5 @@
 /**
- * What all connections of a server may make it hold, and the back-pressure that keeps them to it.
+ * Bounds the memory that the RPC connections of a server take together, by back-pressure.
  *
  * Requests: large and pipelined ones wait in line while `requestBytesMax` is unanswered, or the
  * current turn of the event loop has had `TURN_MS` of them. A connection that waits is not read, so
@@ -20,7 +20,7 @@ import { WaitingActions } from './waiting_actions.ts';
 
 /** A connection, as the budget sees it. */
 export interface BudgetUser {
-  /** Reads on: the connection's turn has come. */
+  /** Resumes reading, because the connection's turn has come. */
   takeTurn(): void;
   /** Returns the bytes that wait for the client, and a number that changes when any of them move. */
   measureBuffers(): { readonly bytes: number; readonly progress: number };
@@ -31,9 +31,9 @@ export interface BudgetUser {
 export const CALL_OVERHEAD_BYTES = 2048;
 /** Milliseconds after which a turn of the event loop begins no further bulk request. */
 export const TURN_MS = 10;
-/** A client that buffers less is neither paused nor dropped for the others' sake. */
+/** A client that buffers less is neither paused nor dropped when the buffers are full. */
 export const SMALL_BUFFER_BYTES: number = 128 * 1024;
-/** A request that takes longer to arrive gives up its place: its client may have vanished. */
+/** A request that takes longer to arrive loses its reservation: its client may have vanished. */
 const RESERVATION_MS = 1000;
 const SWEEPS_PER_TIMEOUT = 4;
 
@@ -50,7 +50,7 @@ export class TrafficBudget {
   /** Large frames that are arriving. They have their own reserve, which running calls cannot use up. */
   readonly frames: Pool;
   readonly #calls: Pool;
-  /** Of `callBytes` and `outputBytes`, what `#calls` has counted. */
+  /** The part of `callBytes` and `outputBytes` that `#calls` has counted. */
   #countedBytes = 0;
   readonly #env: Pick<Env, 'timers' | 'clock'>;
   readonly #limits: RpcLimits;
@@ -60,7 +60,7 @@ export class TrafficBudget {
   readonly #reserved = new Map<BudgetUser, { readonly bytes: number; readonly lapse: Timer }>();
   readonly #stalls = new WeakMap<BudgetUser, { progress: number; sweeps: number }>();
   readonly #parked: ParkedCalls;
-  /** How to resume each connection that was paused for the number of its calls. */
+  /** The function that resumes each connection that was paused at `callsMax`. */
   readonly #atCallsMax = new Set<() => void>();
   #hasNewParked = false;
   #reservedBytes = 0;
@@ -95,8 +95,8 @@ export class TrafficBudget {
   }
 
   /**
-   * Returns whether a connection with so many unanswered calls may begin another. If not, `resume`
-   * is called when more writes have been parked, unless `forget` comes first.
+   * Returns whether a connection with this many unanswered calls may begin another. If not,
+   * `resume` is called when more writes have been parked, unless `forget` comes first.
    */
   mayCall(calls: number, resume: () => void): boolean {
     const { callsMax } = this.#limits;
@@ -109,7 +109,7 @@ export class TrafficBudget {
     this.#atCallsMax.delete(resume);
   }
 
-  /** Lets the requests go on that waited for a write that is now parked. */
+  /** Resumes the requests that waited for a write that is now parked. */
   readonly onParked = (): void => {
     if (this.#hasNewParked) return;
     this.#hasNewParked = true;
@@ -146,7 +146,7 @@ export class TrafficBudget {
     this.#reservedBytes += bytes;
   }
 
-  /** As `admit`, for an admitted request that has arrived: it needs time only. */
+  /** As `admit`, for an admitted request that has now arrived. It waits only for time in a turn. */
   admitArrived(user: BudgetUser, hasTurn: boolean): boolean {
     if ((hasTurn || this.#arrived.size === 0) && this.#hasTime()) return true;
     this.#reserved.get(user)?.lapse.cancel();
@@ -217,7 +217,10 @@ export class TrafficBudget {
     return bytes >= this.#limits.requestBytesMax;
   }
 
-  /** Stalls are counted in sweeps, not by the clock: time in which the server stalls is its own. */
+  /**
+   * Drops stalled clients. It counts sweeps, not time, so that a pause of the server stalls no
+   * client.
+   */
   #dropStalled(): void {
     const stalled: BudgetUser[] = [];
     let holders = 0;

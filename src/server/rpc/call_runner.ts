@@ -116,7 +116,10 @@ export class CallRunner {
     return from + length;
   }
 
-  /** Counts a call; a null `answer` is a failure. Responding ends the life of the call's bytes. */
+  /**
+   * Counts a call, which has failed if `answer` is null. It reads `call.param`, so it must run
+   * before the response is sent.
+   */
   #record(method: string, call: RpcCall | null, startMs: number, answer: RpcAnswer | null): void {
     const { requests, env } = this.#context;
     if (requests === null || answer?.operation === null) return;

@@ -36,12 +36,12 @@ export class RpcConnection implements BudgetUser {
   /** Null until the handshake is complete. */
   #runner: CallRunner | null = null;
   #timer: Timer | null;
-  /** Of the responses not taken, the bytes that the budget counts. */
+  /** The bytes of unsent responses that the budget has counted. */
   #countedOutputBytes = 0;
   #receivedBytes = 0;
   /** This pass over the input has begun a call. */
   #hasCalled = false;
-  /** The next request waits for the budget; has been given its turn; is arriving after its turn. */
+  /** Whether the next request waits for the budget, has its turn, or is arriving after its turn. */
   #isQueued = false;
   #hasTurn = false;
   #isAdmitted = false;
@@ -49,7 +49,10 @@ export class RpcConnection implements BudgetUser {
   #isPaused = false;
   #isFlushing = false;
   #isClosing = false;
-  /** Cellar's own client is told that its unanswered calls were not run, so that it repeats any. */
+  /**
+   * A last frame must report that the unanswered calls did not run, so that a shared folder's
+   * caller can repeat them.
+   */
   #owesFarewell = false;
 
   /** Takes the socket over. `closed` is called when it has ended, never within this call. */
@@ -96,7 +99,8 @@ export class RpcConnection implements BudgetUser {
   }
 
   takeTurn(): void {
-    // The requests of clients that gave up while they waited would delay the recovery.
+    // Detect a client that left while it waited. Its requests would delay recovery from an
+    // overload.
     this.#direct.probe();
     this.#isQueued = false;
     this.#hasTurn = true;

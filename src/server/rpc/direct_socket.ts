@@ -12,10 +12,10 @@ import { Socket } from 'node:net';
 import { NO_BYTES } from '../../cell/index.ts';
 import { RUNTIME, offerBytes } from '../../io/index.ts';
 
-/** What is read at once. */
+/** The size of one read. */
 export const READ_SIZE: number = 64 * 1024;
 
-/** Takes the first `length` bytes, which are gone when it returns. */
+/** Receives the first `length` bytes. The buffer is reused after it returns. */
 export type BytesListener = (bytes: Uint8Array, length: number) => void;
 
 interface TcpHandle {
@@ -37,15 +37,18 @@ function handleOf(socket: Socket): TcpHandle | null {
 }
 
 export class DirectSocket {
-  /** Stands for the accepted socket in everything but its bytes. */
+  /** Replaces the accepted socket. Its input goes to the listener, not to 'data' events. */
   readonly socket: Socket;
   /** -1: not known. */
   readonly #descriptor: number;
   readonly #listener: BytesListener;
-  /** What the accepted socket had read already. */
+  /** The bytes that the accepted socket had already read. */
   #early: Buffer | null = null;
 
-  /** Takes a paused socket over. `scratch` may serve all sockets of a thread. `start` follows in the same turn. */
+  /**
+   * Takes a paused socket over. All sockets of a thread may share `scratch`. The caller must call
+   * `start` in the same turn.
+   */
   constructor(accepted: Socket, scratch: Uint8Array, listener: BytesListener) {
     const handle = handleOf(accepted);
     this.#listener = listener;
@@ -82,7 +85,7 @@ export class DirectSocket {
     this.writeNow(NO_BYTES, 0, 0);
   }
 
-  /** Lets bytes come, perhaps within this call. */
+  /** Starts reading. The listener may be called before this returns. */
   start(): void {
     const early = this.#early;
     this.#early = null;
@@ -91,12 +94,12 @@ export class DirectSocket {
   }
 
   /**
-   * Gives the system as much of `bytes[at, at + length)` as it takes now, and says how much that was: the rest is for
-   * `socket.write`. A broken connection ends with its error.
+   * Writes as much of `bytes[at, at + length)` as the kernel takes without blocking, and returns
+   * that count. The caller passes the rest to `socket.write`. An error destroys the socket.
    */
   writeNow(bytes: Uint8Array, at: number, length: number): number {
     const { socket } = this;
-    // The descriptor of a socket that has ended may be a file's by now; and nothing overtakes what waits in the stream.
+    // A closed socket's descriptor may have been reused, and queued writes must not be overtaken.
     if (this.#descriptor < 0 || socket.destroyed || !socket.writable) return 0;
     if (socket.writableLength > 0) return 0;
     try {

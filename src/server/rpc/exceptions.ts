@@ -1,14 +1,14 @@
 /**
- * Errors as HBase's clients are to see them. A client makes the exception anew from its class name and goes by the class
- * when it decides whether to try again: so what a user did wrong must arrive as a
- * DoNotRetryIOException or one of its subclasses, and what may succeed later as any other.
+ * Converts errors to HBase's exceptions. A client instantiates the exception by its class name, and
+ * retries according to that class. So a user's mistake must arrive as DoNotRetryIOException or a
+ * subclass, and a temporary failure as any other class.
  */
 import { StoreException, shortenMessage } from '../../io/index.ts';
 import type { ExceptionMessage } from '../../wire/index.ts';
 
 const HBASE = 'org.apache.hadoop.hbase.';
 
-/** Subclasses of DoNotRetryIOException that servers send, behind `org.apache.hadoop.hbase.`. */
+/** DoNotRetryIOException and its subclasses that servers send, without the package prefix. */
 const FINAL_CLASSES = `DoNotRetryIOException ConcurrentTableModificationException InvalidFamilyOperationException
 NamespaceExistException NamespaceNotFoundException ReplicationPeerNotFoundException
 TableExistsException TableNotDisabledException TableNotEnabledException
@@ -25,7 +25,7 @@ snapshot.HBaseSnapshotException snapshot.RestoreSnapshotException snapshot.Snaps
 snapshot.SnapshotDoesNotExistException snapshot.SnapshotExistsException snapshot.SnapshotTTLExpiredException
 snapshot.UnknownSnapshotException`;
 
-/** Others: a client tries again, here or elsewhere. */
+/** The classes after which a client retries. */
 const RETRIED_CLASSES = `CallDroppedException CallQueueTooBigException HBaseIOException MasterNotRunningException
 MultiActionResultTooLarge NotServingRegionException PleaseHoldException RegionTooBusyException RetryImmediatelyException
 ServiceNotRunningException client.RegionOfflineException client.WrongRowIOException
@@ -54,7 +54,7 @@ function namesOf(text: string, doNotRetry: boolean): RemoteClass[] {
 const IO_EXCEPTION: RemoteClass = { name: 'java.io.IOException', doNotRetry: false };
 const DO_NOT_RETRY: RemoteClass = { name: `${HBASE}DoNotRetryIOException`, doNotRetry: true };
 
-/** An error that is thrown in order to be sent: `type` is the simple name of one of HBase's classes. */
+/** An error to send to a client. `type` is the simple name of one of HBase's classes. */
 export class RemoteException extends StoreException {
   readonly code: string;
   readonly retryable: boolean;
@@ -66,7 +66,7 @@ export class RemoteException extends StoreException {
   }
 }
 
-/** What a user's filter or comparator threw in the Java kit. It is sent as that class. */
+/** An exception of a user's filter or comparator in the Java kit. It is sent as its own class. */
 export class JavaException extends StoreException {
   readonly code: string;
   readonly retryable: boolean;
@@ -80,7 +80,7 @@ export class JavaException extends StoreException {
   }
 }
 
-/** What our own classes are sent as, where HBase has none of the name. */
+/** HBase's class for each of our errors that it knows by another name. */
 const TRANSLATED: ReadonlyMap<string, string> = new Map([
   ['StoreClosedException', 'RegionServerStoppedException'],
   ['LogFailedException', 'RegionServerAbortedException'],
@@ -95,12 +95,14 @@ function classOf(error: unknown): RemoteClass {
   return error.retryable || error.code === 'IOException' ? IO_EXCEPTION : DO_NOT_RETRY;
 }
 
-/** An error as it is sent, and whether it is none that we expect. */
+/**
+ * An error in the form in which it is sent. `isBug`: it is not a StoreException, so it is logged.
+ */
 export interface RemoteError extends ExceptionMessage {
   readonly isBug: boolean;
 }
 
-/** The Java class that the error is sent as, and its text. */
+/** Returns the Java class and the text with which the error is sent. */
 export function exceptionOf(error: unknown): RemoteError {
   const { name, doNotRetry } = classOf(error);
   return {
@@ -112,7 +114,10 @@ export function exceptionOf(error: unknown): RemoteError {
   };
 }
 
-/** A Java class that clients know by another name than ours is named in the text as HBase does: as the cause. */
+/**
+ * Returns the message. As in HBase, an unchecked exception is wrapped, and its class begins the
+ * text.
+ */
 function textOf(error: unknown, className: string): string {
   if (!(error instanceof Error)) return String(error);
   if (!(error instanceof StoreException)) return shortenMessage(`${error.name}: ${error.message}`);

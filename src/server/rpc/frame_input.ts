@@ -2,7 +2,7 @@ import { u32 } from '../../cell/index.ts';
 import { READ_SIZE } from './direct_socket.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
-/** Small pieces are copied one behind the other into memory of this size. */
+/** Small pieces share slabs of this size. */
 const SLAB_SIZE: number = 16 * 1024;
 /** Enough for a full buffer of HBase's client. */
 const SPARES_MAX = 32;
@@ -11,27 +11,27 @@ const SPARES_MAX = 32;
 export class FrameInput {
   readonly #spares: Uint8Array[];
   #chunks: Uint8Array[] = [];
-  /** When each piece came. */
+  /** The arrival time of each piece. */
   #times: number[] = [];
-  /** Where the first piece is read on. */
+  /** The offset of the next byte in the first piece. */
   #at = 0;
   #slab: ArrayBufferLike = EMPTY.buffer;
   #slabSize = 0;
   #slabAt = 0;
-  /** When the last byte came of what was taken last. */
+  /** The arrival time of the last byte that was taken or skipped. */
   takenMs = 0;
   /** Bytes not read yet. */
   size = 0;
 
   /**
-   * `spares`, which may serve all sockets of a thread: pieces of a full read that were copied into their frame, to be filled again.
-   * V8 marks its whole heap for every 10 MB or so of fresh buffers.
+   * `spares` has full-size read buffers for reuse, and all sockets of a thread may share it. It
+   * saves allocations, because V8 marks its whole heap for about every 10 MB of new buffers.
    */
   constructor(spares: Uint8Array[]) {
     this.#spares = spares;
   }
 
-  /** Adds a copy of the first `length` bytes; `nowMs` on the steady clock. */
+  /** Adds a copy of the first `length` bytes, which arrived at the monotonic time `nowMs`. */
   push(bytes: Uint8Array, length: number, nowMs: number): void {
     if (length === 0) return;
     const chunk = (length === READ_SIZE ? this.#spares.pop() : null) ?? this.#fresh(length);
@@ -47,13 +47,13 @@ export class FrameInput {
       this.#slab = Buffer.allocUnsafeSlow(this.#slabSize).buffer;
       this.#slabAt = 0;
     }
-    // Not as a Buffer: views of one take twice as long to make, and readers of messages would meet two kinds of arrays.
+    // Not a Buffer: its views take twice as long to create, and readers would become polymorphic.
     const chunk = new Uint8Array(this.#slab, this.#slabAt, length);
     this.#slabAt += length;
     return chunk;
   }
 
-  /** The unsigned number in the next 4 bytes, which are there; they stay. */
+  /** Returns the next 4 bytes as a number, without consuming them. They must have arrived. */
   peekU32(): number {
     const first = this.#chunks[0]!;
     const at = this.#at;
@@ -61,7 +61,10 @@ export class FrameInput {
     return u32(this.#copy(4), 0);
   }
 
-  /** The next `length` bytes, which are there: a view where they lie in one piece. */
+  /**
+   * Consumes the next `length` bytes, which must have arrived. Returns a view if they lie in one
+   * piece, and otherwise a copy.
+   */
   take(length: number): Uint8Array {
     if (length === 0) return EMPTY;
     const first = this.#chunks[0]!;
@@ -77,7 +80,10 @@ export class FrameInput {
     return bytes;
   }
 
-  /** The pieces that lie wholly within the next `length` bytes, which were copied: nobody has or gets a view of them. */
+  /**
+   * Recycles the full-size pieces within the next `length` bytes. They were copied, so no view of
+   * them exists.
+   */
   #spareWithin(length: number): void {
     let from = -this.#at;
     for (const chunk of this.#chunks) {
@@ -102,7 +108,7 @@ export class FrameInput {
     return bytes;
   }
 
-  /** Passes over the next `length` bytes, which are there. */
+  /** Skips the next `length` bytes, which must have arrived. */
   skip(length: number): void {
     this.size -= length;
     let at = this.#at + length;

@@ -1,6 +1,6 @@
 /**
- * Answers on their way to a client. Small ones are written one after another into a buffer, so that those of one turn of
- * the event loop leave together; large pieces are passed on as they are.
+ * Buffers the responses to a client. Small ones are copied into one buffer, so that those of one
+ * turn of the event loop take one write. Large pieces go to the socket without a copy.
  */
 import type { Socket } from 'node:net';
 import { putU32 } from '../../cell/index.ts';
@@ -17,7 +17,7 @@ export class FrameOutput {
   readonly #direct: DirectSocket;
   readonly #socket: Socket;
   #writer: ProtoWriter = new ProtoWriter(BUFFER_SIZE);
-  /** What of the buffer was passed on already. */
+  /** The offset in the buffer up to which bytes have been passed on. */
   #from = 0;
   #pieces: Uint8Array[] = [];
   #pieceBytes = 0;
@@ -38,7 +38,7 @@ export class FrameOutput {
     return this.#socket.bytesWritten - this.#socket.writableLength - this.#direct.queuedBytes;
   }
 
-  /** Adds the frame of an answer. */
+  /** Adds the frame of a response. */
   answer(callId: number, message: Uint8Array, cells: readonly Uint8Array[] | undefined): void {
     const writer = this.#writer;
     let cellBytes = 0;
@@ -65,7 +65,7 @@ export class FrameOutput {
     this.#pieceBytes += bytes.length;
   }
 
-  /** Calls `sent` once the pieces just added are not referred to any more, perhaps at once. */
+  /** Calls `sent` once the pieces added so far are no longer referenced, perhaps at once. */
   whenSent(sent: () => void): void {
     if (this.#pieces.length === 0) sent();
     else this.#whenSent.push(sent);
@@ -80,7 +80,10 @@ export class FrameOutput {
     this.#from = writer.at;
   }
 
-  /** Bytes that the system takes at once leave their room to the next answers. True: nothing is left. */
+  /**
+   * Writes the buffer without blocking, and rewinds it if all was written. Returns whether it is
+   * empty.
+   */
   #writeNow(): boolean {
     const writer = this.#writer;
     const length = writer.at - this.#from;
@@ -92,12 +95,12 @@ export class FrameOutput {
     return taken === length;
   }
 
-  /** Passes everything on to the system. */
+  /** Passes all pending bytes to the socket. */
   flush(): void {
     if (this.#pieces.length === 0 && this.#writeNow()) return;
     this.#cut();
     const socket = this.#socket;
-    // The pieces belong to the socket now, and with them what of the buffer they lie in.
+    // The socket now owns the pieces, so the part of the buffer that holds them cannot be reused.
     const { buf, at } = this.#writer;
     if (buf.length - at < COPIED_MAX || buf.length > KEPT_SIZE_MAX) {
       this.#writer = new ProtoWriter(BUFFER_SIZE);

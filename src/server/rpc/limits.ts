@@ -6,33 +6,47 @@ export interface RpcLimits {
   readonly frameBytesMax: number;
   /** A connection header, or a SASL token. */
   readonly headerBytesMax: number;
-  /** Bytes of requests of all connections that are not answered yet or not whole. HBase: hbase.ipc.server.max.callqueue.size. */
+  /**
+   * Bytes of all connections' partial and unanswered requests. HBase:
+   * hbase.ipc.server.max.callqueue.size.
+   */
   readonly callBytesMax: number;
   /** Bytes of unanswered requests of all connections above which connections are read in turn. */
   readonly requestBytesMax: number;
-  /** Bytes of partial requests and untaken responses of all connections above which stalled clients are dropped. */
+  /**
+   * Bytes of partial requests and untaken responses of all connections above which stalled clients
+   * are dropped.
+   */
   readonly bufferBytesMax: number;
   /** Milliseconds in which a client must make progress while `bufferBytesMax` is exceeded. */
   readonly overloadTimeoutMs: number;
-  /** Calls of one connection that are not answered yet: no more are read until some are. */
+  /** Unanswered calls of one connection, at which it is no longer read. */
   readonly callsMax: number;
-  /** Bytes of answers that one connection has not taken: no more calls are read until it has. */
+  /** Bytes of untaken responses of one connection, above which it is no longer read. */
   readonly outputBytesMax: number;
   /** A cell block after decompression. */
   readonly cellBlockBytesMax: number;
   /** Open scanners of all clients. */
   readonly scannersMax: number;
-  /** Bytes of the scans that open scanners keep, with their filters. One alone may be larger. */
+  /** Bytes of the Scan messages that open scanners keep. A single one may be larger. */
   readonly scanMessageBytesMax: number;
-  /** Milliseconds that a scanner lives without being asked. HBase: hbase.client.scanner.timeout.period. */
+  /**
+   * Milliseconds that a scanner lives without a call. HBase: hbase.client.scanner.timeout.period.
+   */
   readonly scannerLeaseMs: number;
-  /** Bytes of cells that one answer to a scan or a batch has at most, whatever the client asks for. HBase: hbase.server.scanner.max.result.size. */
+  /**
+   * Bytes of cells in one response to a scan or a batch, whatever the client asks for. HBase:
+   * hbase.server.scanner.max.result.size.
+   */
   readonly scanBytesMax: number;
-  /** Bytes of pages that all scanners together hold before they are asked for; beyond it none is begun. */
+  /** Bytes of the prefetched pages of all scanners, at which no further prefetch begins. */
   readonly scanAheadBytesMax: number;
   /** Milliseconds in which preamble and header must arrive. */
   readonly setupTimeoutMs: number;
-  /** Milliseconds in which a client that has too much to take must take some of it, and one within a large frame send more. */
+  /**
+   * Milliseconds after which a client is dropped that takes none of its excess responses, or that
+   * stops within a large frame.
+   */
   readonly stalledTimeoutMs: number;
   /** Milliseconds that running calls get to finish when the server closes. */
   readonly closeTimeoutMs: number;

@@ -33,7 +33,9 @@ export class ParkedCalls {
     this.#overheadBytes = overheadBytes;
   }
 
-  /** Sets the allowance. `held` is all that the listener holds, of which the parked writes are a part. */
+  /**
+   * Recomputes the allowance. The arguments count all unanswered calls and actions, parked or not.
+   */
   update(heldCount: number, heldBytes: number): void {
     const writes = this.#writes;
     if (writes.count + this.count === 0) return;

@@ -7,7 +7,10 @@ export interface Replica {
   readonly replicaId: number;
 }
 
-/** What a name `<table>,<start key>,<id>_<4 hex digits>.<encoded>.` stands for, a character a byte; null for any other. */
+/**
+ * Parses `<table>,<start key>,<id>_<4 hex digits>.<encoded>.`, given as Latin-1 text. Returns null
+ * for any other name.
+ */
 export function replicaOf(name: string): Replica | null {
   const [, table, key, id, replica] =
     /^([^,]+),(.*),(\d+)_([0-9A-F]{4})\.[0-9a-f]{32}\.$/s.exec(name) ?? [];

@@ -58,7 +58,7 @@ export class RpcServer implements ProtocolServer {
     return this.#connections.size;
   }
 
-  /** Bytes of requests that are held: not answered yet, or not whole. */
+  /** Bytes of the partial and the unanswered requests. */
   get heldBytes(): number {
     const { callBytes, inputBytes } = this.#context.budget;
     return callBytes + inputBytes;

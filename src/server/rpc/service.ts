@@ -1,6 +1,7 @@
 /**
- * What a service of the native RPC looks like to the connection that carries its calls. A service is a table of methods;
- * a method gets the bytes of its request message and gives the bytes of its response message, with cells beside both.
+ * The interface between RPC connections and services. A service is a table of methods. A method
+ * gets the bytes of its request and returns those of its response, each with an optional cell
+ * block.
  */
 import type { RequestMemory } from '../../budget/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -19,7 +20,10 @@ import type { TrafficBudget } from './budget.ts';
 
 /** The client at the other end of a connection. */
 export interface RpcPeer {
-  /** Address and port at which this connection arrived: what the client is told to come back to (`ServerPlace#addressFor`). */
+  /**
+   * The address at which this connection arrived, from which `ServerPlace#addressFor` derives the
+   * advertised one.
+   */
   readonly localAddress: string;
   readonly localPort: number;
   readonly remoteAddress: string;
@@ -30,21 +34,24 @@ export interface RpcPeer {
   readonly clientVersion: string;
   /** The client reads cell blocks; otherwise cells go into the messages. */
   readonly cellBlocks: boolean;
-  /** It does so for the results of gets as well: old ones do not. */
+  /** The client also reads the results of gets from cell blocks. Those before 1.3 do not. */
   readonly cellBlocksForGets: boolean;
   /** The client's codec carries tags. */
   readonly cellTags: boolean;
 }
 
 export interface RpcCall {
-  /** Bytes of the request message without length; valid until the answer is given. */
+  /** The request message, without its length. It is valid until the response is sent. */
   readonly param: Uint8Array;
-  /** The cell block, uncompressed, as KeyValues each behind its 4-byte length; null if there was none. Valid as `param` is. */
+  /**
+   * The decompressed cell block: KeyValues, each after its 4-byte length. Null if there is none. It
+   * is valid as long as `param`.
+   */
   readonly cells: Uint8Array | null;
   readonly priority: number;
-  /** Until when the client waits for the answer, on the steady clock; Infinity: no limit told. */
+  /** The monotonic time until which the client waits; Infinity if it named no timeout. */
   readonly deadlineMs: number;
-  /** Aborted when the client cancels the call or its connection ends. */
+  /** Aborted when the call's connection has closed. */
   readonly signal: AbortSignal;
   readonly peer: RpcPeer;
   /**
@@ -55,11 +62,14 @@ export interface RpcCall {
 }
 
 export interface RpcAnswer {
-  /** Bytes of the response message without length; the service gives them away. */
+  /** The response message, without its length. The service must not change it afterwards. */
   readonly message: Uint8Array;
-  /** Cells beside the message, KeyValues each behind its 4-byte length, in pieces that are sent one after another. */
+  /** The cell block, in pieces that are sent in order: KeyValues, each after its 4-byte length. */
   readonly cells?: readonly Uint8Array[];
-  /** Called once the system has taken the bytes of `cells`, if there are any; perhaps never. */
+  /**
+   * Called once the bytes of `cells` may be reused. It is not called if there are none, or perhaps
+   * if the connection closes.
+   */
   readonly sent?: () => void;
   /** The call's name in the request log, if not its method's. Null: a long poll, which is not timed. */
   readonly operation?: string | null;
@@ -69,24 +79,24 @@ export interface RpcAnswer {
   readonly hasFailed?: boolean;
 }
 
-/** Errors it throws are sent as HBase's exceptions (`exceptions.ts` beside this file). */
+/** Returns the response to a call. Its errors are sent as HBase's exceptions (exceptions.ts). */
 export type RpcMethod = (call: RpcCall) => RpcAnswer | Promise<RpcAnswer>;
 
 export interface RpcService {
   /** As the connection header names it: `ClientService`, `MasterService`, … */
   readonly name: string;
   readonly methods: ReadonlyMap<string, RpcMethod>;
-  /** Frees what it holds, when no call will come any more. */
+  /** Releases the service's resources. No call follows. */
   close?(): void;
 }
 
-/** What services are made of. One for each running server. */
+/** The dependencies of one running server's services. */
 export interface ServerDependencies {
   readonly connection: StoreConnection;
   /** `connection.service`. */
   readonly engine: RegionService;
   readonly env: Env;
-  /** Who this server is, and at which address each client finds it. */
+  /** The server's identity and advertised addresses. */
   readonly place: ServerPlace;
   readonly logger: Logger;
   readonly limits: RpcLimits;
@@ -94,32 +104,30 @@ export interface ServerDependencies {
   /** Every path that a request names must pass these checks. */
   readonly paths: AllowedPaths;
   readonly files?: ClusterFiles | undefined;
-  /** Only a server that the Java kit started has any. */
+  /** A test's own filters and comparators. Only a server that the Java kit started has any. */
   readonly classes?: UserClasses | undefined;
   readonly requests: RequestLog;
   /** The clients come through a shared folder's socket, and have proved its secret. */
   readonly isLocal?: boolean;
-  /** Regions that are made up when they are read: hbase:meta and its like. ClientService serves them beside the store's. */
+  /** The regions of hbase:meta and the other system tables. ClientService also serves these. */
   readonly systemRegions: readonly SystemRegion[];
 }
 
-export type RpcServiceFactory = (deps: ServerDependencies) => RpcService;
-
-/** Reads rows into a batch; as RegionScanner does. */
+/** Reads rows into a batch, like HBase's RegionScanner. */
 export interface RowScanner {
   /**
-   * Adds results to `batch` until a limit is reached (READY), there are no more (END), or bytes are wanted (WAIT: `load`,
-   * then call again).
+   * Adds results to `batch`. Returns READY at a limit, END after the last row, or WAIT if the
+   * caller must await `load` and call again.
    */
   next(batch: CellBatch, limits: BatchLimits): SourceState;
   load(): Promise<void>;
-  /** False if it is known that no row comes behind those that were read. Absent: it is not known before END. */
+  /** Returns false if no further row can follow. Without this method, only END shows that. */
   hasMore?(): boolean;
-  /** The filter wants nothing more. */
+  /** Returns whether the filter rejects all remaining rows. */
   isFilterDone?(): boolean;
-  /** A copy of the row that was begun last. */
+  /** Returns a copy of the key of the row that was begun last. */
   currentRow?(): Uint8Array;
-  /** Rows read so far, and those of them that were dropped. */
+  /** The rows read so far, and those of them that the filter dropped. */
   readonly rowsScanned?: number;
   readonly rowsFiltered?: number;
   /** Releases the cursors until the next step, if that is possible. */
@@ -128,19 +136,21 @@ export interface RowScanner {
   close(): void;
 }
 
-/** A region whose rows are made up when a scan begins. It takes no writes. */
+/** A read-only region whose rows are generated when a scan begins. */
 export interface SystemRegion {
   /** The table's name, e.g. `hbase:meta`. */
   readonly table: string;
   /** The whole region name, e.g. `hbase:meta,,1`. */
   readonly name: string;
   readonly encodedName: string;
-  /** The least key behind a row, in the region's order; an empty one stays. Absent: the row and a byte 0. */
+  /**
+   * Returns the least key after a row in the region's order, or the empty key unchanged. Default:
+   * the row with a zero byte appended.
+   */
   readonly justAfter?: (row: Uint8Array) => Uint8Array;
   /**
-   * A scanner of its rows as this client is to see them. `spec.from` and `spec.to` are the rows' bounds, `to` exclusive (just
-   * after a row where the client asked for it inclusively); a get comes as a scan of one row. Throws
-   * NoSuchColumnFamilyException.
+   * Returns a scanner of the rows as this client sees them. `spec.from` is inclusive and `spec.to`
+   * exclusive. A get comes as a scan of one row. Throws NoSuchColumnFamilyException.
    */
   open(spec: ScanSpec, peer: RpcPeer): RowScanner;
 }

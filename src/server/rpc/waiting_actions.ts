@@ -47,7 +47,7 @@ export class WaitingActions {
     }
   }
 
-  /** Makes the first batch in line look at the limit again. */
+  /** Makes the first batch in line check the limit again. */
   wake(): void {
     this.#wake?.();
     this.#wake = null;

@@ -72,7 +72,7 @@ export class RestartableServer {
     await this.stop();
   }
 
-  /** Lets ZooKeeper answer while the server is stopped, as it does when HBase is down. */
+  /** Starts only ZooKeeper while the server is stopped, as when HBase is down. */
   async startZooKeeper(): Promise<void> {
     const { zookeeper = null, rpc = null } = this.#addresses ?? {};
     if ((this.#server ?? this.#zooKeeper) !== null || zookeeper === null) return;

@@ -61,7 +61,9 @@ export interface LastingState {
 export interface KillableServer extends RunningServer {
   /** As `close`, but cuts the connections first, so that running requests get no response. */
   kill(): Promise<void>;
-  /** Serves the store that the connection now is. Only idle HTTP connections are closed. */
+  /**
+   * Switches to the connection's new store. Only HTTP connections are closed, each once it is idle.
+   */
   renew(): Promise<void>;
   /** The port that the protocols share, if there is one. */
   readonly sharedPort: number | undefined;
@@ -79,7 +81,7 @@ export async function startServerWithin(
     throw new IllegalArgumentException('slowRequestMs must be a number of milliseconds, 0 or more');
   }
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
-  // Not with the machine's `env`: a store in memory would put its files on the disk.
+  // Do not pass the real `env`, with which a store in memory would put its files on the disk.
   const own = options.env === undefined ? {} : { env };
   const connection = options.connection ?? (await open(undefined, own));
   const server = new Server(connection, env, memory, options, lasting);
@@ -122,7 +124,7 @@ class Server implements KillableServer {
   readonly #protocols: ProtocolServer[] = [];
   readonly #logger: Logger | undefined;
   readonly #auth: ApiAuth;
-  /** Holds the paths that requests name. */
+  /** The file system in which the paths of requests are resolved. */
   readonly #fs: FileSystem;
   #tls: ServerTls | null = null;
   #paths: AllowedPaths;
@@ -217,7 +219,9 @@ class Server implements KillableServer {
     };
   }
 
-  /** A protocol's address is that of its own listener, or else the shared one. */
+  /**
+   * Starts the protocols' own listeners. A protocol without one gets the shared listener's address.
+   */
   async #startEach(protocols: CoreProtocols, shared: Listener | null): Promise<void> {
     const listen = async (name: CoreName, defaultPort: number): Promise<Listener | null> => {
       const protocol = protocols[name];
@@ -292,7 +296,9 @@ class Server implements KillableServer {
     return this.#listen({ host, port, accept: (socket) => protocol.accept(socket) }, isHttp);
   }
 
-  /** Users guard a listener only if it speaks nothing but HTTP. */
+  /**
+   * Starts a listener, and notes whether it is exposed. Users protect only one that is all HTTP.
+   */
   async #listen(options: ListenerOptions, isHttp = false): Promise<Listener> {
     const accept = (socket: Socket): void => {
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
@@ -439,7 +445,7 @@ class Server implements KillableServer {
     } finally {
       await Promise.all(this.#listeners.map((listener) => listener.close()));
       this.#sharing?.close();
-      // A tunnel may be starting them.
+      // A tunnel may still be starting the RPC services.
       await this.#native?.catch(() => undefined);
       await Promise.all(this.#protocols.map((protocol) => protocol.close()));
       await this.#served?.close();

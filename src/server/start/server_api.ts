@@ -27,7 +27,7 @@ export interface ServerOptions {
   /** The store to serve; close it after the server. Default: a new store in memory. */
   readonly connection?: Connection;
   readonly env?: Env;
-  /** Where to listen; default 127.0.0.1. */
+  /** The address to listen on. Default 127.0.0.1. */
   readonly host?: string;
   /**
    * One port for RPC, ZooKeeper, HTTP and Thrift 1, which are recognized by a client's first bytes;
@@ -76,7 +76,7 @@ export interface ServerOptions {
   readonly requestMemoryBytes?: number;
   /** The address that clients are sent to. Default: the one that each client connected to. */
   readonly advertise?: HostPort;
-  /** pino or alike. Absent: nothing is logged. */
+  /** A logger with pino's interface. Absent: nothing is logged. */
   readonly logger?: FastifyBaseLogger;
 }
 

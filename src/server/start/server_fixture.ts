@@ -23,7 +23,10 @@ export interface ServerFixture {
 
 const FIXTURE = 'setUp';
 
-/** Starts a server before all tests, returns it to what `setUp` left before each, and closes it after all. Not for concurrent tests. */
+/**
+ * Registers hooks that start a server before all tests, reset it before each to the state that
+ * `setUp` left, and close it after all. The tests must not run concurrently.
+ */
 export function serverFixture(hooks: TestHooks, options: ServerFixtureOptions = {}): ServerFixture {
   let server: RunningServer | null = null;
   hooks.beforeAll(async () => {

@@ -7,17 +7,14 @@ import { masterServices } from '../master/index.ts';
 import { Cluster } from '../meta/index.ts';
 import { bootstrapNodeService, registryService } from '../registry/index.ts';
 import { clientService } from '../rpc/client_service/index.ts';
-import type { RpcService, RpcServiceFactory, ServerDependencies } from '../rpc/service.ts';
+import type { RpcService, ServerDependencies } from '../rpc/service.ts';
 import { ZooKeeperServer } from '../zookeeper/index.ts';
 import { forwarding } from './forwarding.ts';
-
-/** Services that need only the common dependencies, in no particular order. */
-const SERVICES: readonly RpcServiceFactory[] = [clientService];
 
 export interface Served {
   readonly services: readonly RpcService[];
   readonly zookeeper: ProtocolServer;
-  /** Makes the services again, for the store that the connection now is. Clients stay connected. */
+  /** Recreates the services for the connection's new store. Clients stay connected. */
   readonly renew?: () => Promise<void>;
   /** Call it after the connections are closed. */
   readonly close: () => Promise<void>;
@@ -25,7 +22,7 @@ export interface Served {
 
 type Dependencies = Omit<ServerDependencies, 'systemRegions'>;
 
-/** Makes them all. The caller closes what it gets. */
+/** Returns a server's RPC services and its ZooKeeper handler. The caller must close both. */
 export async function serve(bare: Dependencies, auth?: ApiAuth): Promise<Served> {
   const { cluster, services, close } = await startServices(bare, auth);
   return { services, zookeeper: zooKeeperOf(cluster, bare), close };
@@ -57,7 +54,7 @@ async function startServices(
   const cluster = await Cluster.start(bare.engine, bare.place);
   const deps: ServerDependencies = { ...bare, systemRegions: cluster.systemRegions };
   const services = [
-    ...SERVICES.map((make) => make(deps)),
+    clientService(deps),
     registryService(cluster),
     bootstrapNodeService(cluster),
     ...masterServices(cluster, deps.files),

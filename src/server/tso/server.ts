@@ -27,7 +27,7 @@ export const TSO_LEASE_MS = 3_000;
 const LEASE_TIMEOUT_MS = 2_000;
 
 export interface TsoServerOptions {
-  /** To the cluster. The caller closes it after the server. */
+  /** The connection to the cluster. The caller closes it after the server. */
   readonly connection: PortableConnection & {
     withOptions(limits: { timeoutMs: number }): { table(name: string): PortableTable };
   };
@@ -37,13 +37,13 @@ export interface TsoServerOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Where the others reach this process. Default: where it listens, or the machine's name. */
+  /** The address for the other processes. Default: the listening address, or the machine's name. */
   readonly advertise?: HostPort | undefined;
   readonly leaseMs: number;
   readonly floor?: bigint | undefined;
   readonly knobs?: Partial<TsoKnobs>;
   readonly api?: ApiOptions;
-  /** Of its own port. The processes forward requests to each other with the same certificate. */
+  /** TLS for this process's port. The processes forward requests with the same certificate. */
   readonly tls?: TlsOptions | undefined;
   readonly logger?: FastifyBaseLogger;
 }
@@ -61,7 +61,7 @@ export interface TsoServer {
 export async function startTsoServer(options: TsoServerOptions): Promise<TsoServer> {
   const { connection, env, table, host, leaseMs, logger } = options;
   const tls = options.tls === undefined ? null : await ServerTls.create(options.tls);
-  // Asked first, so that a user who may not create tables can use an existing one.
+  // Check first, so that a user who may not create tables can use an existing one.
   if (!(await connection.admin.tableExists(table))) {
     const spec = { name: table, families: [LEASE_FAMILY] };
     await connection.admin.createTable(spec, { ifNotExists: true });

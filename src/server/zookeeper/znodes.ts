@@ -1,6 +1,7 @@
 /**
- * The znodes that HBase's clients and tools read. Data of a node: byte 0xff, int32 length of
- * an id, the id, "PBUF", a message; without the head for namespaces. `/hbase` is the znode parent.
+ * The znodes that HBase's clients and tools read. A node's data is the byte 0xff, the int32 length
+ * of an id, the id, "PBUF" and a message. A namespace's node has only the message. `/hbase` is the
+ * znode parent.
  *
  *     /hbase/hbaseid               ClusterId { 1 cluster_id }
  *     /hbase/master                Master { 1 master, 2 rpc_version, 3 info_port }
@@ -27,7 +28,7 @@ export interface Znode {
   readonly data: Uint8Array;
   /** Names, not paths. */
   readonly children: readonly string[];
-  /** It would go with the server's session. */
+  /** In HBase, the node would end with its server's session. */
   readonly isEphemeral: boolean;
 }
 
@@ -37,7 +38,7 @@ const folder = (children: readonly string[]): Znode => ({
   isEphemeral: false,
 });
 
-/** The node at this path as a client sees it whose connection arrived at this address; null if there is none. */
+/** Returns the node at this path as the client `peer` sees it, or null if there is none. */
 export function znodeAt(
   cluster: Cluster,
   path: string,
@@ -154,7 +155,7 @@ function lowerNode(
   return null;
 }
 
-/** HBase puts eight bytes of chance behind the text of an id; nobody reads them. */
+/** HBase appends eight random bytes to the id. No client reads them. */
 const ID_TAIL: Uint8Array = new Uint8Array(8);
 
 function withHead(id: string, data: Uint8Array): Uint8Array {

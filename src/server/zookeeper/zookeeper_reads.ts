@@ -28,7 +28,7 @@ import type { Cluster } from '../meta/index.ts';
 import { znodeAt } from './znodes.ts';
 import type { Znode } from './znodes.ts';
 
-/** The id of the only transaction that there ever was. */
+/** The transaction id of every znode and response. The nodes are never written. */
 export const ZXID = 1n;
 /** ZooDefs.Perms.ALL, which HBase gives to everyone in a cluster without security. */
 const ALL_PERMISSIONS = 31;

@@ -12,7 +12,9 @@ import type { Cluster } from '../meta/index.ts';
 import { ZooKeeperSession } from './zookeeper_session.ts';
 
 export const CONNECTIONS_MAX = 4096;
-/** Parts of packets of all sessions. Above it, a session inside a large packet is dropped. */
+/**
+ * Limits the partial packets of all sessions. Above it, a session within a large packet is dropped.
+ */
 export const INPUT_BYTES_MAX: number = 16 * 1024 * 1024;
 const SMALL_PACKET_BYTES = 4096;
 

@@ -18,7 +18,7 @@ import type { Cluster } from '../meta/index.ts';
 import { logIfTlsHello } from '../net/tls.ts';
 import { ZXID, respond } from './zookeeper_reads.ts';
 
-/** Requests of readers are short. */
+/** Ample, because the requests of a read-only client are short. */
 export const PACKET_BYTES_MAX: number = 1024 * 1024;
 const SETUP_TIMEOUT_MS = 20_000;
 /** Bounds of the time-out that a client may ask for. */
@@ -65,7 +65,7 @@ export class ZooKeeperSession {
     socket.resume();
   }
 
-  /** A client that is silent for longer than it promised has gone. */
+  /** Restarts the timer that drops a client that is silent for its session timeout. */
   #wait(): void {
     this.#timer.cancel();
     this.#timer = this.#env.timers.after(this.#timeoutMs, () => this.#socket.destroy());
@@ -85,11 +85,11 @@ export class ZooKeeperSession {
     }
     this.#hold.set(this.#input.length);
     if (!this.#hold.mayGrow()) this.#socket.destroy();
-    // A client that takes no answers is not heard either, so its session runs out.
+    // Stop reading from a client that takes no responses. Its session then times out.
     if (this.#socket.writableNeedDrain) this.#socket.pause();
   }
 
-  /** Four letters ask how the server is, before any session. */
+  /** Responds to a four-letter command such as `ruok`. Returns false if the input is none. */
   #answerWord(): boolean {
     const word = this.#input.subarray(0, 4).toString('latin1');
     const answers = new Map([

@@ -67,7 +67,7 @@ async function* slices(
   { connection, timers, hold }: SendOptions,
 ): AsyncGenerator<Uint8Array> {
   for (let piece: Uint8Array | void = first; piece !== undefined;) {
-    // The response refers to its first piece to the end.
+    // `response` keeps the first piece in memory until the end.
     if (piece !== first) hold.set(first.length + piece.length);
     yield* slicesOf(piece);
     connection.isWorking = true;

@@ -26,10 +26,12 @@ import { readRestBody } from './body.ts';
 import { RestConnection } from './connection.ts';
 import { send } from './response.ts';
 
-/** Of the request line and the headers. A multiget has its rows there. HBase has the same limit. */
+/**
+ * Limits the request line, which has a multiget's rows, and the headers. HBase has the same limit.
+ */
 const HEADER_BYTES_MAX = 64 * 1024;
 const TCP_KEEP_ALIVE_MS = 60_000;
-/** A time limit is noticed at most one such part of it late. */
+/** A timeout is noticed late by at most its length divided by this. */
 const CHECKS_PER_TIMEOUT = 4;
 
 export class RestServer implements ProtocolServer {

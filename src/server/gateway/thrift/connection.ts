@@ -206,7 +206,7 @@ export class ThriftConnection {
       this.#state === 'reading' ? this.#hold.mayGrow(this.#wake) : waiting <= SMALL_REQUEST_BYTES;
     if (mayRead !== socket.isPaused()) return;
     if (!mayRead) return void socket.pause();
-    // The time of the pause was not the client's.
+    // The server paused the socket, so that time does not count as a stall.
     if (this.#state === 'reading') this.#markProgress();
     socket.resume();
   }
@@ -229,7 +229,10 @@ export class ThriftConnection {
     }
   }
 
-  /** Closing at once would reset a client that is still sending, before it has read the reason. */
+  /**
+   * Sends a last response. It does not close at once, which would reset a client that is still
+   * sending before it has read the reason.
+   */
   #refuse(response: Buffer): void {
     this.#stream = null;
     this.#enter('refused', 0);

@@ -67,7 +67,7 @@ export class ThriftServer implements ProtocolServer {
     if (this.#sweeper === null) this.#sweep();
   }
 
-  /** One timer for all connections, so that a request needs none. */
+  /** Checks the timeouts of all connections with one timer, so that a request needs none. */
   #sweep(): void {
     const { env, limits } = this.#context;
     const nowMs = env.clock.monotonicMs();

@@ -54,7 +54,10 @@ export function addApi(
   });
 }
 
-/** Calls `addRoutes` with the router of a scope whose handlers read their bodies, whatever the content type. */
+/**
+ * Calls `addRoutes` with the router of a scope whose handlers read their bodies, whatever the
+ * content type.
+ */
 export function addApiScope(
   app: FastifyInstance,
   deps: RouteDependencies,

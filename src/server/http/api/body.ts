@@ -7,7 +7,7 @@ import { isGzip } from '../body_reader.ts';
 import type { BodySource } from '../body_reader.ts';
 import { HttpRefusal } from './answers.ts';
 
-/** Bytes of the JSON bodies that are arriving or not answered yet. */
+/** Limits the bytes of all JSON bodies that are arriving or have no response yet. */
 export const BODIES_BYTES_MAX: number = 64 * 1024 * 1024;
 const OTHER_COMPRESSION = /\b(?:br|compress|deflate|gzip|zstd)\b/i;
 
@@ -24,7 +24,7 @@ export class UnreadBody {
 
 export type BodyRequest = Pick<FastifyRequest, 'body' | 'headers'>;
 
-/** Leaves the scope's bodies to their handlers, and counts each until it is answered. */
+/** Makes the scope's handlers read their own bodies, and counts each body until its response. */
 export function addBodyHooks(scope: FastifyInstance, memory: RequestMemory): void {
   const pool = memory.pool('json', BODIES_BYTES_MAX);
   // Reading a body replaces the request's `body`, so its hold is remembered here.
@@ -42,8 +42,8 @@ export function addBodyHooks(scope: FastifyInstance, memory: RequestMemory): voi
       return Promise.resolve(handler.call(this, request, reply)).finally(() => body.hold.set(0));
     };
   });
-  // A handler ends only when its streamed response does, and a pipelined response whose connection
-  // has closed never ends.
+  // Release the body here too. A handler ends only when its streamed response does, and a pipelined
+  // response whose connection has closed never ends.
   scope.addHook('onSend', (request, _reply, payload, done) => {
     holds.get(request)?.set(0);
     done(null, payload);

@@ -1,4 +1,4 @@
-/** How the table routes write keys, qualifiers and values as JSON strings. Both forms are lossless. */
+/** Converts keys, qualifiers and values to and from JSON strings. Both forms are lossless. */
 import { isUtf8 } from 'node:buffer';
 import { fromStringBinary, toStringBinary } from '../../../cell/index.ts';
 import { badRequest, textOf } from './request.ts';

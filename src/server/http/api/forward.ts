@@ -14,7 +14,7 @@ export interface Master {
   readonly url: string;
   /** Absent: whichever server listens at `url`. */
   readonly id?: string;
-  /** Ends the wait for its answer. */
+  /** Aborted when that server is no longer the master, which ends the wait for its response. */
   readonly deposed?: AbortSignal;
 }
 
@@ -25,7 +25,8 @@ export interface TextAnswer {
 
 /**
  * Returns whether a follower forwarded the request, which then must not be forwarded again. Throws
- * HttpRefusal 503 if it is meant for another process, whose TSOs ours must not pass for.
+ * HttpRefusal 503 if it is meant for another process, so that our TSOs are not taken for the
+ * master's.
  */
 export function isForwardedTo(request: FastifyRequest, serverId: string): boolean {
   const wanted = request.headers[MASTER_HEADER];
@@ -37,7 +38,10 @@ export function isForwardedTo(request: FastifyRequest, serverId: string): boolea
   throw new HttpRefusal(503, 'WRONG_SERVER', message, true);
 }
 
-/** Asks the master with the caller's credentials. Throws HttpRefusal 502, or 504 after 5 s. */
+/**
+ * Returns the master's response to a request with the caller's credentials. Throws HttpRefusal 502,
+ * or 504 after 5 s.
+ */
 export async function forward(
   { env: { timers }, peerTls }: RouteDependencies,
   master: Master,
@@ -61,7 +65,7 @@ export async function forward(
     });
     return { status: response.status, text: await response.text() };
   } catch (error) {
-    // fetch says only "fetch failed", and why in the cause.
+    // fetch's own message is only "fetch failed". The reason is in its cause.
     const { message } = toError(toError(error).cause ?? error);
     const status = stop.signal.reason === late ? 504 : 502;
     const text = `${master.url} could not be reached: ${message}`;

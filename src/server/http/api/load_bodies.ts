@@ -15,11 +15,11 @@ import { bodyDecoder, parseLines } from './load_lines.ts';
 import type { LineEncoding } from './load_lines.ts';
 
 const PIECE_BYTES: number = 1024 * 1024;
-/** Bytes that the loads of all connections buffer. */
+/** Limits the bytes that the loads of all connections buffer. */
 const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
-/** JSON lines with rows and values in this encoding, or KeyValues each behind its u32 length. */
+/** JSON lines with rows and values in this encoding, or KeyValues, each after its u32 length. */
 export type LoadFormat = LineEncoding | 'cells';
 
 interface LoadBodyOptions {

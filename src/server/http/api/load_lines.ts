@@ -16,7 +16,7 @@ import type { Converter } from '../../../text/index.ts';
 
 export type LineEncoding = 'base64' | 'utf8';
 
-/** Without a repeated group, which takes stack for each round: values have megabytes. */
+/** It has no repeated group, which would overflow the stack on a value of megabytes. */
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 const MEMBERS: ReadonlySet<string> = new Set(['row', 'table', 'put', 'delete', 'ts', 'ttl']);
 const CELL_MEMBERS: readonly string[] = ['family', 'qualifier', 'value', 'ts', 'ttl'];
@@ -28,7 +28,7 @@ type Refuse = (message: string) => never;
 /** Decodes a member of the current line, which `what` names in an error. */
 type Decode = (what: string, given: unknown) => Uint8Array;
 
-/** Operations that a transaction does not take. */
+/** Operations that read before they write, which a load cannot have. */
 const READING: ReadonlySet<string> = new Set(['increment', 'append', 'check']);
 
 /**
@@ -84,7 +84,10 @@ export function bodyDecoder(): (chunk: Uint8Array | null) => Uint8Array {
   };
 }
 
-/** Decoding would put U+FFFD for each stray byte, and so make one row of several. */
+/**
+ * Throws BAD_LINE unless the body is UTF-8. Decoding would replace each stray byte by U+FFFD, and
+ * so merge different rows.
+ */
 function requireUtf8(body: Uint8Array, linesBefore: number): void {
   if (isUtf8(body)) return;
   for (let at = 0, line = linesBefore + 1; ; line++) {
@@ -190,7 +193,10 @@ function timestampOf(given: unknown, bad: Refuse): bigint | null {
   return bad('ts is a number of milliseconds, as text above 2^53');
 }
 
-/** `true`: the whole row; `f:` is a family, `f:q` a column. */
+/**
+ * Parses the member `delete`: true for the whole row, or a list in which `f:` is a family and `f:q`
+ * a column.
+ */
 function parseDelete(members: Members, bytes: Decode, bad: Refuse): DeleteSpec {
   const given = members['delete'];
   const ts = timestampOf(members['ts'], bad);
@@ -224,7 +230,10 @@ function parseDelete(members: Members, bytes: Decode, bad: Refuse): DeleteSpec {
   return { ...at, families, columns, ...ofVersions };
 }
 
-/** Where the text stops to be the start of some JSON, from 1: the parser's message does not always say. */
+/**
+ * Returns the column, from 1, at which the text stops being valid JSON. The parser's message does
+ * not always have it.
+ */
 function columnOf(text: string): number {
   let low = 0;
   let high = text.length;

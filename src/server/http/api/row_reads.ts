@@ -143,7 +143,9 @@ function cellJson({ family, qualifier, ts, tso, value }: Cell, format: RowFormat
   };
 }
 
-/** Cuts text between characters, so that its start is still shown as text. */
+/**
+ * Returns at most `length` bytes. UTF-8 is cut between characters, so that it still shows as text.
+ */
 function cut(value: Uint8Array, length: number): Uint8Array {
   if (isUtf8(value)) while ((value[length]! & 0xc0) === 0x80) length--;
   return value.subarray(0, length);

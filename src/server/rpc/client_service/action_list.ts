@@ -13,7 +13,7 @@ export class ActionList {
   hasMutations = false;
   readonly #buf: Uint8Array;
   readonly #probe: ProtoReader;
-  /** Start and end of each. */
+  /** The start and end offset of each action. */
   readonly #bounds: number[] = [];
 
   constructor(request: Uint8Array) {
@@ -25,7 +25,7 @@ export class ActionList {
     return this.#bounds.length >> 1;
   }
 
-  /** Takes the field that a reader of the request has come to. Throws MalformedMessageException. */
+  /** Adds the Action at which the request's reader stands. Throws MalformedMessageException. */
   add(reader: ProtoReader): void {
     const end = reader.enter();
     this.#bounds.push(reader.at, end);

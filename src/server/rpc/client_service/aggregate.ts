@@ -1,5 +1,5 @@
 /**
- * AggregateService: figures over the cells of a scan in one region, with HBase's column interpreters.
+ * AggregateService: aggregates the cells of a scan in one region, with HBase's column interpreters.
  *
  *     AggregateRequest   1 interpreter_class_name · 2 scan · 3 interpreter_specific_bytes
  *     AggregateResponse  1 first_part, repeated · 2 second_part
@@ -20,7 +20,7 @@ import type { FoundRegion } from './regions.ts';
 const EMPTY: Uint8Array = new Uint8Array(0);
 const STEP = { resultsMax: 1000, bytesMax: 1024 * 1024, examinedMax: 20_000 };
 
-/** A row's values, and apart from them those of the column of weights. */
+/** Receives a row's values, and separately those of the column of weights. */
 type Visit<T> = (values: (T | null)[], weights: (T | null)[]) => void;
 
 export class Aggregates {
@@ -32,7 +32,11 @@ export class Aggregates {
     this.#engine = engine;
   }
 
-  /** Runs the AggregateRequest that the reader has begun and gives the AggregateResponse. */
+  /**
+   * Runs the reader's AggregateRequest and returns the AggregateResponse. Throws
+   * DoNotRetryIOException for a bad scan or interpreter, and UnknownProtocolException for an
+   * unknown method.
+   */
   async run(found: FoundRegion, method: string, reader: ProtoReader): Promise<Uint8Array> {
     let className = '';
     let spec: ScanSpec | null = null;
@@ -92,7 +96,7 @@ export class Aggregates {
           figures.add(values);
           figures.addWeights(weights);
         };
-        // With two columns the second one has the weights, whichever order their names have.
+        // With two columns, the second has the weights.
         await this.#scan(found, spec, interpreter, visit, spec.families?.[0]?.qualifiers?.[1]);
         return response(figures.median());
       }
@@ -147,7 +151,7 @@ function visitRow<T>(
   visit(values, weights);
 }
 
-/** What the methods gather. */
+/** Accumulates the results of the aggregate methods. */
 class Figures<T> {
   chosen: T | null = null;
   sum: T | null = null;
@@ -177,7 +181,7 @@ class Figures<T> {
     for (const weight of weights) this.#weights = this.#plus(this.#weights, weight);
   }
 
-  /** The sum of the rows' sums, and that of their squares. */
+  /** Adds the sum of a row's values, and the square of that sum. */
   addSquares(values: readonly (T | null)[]): void {
     let row: T | null = null;
     for (const value of values) row = this.#plus(row, value);

@@ -1,24 +1,29 @@
-/** What one batch may make the server hold: a few bytes of a request ask for a whole row, or for an exception with its stack. */
+/**
+ * Bounds the memory of one batch. A few bytes of a request can ask for a whole row, or cause an
+ * exception with its text.
+ */
 import type { ResultBudget } from '../../../engine/index.ts';
 import { Mutex } from '../../../io/index.ts';
 import type { Result } from '../../../model/index.ts';
 import { ProtoReader } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 
-/** Actions of one request, and its regions. Clients that buffer send some thousands. */
+/** Limits of one request's actions and regions. Clients that buffer send a few thousand actions. */
 const ACTIONS_MAX = 1_000_000;
 const REGIONS_MAX = 100_000;
-/** The tag and the length of an empty one. */
+/** The size of an empty action or region: its tag and its length. */
 const ACTION_SIZE_MIN = 2;
-/** Gets that are under way at a time: how large they are is known only when they are done. */
+/** Limits the gets that run at a time, because their size is known only when they are done. */
 const READS_MAX = 64;
-/** About what an exception takes beside its text. */
+/** The approximate size of an exception without its text. */
 const FAILURE_BYTES = 1024;
 
-/** Begins a get and gives what it waits for, null if it is done. Neither throws nor rejects. */
+/**
+ * Begins a get. Returns a promise of its end, or null if it is done. It never throws or rejects.
+ */
 type Read = () => Promise<void> | null;
 
-/** Throws DoNotRetryIOException for a MultiRequest of too many actions, MalformedMessageException. */
+/** Throws DoNotRetryIOException for too many actions or regions, and MalformedMessageException. */
 export function checkActionCount(request: Uint8Array): void {
   if (request.length <= ACTION_SIZE_MIN * REGIONS_MAX) return;
   const reader = new ProtoReader(request);
@@ -41,11 +46,14 @@ export function checkActionCount(request: Uint8Array): void {
   }
 }
 
-/** The size of a batch's answer. What does not fit is left to the client's next batch. */
+/**
+ * The budget of a batch's response. Actions that do not fit are refused, and the client repeats
+ * them.
+ */
 export class BatchRoom implements ResultBudget {
   readonly #bytesMax: number;
   #bytes = 0;
-  /** One for all that do not fit. */
+  /** Shared by all actions that do not fit. */
   #refusal: RemoteException | null = null;
   #reading = 0;
   readonly #later: Read[] = [];
@@ -56,7 +64,7 @@ export class BatchRoom implements ResultBudget {
     this.#bytesMax = bytesMax;
   }
 
-  /** MultiActionResultTooLarge once the answer is full; null before. */
+  /** MultiActionResultTooLarge once the response is full, and null before. */
   get refusal(): RemoteException | null {
     if (this.#bytes <= this.#bytesMax) return null;
     const text = `Max size exceeded CellSize: ${this.#bytes}`;
@@ -67,14 +75,17 @@ export class BatchRoom implements ResultBudget {
     this.#bytes += bytes;
   }
 
-  /** Takes the room for what a change is going to answer; throws the refusal while nothing is changed yet. */
+  /** Reserves space for a mutation's result, or throws the refusal before anything is changed. */
   readonly admit = (bytes: number): void => {
     const { refusal } = this;
     if (refusal !== null) throw refusal;
     this.take(bytes);
   };
 
-  /** One at a time, since its size is known only when it is read. A repeat that is refused may come again. */
+  /**
+   * Reads the result of a repeated mutation. Such reads run one at a time, because their size is
+   * known only afterwards. Rejects with the refusal if the response is full.
+   */
   readAgain(read: () => Promise<Result | null>): Promise<Result | null> {
     return this.#repeats.run(async () => {
       this.admit(0);
@@ -84,7 +95,9 @@ export class BatchRoom implements ResultBudget {
     });
   }
 
-  /** What an action is answered with that has failed, and changed nothing. */
+  /**
+   * Returns the error to report for an action that changed nothing: its own, or else the refusal.
+   */
   failure(error: unknown): unknown {
     const { refusal } = this;
     if (refusal !== null) return refusal;
@@ -92,7 +105,10 @@ export class BatchRoom implements ResultBudget {
     return error;
   }
 
-  /** Begins the get, or lets it follow one that is under way. Gives what the batch has to wait for. */
+  /**
+   * Begins the get, or queues it after a running one. Returns a promise that the batch must await,
+   * or null.
+   */
   read(read: Read): Promise<void> | null {
     if (this.#reading === READS_MAX) {
       this.#later.push(read);

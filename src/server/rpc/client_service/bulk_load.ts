@@ -1,6 +1,6 @@
 /**
- * Bulk load as clients do it: a staging folder that the server names, files that the client has put somewhere the server can
- * read, and a call for each region.
+ * HBase's bulk load protocol. The server names a staging folder. The client puts its files where
+ * the server can read them, and makes one call for each region.
  *
  *     PrepareBulkLoadRequest  1 table_name · 2 region   PrepareBulkLoadResponse  1 bulk_token
  *     BulkLoadHFileRequest    1 region · 2 family_path { 1 family · 2 path } · 3 assign_seq_num · 5 bulk_token · 6 copy_file
@@ -25,7 +25,7 @@ export class BulkLoads {
   readonly #regions: RegionFinder;
   readonly #paths: AllowedPaths;
   readonly #files: ClusterFiles | undefined;
-  /** Where clients have their files. */
+  /** The file system that has the clients' files. */
   readonly #from: FileSystem;
 
   constructor(
@@ -41,7 +41,7 @@ export class BulkLoads {
     this.#from = engine.isInMemory ? machine : engine.env.fs;
   }
 
-  /** Names a folder that the client may put files into; nobody has to. */
+  /** Creates a staging folder and returns it as the bulk token. The client need not use it. */
   async prepare(): Promise<RpcAnswer> {
     const { layout, env } = this.#engine;
     const name = Buffer.from(env.random.bytes(16)).toString('hex');
@@ -100,7 +100,8 @@ export class BulkLoads {
     try {
       await engine.track(() => engine.bulkLoad.loadFiles(table.name, files, options));
     } catch (error) {
-      // The region was split since the client looked. Told so it cuts its files anew; after an exception it sends the same again.
+      // The region has split. `loaded: false` makes the client split its files, whereas after an
+      // exception it would send the same ones again.
       if (error instanceof WrongRegionException) return { message: NOT_LOADED };
       throw error;
     }
@@ -140,8 +141,9 @@ function readFamilyPath(
 }
 
 /**
- * The path of a local one of Hadoop's (`file:/a`, `file:///a`, `file:/C:/a`), which is no URL: `%`, `#` and `?` stand for
- * themselves. Other paths as they are. Throws for another file system's.
+ * Returns the path of Hadoop's `file:/a`, `file:///a` or `file:/C:/a`. These are not URLs: `%`, `#`
+ * and `?` are literal. A plain path is returned unchanged. Throws DoNotRetryIOException for another
+ * scheme.
  */
 function localPath(path: string): string {
   if (path.startsWith('file:/'))

@@ -1,5 +1,5 @@
 /**
- * Coprocessor calls: the endpoints that clients rely on, and none that they bring.
+ * Serves the two built-in coprocessor endpoints. A client's own coprocessors do not run.
  *
  *     CoprocessorServiceRequest   1 region · 2 call
  *     CoprocessorServiceCall      1 row · 2 service_name · 3 method_name · 4 request
@@ -19,7 +19,7 @@ import type { FoundRegion, RegionFinder } from './regions.ts';
 const EMPTY: Uint8Array = new Uint8Array(0);
 const PACKAGE = 'hbase.pb.';
 
-/** What an endpoint has answered. */
+/** The response of an endpoint. */
 export class EndpointAnswer {
   readonly #className: string;
   readonly #message: Uint8Array;
@@ -37,7 +37,7 @@ export class EndpointAnswer {
     writer.end(mark);
   }
 
-  /** A CoprocessorServiceResult. */
+  /** Returns the response as a CoprocessorServiceResult. */
   serviceResult(): Uint8Array {
     const writer = new ProtoWriter(64 + this.#message.length);
     this.write(writer, 1);
@@ -76,7 +76,10 @@ export class Endpoints {
     return { message: writer.take() };
   }
 
-  /** Runs a CoprocessorServiceCall. Throws UnknownProtocolException for a service or method that is not there. */
+  /**
+   * Runs a CoprocessorServiceCall. Throws UnknownProtocolException for an unknown service or
+   * method.
+   */
   async run(found: FoundRegion, reader: ProtoReader): Promise<EndpointAnswer> {
     let service = '';
     let method = '';

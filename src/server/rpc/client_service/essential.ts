@@ -1,6 +1,7 @@
 /**
- * Families that a filter decides by, and those that are only read for the rows it keeps. Here all are read at once; what is left
- * of the distinction is that HBase refuses a reversed scan that would make it (ReversedRegionScannerImpl).
+ * HBase reads a filter's essential families first, and the others only for rows that pass. Cellar
+ * reads all at once, and needs the distinction only to refuse the reversed scans that HBase refuses
+ * (ReversedRegionScannerImpl).
  */
 import { toBytes } from '../../../cell/index.ts';
 import type { FilterSpec } from '../../../model/index.ts';

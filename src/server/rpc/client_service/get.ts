@@ -1,4 +1,4 @@
-/** Gets: alone and in batches. */
+/** Serves Get, and the gets of batches. */
 import { END, WAIT } from '../../../cell/index.ts';
 import { oneRowOf } from '../../../engine/index.ts';
 import type { RegionService } from '../../../engine/index.ts';
@@ -18,7 +18,7 @@ import type { RpcAnswer, RpcCall, RpcPeer, SystemRegion } from '../service.ts';
 import { checkRowInRegion, isStoreRegion } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 
-/** Cells of a made-up row, at most. */
+/** The limits for a get of a system table: one whole row. */
 const ONE_ROW = { resultsMax: 1, bytesMax: Infinity };
 
 export class Gets {
@@ -52,7 +52,7 @@ export class Gets {
       : getAnswer(result, get, out);
   }
 
-  /** The row's cells; null for none. At once if they are in memory. */
+  /** Returns the row, or null if it has no cells. It is synchronous if the row is in memory. */
   read(
     found: FoundRegion | SystemRegion,
     get: GetMessage,
@@ -80,7 +80,7 @@ export function writeGetResult(
 ): void {
   if (!existenceOnly) {
     results.fields(result);
-    // HBase sends none with an empty result, for which its client has one shared object.
+    // HBase sends no metrics with an empty result, because its client shares one object for all.
     if (wantsMetrics && result !== null) writeQueryMetrics(results.writer, 6);
     return;
   }

@@ -10,7 +10,7 @@ import { RegionFinder } from './regions.ts';
 import { Scans } from './scan.ts';
 import { Scanners } from './scanners.ts';
 
-/** The service of a running server; `close` ends its scanners. */
+/** Returns the service. Its `close` ends all scanners. */
 export function clientService(deps: ServerDependencies): RpcService {
   const { engine, env, limits, memory, systemRegions, classes } = deps;
   const regions = new RegionFinder(engine, systemRegions);

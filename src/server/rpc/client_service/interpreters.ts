@@ -1,5 +1,6 @@
 /**
- * HBase's column interpreters (org.apache.hadoop.hbase.client.coprocessor): how the bytes of a cell are a number.
+ * HBase's column interpreters (org.apache.hadoop.hbase.client.coprocessor), which read a cell's
+ * value as a number.
  *
  *     LongColumnInterpreter        8 bytes, two's complement     LongMsg { 1 int64 }
  *     DoubleColumnInterpreter      8 bytes, IEEE                 DoubleMsg { 1 double }
@@ -9,12 +10,12 @@ import { ProtoWriter } from '../../../wire/index.ts';
 
 export interface Interpreter<T> {
   readonly zero: T;
-  /** Null for bytes that are no such number. */
+  /** Returns null for bytes that are not such a number. Aggregates skip those cells. */
   value(bytes: Uint8Array): T | null;
   plus(a: T, b: T): T;
   times(a: T, b: T): T;
   compare(a: T, b: T): number;
-  /** The message of a cell's number, and that of a sum. */
+  /** These two return the message for a cell's number, and for a sum. */
   cell(value: T): Uint8Array;
   promoted(value: T): Uint8Array;
 }
@@ -26,7 +27,7 @@ interface Decimal {
   readonly scale: number;
 }
 
-/** Calls `use` with the interpreter of the class; null for a class that is not known. */
+/** Returns the result of `use` with the class's interpreter, or null for an unknown class. */
 export function withInterpreter<R>(
   className: string,
   use: <T>(interpreter: Interpreter<T>) => R,
@@ -91,7 +92,7 @@ const DECIMAL: Interpreter<Decimal> = {
   promoted: decimalMessage,
 };
 
-/** Scales beyond this are refused: nobody writes out so many digits. */
+/** A cell with a larger scale is skipped, because aligning it with others would take too long. */
 const SCALE_MAX = 10_000;
 
 function decimalOf(bytes: Uint8Array): Decimal | null {
@@ -109,7 +110,7 @@ function unscaledAt({ unscaled, scale }: Decimal, wanted: number): bigint {
 }
 
 function decimalMessage({ unscaled, scale }: Decimal): Uint8Array {
-  // By its digits, in one pass: a cell may have megabytes of them.
+  // Convert through hexadecimal digits, which is linear: a cell may have megabytes of them.
   let length = Math.ceil((unscaled < 0n ? ~unscaled : unscaled).toString(16).length / 2);
   if (BigInt.asIntN(length * 8, unscaled) !== unscaled) length++;
   const bytes = Buffer.alloc(4 + length);

@@ -1,5 +1,5 @@
 /**
- * Batches.
+ * Serves Multi, the batches of HBase's clients.
  *
  *     MultiRequest        1 regionAction · 2 nonceGroup · 3 condition
  *     MultiResponse       1 regionActionResult · 2 processed · 3 regionStatistics
@@ -33,14 +33,17 @@ import type { ActionDependencies, Batch } from './multi_actions.ts';
 import type { RegionOutcome } from './multi_answer.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 
-/** A get counts as so many actions of a turn: it may have to search several files. */
+/** A get counts as this many actions of a turn: it may have to search several files. */
 const ACTIONS_PER_READ = 4;
 /** Parsing a batch of more actions than this takes a turn of its own. */
 const PARSED_PER_TURN = 4 * ACTIONS_PER_TURN;
-/** So many waiting writes take the memory of a small request, and are admitted like one. */
+/** This many waiting writes take the memory of a small request, and are admitted like one. */
 const SMALL_WRITES_MAX = SMALL_REQUEST_BYTES / CALL_OVERHEAD_BYTES;
 
-/** A part of a batch. One that reads begins only after the writes before it are visible, and vice versa. */
+/**
+ * A part of a batch. Reads wait until earlier writes are visible, and writes until earlier reads
+ * end.
+ */
 interface Phase {
   readonly isRead: boolean;
   /** Its cost, in actions. */
@@ -142,8 +145,8 @@ export class Multi {
   }
 
   /**
-   * Waiting actions cost far more than their bytes, so no more are begun while some wait, unless
-   * for the clock.
+   * Yields to other requests. Waiting actions take far more memory than their bytes, so it first
+   * waits for the pending ones, unless they are parked for the clock.
    */
   async #yield(batch: Batch, parkedBefore: number): Promise<void> {
     const waited = counted(batch.call, batch.pending.splice(0));
@@ -239,7 +242,9 @@ export class Multi {
   }
 }
 
-/** Waits for actions. Meanwhile they count against the budget, which then admits fewer batches. */
+/**
+ * Waits for actions. While they wait, they count against the budget, which admits fewer batches.
+ */
 const counted = ({ budget }: RpcCall, pending: readonly Promise<void>[]): Promise<unknown> =>
   budget?.actions.waitFor(pending) ?? Promise.all(pending);
 

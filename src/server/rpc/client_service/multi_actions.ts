@@ -43,10 +43,10 @@ export interface Batch {
   pending: Promise<void>[];
   /** The actions of earlier turns that may be waiting for the clock. */
   readonly parked: Promise<unknown>[];
-  /** Something was committed whose read point is still to be waited for. */
+  /** The batch has commits whose visibility it has not yet awaited. */
   hasCommitted: boolean;
   readonly room: BatchRoom;
-  /** Of the region actions so far. */
+  /** The outcomes of the region actions that have begun. */
   readonly outcomes: RegionOutcome[];
 }
 
@@ -58,9 +58,9 @@ interface ActionRange {
   readonly wanted: ((at: number) => boolean) | null;
 }
 
-/** Puts of one region's actions on their way into one commit. */
+/** Gathers puts of one region into one commit. */
 class Puts {
-  /** Of all its actions so far. */
+  /** The outcomes of the region's actions so far. */
   readonly outcomes: RegionOutcome['actions'];
   group: PutGroup | null = null;
   groupTiming: Timing | undefined;
@@ -68,7 +68,7 @@ class Puts {
     readonly found: FoundRegion;
     readonly mutation: ByteMutation;
     readonly index: number;
-    /** Its place among the outcomes. */
+    /** Its index in `outcomes`. */
     readonly at: number;
   }[] = [];
 
@@ -209,7 +209,7 @@ export class ActionRunner {
     }
   }
 
-  /** The batch is answered when the work is over; a failure is the outcome's. */
+  /** Makes the batch wait for the work, and stores a failure in `outcome`. */
   #waitFor(batch: Batch, work: Promise<void>, outcome: Outcome | RegionOutcome): void {
     const failed = (error: unknown): void => void (outcome.error = this.#failure(batch, error));
     batch.pending.push(work.catch(failed));
@@ -252,7 +252,10 @@ export class ActionRunner {
     if (waited !== null) batch.pending.push(waited);
   }
 
-  /** May run in a later turn than the batch, when the region is gone. */
+  /**
+   * Runs a get as a `Read` of batch_room.ts. It may have been queued, so it checks the region
+   * again.
+   */
   #read(
     { room, call }: Batch,
     found: FoundRegion | SystemRegion,
@@ -366,7 +369,9 @@ function answerOf(mutation: ByteMutation, result: Result | null): Result | null 
   return isDelta(mutation) ? result : undefined;
 }
 
-/** Reads the mutation; if it is refused its cells are passed over, so that the next finds its own. */
+/**
+ * Reads a mutation. If that throws, it skips the mutation's cells, so that the next finds its own.
+ */
 function readActionMutation(reader: ProtoReader, batch: Batch): ByteMutation {
   const { buf, at, end } = reader;
   const { block } = batch;

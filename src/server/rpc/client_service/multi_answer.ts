@@ -1,4 +1,4 @@
-/** What became of a batch's actions, and its answer (messages: multi.ts). */
+/** The outcomes of a batch's actions, and their encoding as a MultiResponse (see multi.ts). */
 import type { Result } from '../../../model/index.ts';
 import { ProtoWriter, ResultWriter, writeQueryMetrics } from '../../../wire/index.ts';
 import { exceptionOf } from '../exceptions.ts';
@@ -6,29 +6,32 @@ import type { RpcAnswer, RpcCall } from '../service.ts';
 import { ACTIONS_PER_TURN } from '../turns.ts';
 import { writeGetResult } from './get.ts';
 
-/** What became of one action. */
+/** The outcome of one action. */
 export interface Outcome {
   readonly index: number;
   error: unknown;
-  /** Of a get, increment or append; undefined for a put or delete, whose result is empty. */
+  /** The result of a get, increment or append; undefined for a put or delete. */
   result: Result | null | undefined;
   existenceOnly: boolean;
   wantsMetrics: boolean;
   hasConditionMetrics: boolean;
-  /** Answer of a service call: a CoprocessorServiceResult. */
+  /** The CoprocessorServiceResult of a service call. */
   serviceResult: Uint8Array | null;
 }
 
-/** What became of one region's actions. */
+/** The outcomes of one region's actions. */
 export interface RegionOutcome {
-  /** A number is the index of a put that was committed with others: thousands of objects would cost a tenth of the batch. */
+  /**
+   * A number is the index of a put that was committed in a group. An object for each would add a
+   * tenth to the batch's time.
+   */
   readonly actions: (Outcome | number)[];
   error: unknown;
-  /** Of an atomic one. */
+  /** Whether an atomic region action was applied; null for any other. */
   processed: boolean | null;
 }
 
-/** Of an action that has not failed, and has nothing to tell as yet. */
+/** Returns an outcome without an error or a result. */
 export const newOutcome = (index: number): Outcome => ({
   index,
   error: null,
@@ -39,7 +42,7 @@ export const newOutcome = (index: number): Outcome => ({
   serviceResult: null,
 });
 
-/** The writes that were committed at once have failed after all. */
+/** Marks the actions without a result as failed, because their commits did not become visible. */
 export function failWrites({ actions }: RegionOutcome, error: unknown): void {
   for (const [at, action] of actions.entries()) {
     const outcome = typeof action === 'number' ? newOutcome(action) : action;
@@ -125,7 +128,7 @@ function writeOutcome(
   writer.end(mark);
 }
 
-/** A NameBytesPair of the class and the text. */
+/** Writes the exception's class and text as a NameBytesPair. */
 function writeException(writer: ProtoWriter, field: number, error: unknown): void {
   const { className, stackTrace } = exceptionOf(error);
   const mark = writer.begin(field);

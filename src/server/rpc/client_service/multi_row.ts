@@ -15,7 +15,7 @@ import type { FoundRegion } from './regions.ts';
 
 const NO_GROUP = { high: 0, low: 0 };
 
-/** Runs the MutateRowsRequest that the reader has begun; whether its conditions held. */
+/** Runs the reader's MutateRowsRequest. Returns whether its conditions held. */
 export async function mutateRowsOf(
   found: FoundRegion,
   { rows, classes }: Mutates,
@@ -42,7 +42,7 @@ export async function mutateRowsOf(
       );
     }
   }
-  // As in HBase it counts for increments and appends alone.
+  // As in HBase, the nonce applies only if there is an increment or an append.
   const hasNonce =
     nonce.readBigUInt64BE(8) !== 0n && mutations.some(({ type }) => type < MUTATE_PUT);
   const { processed } = await rows.mutateRows(

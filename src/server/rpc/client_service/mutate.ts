@@ -1,4 +1,4 @@
-/** Mutations: alone, with a condition, and the steps that batches share with them. */
+/** Serves Mutate, with or without a condition. Batches share its checks. */
 import { equalBytes } from '../../../cell/index.ts';
 import { MUTATE_DELETE, MUTATE_PUT, isBlind } from '../../../mutation/index.ts';
 import type { RegionService } from '../../../engine/index.ts';
@@ -41,7 +41,10 @@ export class Mutates {
     this.rows = engine.mutations;
   }
 
-  /** MutateRequest { 1 region · 2 mutation · 3 condition · 4 nonce_group } → MutateResponse { 1 result · 2 processed }. */
+  /**
+   * MutateRequest { 1 region · 2 mutation · 3 condition · 4 nonce_group } → MutateResponse { 1
+   * result · 2 processed }.
+   */
   mutate(call: RpcCall): Promise<RpcAnswer> | RpcAnswer {
     const reader = new ProtoReader(call.param);
     let found: FoundRegion | null = null;
@@ -110,17 +113,17 @@ export class Mutates {
   }
 }
 
-/** A put that says nothing: it is taken, and does nothing. */
+/** Returns whether this is a put without cells, which succeeds and does nothing. */
 export const isEmptyPut = (mutation: ByteMutation): boolean =>
   mutation.type === MUTATE_PUT && mutation.from === mutation.to;
 
-/** Refuses a row outside of the region, as HBase does. */
+/** Throws for a row outside the region, with the exception that HBase uses for such a mutation. */
 export function checkMutation(mutation: ByteMutation, found: FoundRegion): void {
   if (mutation.type >= MUTATE_PUT) checkRowOfBatch(mutation.row, found);
   else checkRowInRegion(mutation.row, found, 'row lock');
 }
 
-/** Refuses a condition on another row. */
+/** Throws DoNotRetryIOException if the condition is on another row than the mutation. */
 export function checkSameRow(condition: ByteCondition, mutation: ByteMutation): void {
   if (equalBytes(condition.row, mutation.row)) return;
   throw new RemoteException(

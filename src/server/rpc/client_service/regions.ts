@@ -15,7 +15,7 @@ export interface FoundRegion {
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 const ENCODED_LENGTH = 32;
-/** A longer name is looked up each time: clients shall not make the server keep what they please. */
+/** A longer name is not cached, so that a client cannot make the server keep much memory. */
 const KEPT_NAME_MAX = 4096;
 const DOT = 0x2e;
 
@@ -24,7 +24,7 @@ export class RegionFinder {
   readonly #system = new Map<string, SystemRegion>();
   /** By encoded name; an entry may be out of date. */
   #known = new Map<string, FoundRegion>();
-  /** The region that was named last, and its name as it was given: most calls name one again. */
+  /** Caches the last region and the name that was given for it, since most calls repeat it. */
   #last: FoundRegion | null = null;
   #lastName: Uint8Array = EMPTY;
 
@@ -36,8 +36,9 @@ export class RegionFinder {
   }
 
   /**
-   * The region that a RegionSpecifier { 1 type · 2 value } names, by its whole name or its encoded one, whatever the type
-   * says. Throws NotServingRegionException, also for regions of disabled tables.
+   * Returns the region of a RegionSpecifier { 1 type · 2 value }. The value may be a full or an
+   * encoded name, whatever the type. Throws NotServingRegionException, also if the table is
+   * disabled.
    */
   find(specifier: ProtoReader): FoundRegion | SystemRegion {
     let from = 0;
@@ -77,7 +78,7 @@ export class RegionFinder {
     return this.#system.get(latin1(name)) ?? this.#search(name, encoded);
   }
 
-  /** A region of the store. Throws DoNotRetryIOException for one that takes no writes. */
+  /** As `find`, for a write. Throws DoNotRetryIOException for a system region. */
   store(specifier: ProtoReader): FoundRegion {
     const found = this.find(specifier);
     if (isStoreRegion(found)) return found;
@@ -97,7 +98,8 @@ export class RegionFinder {
     }
     const primary = replicaOf(latin1(name))?.primary;
     if (primary === undefined) throw notServing(name);
-    // A replica is the region itself: there is one server. Its encoded name is whatever the client says, so it is not kept.
+    // With one server, a replica is its primary. Its encoded name is unchecked, so it is not
+    // cached.
     const found = this.named(Buffer.from(primary, 'latin1'));
     if (!isStoreRegion(found)) throw notServing(name);
     return found;
@@ -111,7 +113,7 @@ export function notServing(name: Uint8Array): RemoteException {
   );
 }
 
-/** Whether the region is still one of its table's, and the table enabled. */
+/** Returns whether the table is enabled and still has the region. */
 export function isServed({ table, region }: FoundRegion): boolean {
   return table.enabled && table.holdsRegion(region);
 }
@@ -120,7 +122,9 @@ export function isStoreRegion(found: FoundRegion | SystemRegion): found is Found
   return 'region' in found;
 }
 
-/** Of a whole name `table,start key,id.encoded.` its encoded part; else the name itself. */
+/**
+ * Returns the encoded part of a full name `table,start key,id.encoded.`, or else the name itself.
+ */
 function encodedNameOf(name: Uint8Array): string {
   const last = name.length - 1;
   const isWhole =
@@ -132,7 +136,9 @@ function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
-/** Refuses a row that lies outside: as HBase does of reads, and of writes that read. */
+/**
+ * Throws WrongRegionException for a row outside the region, as HBase does if an operation reads.
+ */
 export function checkRowInRegion(
   row: Uint8Array,
   { table, region }: FoundRegion,
@@ -142,7 +148,7 @@ export function checkRowInRegion(
   throw new RemoteException('WrongRegionException', outsideText(row, { table, region }, what));
 }
 
-/** As `checkRowInRegion`, of puts and deletes. */
+/** As `checkRowInRegion`, for puts and deletes, where HBase throws FailedSanityCheckException. */
 export function checkRowOfBatch(row: Uint8Array, found: FoundRegion): void {
   if (found.region.contains(row)) return;
   throw new RemoteException('FailedSanityCheckException', outsideText(row, found, 'batchMutate'));

@@ -1,9 +1,9 @@
 /**
- * Scans: one call opens, fetches, renews and closes.
+ * Serves Scan, the one method that opens, advances, renews and closes a scanner.
  *
- * What a region gives goes as it lies in the batch's chunks into the answer's cell block. A call that finds everything in
- * memory is answered in the turn of the event loop in which it came; a long search gives way to others in between, and tells
- * a client that can hear it after half of its patience that it goes on.
+ * The batch's chunks become the response's cell block without a copy. A call that finds everything
+ * in memory gets its response synchronously. A long search yields to other requests, and sends a
+ * heartbeat after half of the client's timeout if the client supports that.
  */
 import type { RequestMemory } from '../../../budget/index.ts';
 import { END, NEWEST, WAIT, highOf, lowOf } from '../../../cell/index.ts';
@@ -28,13 +28,13 @@ import type { ScanFigures, ScanRequest } from './scan_message.ts';
 import type { ClientScanner, Scanners } from './scanners.ts';
 import { SpareBatches } from './spare_batches.ts';
 
-/** Cells looked at in one step: a search that finds nothing does not hold up others for longer. */
+/** Cells that one step examines at most, so that a search that finds nothing still yields. */
 const EXAMINED_MAX = 20_000;
 const HEARTBEAT_MS_MIN = 10;
 /** HBase counts a cell's heap size towards `maxResultSize`: ByteBufferKeyValue#heapSize. */
 const CELL_OVERHEAD_BYTES = 40;
 
-/** What a fetch may take. */
+/** The limits of one call's page. */
 interface Fetch {
   readonly resultsMax: number;
   readonly rowsMax: number;
@@ -43,7 +43,7 @@ interface Fetch {
   readonly partsAllowed: boolean;
   readonly cutsEarly: true;
   readonly examinedMax: number;
-  /** On the steady clock; Infinity for a client that hears no heartbeats. */
+  /** The monotonic time at which a heartbeat is due; Infinity if the client supports none. */
   readonly untilMs: number;
 }
 
@@ -98,7 +98,7 @@ export class Scans {
     const { buf, at, end } = request.scan;
     this.#scanners.checkRoom(end - at);
     const found = this.#regions.find(request.region);
-    // The scanner keeps what the message says: rows, columns, the filter.
+    // Copy the message: the scanner keeps views of its rows, columns and filter.
     const own = new ProtoReader(new Uint8Array(buf.subarray(at, end)));
     const message = readScan(
       own,
@@ -153,8 +153,8 @@ export class Scans {
       nextCallSeq: 0,
       isBusy: false,
       unsent: 0,
-      rowsScannedTold: 0,
-      rowsFilteredTold: 0,
+      rowsScannedReported: 0,
+      rowsFilteredReported: 0,
       renewedMs: 0,
     };
     if (isStoreRegion(found)) client.batch.rowBytesMax = found.table.settings.maxRowSizeBytes;
@@ -162,7 +162,10 @@ export class Scans {
     return { client, moment };
   }
 
-  /** What the scan sees: now, everything applied, or what it saw when the client opened it before. */
+  /**
+   * Returns the scan's read point: the current one, the newest for READ_UNCOMMITTED, or that which
+   * a client sends to reopen a scan. Throws ScannerResetException if that is too old.
+   */
   #moment(found: FoundRegion | SystemRegion, { spec, readPoint }: ScanMessage): ReadMoment {
     const { reads, readPoint: now } = this.#engine;
     const nowMs = reads.clock.followedMs();
@@ -256,14 +259,20 @@ export class Scans {
     }
   }
 
-  /** Half of the time that the client still waits, or that its lease lasts. */
+  /**
+   * Returns the monotonic time at which half of the client's remaining wait, or of its lease, is
+   * over.
+   */
   #patience({ deadlineMs }: RpcCall): number {
     const nowMs = this.#env.clock.monotonicMs();
     const waitMs = Math.min(deadlineMs - nowMs, this.#limits.scannerLeaseMs);
     return nowMs + Math.max(waitMs / 2, HEARTBEAT_MS_MIN);
   }
 
-  /** One step: the end of the fetch, or why there must be more of them. */
+  /**
+   * Runs one step. Returns how the fetch ended, or that it must load bytes or yield before the
+   * next.
+   */
   #step(client: ClientScanner, fetch: Fetch): Fetched | 'bytes' | 'turn' {
     const { scanner, batch } = client;
     const state = scanner.next(batch, fetch);
@@ -274,12 +283,12 @@ export class Scans {
       batch.chargedBytes >= fetch.bytesMax ||
       batch.rows >= fetch.rowsMax;
     if (!isFull) return 'turn';
-    // Where the size ends an answer HBase does not look whether anything comes behind; clients count the calls.
+    // If the size ends a page, HBase does not check for more rows, and clients count the calls.
     const looksOn = batch.chargedBytes < fetch.bytesMax;
     return { isEnd: looksOn && scanner.hasMore?.() === false, isHeartbeat: false };
   }
 
-  /** Goes on with a fetch that wants bytes from the disk, or a turn for others in between. */
+  /** Continues a fetch that must read from the disk or yield to other requests. */
   async #fetchSlowly(
     call: RpcCall,
     request: ScanRequest,
@@ -333,7 +342,8 @@ export class Scans {
     const { batch, scanner } = client;
     const { cellBlocks } = call.peer;
     const isLimited = request.limitOfRows > 0 && batch.rows >= request.limitOfRows;
-    // Old clients end a scan by it, and HBase's tests rely on that: a filter that was done before it let anything through.
+    // A filter that is done before any row has passed ends the whole scan. Old clients and HBase's
+    // tests rely on that.
     const isFilteredOut = batch.size === 0 && fetched.isEnd && scanner.isFilterDone?.() === true;
     const moreResults = fetched === EMPTY_FETCH || (!isLimited && !isFilteredOut);
     const moreResultsInRegion = !fetched.isEnd;
@@ -353,7 +363,7 @@ export class Scans {
       cellBlocks,
     );
     const cells = fetched === EMPTY_FETCH || !cellBlocks ? [] : batch.pieces();
-    // A call that looks for nothing leaves a page that was read ahead where it is.
+    // A call that fetches no rows leaves a prefetched page in the batch.
     if (fetched !== EMPTY_FETCH) {
       client.ahead?.answered(batch);
       batch.clear();
@@ -362,7 +372,8 @@ export class Scans {
     if (isLast) this.#scanners.close(client);
     if (cells.length > 0) client.unsent++;
     else if (isLast && client.unsent === 0) this.#spares.recycle(batch);
-    // Fresh memory for each page would keep the collector as busy as the scan itself.
+    // Reuse the page's buffer once it is sent. With a new one for each page, garbage collection
+    // would cost as much as the scan.
     const sent = (): void => {
       if (--client.unsent > 0) return;
       if (isLast) return this.#spares.recycle(batch);
@@ -381,7 +392,7 @@ function outOfOrder(expected: number, { nextCallSeq, scannerId }: ScanRequest): 
   );
 }
 
-/** Nothing was looked for. */
+/** The outcome of a call that asked for no rows. */
 const EMPTY_FETCH: Fetched = { isEnd: false, isHeartbeat: false };
 const HEARTBEAT: Fetched = { isEnd: false, isHeartbeat: true };
 
@@ -392,7 +403,10 @@ const NO_ROWS: RowScanner = {
   close: () => undefined,
 };
 
-/** Refuses a reversed scan that HBase would read in two steps; it does so unless it is told not to. */
+/**
+ * Throws DoNotRetryIOException for a reversed scan whose families HBase would load on demand, which
+ * is its default.
+ */
 function checkEssential({ table }: FoundRegion, message: ScanMessage): void {
   const { filter, spec, loadFamiliesOnDemand } = message;
   if (!spec.reversed || filter === null || loadFamiliesOnDemand === false) return;
@@ -406,14 +420,14 @@ function checkEssential({ table }: FoundRegion, message: ScanMessage): void {
   );
 }
 
-/** What the scanner has done since the client was told last. */
+/** Returns the scanner's counts since they were last reported, and marks them as reported. */
 function figuresOf(client: ClientScanner): ScanFigures {
   const { rowsScanned = 0, rowsFiltered = 0 } = client.scanner;
   const figures = {
-    rowsScanned: rowsScanned - client.rowsScannedTold,
-    rowsFiltered: rowsFiltered - client.rowsFilteredTold,
+    rowsScanned: rowsScanned - client.rowsScannedReported,
+    rowsFiltered: rowsFiltered - client.rowsFilteredReported,
   };
-  client.rowsScannedTold = rowsScanned;
-  client.rowsFilteredTold = rowsFiltered;
+  client.rowsScannedReported = rowsScanned;
+  client.rowsFilteredReported = rowsFiltered;
   return figures;
 }

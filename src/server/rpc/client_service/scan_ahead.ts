@@ -1,9 +1,11 @@
 /**
- * A scan's next page, read while its client works on the last one: HBase's client then scans a fifth more rows a second.
+ * Prefetches a scan's next page while the client processes the last. HBase's client then scans a
+ * fifth more rows a second.
  *
- * It is the step that the next call would begin with, made early and as far as memory has the rows. A call that asks for
- * something else (fewer rows, a limit, figures) finds it taken back: the scanner is opened anew behind the last row that was
- * sent, at the same moment. So this is for scans without filter, whose state would be lost, and of a fixed moment.
+ * The prefetch is the next call's first step, and reads only rows that are in memory. If that call
+ * asks for something else (another number of rows, a limit, metrics), the page is discarded and the
+ * scanner reopened after the last row that was sent. So it serves only scans with a fixed read
+ * point and without a filter, whose state would be lost.
  */
 import type { Pool } from '../../../budget/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
@@ -11,20 +13,20 @@ import type { BatchLimits, CellBatch } from '../../../region/index.ts';
 import type { RowScanner } from '../service.ts';
 import type { ScanRequest } from './scan_message.ts';
 
-/** What is left for the pages of all scanners; below zero by one page at most. */
+/** The budget of all prefetched pages. It is overdrawn by one page at most. */
 export interface AheadRoom {
   bytesLeft: number;
   /** The pages also count in the request memory. */
   readonly pool: Pool;
 }
 
-/** What is needed of a client's scan. */
+/** The part of a client's scanner that a prefetch uses. */
 interface Paged {
   scanner: RowScanner;
   readonly batch: CellBatch;
 }
 
-/** A smaller page takes no time beside its round trip. */
+/** A smaller page costs too little, compared with its round trip, to be worth a prefetch. */
 const PAGE_BYTES_MIN = 16 * 1024;
 /** HBase's usual page, and the row that ends it. */
 const PAGE_BYTES_MAX = 3 * 1024 * 1024;
@@ -34,8 +36,9 @@ export class ScanAhead {
   readonly #spec: ScanSpec;
   readonly #open: (spec: ScanSpec) => RowScanner;
   readonly #room: AheadRoom;
-  /** What the last call asked for, if a page of that kind may be read ahead; and whether the one before asked the same. */
+  /** The last call's limits; null if its kind of page cannot be prefetched. */
   #limits: BatchLimits | null = null;
+  /** The last two calls asked for the same. */
   #isSteady = false;
   /** The last row that was sent, while the next page is due or has been read. */
   #lastRow: Uint8Array | null = null;
@@ -48,7 +51,9 @@ export class ScanAhead {
     this.#room = room;
   }
 
-  /** Null for a scan that cannot be taken back. `open` opens a part of it, at its moment. */
+  /**
+   * Returns null for a scan that cannot be reopened. `open` opens a part of it at its read point.
+   */
   static of(
     spec: ScanSpec,
     open: (spec: ScanSpec) => RowScanner,
@@ -57,9 +62,12 @@ export class ScanAhead {
     return spec.filter === null && !spec.readUncommitted ? new ScanAhead(spec, open, room) : null;
   }
 
-  /** Before a call's first step: leaves in the batch only what that call would have read. Throws what opening throws. */
+  /**
+   * Discards a prefetched page that this call would not have read. Call it before the call's first
+   * step. Throws what `open` throws.
+   */
   asked(scan: Paged, request: ScanRequest, limits: BatchLimits): void {
-    // Where rows cannot be cut, one of them may be of any size.
+    // Without partial results, a single row could make the page any size.
     const isPlain = request.handlesPartials && request.limitOfRows === 0 && !request.tracksMetrics;
     this.#isSteady = isPlain && limits.resultsMax === this.#limits?.resultsMax;
     this.#limits = isPlain ? limits : null;
@@ -69,14 +77,18 @@ export class ScanAhead {
     if (mustTakeBack) this.#takeBack(scan, lastRow!);
   }
 
-  /** The batch's results are the answer. Who has asked for the same twice is taken to want more. */
+  /**
+   * Notes that the batch is being sent. A prefetch is due if the last two calls asked for the same.
+   */
   answered(batch: CellBatch): void {
     const isWorthIt = batch.bytes >= PAGE_BYTES_MIN && batch.bytes <= PAGE_BYTES_MAX;
     if (!this.#isSteady || !isWorthIt || batch.hasParts || batch.openCells > 0) return;
     this.#lastRow = Uint8Array.from(batch.rowAt(batch.size - 1));
   }
 
-  /** The answer has left: reads the next page, if one is due. Does not throw. */
+  /**
+   * Prefetches the next page, if one is due. Call it once the response is sent. It never throws.
+   */
   read({ scanner, batch }: Paged): void {
     const limits = this.#limits;
     if (this.#lastRow === null || this.#page !== 'none' || limits === null) return;
@@ -85,7 +97,7 @@ export class ScanAhead {
       scanner.next(batch, limits);
       this.#page = 'read';
     } catch {
-      // Nobody has asked for these rows. The call that does reads them again, and is told.
+      // No call has asked for these rows yet. The next one reads them again and gets the error.
       this.#page = 'spoiled';
     }
     this.#pageBytes = batch.bytes + batch.openBytes;
@@ -93,7 +105,7 @@ export class ScanAhead {
     this.#room.pool.add(this.#pageBytes);
   }
 
-  /** No page is due or held any more. Idempotent. */
+  /** Cancels the prefetch and releases its budget. Idempotent. */
   stop(): void {
     this.#room.bytesLeft += this.#pageBytes;
     this.#room.pool.add(-this.#pageBytes);

@@ -85,20 +85,19 @@ export interface ScanResponse {
   readonly scannerId: number;
   readonly moreResults: boolean;
   readonly moreResultsInRegion: boolean;
-  /** Milliseconds; null but for the answer to an opening. */
+  /** The lease. Like `readPoint`, it is null except in the response that opens the scanner. */
   readonly ttlMs: number | null;
   readonly isHeartbeat: boolean;
   readonly figures: ScanFigures | null;
   readonly hasQueryMetrics: boolean;
-  /** In halves; null but for the answer to an opening. */
   readonly readPoint: { readonly high: number; readonly low: number } | null;
-  /** The row that a heartbeat has come to. */
+  /** The row that the scan has reached, in a heartbeat. */
   readonly cursor: Uint8Array | null;
 }
 
 /**
- * Writes a ScanResponse with the results of the batch: counts and flags where cells go into the cell block (the batch's
- * pieces), the whole results otherwise. Null: without results.
+ * Returns a ScanResponse with the batch's results, or with none if `batch` is null. With
+ * `cellBlocks` it has only their counts and flags, and the caller sends the batch's pieces.
  */
 export function writeScanResponse(
   response: ScanResponse,
@@ -133,7 +132,7 @@ export function writeScanResponse(
   return writer.take();
 }
 
-/** The answer to a call on a scanner that is closed. */
+/** Returns the response to a call on a closed scanner. */
 export function writeScannerId(scannerId: number): Uint8Array {
   const writer = new ProtoWriter(16);
   writer.count(2, scannerId);

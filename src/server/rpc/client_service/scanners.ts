@@ -15,7 +15,7 @@ export interface ClientScanner extends Lease {
   readonly id: number;
   readonly found: FoundRegion | SystemRegion;
   scanner: RowScanner;
-  /** Null where no page can be read before it is asked for. */
+  /** Null if the scan's pages cannot be prefetched. */
   readonly ahead: ScanAhead | null;
   readonly batch: CellBatch;
   /** Keeps the history that it reads; null for a system region. */
@@ -29,11 +29,11 @@ export interface ClientScanner extends Lease {
   /** Responses that still refer to the bytes of `batch`. */
   unsent: number;
   /** The scanner's counters, as last reported to the client. */
-  rowsScannedTold: number;
-  rowsFilteredTold: number;
+  rowsScannedReported: number;
+  rowsFilteredReported: number;
 }
 
-/** So many ids of closed scanners are remembered, so that a late close is no error. */
+/** This many ids of closed scanners are remembered, so that a late close is no error. */
 const CLOSED_KEPT = 1000;
 /**
  * A scanner outlives a client that vanishes, until its lease ends. So only this many keep their page
@@ -67,7 +67,9 @@ export class Scanners {
     this.#nextId = env.random.int(0x40000000) * 0x100000 + 1;
   }
 
-  /** Throws RegionTooBusyException with too many open, or too large ones. */
+  /**
+   * Throws RegionTooBusyException if the open scanners have reached their limit of count or bytes.
+   */
   checkRoom(requestBytes: number): void {
     const refusal = this.#open.findRefusal(requestBytes);
     if (refusal === null) return;
