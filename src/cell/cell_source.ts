@@ -184,11 +184,18 @@ export interface RowCount {
 }
 
 export interface CellSource {
-  /** The current cell; the same object for the life of the source, or of the current source of a merge: read it after each move. */
+  /**
+   * The current cell. Read it again after each move: a merge returns its current source's object.
+   */
   readonly cell: CellView;
-  /** No cell of the source has a later timestamp; null or absent: nobody knows. Lets a merge put off a `reseek`. */
+  /**
+   * An upper bound of the cells' timestamps, which lets a merge defer a `reseek`. Null or absent:
+   * unknown.
+   */
   readonly newest?: NewestTimestamp | null;
-  /** A `reseek` over a few cells costs less than as many steps. */
+  /**
+   * True if `reseek` is cheaper than calls of `next` even for a key that is only a few cells ahead.
+   */
   readonly seeksNear?: boolean;
   /** Moves to the first cell at or after `key`; may move backwards too. */
   seek(key: SeekKey): SourceState;
@@ -197,7 +204,8 @@ export interface CellSource {
   /** Moves to the next cell. Only after READY. */
   next(): SourceState;
   /**
-   * Moves forward only, to the first cell at or after `key`; never behind the current cell. Cheaper than `seek` when the key is near.
+   * Moves to the first cell at or after `key`, but never backwards. It is cheaper than `seek` if
+   * the key is near.
    */
   reseek(key: SeekKey): SourceState;
   /**

@@ -120,8 +120,9 @@ function matches({ bytes, isFixed }: FuzzyPattern, cell: CellView): boolean {
 }
 
 /**
- * The nearest row behind `row` in the scan's direction that may match, cut behind the last byte that decides; null for
- * none. `row` does not match. Backwards it is the upper end of the rows wanted next. HBase: getNextForFuzzyRule.
+ * Returns the next row after `row`, in the scan's direction, that may match the pattern, or null if
+ * there is none. `row` must not match. Trailing wildcard bytes are left out. For a reversed scan,
+ * it returns the exclusive upper bound of the rows to read next. HBase: getNextForFuzzyRule.
  */
 export function nextFuzzyRow(
   row: Uint8Array,

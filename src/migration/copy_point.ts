@@ -82,7 +82,10 @@ export async function readClusterClock(
   return () => Math.floor(offsetMs + nowMs());
 }
 
-/** Returns the point that any later scan of the table has passed. */
+/**
+ * Returns the cluster's time and each region's read point. A scan that starts later sees all edits
+ * up to them.
+ */
 export async function takeCopyPoint(
   cluster: ClusterConnection,
   table: string,

@@ -90,7 +90,7 @@ async function through(kills: readonly Kill[]): Promise<void> {
 
 const at = (point: string, nth: number = 1): Kill => ({ at: point, nth });
 
-describe('29: the answer of a verb is lost', () => {
+describe('the response to an operation is lost', () => {
   test('and the verb repeated by the same task', async () => {
     const { job, books } = await newJob({ losesAnswers: true });
     await restart(job, books, null);

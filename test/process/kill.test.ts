@@ -104,7 +104,8 @@ async function checkCounter(store: EmbeddedConnection, told: Told): Promise<void
   const before = await read();
   expect(before).toBeGreaterThanOrEqual(BigInt(told.counted.size));
   expect(before).toBeLessThanOrEqual(BigInt(told.tried.size));
-  // Repeats of what was acknowledged answer as then and count nothing; the others count once, whether or not they had.
+  // A repeat of an acknowledged increment returns its first result and adds nothing. An
+  // unacknowledged one counts exactly once, whether or not its first attempt was applied.
   const sample = [...told.counted].slice(-5);
   for (const [nonce, { tso, value }] of sample) {
     const again = await table.increment('counter', { 'f:n': 1 }, { nonce: { group: 1n, nonce } });

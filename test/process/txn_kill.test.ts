@@ -1,4 +1,4 @@
-/** Crash points 8 to 21, 24 and 25 of transactions as real processes on a real disk: `kill -9` at a chosen change of it. */
+/** Kills real processes with `kill -9` at a chosen disk operation of a transaction. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -27,7 +27,10 @@ export class OpenScans {
   readonly #scans = new Set<ReleasableScan>();
   readonly #flushed = new WeakSet<Memstore>();
 
-  /** Scanners are suspended above a quarter of `memstoreBytes`, and reset above all of it. */
+  /**
+   * `memstoreBytes` limits the flushed memstores that scanners keep in memory. Above a quarter of
+   * it, scanners are suspended. Above all of it, they are reset.
+   */
   constructor(memstoreBytes: number) {
     this.#memstoreBytes = memstoreBytes;
   }

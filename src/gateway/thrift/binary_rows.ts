@@ -23,7 +23,7 @@ export function writeBinaryRows(writer: Writer, results: readonly Result[]): voi
   writer.writeListBegin(T_STRUCT, results.length);
   const rows = results.map(({ packed }) => packed);
   const output = writer.trans;
-  // One more for the STOP that follows, for which a full buffer would be doubled.
+  // Reserve one more byte for the STOP after the list, which would otherwise double a full buffer.
   output.reserve(rows.reduce((sum, { length }) => sum + length + ROW_OVERHEAD_BYTES, 1));
   const to = output.buf;
   const words = wordsOf(to);

@@ -68,7 +68,8 @@ export class RowRuns {
   /** A memstore has cells of the row. */
   #isInMemory = false;
   /**
-   * The lookups that `lend` took from the free list: `#used` with a run, and one for the search.
+   * The lookups that `lend` took from the free list. The first `#used` hold a run each, and the
+   * next one searches the next file.
    */
   readonly #lent: RowLookup[] = [];
   /** The last file that `#findNext` stopped at. */

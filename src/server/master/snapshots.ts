@@ -154,7 +154,10 @@ async function restore({ engine }: Master, asked: Decoded<'Snapshot'>): Promise<
   return engine.snapshots.restore(name);
 }
 
-function describe(snapshot: SnapshotDescription, requested: Requested | undefined): Encodable<'Snapshot'> {
+function describe(
+  snapshot: SnapshotDescription,
+  requested: Requested | undefined,
+): Encodable<'Snapshot'> {
   const { name, tables, createdMs } = snapshot;
   const { type = FLUSH, owner = '', ttl = '0', maxFileSize = null } = requested ?? {};
   return {

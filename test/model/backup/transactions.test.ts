@@ -1,6 +1,6 @@
 /**
- * Crash point 26: what was PREPARED at the moment of a restore or fork comes back PREPARED, with its
- * label, id and digest, and can be decided; what was committed is there, what was aborted is not.
+ * A transaction that was PREPARED at the TSO of a restore or fork is PREPARED afterwards, with its
+ * label, id and digest, and can be decided. Committed ones are present, and aborted ones are not.
  */
 import { describe, expect, test } from 'vitest';
 import {

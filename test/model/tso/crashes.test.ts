@@ -158,7 +158,7 @@ test('a store killed at once after each open still makes checkpoints', async () 
 /** Changes of the disk; the others leave it as it is. */
 const READS: ReadonlySet<string> = new Set(['read', 'readFile', 'list', 'stat', 'lock']);
 
-test('points 1 to 4 and 7: a crash at each change of the disk, from the first window to the commits beside it', async () => {
+test('a crash at each change of the disk, from the first window to the commits beside it', async () => {
   const env = simEnv({ seed: 14 });
   const connection = await env.drive(openEngine(DIR, { env, blockingSync: false }));
   await env.drive(connection.admin.createTable({ name: 't', families: ['f'] }));

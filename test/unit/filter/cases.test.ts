@@ -1,4 +1,4 @@
-/** Cases 31 to 43 of the shared cases that are about filters, filters through every entry point, and filters of the user's own. */
+/** Filters at their edge cases, through every entry point, and written by the user. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
@@ -54,7 +54,7 @@ async function fill(rows: Readonly<Record<string, string>>): Promise<void> {
 const rowsOf = async (filter: FilterInput, options: object = {}): Promise<string> =>
   (await scanText(table, { ...options, filter })).replaceAll(/\{(\S+)[^}]*\}/g, '$1');
 
-describe('shared cases', () => {
+describe('edge cases', () => {
   test('a list of prefix and pagination, in both orders', async () => {
     await fill({ r: 'f:a1@1=v f:a2@1=v f:b1@1=v f:b2@1=v f:b3@1=v' });
     const page = columnPaginationFilter({ limit: 2, offset: 0 });

@@ -1,6 +1,6 @@
 /**
- * Crash points 22 and 23: a rollback, and a time-out that races a commit, cut off at each change of
- * the disk. A transaction is PREPARED, or ended one way, with all of its rows or none; never a mix.
+ * Crashes a rollback, and a timeout that races a commit, at each disk operation. Afterwards the
+ * transaction is PREPARED, committed with all of its rows, or aborted with none.
  */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';

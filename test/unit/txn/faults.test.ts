@@ -1,6 +1,7 @@
 /**
- * Crash points 26 to 28, and a decision whose sync fails: damaged cells of a prepared transaction are
- * never committed, a full disk keeps nothing of a verb by halves, and who is not told the outcome finds it out.
+ * Transactions under faults. Damaged cells of a prepared transaction are never committed. An
+ * operation that meets a full disk has no partial effect. If the sync of a decision fails, the
+ * client can find out the outcome.
  */
 import { describe, expect, test } from 'vitest';
 import { restoreBackup } from '../../../src/backup/index.ts';
@@ -66,7 +67,7 @@ async function pathsOf(env: SimEnv, folder: string, ending: string): Promise<str
   return found;
 }
 
-describe('point 27: cells that do not have their digest', () => {
+describe('cells that do not have their digest', () => {
   test.each(['a byte of the cells', 'the end of the file', 'all of it'])(
     'staged: %s',
     async (what) => {
@@ -200,7 +201,7 @@ async function repeat(connection: StoreConnection, verb: Verb): Promise<void> {
   expect(['OK', 'TXN_SEALED']).toContain(code);
 }
 
-describe('point 28: a full disk', () => {
+describe('a full disk', () => {
   test.each([
     ['begin', 'in memory', {}],
     ['prepare', 'in memory', {}],
@@ -245,7 +246,7 @@ test('a decision whose sync fails is OUTCOME_UNKNOWN; the repeat after the reope
   );
 });
 
-test('point 26: a restore has the cells of a transaction from its commit on, whole', async () => {
+test('a restore has the cells of a transaction from its commit on, whole', async () => {
   const env = simEnv({ seed: 26 });
   await env.drive(
     (async (): Promise<void> => {

@@ -91,7 +91,8 @@ describe('a flipped byte', () => {
           }
         }
       }
-      // A closed log loses nothing without saying so: only the last record, the end itself, is not vouched for.
+      // In a closed WAL, `syncedTo` covers every record but the end marker, so damage to any is
+      // reported.
       if (isClosed)
         expect(spans.slice(0, -1).every((s) => s.at < spans.at(-1)!.syncedTo)).toBe(true);
     },
@@ -136,7 +137,7 @@ test('a segment of another store is refused', async () => {
   await expect(env.drive(openLog(env, other))).rejects.toThrow('another store');
 });
 
-test('case 59: a garbage byte at the tail; the next write is kept', async () => {
+test('a garbage byte at the tail; the next write is kept', async () => {
   const env = await smallLog(3, true);
   const end = env.fs.peek(FIRST).length;
   env.fs.plant(FIRST, Buffer.concat([env.fs.peek(FIRST), Buffer.from([0x5a])]));
@@ -151,20 +152,20 @@ test('case 59: a garbage byte at the tail; the next write is kept', async () => 
 test.each([
   { name: 'zeros', tail: new Uint8Array(5000) },
   { name: 'random bytes', tail: machine(9).random.bytes(5000) },
-])('case 62: a tail of $name', async ({ tail }) => {
+])('a tail of $name', async ({ tail }) => {
   const env = await smallLog(3, true);
   env.fs.plant(FIRST, Buffer.concat([env.fs.peek(FIRST), tail]));
   expect(await recordsOf(env)).toEqual(linesTo(3));
 });
 
-test('case 60: a read error is an error, not an end', async () => {
+test('a read error is an error, not an end', async () => {
   const env = await smallLog(3, true);
   let reads = 0;
   env.fs.failWhen = (op): 'io' | null => (op.kind === 'read' && ++reads === 2 ? 'io' : null);
   await expect(recordsOf(env)).rejects.toThrow(IoException);
 });
 
-test('case 60: salvage goes on behind damage, says what is lost, and heals the log', async () => {
+test('salvage goes on behind damage, says what is lost, and heals the log', async () => {
   const env = await smallLog(5, true);
   const span = spansOf(env.fs.peek(FIRST))[1]!;
   env.fs.flip(FIRST, span.at + 60, 4);
@@ -212,7 +213,7 @@ describe('several segments', () => {
     expect(await recordsOf(env)).toEqual(kept);
   });
 
-  test('case 63: empty files among good ones are skipped with a note', async () => {
+  test('empty files among good ones are skipped with a note', async () => {
     const env = await segments(2);
     const all = await recordsOf(copyOf(env));
     for (const number of ['0000000009', '0000000005'])

@@ -23,7 +23,7 @@ describe('the pacer', () => {
     expect(waits[3]).toBeCloseTo(20, 5);
   });
 
-  test('one tick lets on all that waited for it, each once', async () => {
+  test('a tick gives one grant to each waiting writer, and the slowdown is reported once', async () => {
     const env = simEnv({ seed: 1 });
     let told = 0;
     const pacer = new WritePacer(env.timers, () => told++);
