@@ -1,6 +1,7 @@
 /**
- * Crash point 28, beside faults.test.ts: loads that go to the disk, a prepare that merges what they left,
- * and the verbs around. A full disk is told as such, nothing of the verb is half done, and once there is space again it succeeds.
+ * Transactions on a full disk: loads that spill, a prepare that merges them, and the other
+ * operations. Each reports the full disk, has no partial effect, and succeeds once there is space
+ * again.
  */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';

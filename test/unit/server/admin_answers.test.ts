@@ -75,7 +75,7 @@ test('the normalizer finds the tables of namespace default', async () => {
   expect(normalize.mock.calls[0]![0].map(({ name }) => name)).toEqual(['t']);
 });
 
-test('a flush names families that are there', async () => {
+test('a flush of an unknown family is refused', async () => {
   const [region] = await regionsOf('t');
   const flushes = (family: string): Promise<string[]> => {
     const table = call('FlushTable', field(1, encodeTableName('t')).text(2, family));
@@ -102,7 +102,7 @@ test('namespace default takes attributes, and stays', async () => {
   expect(await outcomeOf(dropped)).toBe('ConstraintException');
 });
 
-test('a replica of a region can be asked what the region can', async () => {
+test('a replica takes the same calls as its primary region', async () => {
   await store.admin.alterTable({ name: 't', REGION_REPLICATION: 2 });
   const primary = Buffer.from((await store.regions('t'))[1]!.name).toString('latin1');
   const name = `${primary.slice(0, -34)}_0001.${'0'.repeat(32)}.`;

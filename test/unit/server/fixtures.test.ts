@@ -26,7 +26,7 @@ async function fill(table: string, rows: number): Promise<void> {
   for (let i = 0; i < rows; i++) await server.connection.table(table).put(`r${i}`, { 'f:q': 'v' });
 }
 
-test('to nothing, whatever there was', async () => {
+test('a reset without a fixture empties the store', async () => {
   const { admin } = server.connection;
   await admin.createNamespace('ns');
   await fill('ns:t', 3);
@@ -39,7 +39,7 @@ test('to nothing, whatever there was', async () => {
   expect(await admin.listSnapshots()).toEqual([]);
 });
 
-test('to a fixture, again and again', async () => {
+test('a reset to a fixture can be repeated', async () => {
   const { admin } = server.connection;
   await admin.createNamespace('kept');
   await fill('kept:t', 3);
@@ -94,7 +94,7 @@ test('a fixture whose snapshot was deleted is refused before anything changes', 
   expect(await holdings()).toEqual({ t: 1, later: 2 });
 });
 
-test('snapshots that a test took go; earlier ones and other fixtures stay', async () => {
+test('a reset deletes the snapshots of a test, and keeps earlier ones and other fixtures', async () => {
   const { admin } = server.connection;
   await fill('t', 1);
   await admin.snapshot('before', 't');

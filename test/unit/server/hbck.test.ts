@@ -56,7 +56,7 @@ describe('HbckService', () => {
     return (await hbck.fields('SetTableStateInMeta', request)).message(1)!.int(1, -1);
   };
 
-  test("a table's state is set, and the one before is told", async () => {
+  test("setting a table's state returns the earlier one", async () => {
     expect(await setState(false)).toBe(0);
     expect(isEnabled()).toBe(false);
     expect(await setState(false)).toBe(1);
@@ -108,7 +108,7 @@ describe('HbckService', () => {
     expect(isEnabled()).toBe(true);
   });
 
-  test('what a single server has not: nothing was begun, nothing is wrong', async () => {
+  test('repairs that a single server never needs start no procedure', async () => {
     const name = encodeServerName({ host: 'gone', port: 1, startCode: 2 });
     const scheduled = await hbck.longs(
       'ScheduleServerCrashProcedure',
@@ -172,7 +172,7 @@ describe('LockService', () => {
     return { env, locks: new Locks(env, { takeId: () => ++lastId }) };
   }
 
-  test('shared ones are held together; who waits is not overtaken', () => {
+  test('shared locks are held together, and a waiting lock is not overtaken', () => {
     const { locks } = make();
     const [a, b] = [1, 2].map(() => locks.request([claim('t', false)], 'me', null));
     const alone = locks.request([claim('t', true)], 'me', null);
@@ -189,7 +189,7 @@ describe('LockService', () => {
     expect(held()).toEqual([false, false, false, true, true]);
   });
 
-  test('locks of more things than are kept are refused; those that were given stay', () => {
+  test('claims beyond the limit are refused, and granted locks stay', () => {
     const { locks } = make();
     const things = Array.from({ length: 99_999 }, (_, i) => claim(`t${i}`, true));
     const first = locks.request(things, 'me', null);
@@ -202,7 +202,7 @@ describe('LockService', () => {
     expect(locks.heartbeat(both, true)).toBe(true);
   });
 
-  test('who is silent for too long loses it', async () => {
+  test('a lock without heartbeats expires', async () => {
     const { env, locks } = make();
     const first = locks.request([claim('t', true)], 'me', null);
     const second = locks.request([claim('t', true)], 'me', null);

@@ -90,7 +90,7 @@ async function failure(call: Promise<unknown>): Promise<string> {
 }
 
 describe('registry', () => {
-  test('tells who and where', async () => {
+  test('reports the cluster id and the addresses of the server', async () => {
     const registry = await FrameClient.connect(server.addresses.rpc!, {
       service: 'ClientMetaService',
     });
@@ -114,7 +114,7 @@ describe('registry', () => {
     registry.close();
   });
 
-  test('what is advertised is told instead', async () => {
+  test('reports the advertised address if one is set', async () => {
     const registry = await FrameClient.connect(server.addresses.rpc!, {
       service: 'ClientMetaService',
     });
@@ -127,7 +127,7 @@ describe('registry', () => {
 });
 
 describe('tables', () => {
-  test('are created with everything that was said of them', async () => {
+  test('are created with all attributes of the request', async () => {
     const answer = await master.fields('CreateTable', createRequest('t1', ['g', 'f'], ['m']));
     expect(answer.int(1, 0)).toBeGreaterThan(0);
     expect(await server.connection.regions('t1')).toHaveLength(2);
@@ -383,7 +383,7 @@ describe('the cluster', () => {
     expect(attributes['MAX_FILESIZE']).toBe('5000000000');
   });
 
-  test('switches answer what they were', async () => {
+  test('switches return their earlier value', async () => {
     const off = message().bool(1, false).finish();
     expect((await master.fields('SetBalancerRunning', off)).bool(1, false)).toBe(true);
     expect((await master.fields('SetBalancerRunning', off)).bool(1, true)).toBe(false);

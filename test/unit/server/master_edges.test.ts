@@ -62,26 +62,26 @@ test.each([
   ['hbase:meta', 'TableExistsException'],
   ['hbase:namespace', 'TableExistsException'],
   ['hbase:cellar_txn', 'ConstraintException'],
-])('nobody makes a table in the place of %s', async (name, refusal) => {
+])('a table cannot be created with the name %s', async (name, refusal) => {
   await store.admin.snapshot('s', 't');
   const made = await outcomeOf(call('CreateTable', field(1, descriptor(name))));
   const cloned = await outcomeOf(call('RestoreSnapshot', snapshot('s', name)));
   expect([made, cloned]).toEqual([refusal, refusal]);
 });
 
-test('nor does a clone of the API take the place of a table of the store’s own', async () => {
+test('cloneSnapshot refuses the name of a hidden table', async () => {
   await store.admin.snapshot('s', 't');
   await expect(store.admin.cloneSnapshot('s', 'hbase:cellar_txn')).rejects.toThrow('own');
 });
 
-test('of two descriptors that are sent at once the second holds, not a mixture', async () => {
+test('of two concurrent table descriptors, the second wins whole', async () => {
   const modify = (attributes: Record<string, string>): Promise<Fields> =>
     call('ModifyTable', field(1, encodeTableName('t')).bytes(2, descriptor('t', attributes)));
   await overlapping(() => [modify({ one: '1' }), modify({ two: '2' })]);
   expect((await store.admin.describeTable('t')).attributes).toEqual({ two: '2' });
 });
 
-test('so it is with two descriptors of a family', async () => {
+test('of two concurrent family descriptors, the second wins whole', async () => {
   const modify = (name: string): Promise<Fields> => {
     const pair = new MessageWriter().text(1, name).text(2, 'x').finish();
     const family = new MessageWriter().text(1, 'f').bytes(3, pair).finish();
@@ -108,7 +108,7 @@ test('regions with a gap between them are refused before any are merged', async 
   expect(await store.regions('t')).toHaveLength(4);
 });
 
-test('who polls a snapshot by its name hears that it runs, that it is done, or why it failed', async () => {
+test('polling a snapshot by name reports that it runs, is done or has failed', async () => {
   const isDone = async (name: string): Promise<boolean> =>
     (await call('IsSnapshotDone', snapshot(name, 't'))).bool(1, true);
   const { reached, go } = hold(store.server.snapshots, 'create');
@@ -147,7 +147,7 @@ test('a message of millions of fields is refused before they are objects', () =>
   expect(() => new Fields(empty)).toThrow('more than 1000000 fields');
 });
 
-test('so is such a request, packed or not, and one that is cut short', () => {
+test('a request of millions of fields, packed or not, and a truncated one are refused', () => {
   const empty = Buffer.alloc(2 * 1_000_001, Uint8Array.of(0x08, 0));
   const packed = new MessageWriter().bytes(1, Buffer.alloc(1_000_001)).finish();
   for (const method of ['GetClusterStatus', 'BypassProcedure'] as const) {

@@ -140,7 +140,7 @@ describe('rows', () => {
     expect(await scan({}, '10.0.0.1', 1)).toHaveLength(2);
   });
 
-  test('a family that is none is refused at once', () => {
+  test('an unknown family is refused at once', () => {
     const system = cluster.systemRegions[0]!;
     expect(() => system.open(normalizeScan({ families: ['x'] }), peerAt(''))).toThrow(/family x/);
   });

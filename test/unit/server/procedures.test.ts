@@ -23,7 +23,7 @@ function stateOf(procedures: Procedures, id: number): [number, string | null] {
 }
 
 describe('procedures', () => {
-  test('work that is quick is done when it is answered', async () => {
+  test('quick work is done before the response', async () => {
     const { env, procedures } = make();
     const id = await env.drive(procedures.run(request(), () => env.timers.sleep(10)));
     expect(stateOf(procedures, id)).toEqual([2, null]);
@@ -38,7 +38,7 @@ describe('procedures', () => {
     expect(stateOf(procedures, id)).toEqual([2, null]);
   });
 
-  test('a quick failure is the answer, a late one the result', async () => {
+  test('an early failure is in the response, and a late one in the result', async () => {
     const { env, procedures } = make();
     const fails = (afterMs: number) => async (): Promise<void> => {
       await env.timers.sleep(afterMs);
@@ -80,7 +80,7 @@ describe('procedures', () => {
   });
 });
 
-test('a repeat runs anew behind a failure that asked for it, and behind no other', async () => {
+test('a repeated request runs again only after a retryable failure', async () => {
   const { env, procedures } = make();
   const run = (nonce: string, error: Error | null): Promise<number> =>
     env.drive(

@@ -22,7 +22,7 @@ async function start(
   return server;
 }
 
-test('health and metrics tell what the store tells', async () => {
+test('health and metrics report the status of the store', async () => {
   const connection = new FakeConnection();
   const { addresses } = await start(connection);
   const health = await fetch(`${addresses.http}/health`);
@@ -42,7 +42,7 @@ test('health and metrics tell what the store tells', async () => {
   expect(text).toMatch(/^process_resident_memory_bytes [1-9]\d*$/m);
 });
 
-test('a store that takes no writes any more is not healthy, and says why', async () => {
+test('a store that refuses writes is not healthy, and reports why', async () => {
   const connection = new FakeConnection();
   connection.figures = { ...STATUS, fatal: 'sync of the log failed' };
   const { addresses } = await start(connection);
@@ -84,7 +84,7 @@ test('an address of another machine is refused by name', async () => {
   );
 });
 
-test('what is not there, too large or no HTTP is answered as such', async () => {
+test('an unknown path, an oversized request and bytes that are not HTTP each get their error', async () => {
   const { addresses } = await start(new FakeConnection(), { limits: { bodyBytesMax: 10 } });
   const absent = await fetch(`${addresses.http}/nothing`);
   expect(absent.status).toBe(404);

@@ -13,7 +13,7 @@ test.each(['one', 'another'])('%s test begins with what was set up', async (row)
   expect(await orders.count()).toBe(1);
 });
 
-test('asked too early, it says so', () => {
+test('reading the server before it has started throws', () => {
   const never = (): void => undefined;
   const early = serverFixture({ beforeAll: never, beforeEach: never, afterAll: never });
   expect(() => early.server).toThrow('not started yet');

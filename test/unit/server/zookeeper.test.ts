@@ -126,7 +126,7 @@ describe('sessions', () => {
     await protocol.close();
   });
 
-  test('four letters', async () => {
+  test('four-letter commands', async () => {
     const client = await FrameClient.open(server.addresses.zookeeper!);
     client.socket.write(Buffer.from('ruok'));
     expect((await client.receive(100)).toString()).toBe('imok');

@@ -45,7 +45,7 @@ test.each<{ what: string; task: Task }>([
   expect(asked()).toBe(3);
 });
 
-test('so is an export of nothing, and a comparison', async () => {
+test('an export of no rows and a diff are stopped too', async () => {
   const first = third();
   const options = { ...NOTHING, isStopped: first.isStopped };
   await expect(exportTables(store, env, ['t'], 'out', options)).rejects.toThrow(
@@ -59,7 +59,7 @@ test('so is an export of nothing, and a comparison', async () => {
   expect(second.asked()).toBe(3);
 });
 
-test('without a stop they end as ever', async () => {
+test('tasks that are not stopped end normally', async () => {
   const isStopped = (): boolean => false;
   expect(await runTask(store, { task: 'read', table: 't', count: {} }, { isStopped })).toEqual({
     rows: ROWS,

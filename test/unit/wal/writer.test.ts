@@ -174,7 +174,7 @@ describe('the two points', () => {
 });
 
 describe('a failed write or sync', () => {
-  test.each(['write', 'sync'] as const)('case 64: of the %s is for good', async (kind) => {
+  test.each(['write', 'sync'] as const)('a failure of the %s is permanent', async (kind) => {
     const env = machine();
     const log = await env.drive(openLog(env));
     await env.drive(log.commit());
@@ -216,7 +216,7 @@ describe('a failed write or sync', () => {
 });
 
 describe('a full disk', () => {
-  test('case 65: is told before the append, harms nothing, and passes', async () => {
+  test('is reported before the append, damages nothing, and is temporary', async () => {
     const env = machine();
     const log = await env.drive(openLog(env, SMALL));
     env.fs.capacityBytes = 6000;

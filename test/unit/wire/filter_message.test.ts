@@ -42,7 +42,7 @@ test('a fuzzy filter keeps its pattern and the coding of its mask', () => {
   });
 });
 
-describe('from hostile hands', () => {
+describe('malformed input', () => {
   test('every truncation is read as something, or refused by name', () => {
     for (const [name, , hex] of filters) {
       const bytes = Buffer.from(hex, 'hex');

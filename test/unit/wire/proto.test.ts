@@ -66,7 +66,7 @@ describe('read', () => {
     }
   });
 
-  test('fields that nobody knows are passed over', () => {
+  test('unknown fields are skipped', () => {
     const reader = new ProtoReader(
       Buffer.from('0801' + '110102030405060708' + '1a02aabb' + '2501020304' + '2807', 'hex'),
     );

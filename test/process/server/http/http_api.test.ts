@@ -65,7 +65,7 @@ const LINES = [
 ].join('\n');
 
 describe('/api/transaction', () => {
-  test('the verbs, with exact numbers as text', async () => {
+  test('the operations, with exact numbers as text', async () => {
     const api = await startApi();
     const begun = await api.post('/api/transaction/begin', { label: 'j-1', timeout: 600 });
     expect(begun).toMatchObject({ code: 200, status: 'OK', label: 'j-1', state: 'OPEN' });
@@ -192,7 +192,7 @@ describe('/api/xa', () => {
 });
 
 describe('/api/tso', () => {
-  test('shows the oracle without using it, and gives runs of stamps', async () => {
+  test('shows the oracle without advancing it, and allocates ranges of TSOs', async () => {
     const api = await startApi();
     const one = await api.get('/api/tso');
     const { data } = JSON.parse(one.text) as { data: Json };
@@ -209,7 +209,7 @@ describe('/api/tso', () => {
     expect(await api.post('/api/tso', { count: 10_001 })).toMatchObject({ code: 400 });
   });
 
-  test('asks the master, and says when it cannot', async () => {
+  test('forwards to the master, and reports if it is unreachable', async () => {
     const master = await startApi();
     const api = await startApi({ tsoMasterUrl: master.url });
     const forwarded = JSON.parse((await api.get('/api/tso')).text) as { data: Json };
@@ -223,7 +223,7 @@ describe('/api/tso', () => {
     expect((await lost.get('/api/tso')).code).toBe(502);
   });
 
-  test('asks who calls, and answers as Doris does where it shall', async () => {
+  test('requires credentials, and uses the status codes of Doris on request', async () => {
     const auth = {
       users: [
         { name: 'root', password: 'secret', admin: true },
@@ -299,7 +299,7 @@ describe('who may call', () => {
     keep: null,
   });
 
-  test('every route asks, by password and by token', async () => {
+  test('every route requires a password or a token', async () => {
     const api = await startApi({ auth });
     const status = async (
       [method, where]: readonly [string, string, boolean],

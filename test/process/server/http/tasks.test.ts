@@ -144,7 +144,7 @@ test('comparisons, the log and its changes, of a store that a server has open', 
   expect(changes.split('\n').filter((line) => line.includes('"table":"t"')).length).toBe(rows + 1);
 });
 
-test('who goes away ends a comparison', async () => {
+test('a disconnect cancels a diff', async () => {
   const before = await store.tso();
   await store.table('t').batch(
     Array.from({ length: 3000 }, (_, i) => ({

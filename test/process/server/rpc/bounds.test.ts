@@ -77,7 +77,7 @@ test('a get may name its columns one by one, by the hundred thousand', () => {
   expect(spec.families![0]!.qualifiers).toHaveLength(200_000);
 });
 
-test('the name of an unknown region is not told back at any length', async () => {
+test('the error for an unknown region truncates a long name', async () => {
   await using at = await served();
   const answer = at.client.call('Get', getRequest(new Uint8Array(MIB), { row: 'r' }));
   const error = (await answer.catch((reason: unknown) => reason)) as Error;
@@ -99,7 +99,7 @@ test('the name of a replica does not make its encoded part stand for another reg
   ]);
 });
 
-test('compressed cells count as what they become', async () => {
+test('compressed cells count by their decompressed size', async () => {
   const compressor = 'org.apache.hadoop.io.compress.GzipCodec';
   const codec = (await compressorOf(compressor))!;
   await using at = await served({ limits: { callBytesMax: 100_000 }, client: { compressor } });
@@ -118,7 +118,7 @@ test('compressed cells count as what they become', async () => {
   ]);
 });
 
-test('a client that takes no answers is let go, also when they come after its last call', async () => {
+test('a client that takes no responses is dropped, also when they come after its last call', async () => {
   const limits = { outputBytesMax: MIB, stalledTimeoutMs: 20, connectionsMax: 1 };
   await using at = await served({ limits });
   await at.store.table('t').put('r', { 'f:q': new Uint8Array(MIB) });
@@ -215,7 +215,7 @@ test.each([false, true])('increments that fail count for the answer: %s', async 
   expect(told).toBeLessThan(200);
 });
 
-test('increments that a failed log may have taken are not told that they had no room', async () => {
+test('increments that a failed WAL may have taken are not refused as too large', async () => {
   await using at = await served({ limits: { scanBytesMax: 10_000 } });
   const increment = { type: INCREMENT, row: 'r', values: { 'f:q': '12345678' } };
   const request = batchOf(at.name, (actions) => {

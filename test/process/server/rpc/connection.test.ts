@@ -72,7 +72,7 @@ async function lastFrame(made: FrameClient): Promise<{ callId: number; error: Re
 const preamble = (text: string): Buffer => Buffer.from(text, 'latin1');
 
 describe('set-up', () => {
-  test('the cluster id is told before anything else, and the connection ends', async () => {
+  test('a registry preamble gets the cluster id, and the connection ends', async () => {
     const made = await client(preamble('Regist'));
     await made.closed;
     const { callId, answer } = readFrame(made.input.subarray(4));
@@ -95,7 +95,7 @@ describe('set-up', () => {
     expect(error.doNotRetry).toBe(true);
   });
 
-  test('who asks for security is told that there is none, and goes on', async () => {
+  test('a security preamble is refused, and the connection continues', async () => {
     const made = await client(Buffer.concat([preamble('Securi'), setUp()]));
     const answer = made.answerTo(0xffffffff);
     await expect(answer).rejects.toMatchObject({ className: 'SecurityNotEnabledException' });
@@ -252,7 +252,7 @@ describe('bounds', () => {
     }
   });
 
-  test('a client that never reads is let go, and cannot make the server hold more than allowed', async () => {
+  test('a client that never reads is dropped, and cannot make the server hold more than allowed', async () => {
     const big = 'x'.repeat(100_000);
     const made = await client(setUp(), { outputBytesMax: 500_000, stalledTimeoutMs: 50 });
     await made.call(
@@ -306,7 +306,7 @@ describe('bounds', () => {
     expect([callId, error.className]).toEqual([3, 'CallQueueTooBigException']);
   });
 
-  test('a client that stops within a large frame is let go, one that has finished it is not', async () => {
+  test('a client that stops within a large frame is dropped, one that has finished it is not', async () => {
     const values = { 'f:q': 'v'.repeat(200_000) };
     const put = mutateRequest(region, { type: PUT, row: 'large', values });
     const finished = await client(setUp(), { stalledTimeoutMs: 500 });

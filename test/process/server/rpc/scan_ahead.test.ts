@@ -115,7 +115,7 @@ function steadyScan(room: AheadRoom): {
   return { ahead, scan, openedFrom, ask };
 }
 
-test('no page is begun beyond the room of all scanners, and each gives its own back', () => {
+test('prefetches stay within the budget of all scanners, and each releases its share', () => {
   const room = { bytesLeft: 30_000, pool: new RequestMemory().pool('scanners') };
   const scans = [steadyScan(room), steadyScan(room), steadyScan(room)];
   for (const { ahead, scan } of scans) ahead.read(scan);

@@ -25,7 +25,7 @@ async function told(): Promise<string> {
   return `${host}:${port}`;
 }
 
-test('at the start, later, and no more', async () => {
+test('the advertised address can be set at the start, changed and removed', async () => {
   const http = server.addresses.http!;
   expect(await told()).toBe('first.example:1');
   await advertiseAt(clientOf(server), 'localhost:32768');
@@ -35,7 +35,7 @@ test('at the start, later, and no more', async () => {
   expect(await told()).toBe(server.addresses.rpc);
 });
 
-test('what is no address is refused, here and there', async () => {
+test('a malformed address is refused by the client and by the server', async () => {
   await expect(advertiseAt(clientOf(server), 'localhost')).rejects.toThrow(/host:port/);
   const response = await fetch(`${server.addresses.http}/advertise`, {
     method: 'PUT',
@@ -78,7 +78,7 @@ test.each([
   expect(parseHostPort(text)).toEqual(want);
 });
 
-test('a server that is not there is told as such', async () => {
+test('an unreachable server is reported', async () => {
   const gone = await startServer({ port: 0 });
   const client = clientOf(gone);
   await gone.close();

@@ -51,7 +51,7 @@ test.each([
   expect(await ask(server, 'GET', '/advertise', headers)).toBe(200);
 });
 
-test('so it is by the name that is advertised, and where users are known', async () => {
+test('the server is also served by its advertised name, and by any name if it has users', async () => {
   const named = await startServer({
     http: { port: 0 },
     advertise: { host: 'cellar.test', port: 16030 },

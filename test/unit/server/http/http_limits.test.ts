@@ -44,7 +44,7 @@ test.each([
   { name: 'nothing', text: '' },
   { name: 'half of the headers', text: 'GET /health HTTP/1.1\r\n' },
   { name: 'half of the body', text: `${HEAD}{` },
-])('a client that sends $name is let go', async ({ text }) => {
+])('a client that sends $name is dropped', async ({ text }) => {
   const client = await sent(text, { headersTimeoutMs: 50, requestTimeoutMs: 100 });
   expect(await rest(client)).toContain('HTTP/1.1 408');
 });
@@ -79,7 +79,7 @@ test('closing does not wait for a followed feed', async () => {
   await rest(client);
 });
 
-test('a connection that breaks while the framework loads harms nobody', async () => {
+test('a connection that breaks while Fastify loads does not crash the server', async () => {
   const protocol = new LazyHttpServer({
     connection: new FakeConnection(),
     env: realEnv(),

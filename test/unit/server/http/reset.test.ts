@@ -23,7 +23,7 @@ async function post(server: RunningServer, path: string, init: RequestInit = {})
 
 const tablesOf = (server: RunningServer): Promise<string[]> => server.connection.admin.listTables();
 
-test('to a fixture, also by several at once, and to nothing', async () => {
+test('resets to a fixture, also concurrently, and to an empty store', async () => {
   await using server = await filled();
   expect(await post(server, 'fixture?fixture=start')).toBe(200);
   await server.connection.table('t').put('s', { 'f:q': 'v' });
@@ -35,7 +35,7 @@ test('to a fixture, also by several at once, and to nothing', async () => {
   expect(await tablesOf(server)).toEqual([]);
 });
 
-test('what is misspelt, unknown or of a foreign page destroys nothing', async () => {
+test('a misspelt parameter, an unknown fixture or a cross-origin request destroys nothing', async () => {
   await using server = await filled();
   for (const path of ['reset?name=start', 'reset?fixture=', 'reset?fixture=none', 'fixture']) {
     expect([path, await post(server, path)]).toEqual([path, 400]);
@@ -48,7 +48,7 @@ test('what is misspelt, unknown or of a foreign page destroys nothing', async ()
   expect(await tablesOf(server)).toEqual(['t']);
 });
 
-test('where users are configured, administrators alone may', async () => {
+test('with users, only administrators may reset', async () => {
   const tokens = [
     { token: 'plain', name: 'ann' },
     { token: 'mighty', name: 'root', admin: true },

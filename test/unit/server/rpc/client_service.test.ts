@@ -564,7 +564,7 @@ describe('services of a region', () => {
     expect(await get({ row: 'b' })).toEqual(['b/f:q@3=y']);
   });
 
-  test('figures over a column', async () => {
+  test('aggregates over a column', async () => {
     for (const [row, n] of [
       ['a', 5n],
       ['b', -2n],

@@ -67,7 +67,7 @@ test('an increment of a batch that has waited is not hidden by a delete that wen
   );
 });
 
-test('a repeated increment is answered although its moment is no longer kept', async () => {
+test('a repeated increment gets its result although its history has expired', async () => {
   await using at = await served({ store: { historyRetentionMs: 0 } });
   const request = mutateRequest(at.name, { ...COUNT, nonce: 7n }, { nonceGroup: 1n });
   const first = await at.client.call('Mutate', request);
@@ -77,7 +77,7 @@ test('a repeated increment is answered although its moment is no longer kept', a
   expect(cellTexts(again.cells)).toEqual(cellTexts(first.cells));
 });
 
-test('so is one of the API', async () => {
+test('a repeated increment of the embedded API also gets its result without that history', async () => {
   await using store = await open(undefined, { historyRetentionMs: 0 });
   await store.admin.createTable({ name: 't', families: ['f'] });
   const table = store.table('t');

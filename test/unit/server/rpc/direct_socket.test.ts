@@ -39,7 +39,7 @@ describe.each([true, false])('with a known handle: %s', (isKnown) => {
     expect(Buffer.concat(heard).toString()).toBe(`early${later}`);
   });
 
-  test('answers keep their order when the system takes a part of one, or nothing', async () => {
+  test('responses keep their order when the kernel takes part of a write, or none', async () => {
     const { client, direct } = await pair();
     const output = new FrameOutput(direct);
     const sent: Buffer[] = [];

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { nextScan, openScan, scanAnswer } from './messages.ts';
 import { outcomeOf, served } from './served.ts';
 
-test('a client that counts no calls and asks again is not told that there are no more rows', async () => {
+test('a client without next_call_seq that calls again gets no false end of the scan', async () => {
   await using at = await served();
   for (const row of ['a', 'b', 'c']) await at.store.table('t').put(row, { 'f:q': '' });
   const opened = await at.client.call('Scan', openScan(at.name, {}, { rows: 1 }));

@@ -164,7 +164,7 @@ test('a size limit cuts rows for clients that can put them together, and only be
   expect(whole).toMatchObject({ cellsPerResult: [2], partials: [false] });
 });
 
-test('a filter that has had enough ends the region, and the scan if nothing came', async () => {
+test('a filter that is done ends the region, and also the scan if no row has passed', async () => {
   const two = filter('PageFilter', Buffer.from('0802', 'hex'));
   expect(await start({ filter: two })).toMatchObject({
     cellsPerResult: [2, 2],
@@ -227,7 +227,7 @@ test('a client without codec finds whole results in the message', async () => {
 });
 
 describe('time', () => {
-  test('a long search tells that it goes on, and how far it has come', async () => {
+  test('a long search sends heartbeats with a cursor', async () => {
     const own = await open();
     await own.admin.createTable({ name: 't', families: ['f'] });
     const rows = own.table('t');
@@ -250,7 +250,7 @@ describe('time', () => {
     await own.close();
   });
 
-  test('a scanner that nobody asks is closed when its lease ends', async () => {
+  test('an idle scanner is closed when its lease ends', async () => {
     const limits = { scannerLeaseMs: 30 };
     const own = await startServer({ connection, rpc: { port: 0, limits } });
     const lazy = await FrameClient.connect(own.addresses.rpc!);

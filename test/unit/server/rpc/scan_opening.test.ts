@@ -30,7 +30,7 @@ test('a scan from a row to the same is a get, unless it says that its stop row i
   expect(rows).toEqual(['b', 'b', '', '', 'a', 'abc']);
 });
 
-test('an opening that carries a number is the first of the calls that are counted', async () => {
+test('an open request with next_call_seq counts as the first call', async () => {
   await using at = await servedWithRows();
   const open = (nextCallSeq: number) =>
     at.client.call('Scan', openScan(at.name, {}, { rows: 1, nextCallSeq }));

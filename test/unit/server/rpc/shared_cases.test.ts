@@ -82,7 +82,7 @@ test('an increment whose cell carries LATEST is stamped with the time, never 0',
   }
 });
 
-test('semantics 147: a scan of 0 versions gives one of the columns that it names, and nothing else', async () => {
+test('a scan of 0 versions gives one of the columns that it names, and nothing else', async () => {
   await connection.table(table).put('n', { 'f:a': '1', 'f:b': '2' }, { ts: 5 });
   const scan = async (columns?: readonly string[]): Promise<readonly number[]> => {
     const fields = { versions: 0, ...(columns === undefined ? {} : { columns }) };
@@ -118,7 +118,7 @@ async function mutateRows(rows: readonly string[], conditionRow?: string): Promi
   return fieldsOf(value).get(1)?.[0] === 1n;
 }
 
-test('rows of several rows outside the region: the first may be retried, a later one not', async () => {
+test('MutateRows with a row outside the region is retryable only if that row is the first', async () => {
   expect(await refusal(mutateRows(['a', 'n']))).toBe('WrongRegionException retried');
   expect(await refusal(mutateRows(['n', 'z']))).toBe('DoNotRetryIOException final');
   expect(await connection.table(table).count()).toBe(0);
