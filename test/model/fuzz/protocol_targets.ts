@@ -1,4 +1,5 @@
 /** Fuzz targets for HBase's RPC and for ZooKeeper. An input is all that one client sends. */
+import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
@@ -9,9 +10,11 @@ import { RpcServer } from '../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
 import { serve } from '../../../src/server/start/services.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import * as codec from '../../../src/wire/admin/codec.ts';
+import { METHODS } from '../../../src/wire/admin/schema.ts';
 import { EXTENSION_SERVICE } from '../../../src/wire/extension/index.ts';
 import * as zk from '../../../src/wire/zookeeper.ts';
-import { NOW_MS, createTable, goldenFiles, type FuzzTarget } from './target.ts';
+import { NOW_MS, createTable, goldenFiles, unlessRefused, type FuzzTarget } from './target.ts';
 
 /** Inputs change the store, so it is replaced after this many. */
 const INPUTS_PER_SERVER = 100;
@@ -106,6 +109,26 @@ export const rpc: FuzzTarget = protocolTarget('rpc', async () => {
     return Buffer.from(text, 'latin1');
   });
 });
+
+const ADMIN_CODECS = Object.keys(METHODS).flatMap((method) => [
+  [codec.decodeRequest.bind(null, method), codec.encodeRequest.bind(null, method)],
+  [codec.decodeResponse.bind(null, method), codec.encodeResponse.bind(null, method)],
+]);
+
+/** The first two bytes select the type of an administrative message, and the rest is one. */
+export const adminMessages: FuzzTarget = {
+  seeds: () =>
+    Promise.resolve(
+      // A number, a nested message, packed numbers and a group.
+      ADMIN_CODECS.map((_, i) => Buffer.of(i >> 8, i, 8, 1, 10, 2, 8, 1, 26, 2, 1, 2, 35, 36)),
+    ),
+  async run(input) {
+    if (input.length < 2) return;
+    const [decode, encode] = ADMIN_CODECS[input.readUInt16BE() % ADMIN_CODECS.length];
+    const message = await unlessRefused(() => decode(input.subarray(2)));
+    if (message !== null) assert.deepEqual(decode(Buffer.from(encode(message))), message);
+  },
+};
 
 /** Returns a packet of 32-bit integers, strings and booleans, with its length in front. */
 function packet(...fields: (number | string | boolean)[]): Buffer {
