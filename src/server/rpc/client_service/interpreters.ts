@@ -6,6 +6,7 @@
  *     DoubleColumnInterpreter      8 bytes, IEEE                 DoubleMsg { 1 double }
  *     BigDecimalColumnInterpreter  int32 scale, unscaled value   BigDecimalMsg { 1 bytes }
  */
+import { DoNotRetryIOException } from '../../../model/index.ts';
 import { ProtoWriter } from '../../../wire/index.ts';
 
 export interface Interpreter<T> {
@@ -92,14 +93,18 @@ const DECIMAL: Interpreter<Decimal> = {
   promoted: decimalMessage,
 };
 
-/** A cell with a larger scale is skipped, because aligning it with others would take too long. */
+/** A cell with a larger scale is refused, because aligning it with others would take too long. */
 const SCALE_MAX = 10_000;
 
 function decimalOf(bytes: Uint8Array): Decimal | null {
   if (bytes.length < 5) return null;
   const buf = Buffer.from(bytes);
   const scale = buf.readInt32BE();
-  if (Math.abs(scale) > SCALE_MAX) return null;
+  if (Math.abs(scale) > SCALE_MAX) {
+    throw new DoNotRetryIOException(
+      `Cannot aggregate a decimal of scale ${scale}: the limit is ${SCALE_MAX} in either direction`,
+    );
+  }
   const digits = buf.subarray(4);
   const unsigned = BigInt(`0x${digits.toString('hex')}`);
   return { unscaled: BigInt.asIntN(digits.length * 8, unsigned), scale };

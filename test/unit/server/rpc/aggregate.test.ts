@@ -61,6 +61,14 @@ test.each(
   },
 );
 
+test('a sum is refused, not made without a decimal whose scale is too large', async () => {
+  await using at = await served();
+  await at.store.table('t').put('a', { 'f:q': Buffer.from('0000000207', 'hex') });
+  await at.store.table('t').put('b', { 'f:q': Buffer.from('0001000007', 'hex') });
+  const sum = aggregate(at, 'GetSum', 'BigDecimalColumnInterpreter', ['f']);
+  await expect(sum).rejects.toThrow('a decimal of scale 65536');
+});
+
 // HBase: AggregateImplementation takes every cell that the scan gives.
 test.each([
   ['GetSum', 15n],
