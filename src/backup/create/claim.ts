@@ -55,11 +55,17 @@ export const saveClaim = (manifest: Manifest, key: string, claim: Claim | null):
 /** Gives a store that was restored to the end of the line the claim of an up-to-date copy. */
 export async function inheritClaim(engine: BackupHost, dest: string, last: Backup): Promise<void> {
   const { env, manifest } = engine;
-  const { head } = decodeLease(await storageOf(env, dest).read(LEASE_NAME), dest) ?? {};
-  const key = head === closingId(last.id) ? await readKey(env, dest) : null;
-  if (key === null || last.storeDir === undefined) return;
-  const claim = { tokens: [newKey(env)], storeDir: last.storeDir, headTso: '0' };
-  await saveClaim(manifest, key, { ...claim, head: closingId(last.id) });
+  const lease = decodeLease(await storageOf(env, dest).read(LEASE_NAME), dest);
+  // A holder that was killed may have published a backup beyond the head.
+  if (lease === null || ![lease.head, ...lease.pending].includes(closingId(last.id))) return;
+  const [key, { storeDir }] = [await readKey(env, dest), last];
+  if (key === null || storeDir === undefined) return;
+  await saveClaim(manifest, key, {
+    tokens: [newKey(env)],
+    storeDir,
+    head: lease.head,
+    headTso: '0',
+  });
 }
 
 /** As `readClaim`, but null for a copy of the folder at another path. A moved folder keeps its claim. */

@@ -140,6 +140,18 @@ const restartOnDisk: Event = async (platform, current) => {
   check(await platform.sync(next), `a restart does not back up: ${warningsOf(next)}`);
 };
 
+/** An operator restores the newest state by hand, and starts the program on it. */
+const restoreByHand: Event = async (platform, current) => {
+  await platform.sync(current);
+  await pick(platform, [stop, kill])(platform, current);
+  if (platform.mayAsk) return;
+  const next = new Container(platform);
+  await restoreBackup(next.env, TO, '/data');
+  platform.current = await platform.start(next);
+  await platform.sleep(2 * LEASE_MS);
+  await work(platform, next);
+};
+
 /** Opens an old volume, or a copy of the current one. It must not disturb the line. */
 async function openCopy(platform: Platform, current: Container) {
   const { fs } = pick(platform, [current, ...platform.volumes]);
@@ -229,7 +241,7 @@ async function expectRestorable(platform: Platform) {
 const EVENTS = [
   ...[work, stop, kill, overlap, overlap, failDeploy, crashAtStart, outage, outageAtClose],
   ...[pauseBeyondLease, pauseBeyondLease, pauseBeyondLease, restartOnDisk, backUpByHand],
-  ...[runCopy, promoteCopy, rollBack, loseLease],
+  ...[runCopy, promoteCopy, rollBack, restoreByHand, loseLease],
 ];
 
 async function giveEvents(platform: Platform, steps: number) {

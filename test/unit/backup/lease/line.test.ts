@@ -93,6 +93,29 @@ test.each([repair, restoreByHand])('a folder that is behind stays so after %o', 
   expect(await redeploy(site)).toEqual(['a', 'line']);
 });
 
+test('a restore of a backup that its killed holder had not confirmed goes on', async () => {
+  const site = await begin(BUCKET);
+  await site.put('b');
+  let isPublished = false;
+  await new Promise<void>((resolve) => {
+    site.buckets.before = ({ kind, url }) => {
+      isPublished ||= kind === 'put' && url.endsWith('backup.json');
+      if (!isPublished || !url.endsWith('.lease')) return null;
+      resolve();
+      return new Promise(() => undefined);
+    };
+    void site.db.backups.sync();
+  });
+  await site.machine.kill();
+  site.buckets.before = () => null;
+  await site.fs.remove('/data');
+  await restoreBackup(site.env, BUCKET, '/data');
+  await site.open({ to: BUCKET, ...OPTION });
+  await site.put('c');
+  for (let minutes = 0; minutes < 2; minutes++) await site.pass();
+  expect(await redeploy(site)).toEqual(['a', 'b', 'c']);
+});
+
 test('a restore at another path does not take the line while production has stopped', async () => {
   const site = await begin(BUCKET);
   await site.db.close();
