@@ -175,6 +175,18 @@ const runCopy: Event = async (platform, current) => {
   await platform.stop(copy);
 };
 
+/** No holder keeps this volume out: only the backups that it lacks do. */
+const startOldVolume: Event = async (platform, current) => {
+  const earlier = current.fs.kill();
+  await work(platform, current);
+  await stop(platform, current);
+  const old = await platform.start(new Container(platform, earlier, current.inode));
+  platform.mayAsk = true;
+  check(await platform.write(old), 'an old volume refuses a write');
+  check(!(await platform.sync(old)), 'an old volume reports a backup of the line');
+  await platform.stop(old);
+};
+
 const promoteCopy: Event = async (platform, current) => {
   const copy = await openCopy(platform, current);
   await copy.db!.backups.create(TO, { promote: true });
@@ -241,7 +253,7 @@ async function expectRestorable(platform: Platform) {
 const EVENTS = [
   ...[work, stop, kill, overlap, overlap, failDeploy, crashAtStart, outage, outageAtClose],
   ...[pauseBeyondLease, pauseBeyondLease, pauseBeyondLease, restartOnDisk, backUpByHand],
-  ...[runCopy, promoteCopy, rollBack, restoreByHand, loseLease],
+  ...[runCopy, startOldVolume, promoteCopy, rollBack, restoreByHand, loseLease],
 ];
 
 async function giveEvents(platform: Platform, steps: number) {
@@ -258,7 +270,10 @@ async function giveEvents(platform: Platform, steps: number) {
   if (platform.current !== null) await kill(platform, platform.current);
   const last = await startNew(platform);
   await work(platform, last);
-  check(platform.mayAsk || !/failed|diverged|line/.test(warningsOf(last)), warningsOf(last));
+  check(
+    platform.mayAsk || !/failed|diverged|another line/.test(warningsOf(last)),
+    warningsOf(last),
+  );
   await stop(platform, last);
   await expectRestorable(platform);
   const { faults } = await verifyBackups(last.env, TO, null, { quick: true });
