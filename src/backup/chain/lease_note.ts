@@ -62,6 +62,8 @@ export function decodeLease(bytes: Uint8Array | null, dest: string): LeaseState 
 export class LeaseNote {
   readonly dest: string;
   #known: { readonly state: LeaseState | null; readonly etag: string | null } | null = null;
+  /** The fenced backups of the last state, which a note that has vanished must not set free. */
+  #fenced: readonly string[] = [];
 
   constructor(dest: string) {
     this.dest = dest;
@@ -87,9 +89,11 @@ export class LeaseNote {
         const { bytes = null, etag = null } = (await storage.readCurrent(LEASE_NAME)) ?? {};
         known = { state: decodeLease(bytes, this.dest), etag };
       }
-      const state = await change(known.state, known.etag);
-      if (state === null && isCurrent) return false;
-      if (state === null) continue;
+      const changed = await change(known.state, known.etag);
+      if (changed === null && isCurrent) return false;
+      if (changed === null) continue;
+      const state = known.state === null ? { ...changed, fenced: this.#fenced } : changed;
+      this.#fenced = state.fenced;
       // An ETag may be a hash of the content, and must differ after every write.
       const note = { ...SEAL, ...state, digits: Buffer.from(env.random.bytes(8)).toString('hex') };
       const etag = await storage.swap(LEASE_NAME, encodeSealed(note), known.etag);

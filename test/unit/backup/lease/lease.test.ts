@@ -1,6 +1,7 @@
 /** The lease, the last backup, and `backups.sync`. test/model/operator/deploys has the races. */
 import { describe, expect, test, vi } from 'vitest';
 import { restoreBackup } from '../../../../src/backup/index.ts';
+import { LEASE_NAME, LeaseNote, handOver } from '../../../../src/backup/chain/lease_note.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { overriding } from '../../../../src/io/index.ts';
 import { BUCKET, MINUTE, Site, TO } from '../../../support/scheduled.ts';
@@ -122,6 +123,28 @@ test('a start warns of the snapshots and of the last backup that it lacks', asyn
   const warnings = warn.mock.calls.map((call) => call.at(-1)).join('\n');
   expect(warnings).toContain(`${id}, is gone`);
   expect(warnings).toContain('starts without snapshot monday');
+});
+
+test('a holder whose lease has vanished keeps the backups of its predecessor fenced', async () => {
+  const site = await startEmpty(BUCKET);
+  await site.put('a');
+  await site.db.backups.sync();
+  const late = (await site.backups()).at(-1)!;
+  await site.db.close();
+  // The state that a holder leaves if it is killed before it has confirmed its backup.
+  await new LeaseNote(BUCKET).update(site.env, (state) => ({
+    ...handOver(state, state!),
+    head: late.parentId,
+    pending: [late.id],
+  }));
+  await site.fs.remove('/data');
+  site.buckets.before = ({ kind }) => (kind === 'delete' ? 'fail' : null);
+  await site.open({ to: BUCKET, ...OPTION });
+  site.buckets.objects.delete(`${BUCKET}/${LEASE_NAME}`);
+  await site.pass();
+  expect(site.buckets.objects.has(`${BUCKET}/${LEASE_NAME}`)).toBe(true);
+  expect(site.buckets.objects.has(`${BUCKET}/${late.id}/backup.json`)).toBe(true);
+  expect((await site.backups()).map(({ id }) => id)).not.toContain(late.id);
 });
 
 test('a start from a folder does not wait for a holder that was killed', async () => {
