@@ -57,7 +57,7 @@ function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean
     const dependents = dependentsOf(set, backup).filter((other) => !gone.has(other));
     if (dependents.length > 0 && !cascade) {
       throw new BackupException(
-        `${dependents.map(({ id }) => id).join(', ')} depend(s) on backup ${backup.id}: delete them, too (cascade), or merge them`,
+        `${dependents.map(({ id }) => id).join(', ')} depend(s) on backup ${backup.id}: delete them too with --cascade, or merge them with it`,
       );
     }
     for (const other of dependents) gone.add(other);

@@ -11,7 +11,7 @@ import type { ChunkReader, Sink, Versioned } from '../../io/index.ts';
 import type { Work } from '../../work/index.ts';
 import type { FileFacts } from '../common/checked_file.ts';
 
-/** Every method throws IoException if the storage fails. That never passes for an absent file. */
+/** Every method throws IoException if the storage fails, and never reports a failure as an absent file. */
 export interface BackupStorage {
   /** Its path if it is on a file system, and so has links and locks that end with their process. */
   readonly folder: string | null;
