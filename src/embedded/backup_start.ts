@@ -11,7 +11,7 @@ import type { RegionServer } from '../engine/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 
 interface Holder {
-  readonly server: RegionServer;
+  readonly engine: RegionServer;
   backupSchedule: BackupSchedule | null;
 }
 
@@ -20,10 +20,10 @@ interface Holder {
  * last holder's backups, unless it has its own, because the other callers still count on them.
  */
 export async function inheritBackups(store: Holder, isTakeover: boolean): Promise<void> {
-  const { manifest } = store.server;
+  const { manifest } = store.engine;
   const settings = isTakeover ? loadSchedule(manifest) : null;
   await adopt(store, settings, settings?.isDiskless === true);
-  if (store.backupSchedule === null && hasHadSchedule(manifest)) warnOfNoSchedule(store.server);
+  if (store.backupSchedule === null && hasHadSchedule(manifest)) warnOfNoSchedule(store.engine);
 }
 
 /**
@@ -32,8 +32,8 @@ export async function inheritBackups(store: Holder, isTakeover: boolean): Promis
  */
 export async function grantBackups(store: Holder, settings: ScheduleSettings): Promise<void> {
   if (store.backupSchedule === null) {
-    await BackupSchedule.checkFolder(store.server, settings.to);
-    await store.server.track(() => adopt(store, settings));
+    await BackupSchedule.checkFolder(store.engine, settings.to);
+    await store.engine.track(() => adopt(store, settings));
   }
   const { to } = store.backupSchedule!.settings;
   if (to !== settings.to) throw new IllegalArgumentException(`its holder takes them to ${to}`);
@@ -44,7 +44,7 @@ async function adopt(
   settings: ScheduleSettings | null,
   isDiskless = false,
 ): Promise<void> {
-  const engine = store.server;
+  const engine = store.engine;
   if (settings !== null && store.backupSchedule === null) {
     store.backupSchedule = new BackupSchedule(engine, settings);
     await store.backupSchedule.start();

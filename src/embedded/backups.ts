@@ -42,7 +42,7 @@ export class Backups {
     options: ExportOptions = {},
   ): Promise<ExportManifest> {
     const connection = this.#connection;
-    const engine = connection.server;
+    const engine = connection.engine;
     const env = machineOf(engine.env);
     return engine.track(() => exportTables(connection, env, tables, out, options));
   }
@@ -50,7 +50,7 @@ export class Backups {
   /** Imports an export of Cellar or HBase, and returns the counts for each table. */
   import(dir: string, options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
-    const engine = connection.server;
+    const engine = connection.engine;
     const env = machineOf(engine.env);
     return engine.track(() => importTables(connection, env, dir, options));
   }
@@ -60,7 +60,7 @@ export class Backups {
    * BackupException if an incremental one is impossible.
    */
   create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
-    const engine = this.#connection.server;
+    const engine = this.#connection.engine;
     return engine.track(async () => summaryOf(await createBackup(engine, dest, options)));
   }
 
@@ -78,7 +78,7 @@ export class Backups {
    * TableExistsException if one of them exists and `overwrite` is not set.
    */
   restore(dest: string, options: RestoreOptions = {}): Promise<RestoreReport> {
-    const engine = this.#connection.server;
+    const engine = this.#connection.engine;
     const manager = managerOf(this.#connection);
     return engine.track(() => restoreIntoServer(engine, dest, options, manager));
   }
@@ -88,7 +88,7 @@ export class Backups {
    * report. Throws BackupException for a store in memory.
    */
   fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
-    const engine = this.#connection.server;
+    const engine = this.#connection.engine;
     return engine.track(() => forkStore(engine, dir, options));
   }
 }

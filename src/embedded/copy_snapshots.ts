@@ -14,7 +14,7 @@ export async function copySnapshots(
   to: StoreConnection,
   tso: bigint,
 ): Promise<void> {
-  const [source, target] = [from.server, to.server];
+  const [source, target] = [from.engine, to.engine];
   const snapshots = [...source.manifest.all('snapshot')].filter(({ kind }) => kind === 'table');
   const files = snapshots.flatMap(({ fileIds }) =>
     fileIds.flatMap((id) => source.manifest.get('file', id) ?? []),

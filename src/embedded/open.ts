@@ -62,7 +62,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   /** Backs up, restores, exports, imports and forks this store. */
   readonly backups: Backups = new Backups(this);
   /** @internal The pins of the HTTP API. */
-  readonly leasedPins: LeasedPins = new LeasedPins(this.server);
+  readonly leasedPins: LeasedPins = new LeasedPins(this.engine);
   /** @internal Null without the option `backup`. */
   backupSchedule: BackupSchedule | null = null;
 
@@ -74,7 +74,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 
   readonly #runDue = async (): Promise<void> => {
-    await this.server.maintenance.runDue();
+    await this.engine.maintenance.runDue();
     await this.backupSchedule?.runDue();
   };
 
@@ -96,7 +96,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     work: (tx: WideTransaction) => Promise<T>,
     options: WorkOptions = {},
   ): Promise<TransactResult<T>> {
-    const engine = this.server;
+    const engine = this.engine;
     const caller = { durability: engine.durability, client: null };
     return engine.track(() =>
       transact(engine, toTransact(work, options), caller, (tx) => work(tx)),
@@ -105,7 +105,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 
   /** @internal Returns the TSO of the commit that had this nonce; null if there was none. */
   commitOf(nonce: Nonce): Promise<bigint | null> {
-    const { nonces, rows } = this.server;
+    const { nonces, rows } = this.engine;
     const acknowledge = async (tso: bigint): Promise<bigint> => {
       await rows.acknowledged(tso);
       return tso;
@@ -129,23 +129,23 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
    * Leaving the loop closes it. Throws SnapshotTooOld.
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
-    return changesOf(this.server, options);
+    return changesOf(this.engine, options);
   }
 
   /** @internal Follows the rows of one table, for the HTTP API. */
   followRows(options: RowFeedOptions): AsyncGenerator<RowChanges, void, void> {
-    return followRows(this.server, options);
+    return followRows(this.engine, options);
   }
 
   /** @internal See `WatchSource`. */
   touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void> {
-    return touchedRows(this.server, rows, signal);
+    return touchedRows(this.engine, rows, signal);
   }
 
   /** Returns the settings of the oracle and of transactions, with their current values. */
   knobs(): KnobValue[] {
     const values: Readonly<Record<string, boolean | number>> = {
-      ...this.server.oracle.knobs,
+      ...this.engine.oracle.knobs,
       ...this.transactions.knobs,
     };
     return KNOBS.map((knob) => ({ ...knob, value: values[knob.name] ?? knob.default }));
@@ -164,16 +164,16 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
         `${name} cannot be changed while the store is open: give it in a config file, the environment or a flag`,
       );
     }
-    if (isTsoKnob(name)) this.server.oracle.setKnob(name, value);
+    if (isTsoKnob(name)) this.engine.oracle.setKnob(name, value);
     else this.transactions.setKnob(name, value);
     if (options.keep !== true) return;
-    await this.server.track(() =>
-      this.server.manifest.saveSetting(KNOB_SETTING + name, String(value)),
+    await this.engine.track(() =>
+      this.engine.manifest.saveSetting(KNOB_SETTING + name, String(value)),
     );
   }
 
   override async close(): Promise<void> {
-    this.server.env.dueWork?.delete(this.#runDue);
+    this.engine.env.dueWork?.delete(this.#runDue);
     try {
       await this.transactions.close();
     } finally {

@@ -198,7 +198,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
    */
   approximateSize<K2 = K>(start: K2, end: K2, options?: KeyOption<K2>): Promise<number> {
     return this.#onRange('approximateSize', [start, end], options, async (from, to) => {
-      const { admin, server: engine } = this.connection;
+      const { admin, engine } = this.connection;
       const { memstoreHeapBytes } = engine.catalog.get(TABLE_NAME);
       if (memstoreHeapBytes > UNCOUNTED_BYTES_MAX) await admin.flush(TABLE_NAME);
       return engine.measureRange(TABLE_NAME, from, to);

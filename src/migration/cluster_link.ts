@@ -18,7 +18,7 @@ const CLEANUP_TIMEOUT_MS = 30_000;
  * and what `connect` and `use` throw.
  */
 export async function withCluster<T>(
-  { server: engine }: LocalStore,
+  { engine }: LocalStore,
   { url, options }: { readonly url: string; readonly options: ClusterOptions | undefined },
   work: Work,
   use: (cluster: ClusterConnection) => Promise<T>,

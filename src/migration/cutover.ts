@@ -14,7 +14,7 @@ const LABELS_SHOWN = 10;
 
 /** Returns those of the tables that still take writes. */
 export function writableTables(
-  { server: engine }: LocalStore,
+  { engine }: LocalStore,
   tables: readonly PushedTable[],
 ): PushedTable[] {
   return tables.filter((table) => engine.catalog.find(nameOf(table))?.settings.readOnly === false);
@@ -36,7 +36,7 @@ export async function freeze(
 
 /** Undoes `freeze` for these tables. The caller saves the state. */
 export async function thaw(
-  { admin, server: engine }: LocalStore,
+  { admin, engine }: LocalStore,
   tables: readonly PushedTable[],
 ): Promise<void> {
   for (const table of tables.filter(({ isFrozen }) => isFrozen)) {
@@ -75,7 +75,7 @@ export async function awaitTransactions(
 }
 
 /** Waits until the clock has passed the rows' times, so that the cluster's first writes win. */
-export function awaitRowTimes({ server: { oracle, queue } }: LocalStore): Promise<void> {
+export function awaitRowTimes({ engine: { oracle, queue } }: LocalStore): Promise<void> {
   const limitMs = oracle.nowMs() + AWAITED_LEAD_MS_MAX;
   return oracle.pace.sleepUntil(Math.min(queue.rowTimes.latestMs + 1, limitMs));
 }

@@ -3,7 +3,7 @@ import type { Connection, Transactions } from '../model/index.ts';
 
 /** An open store as a push or a pull sees it. An `EmbeddedConnection` is one. */
 export interface LocalStore extends Connection {
-  readonly server: MigrationHost;
+  readonly engine: MigrationHost;
   readonly service: {
     readonly mutations: Pick<RegionService['mutations'], 'mutateRow'>;
     readonly schema: Pick<RegionService['schema'], 'redescribe'>;

@@ -50,7 +50,7 @@ export class Mirror {
   /** Takes a new TSO and brings every table to it, by a copy or by the feed. */
   async advance(): Promise<void> {
     const { store, state } = this.#deps;
-    this.tso = await markLog(store.server, state);
+    this.tso = await markLog(store.engine, state);
     await this.#alignTables();
     for (const table of this.tables) await this.#copy(table);
     try {
@@ -90,7 +90,7 @@ export class Mirror {
 
   save(): Promise<void> {
     this.#savedMs = this.#deps.work.elapsedMs;
-    return savePushState(this.#deps.store.server, this.#deps.state);
+    return savePushState(this.#deps.store.engine, this.#deps.state);
   }
 
   /** Also confirms that the cluster's tables which are being written are still the push's own. */
@@ -156,7 +156,7 @@ export class Mirror {
       this.recopied.add(name);
       this.#outdated.set(name, this.#sentOf(table));
       // The saved position moves on, but the proof still reads the old one.
-      this.#holds.push(this.#deps.store.server.pins.hold(table.tso, 'push'));
+      this.#holds.push(this.#deps.store.engine.pins.hold(table.tso, 'push'));
     }
     this.#beforeGap.delete(name);
     Object.assign(table, this.#planCopy(source));
@@ -227,7 +227,7 @@ export class Mirror {
     };
     this.#begin(this.#lagText(complete), 0);
     const window = { from, to: this.tso + 1n, tables: [...routes.keys()] };
-    for await (const change of changesOf(store.server, window)) {
+    for await (const change of changesOf(store.engine, window)) {
       if (change.kind === 'gap') {
         // The next comparison reads these tables whole, and so finds those to copy again.
         this.counts.gaps++;
@@ -264,7 +264,7 @@ export class Mirror {
   }
 
   #lagText(sent: bigint): string {
-    const lagMs = Number((this.#deps.store.server.readPoint.appliedTso - sent) >> TSO_COUNTER_BITS);
+    const lagMs = Number((this.#deps.store.engine.readPoint.appliedTso - sent) >> TSO_COUNTER_BITS);
     return `catching up, ${(lagMs / 1000).toFixed(1)} s behind`;
   }
 

@@ -51,7 +51,7 @@ export interface PullStatus {
 }
 
 /** Throws IllegalArgumentException or MigrationException if the store cannot follow in this way. */
-export function checkFollow({ server: engine }: LocalStore, address: string, range: object): void {
+export function checkFollow({ engine }: LocalStore, address: string, range: object): void {
   if (!/^[\w.-]+:\d+$/.test(address)) {
     throw new IllegalArgumentException(`--follow takes this server's host:port, not '${address}'`);
   }
@@ -86,7 +86,7 @@ export async function hasOwnPeer(
   { store, cluster }: Sides,
   wanted: Required<Following>,
 ): Promise<boolean> {
-  const saved = readFollowing(store.server);
+  const saved = readFollowing(store.engine);
   const isSame = ({ url, clusterId = wanted.clusterId, copyingFor, tables }: Following): boolean =>
     url === wanted.url &&
     clusterId === wanted.clusterId &&
@@ -109,7 +109,7 @@ export async function hasOwnPeer(
  * is missed, and the copy overwrites none. After a failure the peer is removed.
  */
 export async function asPeer(
-  { store: { server: engine }, cluster }: Sides,
+  { store: { engine }, cluster }: Sides,
   following: Required<Following>,
   copy: () => Promise<void>,
 ): Promise<void> {
@@ -144,12 +144,12 @@ export function unfollow(
   store: LocalStore,
   options: PeerOptions & { readonly force?: boolean } = {},
 ): Promise<Following | null> {
-  return exclusively(store.server, 'pull --follow', async () => {
-    const following = readFollowing(store.server);
+  return exclusively(store.engine, 'pull --follow', async () => {
+    const following = readFollowing(store.engine);
     if (following !== null && options.force !== true) {
       await withOwnCluster(store, following, options, ({ peers }) => peers.remove(following.peer));
     }
-    await forgetFollowing(store.server);
+    await forgetFollowing(store.engine);
     return following;
   });
 }
@@ -159,7 +159,7 @@ export async function pullStatus(
   store: LocalStore,
   options: PeerOptions = {},
 ): Promise<PullStatus> {
-  const following = readFollowing(store.server);
+  const following = readFollowing(store.engine);
   const connection = { timeoutMs: STATUS_TIMEOUT_MS, ...options.connection };
   let peer: PeerStatus | null = null;
   try {
@@ -171,7 +171,7 @@ export async function pullStatus(
     if (!(error instanceof StoreException) || options.isStopped?.() === true) throw error;
     peer = { state: 'unknown', reason: error.message };
   }
-  return { unfinished: unfinishedPulls(store.server), following, peer, stalls: listStalls(store) };
+  return { unfinished: unfinishedPulls(store.engine), following, peer, stalls: listStalls(store) };
 }
 
 async function readPeer(cluster: ClusterConnection, peer: string): Promise<PeerStatus> {
@@ -196,7 +196,7 @@ function withOwnCluster<T>(
 ): Promise<T> {
   const { url = following.url, connection } = options;
   const remedy = `give the URL of the cluster that has peer ${following.peer}. If it is gone, run cellar pull --unfollow --force`;
-  const work = new Work(store.server.env, options);
+  const work = new Work(store.engine.env, options);
   return withCluster(store, { url, options: connection }, work, async (cluster) => {
     await checkCluster(cluster, { url, expected: following.clusterId, remedy });
     return use(cluster);

@@ -70,7 +70,7 @@ export async function pullTables(
 ): Promise<PullReport> {
   const { follow, range = {} } = options;
   normalizeScan(range);
-  const work = new Work(store.server.env, options);
+  const work = new Work(store.engine.env, options);
   const request = {
     url,
     range,
@@ -99,7 +99,7 @@ export async function pullTables(
   };
   if (follow === undefined) return pull();
   checkFollow(store, follow, range);
-  return exclusively(store.server, 'pull --follow', pull);
+  return exclusively(store.engine, 'pull --follow', pull);
 }
 
 async function pullFrom(
@@ -107,7 +107,7 @@ async function pullFrom(
   { tables, follow, dryRun }: PullOptions,
 ): Promise<PullReport> {
   const { store, cluster, work, url, clusterId } = run;
-  const engine = store.server;
+  const engine = store.engine;
   const names = [...new Set(tables?.map(canonicalTableName) ?? (await cluster.admin.listTables()))];
   if (names.length === 0) throw new MigrationException(`there is no table to pull on ${url}`);
   const peer = `cellar_${engine.manifest.store.storeId}`;

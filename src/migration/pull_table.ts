@@ -65,7 +65,7 @@ export class TablePull {
   /** Returns what `copy` would do, and changes nothing. Throws MigrationException for a refusal. */
   async check(mayResume: boolean): Promise<PullAction> {
     const { store, clusterId, replace, isFollowing } = this.#run;
-    const engine = store.server;
+    const engine = store.engine;
     await this.#readSource();
     if (readPushState(engine)?.tables.map(nameOf).includes(this.name) === true) {
       this.#refuse('it belongs to a push of this store. Run cellar push --cancel first');
@@ -134,7 +134,7 @@ export class TablePull {
   }
 
   #checkOwn(): void {
-    if (fingerprint(this.#run.store.server, this.#request()) === this.#of) return;
+    if (fingerprint(this.#run.store.engine, this.#request()) === this.#of) return;
     this.#refuse('the local table was dropped, emptied or altered during the pull. Pull it again');
   }
 
@@ -149,7 +149,7 @@ export class TablePull {
   /** Makes the local table ready for a copy from the start, and returns the scans. */
   async #begin(clusterClock: (() => number) | null): Promise<CopyPass[]> {
     const { store, cluster, targets } = this.#run;
-    const engine = store.server;
+    const engine = store.engine;
     // Both sides may have changed while earlier tables were copied.
     await this.#checkCluster();
     if (this.#of === null) await this.#plan('none');
@@ -172,7 +172,7 @@ export class TablePull {
       await this.#confirmSource();
       this.#checkOwn();
       const origin = { clusterId, regions: this.#regions };
-      await savePosition(store.server, this.name, { of: this.#of!, passes, origin });
+      await savePosition(store.engine, this.name, { of: this.#of!, passes, origin });
       savedMs = work.elapsedMs;
     };
     const write = async (cells: readonly Cell[]): Promise<void> => {
@@ -202,7 +202,7 @@ export class TablePull {
 
   /** Writes each row's cells as one commit, without waiting for the disk. */
   async #writeRows(cells: readonly Cell[]): Promise<void> {
-    const { server: engine, service } = this.#run.store;
+    const { engine, service } = this.#run.store;
     this.#checkOwn();
     const { id } = engine.catalog.get(this.name);
     await this.#run.targets.keepEndangered(this.name, cells);

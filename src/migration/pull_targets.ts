@@ -61,7 +61,7 @@ export class PullTargets {
       await prepareEmpty(store, localSchemaOf(source), source.splits, truncate);
       change.written = 0;
     } finally {
-      change.id = store.server.catalog.find(name)?.id;
+      change.id = store.engine.catalog.find(name)?.id;
     }
   }
 
@@ -93,7 +93,7 @@ export class PullTargets {
    * run wrote. It errs towards false: for a disabled table, and if a flush has dropped versions.
    */
   async #proveOwn(name: string, { written }: Change): Promise<() => boolean> {
-    const { catalog } = this.#store.server;
+    const { catalog } = this.#store.engine;
     if (!catalog.get(name).enabled) return () => false;
     const lastWrite = (): bigint =>
       catalog
@@ -102,7 +102,7 @@ export class PullTargets {
         .reduce((a, b) => (a > b ? a : b));
     const before = lastWrite();
     // A write that is applied and not yet visible would escape both the scan and `lastWrite`.
-    await this.#store.server.sync();
+    await this.#store.engine.sync();
     let found = 0;
     for await (const { cells } of this.#store.table(name).scan({ ...EVERY_VERSION, raw: true })) {
       found = cells.reduce(addToChecksum, found);
@@ -114,12 +114,12 @@ export class PullTargets {
     const store = this.#store;
     const { namespace } = parseTableName(name);
     if (!(await store.admin.listNamespaces()).includes(namespace)) this.#namespaces.push(namespace);
-    const id = store.server.catalog.find(name)?.id;
+    const id = store.engine.catalog.find(name)?.id;
     const found = id === undefined ? null : { ...(await store.admin.describeTable(name)), id };
     const change = {
       found,
       snapshot: null,
-      restorePosition: rememberPosition(store.server, name),
+      restorePosition: rememberPosition(store.engine, name),
       id,
       written: null,
     };
@@ -134,7 +134,7 @@ export class PullTargets {
 
   /** Puts back what the run found. Logs a failure, because the caller has an error to report. */
   async undo(): Promise<void> {
-    const { admin, server: engine } = this.#store;
+    const { admin, engine } = this.#store;
     const attempt = (fields: object, step: Promise<void>): Promise<void> =>
       step.catch((err: unknown) => {
         engine.logger.error({ ...fields, err }, 'failed to undo a pull');
@@ -148,7 +148,7 @@ export class PullTargets {
   }
 
   async #undo(name: string, change: Change): Promise<void> {
-    const { server: engine, admin } = this.#store;
+    const { engine, admin } = this.#store;
     const { id, found, snapshot, written } = change;
     if (id === undefined || engine.catalog.find(name)?.id !== id) return;
     // Otherwise the run failed before it had changed the table.

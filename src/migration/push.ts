@@ -79,10 +79,10 @@ export async function pushStore(
 ): Promise<PushReport> {
   parseClusterUrl(url);
   const wanted = options.tables?.map(canonicalTableName) ?? null;
-  return exclusively(store.server, 'push', async () => {
+  return exclusively(store.engine, 'push', async () => {
     const state = stateFor(store, url);
     const hasWork = checkLocalTables({ store, state, wanted });
-    const work = new Work(store.server.env, options);
+    const work = new Work(store.engine.env, options);
     return withCluster(store, { url, options: options.connection }, work, async (cluster) => {
       const run = { store, cluster, state, work, wanted, replace: options.replace === true };
       const targets = await PushTargets.of(run);
@@ -105,7 +105,7 @@ export async function pushStore(
 }
 
 /** Returns the saved position of the push; null if none was begun. */
-export function pushStatus({ server: engine }: LocalStore): PushStatus | null {
+export function pushStatus({ engine }: LocalStore): PushStatus | null {
   const state = readPushState(engine);
   return state === null ? null : statusOf(state, state.tables);
 }
@@ -115,12 +115,12 @@ export function pushStatus({ server: engine }: LocalStore): PushStatus | null {
  * it is. Returns the status before; null if there was no push.
  */
 export function cancelPush(store: LocalStore): Promise<PushStatus | null> {
-  return exclusively(store.server, 'push', async () => {
-    const state = readPushState(store.server);
+  return exclusively(store.engine, 'push', async () => {
+    const state = readPushState(store.engine);
     if (state === null) return null;
     const status = statusOf(state, state.tables);
     await thaw(store, state.tables);
-    await removePushState(store.server);
+    await removePushState(store.engine);
     return status;
   });
 }
@@ -142,7 +142,7 @@ function statusOf({ url, snapshots }: PushState, tables: readonly PushedTable[])
 }
 
 /** Returns the state to resume, or a new one. Throws MigrationException if it has another URL. */
-function stateFor({ server: engine }: LocalStore, url: string): PushState {
+function stateFor({ engine }: LocalStore, url: string): PushState {
   if (engine.isInMemory) {
     throw new MigrationException('cannot push a store in memory: use cellar export and import');
   }
@@ -181,7 +181,7 @@ async function isFromDrop(
   if (!(error instanceof TableNotFoundException || error instanceof TableNotEnabledException)) {
     return false;
   }
-  const { catalog } = store.server;
+  const { catalog } = store.engine;
   const disabled = (): string[] =>
     tables.map(nameOf).filter((name) => catalog.find(name)?.enabled === false);
   if (disabled().length === 0) {
@@ -239,6 +239,6 @@ async function settleFailure(store: LocalStore, mirror: Mirror): Promise<void> {
     await mirror.save();
   } catch (error) {
     // The caller reports the first failure. The last saved state is still valid.
-    store.server.logger.warn({ err: error }, 'failed to save the position of a push');
+    store.engine.logger.warn({ err: error }, 'failed to save the position of a push');
   }
 }

@@ -46,7 +46,7 @@ export const unfinishedTables = (request: Request): PushedTable[] =>
  * TableNotEnabledException and MigrationException for a request that the store cannot meet.
  */
 export function checkLocalTables(request: Request): boolean {
-  const { catalog, readPoint } = request.store.server;
+  const { catalog, readPoint } = request.store.engine;
   const known = wantedTables(request);
   for (const name of request.wanted ?? []) {
     if (!known.some((table) => nameOf(table) === name)) catalog.get(name);
@@ -72,7 +72,7 @@ export function checkLocalTables(request: Request): boolean {
 export async function planTables(run: PushRun, targets: PushTargets, tso: bigint): Promise<Step[]> {
   const sources = findSources(run, tso);
   const known = new Map(unfinishedTables(run).map((table) => [nameOf(table), table]));
-  const following = readFollowing(run.store.server);
+  const following = readFollowing(run.store.engine);
   const steps: Step[] = [];
   for (const name of new Set([...known.keys(), ...sources.keys()])) {
     if (following?.tables.includes(name) === true) {
@@ -103,7 +103,7 @@ export interface PlannedPush {
 
 /** Returns what a push would do now. It reads the push's own tables whole. Throws as `planTables`. */
 export async function previewPush(run: PushRun, targets: PushTargets): Promise<PlannedPush[]> {
-  const steps = await planTables(run, targets, run.store.server.readPoint.appliedTso);
+  const steps = await planTables(run, targets, run.store.engine.readPoint.appliedTso);
   const plan: PlannedPush[] = [];
   for (const { name, action, target, pushed } of steps) {
     const isMixed = target.kind === 'own' && !(await targets.holdsOnlyPushedCells(pushed!));
@@ -133,7 +133,7 @@ function chooseAction({ source, pushed, target }: Omit<Step, 'action'>): PushAct
 function findSources({ store, state, wanted }: Request, tso: bigint): Map<string, SourceTable> {
   const done = state.tables.filter(({ cutoverTso }) => cutoverTso !== null);
   const doneIds = new Set(done.map(({ source }) => source.id));
-  const sources = [...store.server.manifest.all('table')]
+  const sources = [...store.engine.manifest.all('table')]
     .filter(({ id, name }) => !doneIds.has(id) && (wanted?.includes(name) ?? !isHiddenTable(name)))
     .filter(({ createdTso, droppedTso }) => createdTso <= tso && (droppedTso ?? tso + 1n) > tso)
     .map(({ id, name, schemas }) => {

@@ -123,7 +123,7 @@ export class PushTargets {
     const { store } = this.#run;
     const { source, tso, beforeGapTso } = sent;
     const table = store.table(nameOf(sent));
-    const isAlive = store.server.catalog.find(nameOf(sent))?.id === source.id;
+    const isAlive = store.engine.catalog.find(nameOf(sent))?.id === source.id;
     return [
       ...(await readAsOf(table, rows, tso)),
       ...(beforeGapTso === undefined ? [] : await readAsOf(table, rows, beforeGapTso)),
@@ -135,7 +135,7 @@ export class PushTargets {
   /** Throws MigrationException if the cluster lacks a codec of the table. */
   async tryCodecs(schema: TableSchema): Promise<void> {
     const { cluster, store } = this.#run;
-    const { storeId } = store.server.manifest.store;
+    const { storeId } = store.engine.manifest.store;
     for (const codec of optionalCodecsOf(schema)) {
       if (this.#triedCodecs.has(codec)) continue;
       await tryCodec(cluster, { codec, table: schema.name, storeId });
@@ -231,7 +231,7 @@ export class PushTargets {
   #record(snapshot: string): Promise<void> {
     const { store, state } = this.#run;
     state.snapshots.push(snapshot);
-    return savePushState(store.server, state);
+    return savePushState(store.engine, state);
   }
 
   /** Gives the schema to a table that `inspect` has just found to be the push's own. */

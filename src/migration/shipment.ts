@@ -27,7 +27,7 @@ export class Shipment {
   readonly #copies = new Map<string, FollowedCopy | null>();
   readonly #stalls: Map<string, Stall>;
 
-  constructor({ server: engine }: LocalStore) {
+  constructor({ engine }: LocalStore) {
     this.#engine = engine;
     this.#stalls = new Map(readStalls(engine).map((stall) => [stall.table, stall]));
   }
@@ -96,7 +96,7 @@ export class Shipment {
 }
 
 /** Returns the tables whose edits this store is refusing. */
-export function listStalls({ server: engine }: LocalStore): StallReport[] {
+export function listStalls({ engine }: LocalStore): StallReport[] {
   return readStalls(engine).map((stall) => reportOf(engine, stall));
 }
 

@@ -80,34 +80,34 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     folder: 'dest',
     isPolled: true,
     onHBase: BACKUP,
-    run: async ({ server }, { dest, options }, work) =>
-      summaryOf(await createBackup(server, dest, { ...options, ...work })),
+    run: async ({ engine }, { dest, options }, work) =>
+      summaryOf(await createBackup(engine, dest, { ...options, ...work })),
   },
   restore: {
     folder: 'dest',
     isPolled: true,
     onHBase: ['restore', USE_SNAPSHOTS],
     run: (store, { dest, options }, work) =>
-      restoreIntoServer(store.server, dest, { ...options, ...work }, managerOf(store)),
+      restoreIntoServer(store.engine, dest, { ...options, ...work }, managerOf(store)),
   },
   fork: {
     folder: 'dir',
     isPolled: true,
     onHBase: ['fork', 'use cellar snapshot clone'],
-    run: ({ server }, { dir, options }, work) => forkStore(server, dir, { ...options, ...work }),
+    run: ({ engine }, { dir, options }, work) => forkStore(engine, dir, { ...options, ...work }),
   },
   replay: { folder: 'src', onHBase: ['wal replay', "use HBase's WALPlayer"], run: replay },
   archive: {
     parse: parseArchive,
     onHBase: ['wal archive', 'set hbase.master.logcleaner.ttl'],
-    run: ({ server }, { keep }) => keepLog(server, keep),
+    run: ({ engine }, { keep }) => keepLog(engine, keep),
   },
   diff: { parse: parseDiff, onHBase: ['diff', 'use cellar scan --raw --time-range'], run: diff },
   check: {
     parse: ({ options }) => ({ options: options ?? {} }),
     onHBase: ['check', 'use hbck'],
     run: (store, { options }, work) =>
-      checkServer(store.server, managerOf(store), { ...options, ...work }),
+      checkServer(store.engine, managerOf(store), { ...options, ...work }),
   },
   explain: {
     parse: (given) => ({ table: parseTable(given), target: given['target'] }),
@@ -130,8 +130,8 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     parse: checkSnapshotName,
     folder: 'out',
     onHBase: ['snapshot export', "use HBase's ExportSnapshot"],
-    run: ({ server }, { snapshot, out }, work, env) =>
-      exportSnapshot(server, env, snapshot, out, work),
+    run: ({ engine }, { snapshot, out }, work, env) =>
+      exportSnapshot(engine, env, snapshot, out, work),
   },
   maintain: {
     isPolled: true,
@@ -142,12 +142,12 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   'vacuum-plan': {
     parse: ({ table }) => requireText('table', table),
     onHBase: ['vacuum', 'use cellar compact --major'],
-    run: ({ server }, { table }) => server.vacuum.preview(table),
+    run: ({ engine }, { table }) => engine.vacuum.preview(table),
   },
   'backup-owner': {
     folder: 'dest',
     onHBase: BACKUP,
-    run: ({ server }, { dest }) => describeOwner(server, dest),
+    run: ({ engine }, { dest }) => describeOwner(engine, dest),
   },
   'backup-sync': {
     isPolled: true,
@@ -157,9 +157,9 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   reconcile: {
     folder: 'dest',
     onHBase: BACKUP,
-    run: async ({ server }, { dest }) => {
-      await reconcile(server, dest);
-      await server.archive.prune();
+    run: async ({ engine }, { dest }) => {
+      await reconcile(engine, dest);
+      await engine.archive.prune();
       return null;
     },
   },
@@ -219,7 +219,7 @@ function replay(
   env: Env,
 ): Promise<TaskResults['replay']> {
   const all = { ...options, ...work };
-  return withLogSource(env, src, connection.server, (source) =>
+  return withLogSource(env, src, connection.engine, (source) =>
     hfiles === undefined
       ? replayInto(source, connection, all)
       : replayToHFiles(source, env, hfiles, all),

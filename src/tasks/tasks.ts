@@ -16,13 +16,13 @@ export async function runTask<K extends TaskKind>(
   connection: EmbeddedConnection,
   task: Task<K> & { readonly task: K },
   work: TaskWork,
-  env: Env = machineOf(connection.server.env),
+  env: Env = machineOf(connection.engine.env),
 ): Promise<TaskResults[K]> {
   const entry: TaskEntry<K> = TASKS[task.task];
   const implementation = 'run' in entry ? entry.run : entry.runAnywhere;
   const run = async (): Promise<TaskResults[K]> => implementation(connection, task, work, env);
   // A close has its own time limit for backups, and must not wait for this task.
-  return task.task === 'backup-sync' ? run() : connection.server.track(run);
+  return task.task === 'backup-sync' ? run() : connection.engine.track(run);
 }
 
 /** As `runTask`, against a server or a cluster. The task must not need the engine. */

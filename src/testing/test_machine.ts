@@ -63,7 +63,7 @@ export class TestMachine {
     const connections = this.#connections;
     const env = this.#env;
     const connection = await open(dir, { logSegmentBytes: LOG_SEGMENT_BYTES, ...options, env });
-    for (const other of connections) if (other.server.isClosed) connections.delete(other);
+    for (const other of connections) if (other.engine.isClosed) connections.delete(other);
     connections.add(connection);
     return connection;
   }

@@ -19,7 +19,7 @@ export function countFor(work: Work, table: PortableTable, options: ScanOptions)
 /** About how many bytes a scan of these tables goes through: that of their files. 0 for a store that does not say. */
 export function scanBytes(store: Connection, tables: readonly string[]): number {
   if (!(store instanceof EmbeddedConnection)) return 0;
-  const { manifest, catalog } = store.server;
+  const { manifest, catalog } = store.engine;
   const ids = new Set(tables.map((name) => catalog.find(canonicalTableName(name))?.id));
   let bytes = 0;
   for (const { tableId, regionId, removedTso, sizeBytes } of manifest.all('file')) {

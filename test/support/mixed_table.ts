@@ -67,7 +67,7 @@ export async function snapshotMixedTable(
   }
   await admin.snapshot('monday', name);
 
-  const records = [...store.server.manifest.all('file')];
+  const records = [...store.engine.manifest.all('file')];
   expect({
     halves: records.some(({ reference }) => reference !== null),
     stamps: new Set(records.flatMap(({ stamp }) => stamp?.writeNumber ?? [])).size,

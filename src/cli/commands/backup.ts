@@ -49,7 +49,7 @@ An interrupted restore leaves DIR as it was.`;
 
 /** The engine of an opened store. Throws UsageError for one that is not embedded. */
 export function serverOf(store: Connection): RegionServer {
-  if (store instanceof EmbeddedConnection) return store.server;
+  if (store instanceof EmbeddedConnection) return store.engine;
   throw new UsageError('this command works on a data folder');
 }
 

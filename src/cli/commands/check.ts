@@ -180,7 +180,7 @@ async function checkOpened(
   try {
     if (!(store instanceof StoreConnection))
       throw new UsageError('this command needs a local store');
-    printLines(context, printer, await engineLines(store.server, store.transactions));
+    printLines(context, printer, await engineLines(store.engine, store.transactions));
   } finally {
     await store.close();
   }

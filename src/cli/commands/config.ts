@@ -88,7 +88,7 @@ async function settingsAt(target: Target): Promise<readonly (KnobValue | OptionV
   if (target.kind === 'folder') {
     const store = engineOf(target);
     // `mustExist` is how this command opens the store, not a setting of it.
-    return [...store.knobs(), ...optionValues({ ...store.server.settings, mustExist: false })];
+    return [...store.knobs(), ...optionValues({ ...store.engine.settings, mustExist: false })];
   }
   const api = await apiOf(target, 'config', NO_SETTINGS);
   const { knobs, options = [] } = await api.get('/api/config');

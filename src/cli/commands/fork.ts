@@ -96,7 +96,7 @@ async function at(
   if (store === null) return;
   const { asOf, json } = flags;
   const isBackup =
-    store !== 'served' && store.server.layout.dir !== dir && (await isRestored(context, dir));
+    store !== 'served' && store.engine.layout.dir !== dir && (await isRestored(context, dir));
   const argv = [...words, '--data', dir, ...(json === true ? ['--json'] : [])];
   if (asOf !== undefined && !isBackup) {
     if (!WITH_AS_OF.has(name)) throw new UsageError(`${name} does not take --as-of`);

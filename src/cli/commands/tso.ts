@@ -56,13 +56,13 @@ const NO_ORACLE =
 type TsoRange = Readonly<Record<'first' | 'last', bigint | string>>;
 
 async function allocate(target: Target, count: number): Promise<TsoRange> {
-  if (target.kind === 'folder') return engineOf(target).server.oracle.allocate(count);
+  if (target.kind === 'folder') return engineOf(target).engine.oracle.allocate(count);
   const api = await apiOf(target, 'tso', NO_ORACLE);
   return (await api.post('/api/tso', { count }))['data'] as TsoRange;
 }
 
 async function stateOf(target: Target, { local }: TsoFlags): Promise<Record<string, unknown>> {
-  if (target.kind === 'folder') return membersOf(engineOf(target).server.oracle.snapshot());
+  if (target.kind === 'folder') return membersOf(engineOf(target).engine.oracle.snapshot());
   const { data } = await (await apiOf(target, 'tso', NO_ORACLE)).get('/api/tso', { local });
   // The text beside it is exact; a JSON number of that size is not.
   const { current_tso_text: current, ...rest } = data as Record<string, unknown>;

@@ -20,7 +20,7 @@ export class Caller {
   readonly #tables = new Map<string, Table>();
 
   /** A `durability` of 0 stands for the store's. */
-  constructor({ server: engine }: { readonly server: RegionServer }, durability: number) {
+  constructor({ engine }: { readonly engine: RegionServer }, durability: number) {
     this.#engine = engine;
     this.#durability = durability || engine.durability;
   }

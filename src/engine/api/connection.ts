@@ -26,72 +26,77 @@ import type { RegionService } from '../region_service.ts';
 export class EmbeddedConnection implements Connection {
   readonly admin: Admin;
   /** @internal The engine, for Cellar's own layers. It may change in any release. */
-  readonly server: RegionServer;
+  readonly engine: RegionServer;
   /** @internal The part of the engine that the network server uses. */
   readonly service: RegionService;
 
   /** @internal */
   constructor(engine: RegionServer) {
-    this.server = engine;
+    this.engine = engine;
     this.service = createRegionService(engine);
     this.admin = new EmbeddedAdmin(engine);
   }
 
+  /** @internal The released name of `engine`. */
+  get server(): RegionServer {
+    return this.engine;
+  }
+
   table(name: string): Table {
-    return new EmbeddedTable(this.server, name);
+    return new EmbeddedTable(this.engine, name);
   }
 
   /** The summary of the WAL recovery that ran when the store was opened. */
   get recovery(): RecoverySummary {
-    return this.server.recovery;
+    return this.engine.recovery;
   }
 
   async tso(): Promise<bigint> {
-    const tso = await this.server.tso();
-    await this.server.readPoint.whenAllApplied();
+    const tso = await this.engine.tso();
+    await this.engine.readPoint.whenAllApplied();
     return tso;
   }
 
   files(table?: string): Promise<FileDescription[]> {
-    return this.server.track(async () => this.server.describeFiles(table));
+    return this.engine.track(async () => this.engine.describeFiles(table));
   }
 
   regions(table?: string): Promise<RegionDescription[]> {
-    return this.server.track(async () => this.server.describeRegions(table));
+    return this.engine.track(async () => this.engine.describeRegions(table));
   }
 
   snapshot(options: SnapshotOptions = {}): Promise<PinnedSnapshot> {
-    return this.server.track(() => pinSnapshot(this.server, options));
+    return this.engine.track(() => pinSnapshot(this.engine, options));
   }
 
   async openSnapshot(name: string): Promise<PinnedSnapshot> {
-    this.server.checkOpen();
-    return openSnapshot(this.server, name);
+    this.engine.checkOpen();
+    return openSnapshot(this.engine, name);
   }
 
   listPins(): Promise<PinDescription[]> {
-    return this.server.track(async () => this.server.pins.list());
+    return this.engine.track(async () => this.engine.pins.list());
   }
 
   releasePin(name: string): Promise<void> {
-    return this.server.track(() => this.server.pins.release(name));
+    return this.engine.track(() => this.engine.pins.release(name));
   }
 
   status(): StoreStatus {
-    return this.server.status();
+    return this.engine.status();
   }
 
   sync(): Promise<void> {
-    return this.server.sync();
+    return this.engine.sync();
   }
 
   /** Sets the address that is reported to a process that finds the folder locked. */
   setAddress(address: string | null): Promise<void> {
-    return this.server.setAddress(address);
+    return this.engine.setAddress(address);
   }
 
   close(): Promise<void> {
-    return this.server.close();
+    return this.engine.close();
   }
 
   /** Calls `close` at the end of an `await using` block. */

@@ -73,12 +73,12 @@ export class ClusterFiles {
   async publishSnapshot(name: string): Promise<void> {
     const { snapshotDir } = this.#folders;
     if (snapshotDir === undefined) return;
-    const { server } = this.#connection;
+    const { engine } = this.#connection;
     try {
-      await this.#exports.run(() => exportSnapshot(server, this.#env, name, snapshotDir));
+      await this.#exports.run(() => exportSnapshot(engine, this.#env, name, snapshotDir));
       this.#published.add(name);
     } catch (error) {
-      server.logger.warn(
+      engine.logger.warn(
         { err: error, snapshot: name },
         `failed to write a snapshot to ${snapshotDir}`,
       );

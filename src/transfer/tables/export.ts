@@ -123,7 +123,7 @@ async function tablesAt(
   tso: bigint,
 ): Promise<TableDescription[]> {
   const isBackup = store instanceof ReadOnlyConnection && store.moment !== null;
-  const past = store instanceof EmbeddedConnection && !isBackup ? store.server.past : null;
+  const past = store instanceof EmbeddedConnection && !isBackup ? store.engine.past : null;
   const isOwn = (name: string): boolean => parseTableName(name).namespace !== SYSTEM_NAMESPACE;
   const names =
     tables?.map(canonicalTableName) ??

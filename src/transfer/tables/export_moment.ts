@@ -85,10 +85,10 @@ async function pinnedMoment(
     const tso = asOf instanceof Date ? tsoAsOf(asOf.getTime()) : (asOf ?? shown ?? pin.tso);
     // Pin an earlier TSO too, or it could fall behind the GC horizon during the export.
     if (tso < pin.tso && store instanceof EmbeddedConnection) {
-      past = store.server.pins.hold(tso, 'export', LEASE_MS);
+      past = store.engine.pins.hold(tso, 'export', LEASE_MS);
     }
     // A table that imports these cells knows nothing of their rows' times.
-    if (store instanceof EmbeddedConnection) await store.server.queue.rowTimes.pass();
+    if (store instanceof EmbeddedConnection) await store.engine.queue.rowTimes.pass();
     const ms = physicalMsOf(tso);
     const notes: string[] = [];
     const nowMs = BigInt(Math.min(ms, env.clock.nowMs()));

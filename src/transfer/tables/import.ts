@@ -323,7 +323,7 @@ class TableImport {
     this.#options = options;
     this.#writer = new CellWriter(store.table(target), options);
     this.#tableId =
-      store instanceof EmbeddedConnection ? store.server.catalog.get(target).id : null;
+      store instanceof EmbeddedConnection ? store.engine.catalog.get(target).id : null;
     const { filter } = options;
     const random = (below: number): number => work.env.random.int(below);
     this.#filter = filter === undefined ? null : filterMaker(filter)({ reversed: false, random });
@@ -417,7 +417,7 @@ class TableImport {
       await this.#note(index + 1, 0);
     }
     if (!(this.#store instanceof EmbeddedConnection)) return;
-    await this.#store.server.manifest.saveSetting(this.#setting, null);
+    await this.#store.engine.manifest.saveSetting(this.#setting, null);
   }
 
   /** Writes the cells of a file after the first `skip`. */
@@ -470,7 +470,7 @@ class TableImport {
   #progress(): { readonly file: number; readonly cells: number } {
     const none = { file: 0, cells: 0 };
     if (!(this.#store instanceof EmbeddedConnection)) return none;
-    const value = this.#store.server.manifest.get('setting', this.#setting)?.value;
+    const value = this.#store.engine.manifest.get('setting', this.#setting)?.value;
     const match = /^(\d+):(\d+):(\d+):(\w+)$/.exec(value ?? '');
     // A table that was dropped or truncated since has lost the imported cells.
     if (match === null || Number(match[3]) !== this.#tableId) return none;
@@ -479,7 +479,7 @@ class TableImport {
   }
 
   /** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
-  #skipsLog({ server: engine }: EmbeddedConnection): boolean {
+  #skipsLog({ engine }: EmbeddedConnection): boolean {
     const { durability = 'USE_DEFAULT' } = this.#options;
     if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
     const isDefault = engine.settings.durability === 'SKIP_WAL';
@@ -493,12 +493,12 @@ class TableImport {
     // than it gains, so only the last progress is saved.
     if (this.#skipsLog(this.#store)) {
       if (!isLast) return;
-      const { background, catalog } = this.#store.server;
+      const { background, catalog } = this.#store.engine;
       await background.flushTable(catalog.get(this.#target));
     }
     await this.#store.sync();
     const value = `${file}:${cells}:${this.#tableId}:${this.#choice}`;
-    await this.#store.server.manifest.saveSetting(this.#setting, value);
+    await this.#store.engine.manifest.saveSetting(this.#setting, value);
   }
 
   /** Returns the cells that the filter keeps. Throws for a marker that the target cannot take. */

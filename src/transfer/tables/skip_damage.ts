@@ -25,7 +25,7 @@ export async function findSkippedRows(
   options: WorkOptions,
 ): Promise<SkippedRows[]> {
   if (!(store instanceof EmbeddedConnection)) return [];
-  const { env, layout, manifest, files } = store.server;
+  const { env, layout, manifest, files } = store.engine;
   const records = [...manifest.all('table')].filter(
     ({ name, createdTso, droppedTso }) =>
       tables.includes(name) && createdTso <= asOf && (droppedTso ?? Infinity) > asOf,

@@ -195,7 +195,7 @@ export async function withLogSource<T>(
   }
   const view = await openReadOnly(env, src);
   try {
-    return await work(logOfServer(view.server));
+    return await work(logOfServer(view.engine));
   } catch (error) {
     return throwForFolder(error, src);
   } finally {

@@ -172,7 +172,7 @@ interface StoreMoment extends AsyncDisposable {
 
 async function momentOf(store: Connection): Promise<StoreMoment> {
   // A store that takes no writes cannot change, and cannot give the TSO for a pin.
-  if (!(store instanceof EmbeddedConnection) || store.server.queue.admission.stopped !== null) {
+  if (!(store instanceof EmbeddedConnection) || store.engine.queue.admission.stopped !== null) {
     return {
       tables: await store.admin.listTables(),
       describe: (table) => store.admin.describeTable(table),
@@ -180,7 +180,7 @@ async function momentOf(store: Connection): Promise<StoreMoment> {
       [Symbol.asyncDispose]: () => Promise.resolve(),
     };
   }
-  const { past } = store.server;
+  const { past } = store.engine;
   const pinned = await store.snapshot({ owner: 'a comparison', leaseMs: LEASE_MS });
   return {
     tables: past.namesAt(pinned.tso).filter((name) => !isHiddenTable(name)),

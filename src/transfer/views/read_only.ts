@@ -72,7 +72,7 @@ export async function openReadOnly(
 ): Promise<ReadOnlyConnection> {
   refuseBucket(dir, 'read tables in');
   const view = await openView(env, env.fs.absolute?.(dir) ?? dir, options);
-  view.server.queue.admission.stop(new DoNotRetryIOException(`${dir} is opened read only`));
+  view.engine.queue.admission.stop(new DoNotRetryIOException(`${dir} is opened read only`));
   return view;
 }
 

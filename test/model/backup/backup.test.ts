@@ -71,15 +71,15 @@ describe('states of any moment', () => {
         await env.timers.sleep(1);
       }
     })();
-    const backups: Backup[] = [await createBackup(store.server, 'backups')];
+    const backups: Backup[] = [await createBackup(store.engine, 'backups')];
     await store.admin.flush('a');
-    backups.push(await createBackup(store.server, 'backups', { incremental: true }));
+    backups.push(await createBackup(store.engine, 'backups', { incremental: true }));
     await store.admin.split('ns:b', 'r06');
     await store.admin.compact('a', { major: true });
     await store.admin.flush();
-    backups.push(await createBackup(store.server, 'backups', { incremental: true }));
+    backups.push(await createBackup(store.engine, 'backups', { incremental: true }));
     await store.admin.compact('c', { major: true });
-    backups.push(await createBackup(store.server, 'backups', { incremental: true }));
+    backups.push(await createBackup(store.engine, 'backups', { incremental: true }));
     running.on = false;
     await writer;
     expect((await verifyBackups(env, 'backups', null)).faults).toEqual([]);
@@ -114,12 +114,12 @@ describe('states of any moment', () => {
     await env.timers.sleep(5);
     const quiet = new Date(env.clock.nowMs());
     await env.timers.sleep(5);
-    const full = await createBackup(store.server, 'backups');
+    const full = await createBackup(store.engine, 'backups');
     expect(full.toTso >> 18n).toBeGreaterThan(BigInt(quiet.getTime()));
     await env.timers.sleep(5);
     const later = new Date(env.clock.nowMs());
     await env.timers.sleep(5);
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     await withRestored({ asOf: later }, async (restored) => {
       expect((await restored.table('t').get('r'))?.text('f:q')).toBe('1');
     });
@@ -131,11 +131,11 @@ describe('states of any moment', () => {
     for (let i = 1; i <= 5; i++) await table.put('r', { 'f:q': `v${i}` }, { ts: i });
     await table.delete('r', { columns: ['f:q'], ts: 2 });
     const atFull = await rawCells(store, 't');
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     await table.put('r', { 'f:q': 'w' }, { ts: 4 });
     await table.put('s', { 'f:p': 'x' }, { ttl: 1_000_000 });
     await table.delete('s', { familyVersions: ['f'], ts: 9 });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     // What the flush of the full backup dropped is there, too: the state is that of its moment.
     const { backups } = await listBackups(env, 'backups');
     await withRestored({ asOf: backups[0]!.toTso }, async (restored) => {
@@ -159,10 +159,10 @@ describe('states of any moment', () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     const table = store.table('t');
     const first = await table.put('r', { 'f:a': '1' });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     const second = await table.put('r', { 'f:b': '2' });
     const third = await table.delete('r', { columns: ['f:a'] });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     await table.put('r', { 'f:c': 'after' });
     const at = (asOf: bigint): Promise<Record<string, string> | undefined> =>
       withRestored({ asOf }, async (restored) => (await restored.table('t').get('r'))?.toJSON());
@@ -185,7 +185,7 @@ describe('what changes beside cells', () => {
   test('tables made, altered, truncated, dropped, families added and dropped between backups', async () => {
     await store.admin.createTable({ name: 't', families: ['f', 'g'] });
     await store.table('t').put('r', { 'f:q': '1', 'g:q': '1' });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     const moments: [bigint, object][] = [];
     const note = async (want: object): Promise<void> =>
       void moments.push([await store.tso(), want]);
@@ -203,7 +203,7 @@ describe('what changes beside cells', () => {
     await store.admin.disableTable('t');
     await store.admin.dropTable('t');
     await note({ u: undefined });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     for (const [asOf, want] of moments) {
       await withRestored({ asOf }, async (restored) => {
         expect(await restored.admin.listTables()).toEqual(Object.keys(want));
@@ -223,12 +223,12 @@ describe('what changes beside cells', () => {
     await exportTables(donor, env, ['t'], 'bulk', { format: 'hfile' });
     await donor.close();
     await store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['m'] });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     const { tso } = await store.admin.bulkLoad('t', 'bulk/default/t');
     const deleted = await store.table('t').delete('n', { ts: 10 });
     await store.admin.flush();
     await store.admin.compact('t', { major: true });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     const rows = async (asOf: bigint): Promise<string[]> =>
       withRestored({ asOf }, async (restored) => {
         const found: string[] = [];
@@ -243,13 +243,13 @@ describe('what changes beside cells', () => {
   test('clones of snapshots and restored tables belong to what an incremental backup takes', async () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     await store.table('t').put('r', { 'f:q': '1' });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     await store.admin.snapshot('s', 't');
     await store.admin.cloneSnapshot('s', 'copy');
-    await restoreIntoServer(store.server, 'backups', { rename: { t: 'again' } });
+    await restoreIntoServer(store.engine, 'backups', { rename: { t: 'again' } });
     await store.table('again').put('s', { 'f:q': '2' });
     await store.admin.compact('copy', { major: true });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     await withRestored({}, async (restored) => {
       expect(await restored.admin.listTables()).toEqual(['again', 'copy', 't']);
       expect((await restored.table('copy').get('r'))?.text('f:q')).toBe('1');
@@ -262,13 +262,13 @@ describe('what changes beside cells', () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     const table = store.table('t');
     await table.put('r', { 'f:a': 'before' }, { durability: 'SKIP_WAL' });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     const skipped = await table.put('r', { 'f:b': 'skipped' }, { durability: 'SKIP_WAL' });
     const logged = await table.put('r', { 'f:c': 'logged' });
     await table.put('r', { 'f:d': 'skipped last' }, { durability: 'SKIP_WAL' });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     await table.put('r', { 'f:e': 'too late' }, { durability: 'SKIP_WAL' });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     const at = (asOf?: bigint): Promise<string[]> =>
       withRestored(asOf === undefined ? {} : { asOf }, async (restored) => {
         const cells = await rawCells(restored, 't');
@@ -288,7 +288,7 @@ describe('chains', () => {
     const backups: Backup[] = [];
     for (let i = 0; i < 3; i++) {
       await store.table('t').put('r', { 'f:q': `${i}` });
-      backups.push(await createBackup(store.server, 'backups', { incremental: i > 0 }));
+      backups.push(await createBackup(store.engine, 'backups', { incremental: i > 0 }));
     }
     return backups;
   }
@@ -308,7 +308,7 @@ describe('chains', () => {
         what: `backup ${two!.id} depends on ${one!.id}, which is missing from backups`,
       },
     ]);
-    await expect(createBackup(store.server, 'backups', { incremental: true })).rejects.toThrow(
+    await expect(createBackup(store.engine, 'backups', { incremental: true })).rejects.toThrow(
       /which is missing/,
     );
     expect(await deleteBackups(env, 'backups', [full!.id], true)).toEqual([full!.id]);
@@ -317,7 +317,7 @@ describe('chains', () => {
   test('merged backups cover every moment that they covered', async () => {
     const [full, one, two] = await three();
     const moment = await store.table('t').put('r', { 'f:q': 'last' });
-    const three_ = await createBackup(store.server, 'backups', { incremental: true });
+    const three_ = await createBackup(store.engine, 'backups', { incremental: true });
     const merged = await mergeBackups(env, 'backups', [two!.id, one!.id]);
     expect(merged).toMatchObject({ kind: 'incremental', fromTso: full!.toTso, toTso: two!.toTso });
     expect((await verifyBackups(env, 'backups', null)).faults).toEqual([]);
@@ -333,13 +333,13 @@ describe('chains', () => {
     expect(await at(moment)).toBe('last');
     // The chain goes on from the merged one.
     await store.table('t').put('r', { 'f:q': 'on' });
-    const next = await createBackup(store.server, 'backups', { incremental: true });
+    const next = await createBackup(store.engine, 'backups', { incremental: true });
     expect(await at(next.toTso)).toBe('on');
   });
 
   test('prune keeps the newest chains', async () => {
     const [full] = await three();
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     const gone = await pruneBackups(env, 'backups', { chains: 1 }).then(prunedIds);
     expect(gone).toHaveLength(3);
     expect(gone).toContain(full!.id);
@@ -349,11 +349,11 @@ describe('chains', () => {
 
   test('a table stays in the set while its full backup lives', async () => {
     for (const name of ['x', 'y']) await store.admin.createTable({ name, families: ['f'] });
-    await createBackup(store.server, 'backups', { tables: ['x', 'y'] });
-    const second = await createBackup(store.server, 'backups', { tables: ['x'] });
+    await createBackup(store.engine, 'backups', { tables: ['x', 'y'] });
+    const second = await createBackup(store.engine, 'backups', { tables: ['x'] });
     await deleteBackups(env, 'backups', [second.id], false);
     await store.table('y').put('r', { 'f:q': '1' });
-    await createBackup(store.server, 'backups', { tables: ['x', 'y'], incremental: true });
+    await createBackup(store.engine, 'backups', { tables: ['x', 'y'], incremental: true });
     await withRestored({}, async (restored) => {
       expect((await restored.table('y').get('r'))?.text('f:q')).toBe('1');
     });
@@ -365,30 +365,30 @@ describe('chains', () => {
       for (let i = 0; i < 200; i++) await store.table('t').put(`r${i}`, { 'f:q': 'x'.repeat(300) });
       await store.admin.flush();
     };
-    await createBackup(store.server, 'alone', { standalone: true });
+    await createBackup(store.engine, 'alone', { standalone: true });
     await write();
     expect(await env.fs.stat('source/archive/wal')).toBeNull();
-    await expect(createBackup(store.server, 'alone', { incremental: true })).rejects.toThrow(
+    await expect(createBackup(store.engine, 'alone', { incremental: true })).rejects.toThrow(
       /does not keep its log for the backups in alone: take a full backup first/,
     );
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     await write();
-    await store.server.background.releaseLog();
+    await store.engine.background.releaseLog();
     expect((await env.fs.list('source/archive/wal')).length).toBeGreaterThan(0);
     await store.close();
     store = await openEngine('source', { env, ...OPTIONS });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     await withRestored({}, async (restored) => expect(await restored.table('t').count()).toBe(200));
     await write();
     expect((await env.fs.list('source/archive/wal')).length).toBeGreaterThan(0);
     for (const name of await env.fs.list('source/archive/wal'))
       await env.fs.remove(`source/archive/wal/${name}`);
-    await expect(createBackup(store.server, 'backups', { incremental: true })).rejects.toThrow(
+    await expect(createBackup(store.engine, 'backups', { incremental: true })).rejects.toThrow(
       /the log reaches back to \d+ only, and not to \d+, where the last backup ended: take a full backup/,
     );
     await env.fs.remove('backups');
     await env.fs.ensureFolder('backups');
-    await createBackup(store.server, 'backups', { standalone: true });
+    await createBackup(store.engine, 'backups', { standalone: true });
     await write();
     expect(await env.fs.list('source/archive/wal')).toEqual([]);
   });
@@ -399,25 +399,25 @@ describe('restores', () => {
     await setUp(store);
     const transfers = new Transfers(store, 3);
     await transfers.begin();
-    const backup = await createBackup(store.server, 'backups');
+    const backup = await createBackup(store.engine, 'backups');
     for (let i = 0; i < 20; i++) await transfers.step();
     await expect(
-      restoreIntoServer(store.server, 'backups', { tables: ['a'] }),
+      restoreIntoServer(store.engine, 'backups', { tables: ['a'] }),
     ).rejects.toMatchObject({
       code: 'TableExistsException',
     });
-    await restoreIntoServer(store.server, 'backups', { tables: ['a'], rename: { a: 'a2' } });
+    await restoreIntoServer(store.engine, 'backups', { tables: ['a'], rename: { a: 'a2' } });
     const all = { rename: { a: 'a3', 'ns:b': 'b3', c: 'new:c3' } };
     await store.admin.createNamespace('new');
-    await restoreIntoServer(store.server, 'backups', all);
+    await restoreIntoServer(store.engine, 'backups', all);
     const names: Record<string, string> = all.rename;
     const state = await readState(store, undefined, (table) => names[table]!);
     expect(sorted(state)).toEqual(sorted(transfers.at(backup.toTso)));
     const before = await store.tso();
-    await restoreIntoServer(store.server, 'backups', { overwrite: true });
+    await restoreIntoServer(store.engine, 'backups', { overwrite: true });
     expect(sorted(await readState(store))).toEqual(sorted(transfers.at(backup.toTso)));
     expect(sorted(await readState(store, before))).toEqual(sorted(transfers.at(before)));
-    await expect(restoreIntoServer(store.server, 'backups', { tables: ['nope'] })).rejects.toThrow(
+    await expect(restoreIntoServer(store.engine, 'backups', { tables: ['nope'] })).rejects.toThrow(
       /no backup|there was no table nope/,
     );
   });
@@ -429,9 +429,9 @@ describe('restores', () => {
     await table.delete('r', { versions: ['f:q'], ts: 2 });
     await store.admin.flush();
     await table.put('r', { 'f:q': 'v1 again' }, { ts: 1 });
-    store.server.oracle.raiseAbove((await store.tso()) + (3_600_000n << 18n));
+    store.engine.oracle.raiseAbove((await store.tso()) + (3_600_000n << 18n));
     const late = await table.put('late', { 'f:q': 'v' }, { ts: 9 });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     await expect(restoreBackup(env, 'backups', 'restored')).rejects.toThrow(
       /ahead of the clock.*restamp/,
     );
@@ -450,7 +450,7 @@ describe('restores', () => {
   test('a stopped restore leaves its target as it was', async () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     await store.table('t').put('r', { 'f:q': '1' });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     const stopped = { isStopped: () => true };
     await expect(restoreBackup(env, 'backups', 'restored', stopped)).rejects.toMatchObject({
       code: 'InterruptedIOException',
@@ -458,10 +458,10 @@ describe('restores', () => {
     expect(await env.fs.stat('restored')).toBeNull();
     const files = await store.files();
     await expect(
-      restoreIntoServer(store.server, 'backups', { ...stopped, overwrite: true }),
+      restoreIntoServer(store.engine, 'backups', { ...stopped, overwrite: true }),
     ).rejects.toMatchObject({ code: 'InterruptedIOException' });
     expect(await store.files()).toEqual(files);
-    await expect(createBackup(store.server, 'backups', stopped)).rejects.toMatchObject({
+    await expect(createBackup(store.engine, 'backups', stopped)).rejects.toMatchObject({
       code: 'InterruptedIOException',
     });
     expect((await env.fs.list('backups')).filter((name) => name.startsWith('.partial'))).toEqual(

@@ -50,12 +50,12 @@ async function judge(env: SimEnv, transfers: Transfers): Promise<void> {
   const store = await start(env);
   const now = sorted(transfers.at(2n ** 62n));
   expect(sorted(await readState(store))).toEqual(now);
-  const hasBackup = store.server.manifest.size('backup') > 0;
+  const hasBackup = store.engine.manifest.size('backup') > 0;
   // What a crash left of a full backup may be a record only: then the next one is a full one.
-  const backup = await createBackup(store.server, '/backups', { incremental: hasBackup }).catch(
+  const backup = await createBackup(store.engine, '/backups', { incremental: hasBackup }).catch(
     (error: unknown) => {
       if (!hasBackup || !String(error).includes('take a full backup')) throw error;
-      return createBackup(store.server, '/backups');
+      return createBackup(store.engine, '/backups');
     },
   );
   expect(
@@ -90,12 +90,12 @@ describe('crashes', () => {
     async (seed) => {
       const { env, store, transfers } = await prepared(seed);
       const crashed = await crashesOf(env, seed, async () => {
-        await createBackup(store.server, '/backups');
+        await createBackup(store.engine, '/backups');
       });
       for (const after of crashed) await after.drive(judge(after, transfers));
       await env.drive(transfers.step());
       const more = await crashesOf(env, seed + 100, async () => {
-        await createBackup(store.server, '/backups', { incremental: true });
+        await createBackup(store.engine, '/backups', { incremental: true });
       });
       for (const after of more) await after.drive(judge(after, transfers));
       const merged = await crashesOf(env, seed + 200, async () => {
@@ -123,7 +123,7 @@ describe('crashes', () => {
 
   test('of a restore: the target is as it was, or restored', async () => {
     const { env, store, transfers } = await prepared(3);
-    const backup = await env.drive(createBackup(store.server, '/backups'));
+    const backup = await env.drive(createBackup(store.engine, '/backups'));
     for (let i = 0; i < 5; i++) await env.drive(transfers.step());
     const before = sorted(transfers.at(2n ** 62n));
     const then = sorted(transfers.at(backup.toTso));
@@ -149,7 +149,7 @@ describe('crashes', () => {
       );
     }
     const into = await crashesOf(env, 31, async () => {
-      await restoreIntoServer(store.server, '/backups', { overwrite: true });
+      await restoreIntoServer(store.engine, '/backups', { overwrite: true });
     });
     let restoredCount = 0;
     for (const after of into) {

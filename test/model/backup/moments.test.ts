@@ -129,11 +129,11 @@ async function round(run: Run, number: number): Promise<void> {
   await store.admin.compact(table, { major: true });
   await judgeExport(run, out, await exporting);
   stepClock(env, chance);
-  const backingUp = createBackup(store.server, '/backups', { incremental: number % 3 !== 0 });
+  const backingUp = createBackup(store.engine, '/backups', { incremental: number % 3 !== 0 });
   // Small history files are merged while the backup captures and copies.
-  await Promise.all([store.server.background.history.run(), store.admin.flush()]);
+  await Promise.all([store.engine.background.history.run(), store.admin.flush()]);
   const { toTso } = await backingUp;
-  await store.server.background.history.run();
+  await store.engine.background.history.run();
   const past = transfers.history[chance.int(transfers.history.length)]!.tso;
   if (past >= transfers.history[3 * 12 - 1]!.tso) await expectState(store, run, past, past);
   await writing;
@@ -177,7 +177,7 @@ test.each(seeds(2))('seed %d', async (seed) => {
     await env.drive(round(run, number), 10_000_000);
   }
   env.fs.failWhen = null;
-  expect(store.server.background.history.merges).toBeGreaterThan(0);
+  expect(store.engine.background.history.merges).toBeGreaterThan(0);
   expect((await env.drive(verifyBackups(env, '/backups', null))).faults).toEqual([]);
   await env.drive(store.close());
   expect(killed.length).toBeGreaterThan(2);

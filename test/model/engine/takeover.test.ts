@@ -119,7 +119,7 @@ test.each([0, 1, 2])(
 
     for (let i = 0; i < restarts; i++) await (await machine.open(DIR)).close();
     const successor = await machine.open(DIR);
-    await successor.server.manifest.checkpoint();
+    await successor.engine.manifest.checkpoint();
     await machine.env.fs.remove(late);
     await fill(successor, rows, 2);
     await machine.kill();

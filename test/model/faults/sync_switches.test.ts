@@ -37,7 +37,7 @@ function tableOf({ log, isFileSynced, byFamily }: Case): TableSpec {
 
 /** Writes rows in order, flushing and syncing now and then, until the machine stops. */
 async function write(store: EmbeddedConnection, random: SeededRandom, told: Told): Promise<void> {
-  const { catalog, background } = store.server;
+  const { catalog, background } = store.engine;
   for (let i = 0; ; i++) {
     await store.table('t').put(rowName(i), { 'f:a': valueOf(i) });
     told.acknowledged = i + 1;
@@ -75,7 +75,7 @@ async function live(
   const writing = write(store, random, told);
   writing.catch(() => undefined); // It ends with the machine.
   await env.timers.runFor(20 + random.float() * 200);
-  const unsynced = [...store.server.manifest.all('setting')].filter(({ name }) =>
+  const unsynced = [...store.engine.manifest.all('setting')].filter(({ name }) =>
     name.startsWith('unsynced.'),
   ).length;
   env = ending === 'kill' ? env.kill() : env.crash({ keepUnsynced: [0, 0.5, 1][seed % 3]! });

@@ -113,9 +113,9 @@ class Copy {
   }
 
   async step(db: StoreConnection, work: () => Promise<unknown>) {
-    const from = db.server.readPoint.appliedTso;
+    const from = db.engine.readPoint.appliedTso;
     await work();
-    this.states.push({ from, to: db.server.readPoint.appliedTso, rows: await rowsOf(db) });
+    this.states.push({ from, to: db.engine.readPoint.appliedTso, rows: await rowsOf(db) });
   }
 
   /** Resumes, and reads so many items or up to the present. */
@@ -165,7 +165,7 @@ async function live(env: SimEnv, random: SeededRandom, copy: Copy, life: number)
     await copy.step(db, () => db.admin.flush('t'));
     if (random.chance(0.4)) await copy.step(db, () => db.admin.compact('t', { major: true }));
     await env.timers.sleep(5);
-    await db.server.background.history.run();
+    await db.engine.background.history.run();
   }
   if (life === LIVES - 1) {
     await copy.follow(db, Infinity);

@@ -27,7 +27,7 @@ export const isDelta = (mutation) => 'increment' in mutation || 'append' in muta
 export async function startContext() {
   const context = { ...(await served()), durabilities: [], tableCount: 0, rowCount: 0 };
   await addThriftClients(context);
-  const { queue } = context.store.server;
+  const { queue } = context.store.engine;
   for (const [method, optionsAt] of [
     ['commit', 3],
     ['commitParts', 1],

@@ -84,7 +84,7 @@ function operationOf({ row, mutations, condition }) {
 function contended(path) {
   const run = (context, call) => {
     const row = Buffer.from(call.row);
-    const { locks } = context.store.server.catalog.get(call.tableName).regionOf(row);
+    const { locks } = context.store.engine.catalog.get(call.tableName).regionOf(row);
     locks.tryAcquire(row);
     setImmediate(() => locks.release(row));
     return path.run(context, call);

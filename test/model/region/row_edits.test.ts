@@ -27,7 +27,7 @@ test.each(seeds(4))(
       name: 't',
       families: [{ name: 'f', BLOOMFILTER: seed % 4 === 3 ? 'ROWCOL' : 'ROW' }],
     });
-    const { settings } = db.server.catalog.get('t').families[0];
+    const { settings } = db.engine.catalog.get('t').families[0];
     const [edits, singles] = [new Memstore(), new Memstore()];
     for (let i = 0; i < 400; i++) {
       const write = (BigInt(chance(2)) << 58n) + BigInt(i);

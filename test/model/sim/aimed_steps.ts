@@ -74,7 +74,7 @@ async function readMergedHistory({ random, reopen }: Scene) {
     await db.admin.flush('aimed');
     await db.snapshot();
   }
-  await db.server.background.history.run();
+  await db.engine.background.history.run();
   const read = async ({ tso }: { tso: bigint }) =>
     (await table.get('r', { asOf: tso }))?.text('f:q');
   const found = [await read(first), await read(emptied)];
@@ -146,7 +146,7 @@ async function deleteTwiceInOneCommit({ reopen }: Scene) {
 /** Rows are deleted and put again far more often than once a millisecond, and the process ends. */
 async function rewriteInBursts({ env, random, reopen }: Scene) {
   const db = await reopen();
-  env.clock.set(Math.max(env.clock.nowMs(), db.server.oracle.physicalMs));
+  env.clock.set(Math.max(env.clock.nowMs(), db.engine.oracle.physicalMs));
   await db.admin.createTable({
     name: 'aimed',
     families: [{ name: 'f', VERSIONS: 1 + random.int(3) }],

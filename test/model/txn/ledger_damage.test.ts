@@ -124,7 +124,7 @@ async function expectServed(connection: StoreConnection, { staged }: Damaged): P
   await connection.admin.createTable({ name: 'other', families: ['f'] });
   await connection.admin.flush('t');
   await connection.admin.compact('t', { major: true });
-  for (const path of staged) expect(await connection.server.env.fs.stat(path)).not.toBeNull();
+  for (const path of staged) expect(await connection.engine.env.fs.stat(path)).not.toBeNull();
   // Nobody knows whether something prepared writes it.
   expect((await refusalOf(connection.admin.truncateTable('t'))).code).toBe('TXN_LEDGER_CORRUPT');
   // A copy would hold the ledger; an export of the tables does not need it.
@@ -214,7 +214,7 @@ describe('damage found at the opening', () => {
       await expectWhole(again, true);
       await again.close();
       // From now on time counts as ever.
-      const settings = [...again.server.manifest.all('setting')].map(({ name }) => name);
+      const settings = [...again.engine.manifest.all('setting')].map(({ name }) => name);
       expect(settings.filter((name) => name.startsWith('txn.'))).toEqual([]);
     });
   });

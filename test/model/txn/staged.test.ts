@@ -129,7 +129,7 @@ describe('staged transactions', () => {
             const { tso } = await again.transactions.commit({ label: 'p' });
             expect((await contentOf(again)).sort()).toEqual(wanted);
             const seen: string[] = [];
-            for await (const change of changesOf(again.server, { from: tso! })) {
+            for await (const change of changesOf(again.engine, { from: tso! })) {
               if (change.kind !== 'commit' || change.tso !== tso) continue;
               for (const { row, family, qualifier, value } of change.cells) {
                 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();

@@ -165,7 +165,7 @@ class Year {
   }
 
   async measure() {
-    const { manifest, recovery } = this.db.server;
+    const { manifest, recovery } = this.db.engine;
     const kinds = [
       'table',
       'region',

@@ -36,7 +36,7 @@ test('between prepare and abort: as it was then, though its files are gone from 
     const { prepared } = await connection.backups.create('/backups', { incremental: true });
     expect(prepared).toEqual([]);
     // What only the backup needed of it has left the store with the backup.
-    const named = [...connection.server.manifest.all('file')];
+    const named = [...connection.engine.manifest.all('file')];
     expect(named.filter(({ path }) => path.endsWith('.staged'))).toEqual([]);
     for (const asOf of [between, after]) {
       await restoreBackup(env, '/backups', `/at${asOf}`, { asOf });
@@ -247,7 +247,7 @@ test('a fork has them, too: each store decides for itself', async () => {
     const done = await life.prepare(['a'], true);
     await life.decide(done, true);
     const tso = await life.tell();
-    const { prepared } = await forkStore(connection.server, '/fork');
+    const { prepared } = await forkStore(connection.engine, '/fork');
     expect(prepared).toBe(6);
     for (const [label, { state }] of life.known) {
       if (state === 'PREPARED') await life.decide(label, false);
@@ -257,7 +257,7 @@ test('a fork has them, too: each store decides for itself', async () => {
     await fork.close();
     expect(await linesOf(connection, 'a')).toEqual(committedLines(life.known, 'a').sort());
     await life.prepare(['a', 'b'], true);
-    await expect(forkStore(connection.server, '/part', { tables: ['a'] })).rejects.toThrow(
+    await expect(forkStore(connection.engine, '/part', { tables: ['a'] })).rejects.toThrow(
       /writes tables that are not restored/,
     );
     expect(await env.fs.stat('/part')).toBeNull();

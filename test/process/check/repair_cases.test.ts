@@ -148,7 +148,7 @@ describe('after the loss of the manifest', () => {
         }
         await db.table('committed').put('a', { 'f:q': 'later' });
         await db.admin.flush('committed');
-        if (isFlushed) await db.server.background.flushTable(db.transactions.ledger.state!);
+        if (isFlushed) await db.engine.background.flushTable(db.transactions.ledger.state!);
       },
       { transactions: { txn_spill_bytes: 1 }, autoCompact: false },
     );

@@ -230,7 +230,7 @@ test.each(['embedded', 'native', 'cellar'])('a failed %s scan keeps failing', as
   });
   expect(await scanner.nextBatch(1)).toHaveLength(1);
   // The scan of the second region fails, once.
-  using _fault = vi.spyOn(proxy.store.server.reads, 'openScan').mockImplementationOnce(() => {
+  using _fault = vi.spyOn(proxy.store.engine.reads, 'openScan').mockImplementationOnce(() => {
     throw new DoNotRetryIOException('injected');
   });
   const error: unknown = await scanner.toArray().catch((thrown: unknown) => thrown);

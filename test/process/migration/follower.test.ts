@@ -77,7 +77,7 @@ describe('a follower', TIMEOUT, () => {
   test('does not forget its peer on the word of another cluster', async () => {
     await using s = await sides();
     const following = { url: s.url, clusterId: 'other', peer: 'cellar_1', tables: ['t'] };
-    await saveFollowing(s.store.server, following);
+    await saveFollowing(s.store.engine, following);
     await expect(unfollow(s.store)).rejects.toThrow('--force');
     expect(await pullStatus(s.store)).toMatchObject({ following, peer: { state: 'unknown' } });
     expect(await unfollow(s.store, { force: true })).toEqual(following);

@@ -132,7 +132,7 @@ describe('push', TIMEOUT, () => {
       await drop(s.store, s.name);
       expect(await pushStore(s.store, s.url)).toMatchObject({ tables: [], isCutOver: true });
       expect(await dump(s.cluster.table(s.name))).toEqual(THEIRS);
-      expect(s.store.server.archive.needs()).toEqual([]);
+      expect(s.store.engine.archive.needs()).toEqual([]);
     },
   );
 
@@ -238,10 +238,10 @@ describe('push', TIMEOUT, () => {
     await using s = await sides();
     await create(s.store, s.name, 0);
     await pushStore(s.store, s.url, NO_CUTOVER);
-    const older = readPushState(s.store.server)!;
+    const older = readPushState(s.store.engine)!;
     await pushStore(s.store, s.url);
     await putTheirs(s.cluster, s.name);
-    await savePushState(s.store.server, older);
+    await savePushState(s.store.engine, older);
     await expect(pushStore(s.store, s.url)).rejects.toThrow('--replace');
     expect(await dump(s.cluster.table(s.name))).toEqual(THEIRS);
   });

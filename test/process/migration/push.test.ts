@@ -37,7 +37,7 @@ describe('push', TIMEOUT, () => {
 
     await s.reopen();
     await expect(s.store.table(name).put('b', { 'f:a': '1' })).rejects.toThrow('read only');
-    expect(s.store.server.archive.needs()).toEqual([]);
+    expect(s.store.engine.archive.needs()).toEqual([]);
     // The cluster now has writers of its own, which a repeated push must not undo.
     await s.cluster.table(name).put('b', { 'f:a': 'there' });
     expect(await pushStore(s.store, s.url)).toMatchObject({ tso: report.tso, copiedCells: 0 });

@@ -84,7 +84,7 @@ test.each(['thrift', 'rest'])('%s: puts pass a large one of a hot row', async (n
   await write('warm', 1);
   const burst = many(2000, () => table.increment('hot', ONE));
   const hot = write('hot', 5_000_000);
-  const { parked } = connection.server.rows;
+  const { parked } = connection.engine.rows;
   await vi.waitFor(() => expect(parked.bytes).toBeGreaterThan(5_000_000), { interval: 5 });
   await Promise.all([write('small', 1), write('large', 100_000)]);
   const rows = await table.getMany(['hot', 'small', 'large']);

@@ -288,7 +288,7 @@ const CASES: readonly Case[] = [
       oracle: { tso_max_get_retry_count: 1, enable_tso_forward_when_counter_full: false },
     },
     act: async ({ verbs, connection, env }) => {
-      const { oracle } = connection.server;
+      const { oracle } = connection.engine;
       // The clock stands still and the millisecond is used up.
       const nowMs = env.clock.nowMs() + 5;
       Object.assign(env.clock, { nowMs: () => nowMs });

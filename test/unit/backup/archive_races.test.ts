@@ -25,7 +25,7 @@ async function fed(store: StoreConnection, from: bigint): Promise<bigint[]> {
 
 test('a pass that began when nobody needed the log leaves what was archived since', () =>
   onStore(1, async (store, env) => {
-    const { archive, layout } = store.server;
+    const { archive, layout } = store.engine;
     const { reached, go } = hold(env.fs, 'stat', (path) => path === layout.archivedWal);
     const pruned = archive.prune();
     await reached;
@@ -40,7 +40,7 @@ test('a pass that began when nobody needed the log leaves what was archived sinc
 
 test('a feed that begins during a pass is refused, and does not leave commits out', () =>
   onStore(1, async (store, env) => {
-    const { archive } = store.server;
+    const { archive } = store.engine;
     const held = archive.hold(0n, 'a test');
     const tsos = await fill(store);
     await store.admin.flush('t');
@@ -50,7 +50,7 @@ test('a feed that begins during a pass is refused, and does not leave commits ou
     const pruned = archive.prune();
     await removal.reached;
     // The feed syncs between its look at the log's reach and its first read.
-    const sync = hold(store.server, 'sync');
+    const sync = hold(store.engine, 'sync');
     const feed = fed(store, tsos[0]!).catch((error: Error) => error.name);
     await env.timers.sleep(1000);
     removal.go();

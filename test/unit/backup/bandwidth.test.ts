@@ -51,7 +51,7 @@ test('full and incremental backups, verification, restore and export keep to it,
     (async (): Promise<void> => {
       const store = await filled(env);
       const works: [string, (options: WorkOptions) => Promise<unknown>][] = [
-        ['full', (options) => createBackup(store.server, '/backups', options)],
+        ['full', (options) => createBackup(store.engine, '/backups', options)],
         [
           'incremental',
           async (options) => {
@@ -61,7 +61,7 @@ test('full and incremental backups, verification, restore and export keep to it,
                 values: { 'f:q': Buffer.alloc(2000, i) },
               })),
             );
-            return createBackup(store.server, '/backups', { ...options, incremental: true });
+            return createBackup(store.engine, '/backups', { ...options, incremental: true });
           },
         ],
         ['verify', (options) => verifyBackups(env, '/backups', null, { ...options, quick: true })],

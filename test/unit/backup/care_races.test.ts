@@ -29,9 +29,9 @@ async function cloned(store: StoreConnection): Promise<string[]> {
 /** A full backup with row `a`, an incremental one with row `b`. */
 async function chain(store: StoreConnection): Promise<string[]> {
   await store.table('t').put('a', { 'f:q': '1' });
-  const full = await createBackup(store.server, '/backups');
+  const full = await createBackup(store.engine, '/backups');
   await store.table('t').put('b', { 'f:q': '2' });
-  return [full.id, (await createBackup(store.server, '/backups', INCREMENTAL)).id];
+  return [full.id, (await createBackup(store.engine, '/backups', INCREMENTAL)).id];
 }
 
 describe('a snapshot of a table', () => {
@@ -80,7 +80,7 @@ describe('a compaction', () => {
       const { reached, go } = hold(env.executor, 'run');
       const compacted = store.admin.compact('t', { major: true });
       await reached;
-      const [left, right] = store.server.catalog.get('t').regions;
+      const [left, right] = store.engine.catalog.get('t').regions;
       const replaced =
         how === 'truncated'
           ? truncateFirstRegion(store)
@@ -125,17 +125,17 @@ describe('pruning the archive', () => {
   test('keeps a loaded file for a chain that began meanwhile', () =>
     onStore(1, async (store, env) => {
       await writeToLoad(env, ['r']);
-      const { archive, layout } = store.server;
+      const { archive, layout } = store.engine;
       await env.fs.ensureFolder(layout.archivedWal);
       const { reached, go } = hold(env.fs, 'list', containing(layout.archivedWal));
       const pruned = archive.prune();
       await reached;
-      const full = createBackup(store.server, '/backups');
+      const full = createBackup(store.engine, '/backups');
       await env.timers.sleep(1000);
       await store.admin.bulkLoad('t', '/in');
       go();
       await Promise.all([pruned, full]);
-      await createBackup(store.server, '/backups', INCREMENTAL);
+      await createBackup(store.engine, '/backups', INCREMENTAL);
       expect(await restored(env)).toEqual(['r f:q=loaded']);
     }));
 });
@@ -143,7 +143,7 @@ describe('pruning the archive', () => {
 describe('a folder of backups', () => {
   test('keeps a chain that is being merged while another backup is deleted', () =>
     onStore(1, async (store, env) => {
-      const old = await createBackup(store.server, '/backups');
+      const old = await createBackup(store.engine, '/backups');
       const ids = await chain(store);
       const { reached, go } = hold(env.fs, 'ensureFolder', containing('m2/1/'));
       const merged = mergeBackups(env, '/backups', ids);
@@ -158,8 +158,8 @@ describe('a folder of backups', () => {
   test('gets no incremental backup whose parent was deleted meanwhile', () =>
     onStore(1, async (store, env) => {
       const ids = await chain(store);
-      const { reached, go } = hold(store.server, 'sync');
-      const backup = createBackup(store.server, '/backups', INCREMENTAL);
+      const { reached, go } = hold(store.engine, 'sync');
+      const backup = createBackup(store.engine, '/backups', INCREMENTAL);
       await reached;
       const both = Promise.allSettled([
         backup,
@@ -217,10 +217,10 @@ describe('a folder of backups', () => {
 describe('an incremental backup', () => {
   test('has an unlogged cell whose region is truncated meanwhile, or is refused', () =>
     onStore(1, async (store, env) => {
-      await createBackup(store.server, '/backups');
+      await createBackup(store.engine, '/backups');
       await store.table('t').put('a', { 'f:q': 'old' }, { durability: 'SKIP_WAL' });
-      const { reached, go } = hold(store.server, 'sync');
-      const backup = createBackup(store.server, '/backups', INCREMENTAL);
+      const { reached, go } = hold(store.engine, 'sync');
+      const backup = createBackup(store.engine, '/backups', INCREMENTAL);
       await reached;
       await Promise.allSettled([truncateFirstRegion(store)]);
       go();
@@ -230,10 +230,10 @@ describe('an incremental backup', () => {
 
   test('names the tables of its moment, also one that is dropped meanwhile', () =>
     onStore(1, async (store, env) => {
-      await createBackup(store.server, '/backups');
+      await createBackup(store.engine, '/backups');
       await store.table('t').put('a', { 'f:q': '1' });
-      const { reached, go } = hold(store.server, 'sync');
-      const backup = createBackup(store.server, '/backups', INCREMENTAL);
+      const { reached, go } = hold(store.engine, 'sync');
+      const backup = createBackup(store.engine, '/backups', INCREMENTAL);
       await reached;
       await store.admin.disableTable('t');
       await store.admin.dropTable('t');

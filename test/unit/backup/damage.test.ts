@@ -66,10 +66,10 @@ async function fill(): Promise<void> {
   await donor.close();
   await store.admin.createTable({ name: 't', families: ['f'] });
   await putRows('r');
-  await createBackup(store.server, 'backups');
+  await createBackup(store.engine, 'backups');
   await putRows('s');
   await store.admin.bulkLoad('t', 'bulk/default/t');
-  await createBackup(store.server, 'backups', { incremental: true });
+  await createBackup(store.engine, 'backups', { incremental: true });
 }
 
 async function filesByKind(): Promise<Map<string, string>> {
@@ -137,7 +137,7 @@ async function fillHistory(): Promise<string[]> {
   await store.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 1 }] });
   for (let i = 0; i < 6; i++) await store.table('t').put(`r${i}`, { 'f:q': 'old' });
   for (let i = 0; i < 6; i++) await store.table('t').put(`r${i}`, { 'f:q': 'new' });
-  await createBackup(store.server, 'backups');
+  await createBackup(store.engine, 'backups');
   const [backup] = (await listBackups(env, 'backups')).backups;
   return backup!.parts.flatMap(({ files }) =>
     files
@@ -183,7 +183,7 @@ test('a store that is there is as it was when a restore into it is refused', asy
     const whole = await env.fs.readFile(path);
     await write(path, damaged(whole, 'middle')!);
     await expect(
-      restoreIntoServer(store.server, 'backups', { overwrite: true }),
+      restoreIntoServer(store.engine, 'backups', { overwrite: true }),
       kind,
     ).rejects.toThrow(REFUSED);
     expect(await store.files()).toEqual(files);

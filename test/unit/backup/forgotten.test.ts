@@ -74,7 +74,7 @@ test('a table is not missed after a drop whose control record was lost', () =>
     await db.backups.create('/b');
     await db.admin.disableTable('u');
     // The WAL is then as after a kill between the manifest's sync and its own.
-    const { log } = db.server;
+    const { log } = db.engine;
     const append = log.appendControl.bind(log);
     const spy = vi
       .spyOn(log, 'appendControl')

@@ -136,7 +136,7 @@ test(
     const unrecorded = [
       await site.backUp('/db', 'b', { standalone: true }),
       await site.with('/db', async (store) => {
-        store.server.archive.hold(0n, 'test');
+        store.engine.archive.hold(0n, 'test');
         return store.backups.create('/b', INCREMENTAL);
       }),
     ];

@@ -75,7 +75,7 @@ test('a replay keeps the order of puts and markers, which NEW_VERSION_BEHAVIOR g
     await v.put('r', { 'f:gone': '1' }, { ts: 5n });
     await v.delete('r');
     await v.put('r', { 'f:stays': '2' }, { ts: 5n });
-    await withLogSource(env, '/data', store.server, (log) =>
+    await withLogSource(env, '/data', store.engine, (log) =>
       replayInto(log, store, { tables: ['v'], rename: { v: 'w' } }),
     );
     expect(await contentOf(store, 'w')).toEqual(['r f:stays=2']);
@@ -89,7 +89,7 @@ test('a replay creates no table, and writes to none if one would refuse it', () 
     await admin.alterTable({ name: 'u', READONLY: true });
     const options = { tables: ['t', 'u'], rename: { t: 't2', u: 'u2' } };
     const replay = () =>
-      withLogSource(env, '/data', store.server, (log) => replayInto(log, store, options));
+      withLogSource(env, '/data', store.engine, (log) => replayInto(log, store, options));
     await expect(replay()).rejects.toThrow('create it first');
     await admin.createTable({ name: 'u2', families: ['g'], READONLY: true });
     await expect(replay()).rejects.toThrow('read only');

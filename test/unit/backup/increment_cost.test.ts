@@ -92,12 +92,12 @@ async function costOf(rows: number, changed: number): Promise<Cost> {
   });
   await store.admin.createTable({ name: 't', families: ['f'] });
   // A chain elsewhere needs the whole log.
-  await createBackup(store.server, 'elsewhere');
+  await createBackup(store.engine, 'elsewhere');
   await putRows(store, 0, rows);
-  await createBackup(store.server, 'backups');
+  await createBackup(store.engine, 'backups');
   await putRows(store, 0, changed);
   Object.assign(cost, { opens: 0, bytesRead: 0, bytesWritten: 0, syncs: 0 });
-  await createBackup(store.server, 'backups', { incremental: true });
+  await createBackup(store.engine, 'backups', { incremental: true });
   const taken = { ...cost };
   await store.close();
   return taken;

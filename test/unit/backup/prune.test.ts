@@ -224,7 +224,7 @@ test('a linked backup replaces linked ones, but not the last intact independent 
 test("a chain that the store extends during a prune is not called another copy's", () =>
   onStore(1, async (store, env) => {
     const [old] = await take(store, {}, {});
-    const owner = await describeOwner(store.server, '/b');
+    const owner = await describeOwner(store.engine, '/b');
     await take(store, INCREMENTAL, {});
     const plan = await pruneBackups(env, '/b', { chains: 1 }, { owner });
     expect(plan.spared).toEqual([]);
@@ -239,7 +239,7 @@ test("a copy's table does not replace the last backup of the original's table of
     await store.admin.dropTable('gone');
     await take(store, {});
     await store.close();
-    await copyTree(env, store.server.layout.dir, '/copy');
+    await copyTree(env, store.engine.layout.dir, '/copy');
     await using copy = await open('/copy', { env });
     await copy.admin.createTable({ name: 'gone', families: ['f'] });
     await take(copy, INCREMENTAL);

@@ -34,7 +34,7 @@ describe.each([
       await store.admin.disableTable('t');
       stallManifest(store);
       const dropped = store.admin.dropTable('t');
-      expect((await take(store.server, '/copy')).tables).toEqual([]);
+      expect((await take(store.engine, '/copy')).tables).toEqual([]);
       await dropped;
     }));
 
@@ -44,7 +44,7 @@ describe.each([
       async (store) => {
         await prepare(store);
         stallManifest(store);
-        expect((await take(store.server, '/copy')).tables).toEqual(['t']);
+        expect((await take(store.engine, '/copy')).tables).toEqual(['t']);
       },
       { historyRetentionMs: 0 },
     ));
@@ -53,8 +53,8 @@ describe.each([
 describe('a full backup', () => {
   test('has a table that was made while it started', () =>
     onStore(1, async (store, env) => {
-      const { reached, go } = hold(store.server, 'sync');
-      const backup = createBackup(store.server, '/backups');
+      const { reached, go } = hold(store.engine, 'sync');
+      const backup = createBackup(store.engine, '/backups');
       await reached;
       await store.admin.createTable({ name: 'u', families: ['f'] });
       await store.table('u').put('a', { 'f:q': '1' });
@@ -65,12 +65,12 @@ describe('a full backup', () => {
 
   test('has nothing of what a later flush has frozen', () =>
     onStore(1, async (store, env) => {
-      const { catalog, background, log } = store.server;
+      const { catalog, background, log } = store.engine;
       const table = catalog.get('t');
       const region = table.regions[0]!;
       await store.table('t').put('a', { 'f:q': 'before' });
       const { reached, go } = hold(log!, 'sync', () => region.stores[0]!.frozen.length > 0);
-      const backup = createBackup(store.server, '/backups');
+      const backup = createBackup(store.engine, '/backups');
       await reached;
       await store.table('t').put('b', { 'f:q': 'after' });
       const flush = background.flusher.flushTogether({ kind: 'flushAtClose' }, [{ table, region }]);
@@ -85,12 +85,12 @@ describe('an incremental backup', () => {
     onStore(
       1,
       async (store, env) => {
-        await createBackup(store.server, '/backups');
+        await createBackup(store.engine, '/backups');
         await prepare(store);
         stallManifest(store);
         const { tso } = await store.transactions.commit(X);
         const feed = feedOf(store, tso!);
-        await createBackup(store.server, '/backups', INCREMENTAL);
+        await createBackup(store.engine, '/backups', INCREMENTAL);
         expect(await restored(env)).toEqual(['r f:q=v']);
         expect(await feed).toMatchObject([{ kind: 'commit' }]);
       },
@@ -101,10 +101,10 @@ describe('an incremental backup', () => {
     'has an unlogged cell that is %s meanwhile',
     (how) =>
       onStore(1, async (store, env) => {
-        await createBackup(store.server, '/backups');
+        await createBackup(store.engine, '/backups');
         await store.table('t').put('r', { 'f:q': 'old' }, { durability: 'SKIP_WAL' });
-        const { reached, go } = hold(store.server, 'sync');
-        const backup = createBackup(store.server, '/backups', INCREMENTAL);
+        const { reached, go } = hold(store.engine, 'sync');
+        const backup = createBackup(store.engine, '/backups', INCREMENTAL);
         await reached;
         if (how === 'truncated') await store.admin.truncateTable('t');
         else await overwrite(store, how === 'overwritten' ? 1 : 30);
@@ -118,16 +118,16 @@ describe('an incremental backup', () => {
     onStore(1, async (store, env) => {
       await store.admin.createTable({ name: 'u', families: ['f'] });
       const tso = await store.table('t').put('a', { 'f:q': '1' });
-      await createBackup(store.server, '/backups');
-      await createBackup(store.server, '/others', { tables: ['u'] });
+      await createBackup(store.engine, '/backups');
+      await createBackup(store.engine, '/others', { tables: ['u'] });
       await truncateFirstRegion(store);
       expect(await feedOf(store, tso + 1n)).toMatchObject([{ kind: 'gap' }]);
-      await expect(createBackup(store.server, '/backups', INCREMENTAL)).rejects.toThrow(
+      await expect(createBackup(store.engine, '/backups', INCREMENTAL)).rejects.toThrow(
         /region of table t was truncated.*take a full backup/,
       );
-      await createBackup(store.server, '/others', INCREMENTAL);
-      await createBackup(store.server, '/backups');
-      await createBackup(store.server, '/backups', INCREMENTAL);
+      await createBackup(store.engine, '/others', INCREMENTAL);
+      await createBackup(store.engine, '/backups');
+      await createBackup(store.engine, '/backups', INCREMENTAL);
       expect(await restored(env)).toEqual([]);
     }));
 });
@@ -136,7 +136,7 @@ describe('an incremental backup', () => {
 async function overwrite(store: StoreConnection, flushes: number): Promise<void> {
   for (let i = 0; i < flushes; i++) {
     for (const value of ['new', 'newer']) {
-      await store.server.env.timers.sleep(2);
+      await store.engine.env.timers.sleep(2);
       await store.table('t').put('r', { 'f:q': value });
     }
     await store.admin.flush('t');
@@ -177,7 +177,7 @@ describe('a prepared transaction', () => {
   test.each(['added', 'dropped'])('commits to its family while another is %s', (how) =>
     onStore(1, async (store, env) => {
       await prepare(store, { column: 'g:q' });
-      const { reached, go } = hold(store.server.manifest, 'commit');
+      const { reached, go } = hold(store.engine.manifest, 'commit');
       const altered =
         how === 'added' ? store.admin.addFamily('t', 'a') : store.admin.dropFamily('t', 'f');
       await reached;
@@ -230,7 +230,7 @@ describe('transact', () => {
   test('sees a bulk load whole or not at all', () =>
     onStore(1, async (store, env) => {
       await writeToLoad(env, ['a', 'r']);
-      const { reached, go } = hold(store.server.manifest, 'commit');
+      const { reached, go } = hold(store.engine.manifest, 'commit');
       const loaded = store.admin.bulkLoad('t', '/in');
       await reached;
       const { value } = await store.transact(async (tx) => {

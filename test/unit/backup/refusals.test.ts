@@ -89,7 +89,7 @@ test('a backup that fails leaves neither files nor a hold on the WAL', () =>
 
 test('a backup that is whole succeeds even if the WAL cannot be released', () =>
   onStore(1, async (store, env) => {
-    store.server.background.releaseLog = () => Promise.reject(new Error('injected'));
+    store.engine.background.releaseLog = () => Promise.reject(new Error('injected'));
     const { id } = await store.backups.create('/b');
     expect((await listBackups(env, '/b')).backups.map((backup) => backup.id)).toEqual([id]);
   }));
@@ -110,7 +110,7 @@ test('a restore that is refused at its commit leaves no namespace', () =>
   onStore(1, async (store) => {
     await store.admin.createTable({ name: 'u', families: ['f'] });
     await store.backups.create('/b');
-    store.server.schema.dropGuard = () => Promise.reject(new Error('in use'));
+    store.engine.schema.dropGuard = () => Promise.reject(new Error('in use'));
     const restored = store.backups.restore('/b', { overwrite: true, rename: { u: 'n:u' } });
     await expect(restored).rejects.toThrow('in use');
     expect(await store.admin.listNamespaces()).not.toContain('n');

@@ -13,7 +13,7 @@ test('a chain is recorded under its absolute path, by which it can be released',
   mkdirSync(dest);
   await using db = await open(path.join(dir, 'db'), { env: realEnv({ workersMax: 0 }) });
   await db.admin.createTable({ name: 't', families: ['f'] });
-  const owners = () => db.server.archive.needs().map(({ owner }) => owner);
+  const owners = () => db.engine.archive.needs().map(({ owner }) => owner);
   const { id } = await db.backups.create(path.relative('.', dest));
   expect(owners()).toEqual([`backup ${id} in ${dest}`]);
   rmSync(dest, { recursive: true });

@@ -36,7 +36,7 @@ test('halves, loaded and staged files give the cells of the snapshot, and no lat
   await store.table('shop:orders').put('r00', { 'f:q': 'later' });
   await store.admin.compact('shop:orders', { major: true });
 
-  expect(await exportSnapshot(store.server, env, 'monday', '/out')).toMatchObject([
+  expect(await exportSnapshot(store.engine, env, 'monday', '/out')).toMatchObject([
     { name: 'monday', table: 'shop:orders', regions: 3, files: 6 },
   ]);
   expect(await env.fs.list('/out')).toEqual(['.hbase-snapshot', 'archive']);
@@ -50,7 +50,7 @@ test('a snapshot of several tables becomes one for each', async () => {
   await using store = await storeWithSnapshot(env);
   await store.admin.createTable({ name: 'empty', families: ['f'] });
   await store.admin.snapshot('both', ['t', 'empty']);
-  await exportSnapshot(store.server, env, 'both', '/out');
+  await exportSnapshot(store.engine, env, 'both', '/out');
   const read = (name: string) => readHBaseTable(env.fs, `/out/.hbase-snapshot/${name}`);
   expect((await read('both-default-t'))?.files).toHaveLength(2);
   expect(await read('both-default-empty')).toMatchObject({ name: 'empty', files: [] });
@@ -59,15 +59,15 @@ test('a snapshot of several tables becomes one for each', async () => {
 test('a repeat restores a lost file; another snapshot of the name is refused', async () => {
   const env = memoryEnv();
   await using store = await storeWithSnapshot(env);
-  await exportSnapshot(store.server, env, 's', '/out');
+  await exportSnapshot(store.engine, env, 's', '/out');
   const tree = await treeOf(env, '/out');
   await env.fs.remove(tree.at(-1)!);
-  await exportSnapshot(store.server, env, 's', '/out');
+  await exportSnapshot(store.engine, env, 's', '/out');
   expect(await treeOf(env, '/out')).toEqual(tree);
 
   await store.admin.deleteSnapshot('s');
   await store.admin.snapshot('s', 't');
-  await expect(exportSnapshot(store.server, env, 's', '/out')).rejects.toThrow(
+  await expect(exportSnapshot(store.engine, env, 's', '/out')).rejects.toThrow(
     /is another snapshot of that name/,
   );
   expect(await treeOf(env, '/out')).toEqual(tree);
@@ -80,7 +80,7 @@ test.each([
 ])('snapshot %s is not exported to %s', async (name, out, message) => {
   const env = memoryEnv();
   await using store = await storeWithSnapshot(env);
-  await expect(exportSnapshot(store.server, env, name, out)).rejects.toThrow(message);
+  await expect(exportSnapshot(store.engine, env, name, out)).rejects.toThrow(message);
   expect(await env.fs.stat('/out')).toBeNull();
 });
 
@@ -88,7 +88,7 @@ test('the snapshot and its table may be deleted during the export', async () => 
   const env = memoryEnv();
   await using store = await storeWithSnapshot(env);
   await store.admin.compact('t', { major: true });
-  const exported = exportSnapshot(store.server, env, 's', '/out');
+  const exported = exportSnapshot(store.engine, env, 's', '/out');
   await store.admin.deleteSnapshot('s');
   expect(await exported).toMatchObject([{ files: 2 }]);
 });
@@ -97,7 +97,7 @@ describe('an export that does not end', () => {
   test('leaves nothing when it is stopped', async () => {
     const env = memoryEnv();
     await using store = await storeWithSnapshot(env);
-    const stopped = exportSnapshot(store.server, env, 's', '/new/out', { isStopped: () => true });
+    const stopped = exportSnapshot(store.engine, env, 's', '/new/out', { isStopped: () => true });
     await expect(stopped).rejects.toThrow('interrupted');
     expect(await env.fs.stat('/new')).toBeNull();
   });
@@ -107,14 +107,14 @@ describe('an export that does not end', () => {
     const run = async (): Promise<void> => {
       await using store = await storeWithSnapshot(env);
       await store.admin.snapshot('other', 't');
-      await exportSnapshot(store.server, env, 'other', '/out');
+      await exportSnapshot(store.engine, env, 'other', '/out');
       const before = await treeOf(env, '/out');
       const kinds = new Set(['open', 'write', 'sync', 'ensureFolder', 'rename', 'syncFolder']);
       for (let failing = 0; ; failing++) {
         let count = 0;
         env.fs.failWhen = ({ kind, path }) =>
           path.startsWith('/out') && kinds.has(kind) && count++ === failing ? 'full' : null;
-        const failure = await exportSnapshot(store.server, env, 's', '/out').then(
+        const failure = await exportSnapshot(store.engine, env, 's', '/out').then(
           () => null,
           (error: Error) => error.name,
         );
@@ -130,7 +130,7 @@ describe('an export that does not end', () => {
     const env = simEnv({ seed: 2 });
     const run = async () => {
       await using store = await storeWithSnapshot(env);
-      const work = async () => void (await exportSnapshot(store.server, env, 's', '/out'));
+      const work = async () => void (await exportSnapshot(store.engine, env, 's', '/out'));
       return { machines: await crashesOf(env, work), tree: await treeOf(env, '/out') };
     };
     const { machines, tree } = await env.drive(run());
@@ -141,7 +141,7 @@ describe('an export that does not end', () => {
           expect((await readHBaseTable(machine.fs, folder))?.files).toHaveLength(2);
         }
         await using store = await start(machine);
-        await exportSnapshot(store.server, machine, 's', '/out');
+        await exportSnapshot(store.engine, machine, 's', '/out');
         expect(await treeOf(machine, '/out')).toEqual(tree);
       };
       await machine.drive(repeat());

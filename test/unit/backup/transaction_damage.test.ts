@@ -111,7 +111,7 @@ test('what is damaged after the restore is not committed; the rest is', async ()
     const dir = await backedUp(life);
     await restoreBackup(env, '/backups', '/restored');
     const restored = await openAt(env, '/restored');
-    const staged = [...restored.server.manifest.all('file')].find(({ kind }) => kind === 'staged');
+    const staged = [...restored.engine.manifest.all('file')].find(({ kind }) => kind === 'staged');
     await restored.close();
     env.fs.flip(`/restored/${staged!.path}`, 60);
     const again = await openAt(env, '/restored');

@@ -65,10 +65,10 @@ describe('forks', () => {
     await store.admin.flush();
     await store.admin.split('a', 'r06');
     for (let i = 0; i < 30; i++) await transfers.step();
-    const { tso } = await forkStore(store.server, 'fork');
+    const { tso } = await forkStore(store.engine, 'fork');
     const fork = await openEngine('fork', { env });
     expect(sorted(await readState(fork))).toEqual(sorted(transfers.at(tso)));
-    expect(fork.server.manifest.store.serverId).not.toBe(store.server.manifest.store.serverId);
+    expect(fork.engine.manifest.store.serverId).not.toBe(store.engine.manifest.store.serverId);
     expect((await fork.regions('a')).length).toBe(2);
     await fork.table('a').put('r00', { 'f:n': '1', 'g:n': '1' });
     for (const name of ['a', 'ns:b', 'c']) await fork.admin.compact(name, { major: true });
@@ -81,7 +81,7 @@ describe('forks', () => {
     const again = await openEngine('fork', { env });
     expect((await again.table('a').get('r00'))?.text('f:n')).toBe('1');
     await again.close();
-    await expect(forkStore(store.server, 'fork')).rejects.toThrow(/is not empty/);
+    await expect(forkStore(store.engine, 'fork')).rejects.toThrow(/is not empty/);
   });
 });
 
@@ -115,10 +115,10 @@ describe('in place', () => {
   test('backups are read in place as of any moment', async () => {
     await store.admin.createTable({ name: 't', families: ['f'] });
     await store.table('t').put('r', { 'f:q': '1' });
-    const full = await createBackup(store.server, 'backups');
+    const full = await createBackup(store.engine, 'backups');
     const second = await store.table('t').put('r', { 'f:q': '2' });
     await store.table('t').put('r', { 'f:q': '3' });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     const before = await treeOf('backups');
     const read = async (dir: string, asOf?: bigint): Promise<string | null | undefined> => {
       const view = await openReadOnly(env, dir, asOf === undefined ? {} : { asOf });
@@ -161,7 +161,7 @@ describe('differences', () => {
     await store.admin.createTable({ name: 'gone', families: ['f'] });
     await store.table('t').put('r', { 'f:q': '1' }, { ts: 1 });
     await store.table('t').delete('s', { ts: 4 });
-    await forkStore(store.server, 'fork');
+    await forkStore(store.engine, 'fork');
     const fork = await openEngine('fork', { env });
     expect(await texts(diffStores(store, fork))).toEqual([]);
     await fork.admin.alterTable({ name: 't', families: [{ name: 'f', VERSIONS: 3 }] });
@@ -182,13 +182,13 @@ describe('differences', () => {
 describe('replay of the log', () => {
   test('a stretch, of chosen tables, renamed, into tables and into HFiles; from a store and from backups', async () => {
     for (const name of ['a', 'b']) await store.admin.createTable({ name, families: ['f', 'g'] });
-    await createBackup(store.server, 'backups');
+    await createBackup(store.engine, 'backups');
     await store.table('a').put('r', { 'f:q': '1' }, { ts: 1 });
     const from = await store.table('a').put('r', { 'f:q': '2', 'g:q': 'x' }, { ts: 2 });
     await store.table('b').put('r', { 'f:q': 'b' });
     const to = await store.table('a').delete('r', { columns: ['f:q'], ts: 1 });
     await store.table('a').put('r', { 'f:q': '9' }, { ts: 9 });
-    await createBackup(store.server, 'backups', { incremental: true });
+    await createBackup(store.engine, 'backups', { incremental: true });
     const options = { from, to, tables: ['a'], rename: { a: 'c' } };
     const raw = async (table: string): Promise<string[]> => {
       const found: string[] = [];
@@ -198,9 +198,9 @@ describe('replay of the log', () => {
       return found;
     };
     const want = ['f@2 Put', 'f@1 DeleteColumn', 'g@2 Put'];
-    const own = store.server.layout.dir;
+    const own = store.engine.layout.dir;
     const replay = (src: string) =>
-      withLogSource(env, src, store.server, (source) => replayInto(source, store, options));
+      withLogSource(env, src, store.engine, (source) => replayInto(source, store, options));
     await expect(replay(own)).rejects.toThrow(/'c' was not found/);
     for (const src of [own, 'backups']) {
       await store.admin.createTable({ name: 'c', families: ['f', 'g'] });
@@ -210,7 +210,7 @@ describe('replay of the log', () => {
       await store.admin.disableTable('c');
       await store.admin.dropTable('c');
     }
-    await withLogSource(env, own, store.server, (source) =>
+    await withLogSource(env, own, store.engine, (source) =>
       replayToHFiles(source, env, 'out', options),
     );
     await store.admin.createTable({ name: 'c', families: ['f', 'g'] });

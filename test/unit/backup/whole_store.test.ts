@@ -15,7 +15,7 @@ test('a whole restore has empty namespaces and kept settings, and names the rest
     await using store = await machine.open(dir);
     return {
       leftOut,
-      namespace: store.server.manifest.get('namespace', 'empty')?.configuration,
+      namespace: store.engine.manifest.get('namespace', 'empty')?.configuration,
       hasSetting: store.knobs().some(({ value }) => value === 1234),
     };
   };

@@ -81,7 +81,7 @@ test('an incremental backup fails at a damaged record of the last segment', asyn
   const { fs, db } = await storeWith();
   await db.backups.create('/b');
   await db.table('t').put('needle', { 'f:q': '1' });
-  const { path } = db.server.log!.segments.at(-1)!;
+  const { path } = db.engine.log!.segments.at(-1)!;
   fs.flip(path, Buffer.from(fs.peek(path)).indexOf('needle'));
   await expect(db.backups.create('/b', { incremental: true })).rejects.toMatchObject({ path });
   await db.close();
@@ -94,7 +94,7 @@ test('an incremental backup is refused once an unlogged delete has left the hist
   await db.table('t').delete(key(0), { durability: 'SKIP_WAL' });
   await db.admin.flush();
   await db.admin.compact('t', { major: true });
-  await db.server.background.history.run();
+  await db.engine.background.history.run();
   await expect(db.backups.create('/b', { incremental: true })).rejects.toThrow(
     'take a full backup',
   );
@@ -152,10 +152,10 @@ test('dry runs of restore, delete and prune say what would happen and change not
 test('history files are merged beside a store whose own are damaged', async () => {
   const { fs, db } = await storeWith();
   await db.admin.createTable({ name: 'u', families: ['f'] });
-  const { history } = db.server.background;
+  const { history } = db.engine.background;
   const historyOf = (name: string) =>
-    [...db.server.manifest.all('file')].filter(
-      ({ kind, tableId }) => kind === 'history' && tableId === db.server.catalog.get(name).id,
+    [...db.engine.manifest.all('file')].filter(
+      ({ kind, tableId }) => kind === 'history' && tableId === db.engine.catalog.get(name).id,
     );
   const damaged = new Set<string>();
   const tsos = [];

@@ -28,7 +28,7 @@ function killedAfter(decide: (db: StoreConnection) => Promise<unknown>) {
   const env = simEnv({ seed: 1 });
   return on(env, async () => {
     const db = await prepare(env);
-    const { manifest } = db.server;
+    const { manifest } = db.engine;
     const commit = manifest.commit.bind(manifest);
     return new Promise<SimEnv>((resolve, reject) => {
       manifest.commit = (edits, options) => {

@@ -118,12 +118,12 @@ test('a damaged ledger is told, with its file', async () => {
   const cli = new Machine();
   await filled(cli);
   const store = await open('store', { env: cli.env });
-  const ledger = store.server.catalog.find(hiddenName(LEDGER_TABLE))!;
-  await store.server.background.flushTable(ledger);
-  const files = [...store.server.manifest.all('file')].filter(
+  const ledger = store.engine.catalog.find(hiddenName(LEDGER_TABLE))!;
+  await store.engine.background.flushTable(ledger);
+  const files = [...store.engine.manifest.all('file')].filter(
     ({ tableId }) => tableId === ledger.id,
   );
-  for (const { path } of files) (cli.env.fs as SimFs).flip(store.server.layout.resolve(path), 50);
+  for (const { path } of files) (cli.env.fs as SimFs).flip(store.engine.layout.resolve(path), 50);
   await store.close();
   const ran = await cli.run(words('check --json'));
   expect(ran.status).toBe(1);

@@ -74,9 +74,9 @@ test('the wait for a turn may outlast the time limit of a call', async () => {
   using polls = vi.spyOn(ClientSession.prototype, 'transactWait');
   const add = (tx) => tx.table('t').increment('a', { 'f:n': 1 });
   // A turn with the longest lease.
-  const { turns } = proxy.store.server;
+  const { turns } = proxy.store.engine;
   const other = turns.contend(-1, [], null);
-  other.keys.add(`${proxy.store.server.catalog.get('t').id}:a`);
+  other.keys.add(`${proxy.store.engine.catalog.get('t').id}:a`);
   other.workMs = 5000;
   await turns.take(other);
   const waiting = db.transact(add);
@@ -118,7 +118,7 @@ test("a caller's durability lies below the mutation's and the table's, on every 
   await using proxy = await proxiedServer();
   await using db = await connect(proxy.url, { durability: 'SYNC_WAL', retryWrites: true });
   await db.admin.createTable({ name: 'u', families: ['f'], DURABILITY: 'ASYNC_WAL' });
-  const { log } = proxy.store.server;
+  const { log } = proxy.store.engine;
   const begin = log.begin.bind(log);
   const logged = [];
   log.begin = (head) => (logged.push(durabilityWord(head.durability)), begin(head));

@@ -37,7 +37,7 @@ test('over HTTP the allocation does not wait, and the read after it does', async
   const db = await reach('open');
   await using server = await startServer({ connection: db });
   const api = `${server.addresses.http}/api`;
-  const { readPoint } = db.server;
+  const { readPoint } = db.engine;
   // As a schema change does until its manifest record is on the disk.
   const release = readPoint.hold(readPoint.appliedHigh, readPoint.appliedLow + 1);
   const written = db.table('t').put('r', { 'f:q': 'late' });

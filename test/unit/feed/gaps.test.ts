@@ -96,7 +96,7 @@ test('gaps outlast the history; one whose table is forgotten goes to every feed'
     await store.admin.dropTable('c');
     await env.timers.sleep(2 * 3600_000);
     await store.backups.create('/b');
-    await store.server.background.history.run();
+    await store.engine.background.history.run();
     expect(await gapsOf(store, from)).toEqual([['a'], null, ['c']]);
     expect(await gapsOf(store, from, ['other'])).toEqual([null]);
   }));

@@ -137,7 +137,7 @@ test.each(GAPS)('%s ends the feed of its table, and of no other', (_, step) =>
       await commit(store, 'empty', []);
       await step(store, 't');
       await env.timers.sleep(100_000);
-      await store.server.background.history.run();
+      await store.engine.background.history.run();
       await store.table('c').put('r', { 'f:q': '1' });
       expect(await drain(store, tso)).toEqual(['0>1']);
       await step(store, 'c');
@@ -214,8 +214,8 @@ async function moveOn(store: StoreConnection, env: SimEnv, ms: number): Promise<
   for (let i = 0; i < 4; i++) await store.table('t').put('r', { 'f:q': 'x'.repeat(50_000) });
   await store.admin.flush();
   await env.timers.sleep(ms);
-  await store.server.archive.prune();
-  await store.server.background.history.run();
+  await store.engine.archive.prune();
+  await store.engine.background.history.run();
 }
 
 test('a pin keeps its rows and changes while it is renewed, and comes back only while they are there', () =>
@@ -290,12 +290,12 @@ test('a put under a version marker is left out; without the history the feed fai
       await table.put('v', { 'f:q': 'hidden' }, { ts: 2 });
       await store.admin.flush();
       await env.timers.sleep(10);
-      await store.server.background.history.run();
+      await store.engine.background.history.run();
       expect(await drain(store, tso)).toEqual(['>visible']);
       await store.leasedPins.release(tso);
       await store.setKnob('binlog_ttl_seconds', 1);
       await env.timers.sleep(2000);
-      await store.server.background.history.run();
+      await store.engine.background.history.run();
       await expect(drain(store, tso)).rejects.toMatchObject({ code: 'POSITION_LOST' });
     },
     { ...FED, historyRetentionMs: 0 },
@@ -407,7 +407,7 @@ test('a row that changes often is read a few times, and its markers still hide p
         if (ts === 30) await table.delete('hot', { familyVersions: ['f'], ts });
         await table.put('hot', { 'f:q': `${ts}` }, { ts });
       }
-      const reads = vi.spyOn(store.server.reads, 'getIn');
+      const reads = vi.spyOn(store.engine.reads, 'getIn');
       const rows = await drain(store, tso);
       expect(rows).toHaveLength(38);
       expect(rows).toEqual(expect.arrayContaining(['6>8', '29>31']));

@@ -59,8 +59,8 @@ const EVENTS = ['u a [f:q=1,g:q=2] [f:q=3,g:q=2]', 'd b [f:q=1,g:q=2] []', 'c n 
 async function rewrite(store: StoreConnection): Promise<void> {
   await store.admin.flush();
   for (const table of ['c', 't']) await store.admin.compact(table, { major: true });
-  await store.server.archive.prune();
-  await store.server.background.history.run();
+  await store.engine.archive.prune();
+  await store.engine.background.history.run();
 }
 
 const historyFiles = (store: StoreConnection, name: string) =>
@@ -105,7 +105,7 @@ test('old rows outlast the history, a restart, a vacuum and a drop, and go with 
     await commit(store, 'y', [{ table: 'c', put: 'n', values: { 'g:q': '5' } }]);
     await store.admin.disableTable('c');
     await store.admin.dropTable('c');
-    await store.server.background.history.run();
+    await store.engine.background.history.run();
     expect(await eventsOf(store, later)).toEqual(['u n [g:q=4] [g:q=5]', 'gap']);
     await store.close();
   };

@@ -184,9 +184,9 @@ describe('the engine refuses', () => {
     const [file] = (await s.db.files('t')).filter((one) => one.family === 'd');
     const files = [{ family: 'd', path: `store/${file.path}` }];
     const options = { move: false, from: env.fs, within: null };
-    await expect(s.db.server.bulkLoad.loadFiles('t', files, options)).rejects.toThrow(BYPASS);
-    const table = s.db.server.catalog.get('t');
-    await expect(s.db.server.regionChanges.truncate(table, table.regions[0])).rejects.toThrow(
+    await expect(s.db.engine.bulkLoad.loadFiles('t', files, options)).rejects.toThrow(BYPASS);
+    const table = s.db.engine.catalog.get('t');
+    await expect(s.db.engine.regionChanges.truncate(table, table.regions[0])).rejects.toThrow(
       BYPASS,
     );
   });
@@ -312,7 +312,7 @@ test('only a descriptor with entries has a field that release 0.4.0 refuses', as
   await using s = await setUp();
   const { field } = COLLECTIONS.table;
   const packed = () =>
-    field.pack([...s.db.server.manifest.all('table')].find(({ name }) => name === 't'));
+    field.pack([...s.db.engine.manifest.all('table')].find(({ name }) => name === 't'));
   const schemaIn = (record) => record[5].at(-1)[1];
   const record = packed();
   expect(schemaIn(record)).toHaveLength(5);

@@ -75,7 +75,7 @@ test('a watch waits for a table that is disabled for a while', async () => {
   await putAll(db, ['a']);
   await db.admin.disableTable('t');
   const events = take(watch, 3);
-  await vi.waitFor(() => expect(db.server.memoryLog.queues.hasReaders).toBe(false), {
+  await vi.waitFor(() => expect(db.engine.memoryLog.queues.hasReaders).toBe(false), {
     interval: 5,
   });
   await db.admin.enableTable('t');
@@ -84,7 +84,7 @@ test('a watch waits for a table that is disabled for a while', async () => {
 
 test('a store in memory keeps changes only while a watch is open, and within a bound', async () => {
   await using db = await inMemory();
-  const { queues } = db.server.memoryLog;
+  const { queues } = db.engine.memoryLog;
   const stop = new AbortController();
   const watch = watchOf(db, { signal: stop.signal, range: { start: Buffer.from('z') } });
   await take(watch, 1);
@@ -107,9 +107,9 @@ test('a watch that is not read stops holding the WAL, and then begins again', as
     await take(watch, 1);
     await putAll(db, longKeys(200));
     await env.timers.sleep(30_000);
-    expect(db.server.archive.isWanted).toBe(true);
+    expect(db.engine.archive.isWanted).toBe(true);
     await env.timers.sleep(31_000);
-    expect(db.server.archive.isWanted).toBe(false);
+    expect(db.engine.archive.isWanted).toBe(false);
     const kinds = [];
     while (kinds.at(-1) !== 'ready') kinds.push((await watch.next()).value.kind);
     expect(kinds.slice(-202)).toEqual(['reset', ...Array(200).fill('put'), 'ready']);

@@ -59,7 +59,7 @@ test('compressed tags come back in every encoding', async () => {
   expect(
     rows.flatMap(({ cells }) => cells.map(({ value }) => Buffer.from(value).toString())),
   ).toEqual(rows.flatMap((_, i) => Array(4).fill(`v${i}`)));
-  const env = db.server.env.machine!;
+  const env = db.engine.env.machine!;
   const ttls = Array.from({ length: 400 }, (_, i) =>
     i % 10 === 9 ? null : CENTURY_MS + (i % 3 === 0 ? i % 7 : (i * i) % 311),
   );

@@ -52,7 +52,7 @@ describe('pull', TIMEOUT, () => {
     const tables = [name];
     const range = { prefix: 'r' };
     // A pull saves its position once a second, so its first batch, 210 cells, is made to seem slow.
-    const clock = s.store.server.env.clock;
+    const clock = s.store.engine.env.clock;
     const realMs = clock.monotonicMs.bind(clock);
     let skippedMs = 0;
     using _clock = vi.spyOn(clock, 'monotonicMs').mockImplementation(() => realMs() + skippedMs);
@@ -82,7 +82,7 @@ describe('pull', TIMEOUT, () => {
     await s.store.admin.flush(name);
     const [{ path }] = await s.store.files(name);
     await s.reopen(async () => {
-      await s.env.fs.remove(s.store.server.layout.resolve(path));
+      await s.env.fs.remove(s.store.engine.layout.resolve(path));
       await repairFolder({ work: new Work(s.env, {}), nativeChecksums: false }, 'store', {});
     });
     await s.store.table(name).put('r0', { 'f:a': 'a row that was left' });
@@ -110,7 +110,7 @@ describe('pull', TIMEOUT, () => {
     await expect(pulled).rejects.toThrow(
       HBASE_URL === undefined ? 'no replication' : 'interrupted',
     );
-    expect(readFollowing(s.store.server)).toBeNull();
+    expect(readFollowing(s.store.engine)).toBeNull();
   });
 
   test.runIf(HBASE_URL !== undefined)('follows Apache HBase as its peer', async () => {
@@ -175,7 +175,7 @@ test(
       { cells: [cell('a', 'Put', 1n), cell('b', 'Put', 1n)] },
       {
         cells: [cell('looped', 'Put', 1n)],
-        from: s.store.server.manifest.store.storeId.replaceAll('-', ''),
+        from: s.store.engine.manifest.store.storeId.replaceAll('-', ''),
       },
       { cells: [cell('load', 'Put', 1n, 'METAFAMILY')] },
       { cells: [cell('a', 'DeleteColumn', 2n), cell('a', 'Put', 3n)] },

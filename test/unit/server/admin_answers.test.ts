@@ -69,7 +69,7 @@ test('regions that cannot be merged are refused with MergeRegionException', asyn
 
 test('the normalizer finds the tables of namespace default', async () => {
   await store.admin.alterTable({ name: 't', NORMALIZATION_ENABLED: true });
-  const normalize = vi.spyOn(store.server.splitter, 'normalize');
+  const normalize = vi.spyOn(store.engine.splitter, 'normalize');
   onTestFinished(() => normalize.mockRestore());
   await call('Normalize', message().text(3, 'default'));
   expect(normalize.mock.calls[0]![0].map(({ name }) => name)).toEqual(['t']);
@@ -134,7 +134,7 @@ test('CompactionSwitch returns the previous state, and holds compactions back wh
   const turn = async (isOn: boolean) =>
     (await call('CompactionSwitch', message().bool(1, isOn), admin)).bool(1);
   const countFiles = async () => {
-    await store.server.background.compactor.settled();
+    await store.engine.background.compactor.settled();
     return (await store.files('t')).filter(({ kind }) => kind === 'store').length;
   };
   expect([await turn(false), await turn(false)]).toEqual([true, false]);

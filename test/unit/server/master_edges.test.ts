@@ -51,7 +51,7 @@ const snapshot = (name: string, table: string): MessageWriter =>
 async function overlapping(calls: () => Promise<unknown>[]): Promise<string[]> {
   let go = (): void => undefined;
   const held = new Promise<void>((resolve) => (go = resolve));
-  void store.server.schema.inOrder(() => held);
+  void store.engine.schema.inOrder(() => held);
   const outcomes = calls().map(outcomeOf);
   await call('IsMasterRunning', new MessageWriter());
   go();
@@ -111,7 +111,7 @@ test('regions with a gap between them are refused before any are merged', async 
 test('polling a snapshot by name reports that it runs, is done or has failed', async () => {
   const isDone = async (name: string): Promise<boolean> =>
     (await call('IsSnapshotDone', snapshot(name, 't'))).bool(1, true);
-  const { reached, go } = hold(store.server.snapshots, 'create');
+  const { reached, go } = hold(store.engine.snapshots, 'create');
   const taken = call('Snapshot', snapshot('s', 't'));
   await reached;
   const meanwhile = await isDone('s').finally(go);
@@ -161,7 +161,7 @@ test('a request of millions of fields, packed or not, and a truncated one are re
 });
 
 test('coprocessors that will not run are warned of', async () => {
-  const warn = vi.spyOn(store.server.logger, 'warn');
+  const warn = vi.spyOn(store.engine.logger, 'warn');
   onTestFinished(() => warn.mockRestore());
   const coprocessors = {
     coprocessor$1: '|org.apache.hadoop.hbase.coprocessor.AggregateImplementation|1073741823|',

@@ -141,11 +141,11 @@ test.each(['', 'H', '\n', '\0', 'r', 'HB', 'GE', 'HBas\0P'])(
 test('a store of the server’s own has its files in memory', async () => {
   await using server = await startServer({ port: 0 });
   const store = server.connection as StoreConnection;
-  const { env } = store.server;
+  const { env } = store.engine;
   expect(await env.fs.stat(import.meta.dirname)).toBe(null);
   await store.admin.createTable({ name: 't', families: ['f'] });
   await store.table('t').put('r', { 'f:q': 'v' });
   await server.keepFixture('flushed');
-  const { path } = store.server.catalog.get('t').regions[0]!.stores[0]!.files[0]!.info;
+  const { path } = store.engine.catalog.get('t').regions[0]!.stores[0]!.files[0]!.info;
   expect([(await env.fs.stat(path)) !== null, existsSync(path)]).toEqual([true, false]);
 });

@@ -104,7 +104,7 @@ describe('cells that do not have their digest', () => {
       const others = operations.map((one) => ({ ...one, values: { 'f:q': 'another' } }));
       await transactions.load({ label: 'other' }, 0, others, { table: 't' });
       await transactions.prepare({ label: 'other' });
-      const files = [...connection.server.manifest.all('file')];
+      const files = [...connection.engine.manifest.all('file')];
       const staged = files.filter(({ kind }) => kind === 'staged').sort((a, b) => a.id - b.id);
       expect(staged).toHaveLength(4);
       await connection.close();
@@ -130,7 +130,7 @@ describe('cells that do not have their digest', () => {
     await env.drive(
       (async (): Promise<void> => {
         await prepared(connection);
-        const ledger = new EmbeddedTable(connection.server, hiddenName(LEDGER_TABLE));
+        const ledger = new EmbeddedTable(connection.engine, hiddenName(LEDGER_TABLE));
         const piece = ['p', Buffer.alloc(4)] as const;
         const value = (await ledger.get(slotRow(0)))!.value(piece)!;
         value[value.length - 1]! ^= 1;

@@ -94,7 +94,7 @@ describe.each(['missing', 'shortened'])('%s', (how) => {
     withLoaded(async ({ env, db, harm }) => {
       await db.transactions.prepare(NAME);
       await db.transactions.commit(NAME);
-      await db.server.background.flushTable(db.server.catalog.find(hiddenName(LEDGER_TABLE)));
+      await db.engine.background.flushTable(db.engine.catalog.find(hiddenName(LEDGER_TABLE)));
       await db.close();
       await harm(/^data\/.*\/r\/[^/]+$/);
       await using damaged = await openOn(env, { ...OPTIONS, salvage: true });

@@ -39,7 +39,7 @@ async function holdSteps(store: StoreConnection): Promise<() => void> {
   await loaded(store, 'first', false);
   await store.transactions.prepare({ label: 'first' });
   await store.transactions.rollback({ label: 'first' });
-  const ledger = [...store.server.catalog.tables()].find(({ name }) => name === LEDGER_TABLE)!;
+  const ledger = [...store.engine.catalog.tables()].find(({ name }) => name === LEDGER_TABLE)!;
   return ledger.closeGate();
 }
 

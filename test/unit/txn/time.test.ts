@@ -191,9 +191,9 @@ describe('clocks', () => {
         expect(aheadMs).toBeGreaterThan(HOUR - 5_000);
         await env.timers.sleep(2_000);
         expect(warnings.some((text) => text.includes('clock'))).toBe(true);
-        expect(connection.server.oracle.metrics.tso_clock_backward_detected).toBeGreaterThan(0);
+        expect(connection.engine.oracle.metrics.tso_clock_backward_detected).toBeGreaterThan(0);
         expect((await connection.transactions.commit({ label: 'p' })).tso).toBeGreaterThan(last);
-        last = connection.server.oracle.cursor();
+        last = connection.engine.oracle.cursor();
       })(),
       MS_MAX,
     );
@@ -261,7 +261,7 @@ describe('clocks', () => {
       await t.put('r', { 'f:q': 'old' });
       const before = connection.status().readPoint;
       const put = t.put('r', { 'f:q': 'new' }, { durability: 'FSYNC_WAL' });
-      const cursor = (): bigint => connection.server.oracle.cursor();
+      const cursor = (): bigint => connection.engine.oracle.cursor();
       for (let i = 0; i < 1000 && cursor() <= before; i++) await Promise.resolve();
       const asOf = cursor();
       expect(connection.status().readPoint).toBeLessThan(asOf);

@@ -16,7 +16,7 @@ test('a segment that is made ahead does not make the one in use a cut one', () =
   onStore(1, async (store, env) => {
     await write(store, 6);
     await env.timers.sleep(100);
-    const verdicts = await verifyLog(env, store.server.layout);
+    const verdicts = await verifyLog(env, store.engine.layout);
     expect(verdicts.slice(-2)).toMatchObject([
       { fault: null, check: { isEnded: false } },
       { fault: null, check: { records: 0 } },
@@ -43,7 +43,7 @@ test.each([true, false])('segments that leave meanwhile are no fault (archived: 
 test('a segment without its end, and a missing one, are faults', () =>
   onStore(3, async (store, env) => {
     await write(store, 30);
-    const { path, number, check } = (await verifyLog(env, store.server.layout))[1]!;
+    const { path, number, check } = (await verifyLog(env, store.engine.layout))[1]!;
     const handle = await env.fs.open(path, 'write');
     await handle.write(new Uint8Array(100), check!.endAt - 100);
     await handle.close();

@@ -27,7 +27,7 @@ async function writeBeyondLimit(site: Site) {
 }
 
 async function archivedSegments(site: Site) {
-  await site.db.server.background.releaseLogAgain();
+  await site.db.engine.background.releaseLogAgain();
   return (await site.files('/data/archive/wal')).length;
 }
 
@@ -179,7 +179,7 @@ describe('a new chain', () => {
     expect(await site.restored({ asOf: full.toTso - 1n })).toEqual({ r: '0' });
     for (const [i, asOf] of tsos.entries())
       expect(await site.restored({ asOf })).toEqual({ r: `${i}` });
-    expect(site.db.server.archive.needs()).toHaveLength(1);
+    expect(site.db.engine.archive.needs()).toHaveLength(1);
   });
 });
 
@@ -232,7 +232,7 @@ describe('a target that fails', () => {
     await site.pass();
     expect(site.status.warnings).toEqual([]);
     expect(await site.kinds()).toBe('fi');
-    expect(site.db.server.archive.needs()).toHaveLength(1);
+    expect(site.db.engine.archive.needs()).toHaveLength(1);
   });
 
   test.each([{ logBytesMax: LIMIT }, null])(
@@ -262,10 +262,10 @@ describe('a target that fails', () => {
     await transaction.load([{ table: 't', put: 'p', values: { 'f:q': Buffer.alloc(LIMIT) } }]);
     await transaction.prepare();
     await transaction.commit();
-    await site.db.server.installer.whenRecorded();
-    expect(site.db.server.archive.needs()).toHaveLength(1);
+    await site.db.engine.installer.whenRecorded();
+    expect(site.db.engine.archive.needs()).toHaveLength(1);
     await site.pass();
-    expect(site.db.server.archive.needs()).toEqual([]);
+    expect(site.db.engine.archive.needs()).toEqual([]);
   });
 
   test.each([
@@ -333,7 +333,7 @@ describe('the daily check', () => {
     const site = await Site.start();
     await site.put('a');
     await site.db.admin.flush('t');
-    await damage(site, `/data/${[...site.db.server.manifest.all('file')][0]!.path}`);
+    await damage(site, `/data/${[...site.db.engine.manifest.all('file')][0]!.path}`);
     await site.pass(DAY);
     expect(site.status.warnings).toEqual([expect.stringContaining('the store is damaged')]);
     for (const row of 'bc') await site.put(row).then(() => site.pass(8 * DAY));
@@ -344,7 +344,7 @@ describe('the daily check', () => {
 test('a store that began empty after a loss does not pass for the lost one', async () => {
   const site = await Site.start();
   const { env } = site.machine;
-  const store = site.db.server.manifest.store.storeId.slice(0, 8);
+  const store = site.db.engine.manifest.store.storeId.slice(0, 8);
   await site.put('a');
   await site.db.close();
   await site.fs.remove('/data');

@@ -93,7 +93,7 @@ test('an old volume neither hides nor prunes the commits that it lacks', async (
 
 test('a store that is repaired, and then moved, stays one line', async () => {
   const site = await Site.start();
-  const { manifest } = site.db.server;
+  const { manifest } = site.db.engine;
   await manifest.commit([...manifest.all('backup')].map(({ id }) => remove('backup', id)));
   await site.put('b');
   await site.db.close();

@@ -49,7 +49,7 @@ const WORKLOADS = {
     times(2, () => db.table('t').increment('r', { 'v:q': 1 })),
   'two-phase commits beside a hot row': (db, i) =>
     Promise.all([load(db, `l${i}`, REWRITE), times(5, () => rewrite(db.table('t')))]),
-  'runs of TSOs': (db) => db.server.oracle.allocate(200_000),
+  'runs of TSOs': (db) => db.engine.oracle.allocate(200_000),
   "reads as of a cell's timestamp": async (db) => {
     await rewrite(db.table('t'));
     const asOf = new Date(Number((await db.table('t').get('r')).cells[0].ts));
@@ -95,7 +95,7 @@ test("a close does not wait out the oracle's lead after a crash", async () => {
   const db = await openOn(env);
   await db.admin.createTable(SPEC);
   const startMs = env.clock.nowMs();
-  db.server.oracle.closeMillisecond(startMs + 1000);
+  db.engine.oracle.closeMillisecond(startMs + 1000);
   await rewrite(db.table('t'));
   await db.close();
   expect(env.clock.nowMs() - startMs).toBeLessThan(10);

@@ -65,7 +65,7 @@ describe('time', () => {
     const db = await reopen({ env: core.env });
     expect(core.busyMs).toBeLessThanOrEqual(500);
     expect([await db.table('t').count(), compactionsOf(db)]).toEqual([11, 0]);
-    await db.server.background.compactor.settled();
+    await db.engine.background.compactor.settled();
     expect(compactionsOf(db)).toBe(1);
   });
 
@@ -79,7 +79,7 @@ describe('time', () => {
     const db = await reopen({ env: core.env, ...(option && { closeCompactionMs: option }) });
     await db.close();
     expect(core.busyMs).toBeLessThanOrEqual(500 + ms);
-    expect(db.server.background.compactor.compactions).toBe(compactions);
+    expect(db.engine.background.compactor.compactions).toBe(compactions);
     expect(warnings.join().includes('cellar maintain')).toBe(compactions === 0);
   });
 
@@ -121,7 +121,7 @@ describe('time', () => {
     const request =
       call === 'vacuum' ? db.admin.vacuum('t') : db.admin.compact('t', { major: true });
     await Promise.all([request, db.close()]);
-    expect(db.server.background.compactor.compactions).toBe(done);
+    expect(db.engine.background.compactor.compactions).toBe(done);
     expect(core.busyMs <= 5000).toBe(call === 'compact');
     expect(warnings.join().includes('cancelled the compaction')).toBe(done === 0);
     expect(await (await reopen()).table('t').count()).toBe(10);
@@ -161,7 +161,7 @@ describe('time', () => {
     machine.clock.advance(3 * HOUR);
     const again = await reopen({ closeCompactionMs: 300 });
     await again.close();
-    expect(again.server.background.compactor.compactions).toBe(done);
+    expect(again.engine.background.compactor.compactions).toBe(done);
   });
 });
 
@@ -184,13 +184,13 @@ describe('space', () => {
   ])('an expired file that went %s stays gone if a power cut takes the commit', async (_, free) => {
     const { machine, db, reopen } = await setUp({ ttl: 86_400 });
     await addFile(db, 10);
-    db.server.maintenance.disable();
+    db.engine.maintenance.disable();
     await machine.elapse(2 * DAY);
     const { disk } = machine;
     disk.capacityBytes = disk.usedBytes + free;
-    const table = db.server.catalog.get('t');
+    const table = db.engine.catalog.get('t');
     const place = { table, region: table.regions[0]!, family: table.families[0]! };
-    expect(await db.server.background.compactor.removeExpired(place)).toBe(true);
+    expect(await db.engine.background.compactor.removeExpired(place)).toBe(true);
     await machine.crash({ keepUnsynced: 0 });
     machine.disk.capacityBytes = Infinity;
     const again = await reopen({ autoCompact: false });
@@ -211,7 +211,7 @@ describe('space', () => {
     const compaction = db.admin.compact('t', { major: true });
     await core.runFor(500);
     expect(countHistory()).toBe(1);
-    await db.server.background.history.giveUpFiles(db.server.catalog.get('t'));
+    await db.engine.background.history.giveUpFiles(db.engine.catalog.get('t'));
     expect([countHistory(), compactionsOf(db)]).toEqual([0, 0]);
     await compaction;
   });
@@ -306,7 +306,7 @@ describe('delete markers', () => {
     await table.delete('gone', { ts: 5000 });
     for (const prefix of 'abc') await addFile(db, 1, prefix);
     await machine.elapse(0);
-    await db.server.background.compactor.settled();
+    await db.engine.background.compactor.settled();
     expect(await isHidden(db)).toBe(false);
   });
 
@@ -342,6 +342,6 @@ test("compaction_switch stops automatic compactions and those of HBase's clients
   await machine.elapse(10 * DAY);
   expect([compactionsOf(db), db.status().disk![0]!.heldBy]).toEqual([0, ['compaction_switch']]);
   expect(background.turnCompactions(true)).toBe(false);
-  await db.server.background.compactor.settled();
+  await db.engine.background.compactor.settled();
   expect(await db.files('t')).toHaveLength(1);
 });

@@ -187,7 +187,7 @@ describe('a periodic compaction', () => {
         if (
           kind === 'write' &&
           path.includes('/default/') &&
-          db.server.background.compactor.runningCount > 0
+          db.engine.background.compactor.runningCount > 0
         )
           resolve(path);
         return null;
@@ -221,10 +221,10 @@ describe('holders', () => {
   test('an unfinished push keeps the markers', async () => {
     const { machine, db } = await setUp();
     const hold = { id: 'push', owner: 'push to hbase', tso: await db.tso(), log: true };
-    await db.server.manifest.commit([put('hold', { ...hold, createdMs: 0, expiresMs: null })]);
+    await db.engine.manifest.commit([put('hold', { ...hold, createdMs: 0, expiresMs: null })]);
     await machine.elapse(21 * DAY);
     expect([waitsOf(db), await cellsOf(db)]).toEqual(['push to hbase', 19]);
-    await db.server.manifest.commit([remove('hold', 'push')]);
+    await db.engine.manifest.commit([remove('hold', 'push')]);
     await machine.elapse(3 * HOUR);
     expect(await cellsOf(db)).toBe(1);
   });
@@ -245,7 +245,7 @@ describe('holders', () => {
     }
     expect(commits).toBe(201);
     await machine.elapse(2 * HOUR);
-    expect(await machine.env.fs.list(db.server.layout.archivedWal)).toEqual([]);
+    expect(await machine.env.fs.list(db.engine.layout.archivedWal)).toEqual([]);
   });
 
   test('a chain of backups goes on weeks after a SKIP_WAL delete', async () => {

@@ -36,7 +36,7 @@ const RUNS = {
   'a visit that hands out a TSO': (env, promised) =>
     visit(env, promised, 'b', 1, async (db) => (promised.tso = await db.tso())),
   'a visit that ends with a checkpoint': (env, promised) =>
-    visit(env, promised, 'b', 1, (db) => db.server.manifest.saveSetting('x', 'x'.repeat(20_000))),
+    visit(env, promised, 'b', 1, (db) => db.engine.manifest.saveSetting('x', 'x'.repeat(20_000))),
 };
 
 async function prepare(name: string) {

@@ -117,8 +117,8 @@ async function play(
     state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
     return Math.floor((state / 2 ** 32) * bound);
   };
-  const table = connection.server.catalog.enabled('t');
-  const rows = new ByteRows(connection.server, { isHBase: true });
+  const table = connection.engine.catalog.enabled('t');
+  const rows = new ByteRows(connection.engine, { isHBase: true });
   const told: string[] = [];
   for (let i = 0; i < STEPS; i++) {
     const row = `r${next(3)}`;
@@ -175,8 +175,8 @@ test('sums go over the words and around the end, as in Java', async () => {
   const env = simEnv({ seed: 9 });
   const connection = await env.drive(start(env));
   await env.drive(connection.admin.createTable({ name: 't', families: ['f'] }));
-  const table = connection.server.catalog.enabled('t');
-  const rows = new ByteRows(connection.server, { isHBase: true });
+  const table = connection.engine.catalog.enabled('t');
+  const rows = new ByteRows(connection.engine, { isHBase: true });
   const sums: string[] = [];
   for (const amount of [0xffffffffn, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n)]) {
     const mutation = mutationOf(MUTATE_INCREMENT, 'r', 'f:c', counter(amount));
@@ -202,7 +202,7 @@ test.each(['plain', 'with options', 'from the wire'] as const)(
       connection.admin.createTable({ name: 't', families: ['f', { name: 'v', VERSIONS: 1000 }] }),
     );
     const table = connection.table('t');
-    const rows = new ByteRows(connection.server, { isHBase: true });
+    const rows = new ByteRows(connection.engine, { isHBase: true });
     const increment = (column: string): Promise<unknown> =>
       way === 'from the wire'
         ? rows.mutateRow('t', [mutationOf(MUTATE_INCREMENT, 'r', column, counter(1n))], null)

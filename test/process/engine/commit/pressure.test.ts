@@ -51,8 +51,8 @@ test.each([{ failures: 0 }, { failures: 3 }])(
           );
           await Promise.all(puts);
         }
-        const { flusher } = connection.server.background;
-        const files = connection.server.catalog
+        const { flusher } = connection.engine.background;
+        const files = connection.engine.catalog
           .get('t')
           .regions.flatMap(({ stores }) => stores.flatMap((store) => store.files));
         // A flush gives an eighth of the memory free: several regions at a time, of two families each.

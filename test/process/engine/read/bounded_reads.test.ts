@@ -24,8 +24,8 @@ beforeAll(async () => {
     await db.admin.compact('t', { major: true });
     if (round === 5) asOf = await db.tso();
   }
-  await db.server.background.history.run();
-  expect(db.server.background.history.merges).toBeGreaterThan(0);
+  await db.engine.background.history.run();
+  expect(db.engine.background.history.merges).toBeGreaterThan(0);
   await db.admin.split('t', key(ROWS / 2));
   await db.close();
   db = await openEngine('/db', { ...options, blockCacheBytes: 0 });

@@ -29,7 +29,7 @@ test.each([
   );
   await db.admin.flush('t');
   for (let i = 0; i < 4 * ROWS; i++, elapsedMs += pauseMs) await t.get(`${i % ROWS}`);
-  expect(db.server.files.cache.sizeBytes < 9 * MIB).toBe(isSmall);
+  expect(db.engine.files.cache.sizeBytes < 9 * MIB).toBe(isSmall);
   // Every row was read and fits the budget, so `getSync` must find it.
   env.fs.quickReadChance = 0;
   for (let i = 0; i < ROWS; i++)

@@ -118,7 +118,7 @@ test('changes come as frames, and an error as the last one', async () => {
 
 test('a stream that its client leaves no longer holds the WAL', async () => {
   const { url, connection, pin } = await filled();
-  const holds = () => connection.server.archive.needs().length;
+  const holds = () => connection.engine.archive.needs().length;
   const idle = holds();
   const response = await post(url, 'changes', { after_tso: pin });
   expect(holds()).toBeGreaterThan(idle);

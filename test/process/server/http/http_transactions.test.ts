@@ -133,7 +133,7 @@ test.each([
       await post(`load?label=${timestamps}&table=t&seq=0&encoding=utf8`, text);
       const loadedTo = BigInt(Date.now());
       await post('prepare', { label: timestamps });
-      await connection.server.env.timers.sleep(5);
+      await connection.engine.env.timers.sleep(5);
       const { tso } = await post('commit', { label: timestamps });
       const row = await connection.table('t').get(timestamps);
       expect(row?.text('f:q')).toBe('new');
@@ -280,7 +280,7 @@ test('the feed in pages, packed, followed with its progress, and as far back as 
   await connection.admin.flush('t');
   for (let i = 0; i < 60; i++) await t.put(`r${i}`, { 'f:q': 'y'.repeat(3000) });
   await connection.admin.flush('t');
-  await connection.server.env.timers.sleep(300);
+  await connection.engine.env.timers.sleep(300);
   const old = await raw(`${where}&from_tso=${first}`);
   expect([old.status, (JSON.parse(old.bytes.toString()) as Json)['error']]).toEqual([
     410,
@@ -332,7 +332,7 @@ test.each(['gzip', 'identity'])(
       await connection.table('t').put(`r${i}`, { 'f:q': randomBytes(100_000) });
     await response.body!.getReader().read();
     stop.abort();
-    await expect.poll(() => connection.server.archive.needs(), { timeout: 5_000 }).toEqual([]);
+    await expect.poll(() => connection.engine.archive.needs(), { timeout: 5_000 }).toEqual([]);
   },
 );
 

@@ -106,7 +106,7 @@ test('compressed cells count by their decompressed size', async () => {
   const request = mutateRequest(at.name, { type: PUT, row: 'r', cellCount: 1 });
   const cells = codec.compress(cellBlock(`r/f:q@9=${'x'.repeat(60_000)}`));
   const put = (): Promise<string> => outcomeOf(at.client.call('Mutate', request, cells));
-  const open = at.store.server.catalog.get('t').closeGate();
+  const open = at.store.engine.catalog.get('t').closeGate();
   const waiting = [put(), put()];
   const third = await Promise.race([put(), at.client.call('None', request).catch(() => 'taken')]);
   open();
@@ -147,7 +147,7 @@ test.each([false, true])('appends without room in the answer are not made: %s', 
     for (let i = 0; i < 50; i++)
       nested(actions, 3, (w) => nested(w, 2, (m) => writeMutation(m, append)));
   });
-  const open = waits ? at.store.server.catalog.get('t').closeGate() : null;
+  const open = waits ? at.store.engine.catalog.get('t').closeGate() : null;
   const answer = at.client.call('Multi', request);
   await outcomeOf(at.client.call('None', request));
   open?.();
@@ -205,7 +205,7 @@ test.each([false, true])('increments that fail count for the answer: %s', async 
     for (let i = 0; i < 1000; i++)
       nested(actions, 3, (w) => nested(w, 2, (m) => writeMutation(m, increment)));
   });
-  const open = waits ? at.store.server.catalog.get('t').closeGate() : null;
+  const open = waits ? at.store.engine.catalog.get('t').closeGate() : null;
   const answer = at.client.call('Multi', request);
   await outcomeOf(at.client.call('None', request));
   open?.();
@@ -222,10 +222,10 @@ test('increments that a failed WAL may have taken are not refused as too large',
     for (let i = 0; i < 100; i++)
       nested(actions, 3, (w) => nested(w, 2, (m) => writeMutation(m, increment)));
   });
-  const open = at.store.server.catalog.get('t').closeGate();
+  const open = at.store.engine.catalog.get('t').closeGate();
   const answer = at.client.call('Multi', request);
   await outcomeOf(at.client.call('None', request));
-  at.store.server.logFailed(new LogFailedException('a sync failed', '/data/wal'));
+  at.store.engine.logFailed(new LogFailedException('a sync failed', '/data/wal'));
   open();
   expect(tally((await answer).message)).toEqual({ RegionServerAbortedException: 100 });
 });

@@ -45,7 +45,7 @@ beforeAll(async () => {
     Buffer.from(name).toString('latin1'),
   );
   const env = realEnv();
-  const logger = connection.server.logger;
+  const logger = connection.engine.logger;
   const place = new ServerPlace({ startCode: 1, clusterId: 'id', advertised: null });
   const parts = { connection, engine: connection.service, env, place, logger, limits: RPC_LIMITS };
   const [paths, requests] = [AllowedPaths.unconfined(env.fs), new RequestLog(env.clock)];

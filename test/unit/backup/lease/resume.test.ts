@@ -95,7 +95,7 @@ test('cells stay with their tables and families, whose ids change at each start'
   expect(await site.restored()).toEqual({ t2: 't2', t3: 'loaded', t4: 't4' });
   const row = await site.db.table('u').get('u1');
   expect([row!.text('f:q'), row!.text('g:q')]).toEqual(['f', null]);
-  expect(site.db.server.describeRegions('u')).toHaveLength(2);
+  expect(site.db.engine.describeRegions('u')).toHaveLength(2);
   expect((await site.kinds()).match(/f/g)).toHaveLength(2);
 });
 

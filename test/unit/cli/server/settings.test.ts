@@ -118,8 +118,8 @@ test('an opener that gives no retention keeps what an earlier one asked for', as
     session(
       env,
       async (db) => {
-        await db.server.background.history.run();
-        expect(db.server.oracle.knobs.enable_feature_binlog).toBe(true);
+        await db.engine.background.history.run();
+        expect(db.engine.oracle.knobs.enable_feature_binlog).toBe(true);
         return Buffer.from((await db.table('t').get('r', { asOf })).cells[0]!.value).toString();
       },
       options,
@@ -128,7 +128,7 @@ test('an opener that gives no retention keeps what an earlier one asked for', as
   await expect(readOld({ historyRetentionMs: 1000 })).rejects.toMatchObject({
     code: 'SnapshotTooOld',
   });
-  expect(await session(env, async (db) => db.server.settings.historyRetentionMs)).toBe(1000);
+  expect(await session(env, async (db) => db.engine.settings.historyRetentionMs)).toBe(1000);
 });
 
 test('a variable that nearly names a setting gets a warning, and no other does', () => {

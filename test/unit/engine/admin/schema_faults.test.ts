@@ -24,7 +24,7 @@ test('creates and alters are refused as in HBase', async () => {
 
 test('a stored table that fails the checks can be altered, exported and imported', async () => {
   await using store = await start();
-  const { schema } = store.server;
+  const { schema } = store.engine;
   const old = parseTable({ name: 't', families: ['f'], SPLIT_POLICY: 'a.B', CONFIGURATION: FIFO });
   const place = { schema: old, startKeys: [new Uint8Array(0)], enabled: true, replaces: null };
   await schema.inOrder(() => schema.placeTables({ kind: 'createTable', table: 't' }, [place]));

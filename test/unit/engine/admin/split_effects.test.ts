@@ -20,7 +20,7 @@ test('a file that two regions, a snapshot and a clone share counts once, and who
   const sizes = [
     db.status().disk.reduce((sum, { bytes }) => sum + bytes, 0),
     (await db.admin.listSnapshots())[0].sizeBytes,
-    await db.server.measureRange('t', Buffer.from('a'), Buffer.from('z')),
+    await db.engine.measureRange('t', Buffer.from('a'), Buffer.from('z')),
   ];
   expect(sizes.map((bytes) => (bytes / 1e6).toFixed(1))).toEqual(['3.0', '3.0', '3.0']);
 });

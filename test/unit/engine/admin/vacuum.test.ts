@@ -215,7 +215,7 @@ describe('keeps and names', () => {
         await db.admin.snapshot('s', 't');
         await db.admin.snapshot('unrelated', 'other');
         for (const name of ['copy', 'twin']) await db.admin.cloneSnapshot('s', name);
-        const { manifest } = db.server;
+        const { manifest } = db.engine;
         if (by === 'this release') await db.admin.compact('copy', { major: true });
         else await manifest.commit(removeSettingsUnder(manifest, 'table.source/'));
         await db.admin.disableTable('t');
@@ -331,9 +331,9 @@ describe('on a disk that is short of space', () => {
       env.fs.failWhen = ({ kind, path }) =>
         kind === 'write' && path.endsWith('.history') ? failure : null;
       // A crash between the compaction and the end must not leave a past without the row.
-      const compact = db.server.background.compactTable.bind(db.server.background);
+      const compact = db.engine.background.compactTable.bind(db.engine.background);
       let after = env;
-      db.server.background.compactTable = async (...args) => {
+      db.engine.background.compactTable = async (...args) => {
         await compact(...args);
         if (after === env) after = env.crash({ keepUnsynced: 0 });
       };
@@ -352,7 +352,7 @@ describe('on a disk that is short of space', () => {
       await db.table('t').delete(KEY);
       reportNoSpace(env);
       await db.admin.flush();
-      const { reached, go } = hold(db.server.files, 'syncFolderOf');
+      const { reached, go } = hold(db.engine.files, 'syncFolderOf');
       const vacuumed = db.admin.vacuum('t');
       await reached;
       const pin = who === 'a pin' ? await db.snapshot() : null;
@@ -375,7 +375,7 @@ test('a preview changes nothing, and names the holders that the vacuum names', (
     await db.transaction({ label: 'open' }).begin();
     await db.table('t').delete(KEY);
     const files = filesWithSecret(env);
-    const { removes, holders } = await db.server.vacuum.preview('t');
+    const { removes, holders } = await db.engine.vacuum.preview('t');
     expect(removes).toMatchObject([{ what: 'store files', files: 1 }, { what: 'WAL segments' }]);
     expect(filesWithSecret(env)).toEqual(files);
     expect(await contentOf(db, 't', putTso)).toHaveLength(3);

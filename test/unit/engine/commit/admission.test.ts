@@ -11,7 +11,7 @@ const slowedOf = (store: StoreConnection): number => store.status().counters['co
 /** Runs `work` while memory that no flush can free fills 85 % of the limit. */
 function underPressure(work: (store: StoreConnection) => Promise<void>): Promise<void> {
   const run = async (store: StoreConnection): Promise<void> => {
-    const { memory } = store.server.queue;
+    const { memory } = store.engine.queue;
     const bytes = Math.floor(0.85 * LIMIT) - memory.heapBytes;
     memory.grew(bytes);
     await work(store);

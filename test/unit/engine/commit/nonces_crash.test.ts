@@ -21,9 +21,9 @@ async function countAndFlush(store: EmbeddedConnection, round: number): Promise<
   await store.table('t').put('filler', { 'f:q': new Uint8Array(40_000) });
   await store.admin.flush('t');
   // The flush gives the log free behind its answer.
-  await store.server.env.timers.sleep(1000);
+  await store.engine.env.timers.sleep(1000);
   await count(store, 2 * round + 1);
-  await store.server.background.releaseLog();
+  await store.engine.background.releaseLog();
 }
 
 test('a crash at any step neither forgets a nonce nor remembers one without its commit', async () => {
@@ -32,7 +32,7 @@ test('a crash at any step neither forgets a nonce nor remembers one without its 
   await env.drive(store.admin.createTable({ name: 't', families: ['f'] }));
   await env.drive(countAndFlush(store, 0));
   const machines = await crashesOf(env, () => env.drive(countAndFlush(store, 1)));
-  expect(store.server.manifest.size('nonces')).toBeGreaterThanOrEqual(ROUNDS);
+  expect(store.engine.manifest.size('nonces')).toBeGreaterThanOrEqual(ROUNDS);
   for (const [step, machine] of machines.entries()) {
     const repeatAll = async (): Promise<(bigint | null | undefined)[]> => {
       const again = await start(machine);

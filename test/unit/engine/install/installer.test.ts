@@ -24,7 +24,7 @@ async function putAndFlush(store: StoreConnection, row: string): Promise<void> {
 describe('versions', () => {
   test('a flush replaces the region version only, and leaves the old one as it was', () =>
     onStore(1, async (store) => {
-      const table = store.server.catalog.get('t');
+      const table = store.engine.catalog.get('t');
       const [left, right] = table.regions;
       await store.table('t').put('a', { 'f:q': '1' });
       const before = { table: table.current, left: left!.current, right: right!.current };
@@ -45,7 +45,7 @@ describe('versions', () => {
     onStore(
       1,
       async (store) => {
-        const table = store.server.catalog.get('t');
+        const table = store.engine.catalog.get('t');
         const before = table.current;
         await change(store);
         expect(table.current).not.toBe(before);
@@ -59,7 +59,7 @@ describe('versions', () => {
   test('a held file of a replaced version stays until the release', () =>
     onStore(1, async (store, env) => {
       await putAndFlush(store, 'a');
-      const version = store.server.catalog.get('t').regions[0]!.current;
+      const version = store.engine.catalog.get('t').regions[0]!.current;
       const file = version.files[0]!;
       const { path } = file.info;
       file.hold();
@@ -88,7 +88,7 @@ describe('install', () => {
 
   test('a split plans after a pending flush, while a flush of another region does not wait', () =>
     onStore(1, async (store, env) => {
-      const { catalog, manifest, background } = store.server;
+      const { catalog, manifest, background } = store.engine;
       const table = catalog.get('t');
       for (const row of ['a', 'r']) await store.table('t').put(row, { 'f:q': '1' });
       const { reached, go } = hold(manifest, 'commit', touches('file'));
@@ -110,12 +110,12 @@ describe('install', () => {
       async (store, env) => {
         await putAndFlush(store, 's');
         await prepare(store);
-        const { reached, go } = hold(store.server.manifest, 'commit', touches('file'));
+        const { reached, go } = hold(store.engine.manifest, 'commit', touches('file'));
         const compacted = store.admin.compact('t', { major: true });
         await reached;
         const committed = store.transactions.commit(X);
         await env.timers.sleep(200);
-        expect(store.server.catalog.get('t').regions[1]!.current.files).toHaveLength(2);
+        expect(store.engine.catalog.get('t').regions[1]!.current.files).toHaveLength(2);
         go();
         await Promise.all([compacted, committed]);
         expect(await contentOf(store)).toEqual(['r f:q=v', 's f:q=1']);
@@ -128,7 +128,7 @@ describe('install', () => {
     const store = await env.drive(openOn(env, STAGED));
     await env.drive(store.admin.createTable({ name: 't', families: ['f'] }));
     await env.drive(prepare(store));
-    const { manifest } = store.server;
+    const { manifest } = store.engine;
     const commit = manifest.commit.bind(manifest);
     const full = vi.spyOn(manifest, 'commit').mockImplementation((edits, options) => {
       if (!touches('file')(edits)) return commit(edits, options);
@@ -153,7 +153,7 @@ describe('install', () => {
         await prepare(store);
         await store.table('t').put('a', { 'f:q': '1' });
         const { reached, go } = hold(env.executor, 'run');
-        const backup = createBackup(store.server, '/backups');
+        const backup = createBackup(store.engine, '/backups');
         await reached;
         await store.transactions.commit(X);
         await store.admin.compact('t', { major: true });
@@ -172,9 +172,9 @@ describe('invariants', () => {
     const env = simEnv({ seed: 1 });
     const store = await env.drive(open(dir, { ...SMALL, env }));
     await env.drive(store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['g', 'm'] }));
-    const table = store.server.catalog.get('t');
+    const table = store.engine.catalog.get('t');
     const plan = () => ({ edits: [remove('region', table.regions[1]!.id)] });
-    const installed = store.server.installer.install({ tables: [table], changes: 'table', plan });
+    const installed = store.engine.installer.install({ tables: [table], changes: 'table', plan });
     await expect(env.drive(installed)).rejects.toThrow('regions cover the key space');
     await expect(env.drive(store.table('t').put('a', { 'f:q': '1' }))).rejects.toThrow(
       'takes no writes',
@@ -185,7 +185,7 @@ describe('invariants', () => {
   test('a file that leaves the manifest without an install is noticed', () =>
     onStore(1, async (store) => {
       await putAndFlush(store, 'a');
-      const { manifest, catalog } = store.server;
+      const { manifest, catalog } = store.engine;
       const { regions } = catalog.get('t');
       checkFilesMatch(manifest, regions, []);
       await manifest.commit([remove('file', regions[0]!.current.files[0]!.info.id)]);

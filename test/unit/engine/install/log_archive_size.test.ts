@@ -8,7 +8,7 @@ test('binlog_max_bytes keeps the newest segments, and takes nothing that others 
   onStore(
     1,
     async (store, env) => {
-      const { archive, layout } = store.server;
+      const { archive, layout } = store.engine;
       const t = store.table('t');
       const from = await t.put('r', { 'f:q': '' });
       const hold = archive.hold(from, 'a backup');

@@ -13,7 +13,7 @@ test.each([
     const db = await openOn(env);
     await createFilled(db);
     vi.spyOn(
-      db.server[part] as unknown as Record<typeof method, () => Promise<void>>,
+      db.engine[part] as unknown as Record<typeof method, () => Promise<void>>,
       method,
     ).mockRejectedValue(new Error('broken'));
     await expect(db.close()).rejects.toThrow('broken');

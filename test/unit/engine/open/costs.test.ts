@@ -36,6 +36,6 @@ test.each([1, 900_000])('one put after a WAL of %i bytes takes 7 syncs', async (
 
 test.each([20_000, 70_000])('a close leaves a checkpoint for %i bytes of edits', async (size) => {
   const env = simEnv({ seed: 1 });
-  await session(env, (db) => db.server.manifest.saveSetting('x', 'x'.repeat(size)));
+  await session(env, (db) => db.engine.manifest.saveSetting('x', 'x'.repeat(size)));
   expect(await env.drive(env.fs.list('/db/manifest'))).toEqual(['CURRENT', 'MANIFEST-000002']);
 });

@@ -20,7 +20,7 @@ async function reopened(
 }
 
 const openFiles = (store: EmbeddedConnection): number =>
-  store.server.catalog
+  store.engine.catalog
     .get('t')
     .regions.flatMap(({ stores }) => stores.flatMap(({ files }) => files))
     .filter(({ isOpen }) => isOpen).length;

@@ -55,9 +55,9 @@ test('a scan with a batch has the pages that it has with a filter that passes ev
     // Each part fits, though most rows do not.
     const rowBytesMax = random.chance(0.5) ? Infinity : 60 * options.batch;
     const filtered = { ...options, filter: "ColumnPrefixFilter('q')" };
-    const want = await pagesOf(db.server, filtered, limits, rowBytesMax);
+    const want = await pagesOf(db.engine, filtered, limits, rowBytesMax);
     expect(want).not.toContain('RowTooBigException');
-    expect(await pagesOf(db.server, options, limits, rowBytesMax)).toEqual(want);
+    expect(await pagesOf(db.engine, options, limits, rowBytesMax)).toEqual(want);
   }
 });
 

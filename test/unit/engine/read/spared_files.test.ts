@@ -38,7 +38,7 @@ test('an increment of a counter in memory opens no file', () =>
     await store.admin.flush('t');
     await put(20n, 5)(store.table('t'));
     await store.table('t').increment('r', { 'f:n': 1 });
-    const { files } = store.server.catalog.get('t').regions[1]!.stores[0]!;
+    const { files } = store.engine.catalog.get('t').regions[1]!.stores[0]!;
     expect(files.map(({ isOpen }) => isOpen)).toEqual([false]);
   }));
 

@@ -61,7 +61,7 @@ test.each(OPERATIONS)(
     await env.drive(store.admin.createTable({ name: 't', families: ['f'] }));
     await env.drive(table.put('a', { 'f:n': 5n, 'f:q': 'x' }));
     await env.drive(store.admin.flush('t'));
-    const files = store.server.catalog.get('t').regions[0]!.stores[0]!.files;
+    const files = store.engine.catalog.get('t').regions[0]!.stores[0]!.files;
     expect(files).toHaveLength(1);
     // Opened, so that it is the block that fails.
     await env.drive(table.get('a'));

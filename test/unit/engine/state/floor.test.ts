@@ -49,7 +49,7 @@ test.each([{}, { name: 'pin' }])(
     await env.drive(admin.dropTable('gone'));
     env.fs.failWhen = null;
     // Exports and diffs of all tables begin with this list.
-    expect(connection.server.past.namesAt(pin.tso)).toEqual(['kept']);
+    expect(connection.engine.past.namesAt(pin.tso)).toEqual(['kept']);
     await expect(env.drive(contentOf(connection, 'gone', pin.tso))).rejects.toMatchObject({
       code: 'TableNotFoundException',
     });

@@ -8,7 +8,7 @@ test("a load does not move the store's own files away; it may copy them", async 
   for (const name of ['t', 'u']) await store.admin.createTable({ name, families: ['f'] });
   await store.table('t').put('r', { 'f:q': 'v' });
   await store.admin.flush('t');
-  const { layout, catalog, env } = store.server;
+  const { layout, catalog, env } = store.engine;
   const folder = layout.region('t', catalog.get('t').regions[0]!.encodedName);
   const moved = store.admin.bulkLoad('u', folder, { move: true });
   await expect(moved).rejects.toThrow(/belongs to the store/);

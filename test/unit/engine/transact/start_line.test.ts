@@ -101,7 +101,7 @@ test('nested transactions, and work that throws, leave the line free', () =>
       }),
     );
     expect((await db.table('t').get('hot')).int64('f:n')).toBe(20n);
-    expect(db.server.turns.starts.isBusy).toBe(false);
+    expect(db.engine.turns.starts.isBusy).toBe(false);
   }));
 
 test('the line moves under fake timers, past work that waits for one', async () => {

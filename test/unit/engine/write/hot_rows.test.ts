@@ -38,7 +38,7 @@ test.each(Object.keys(BURSTS))('a hot row delays no other: %s', (kind) =>
       const coldMs = clock.monotonicMs() - startMs;
       await burst;
       expect(coldMs).toBeLessThan((clock.monotonicMs() - startMs) / 2);
-      expect(db.server.rows.parked).toMatchObject({ count: 0, bytes: 0 });
+      expect(db.engine.rows.parked).toMatchObject({ count: 0, bytes: 0 });
     },
     { logSegmentBytes: 4 * 1024 * 1024 },
   ),
@@ -64,7 +64,7 @@ test('parked writes keep their versions and order, across a split and with other
 
 test('queued writes keep their order when they meet a write intent and a barrier together', () =>
   onStore(7, async (db, { timers }) => {
-    const state = db.server.catalog.get('t');
+    const state = db.engine.catalog.get('t');
     const row = Buffer.from('r');
     const openFirst = state.closeGate();
     const writes = times(5, (i) => db.table('t').append(row, { 'f:q': `${i}` }));
@@ -161,8 +161,8 @@ test('a replace deletes what it did not read with NEW_VERSION_BEHAVIOR, and only
 test('the writes of a hot row stay parked after they have waited for a write intent', () =>
   onStore(9, async (db, { timers }) => {
     const table = await versioned(db);
-    const state = db.server.catalog.get('v');
-    const { parked } = db.server.rows;
+    const state = db.engine.catalog.get('v');
+    const { parked } = db.engine.rows;
     let ended = 0;
     const burst = () => times(COUNT, () => table.increment('hot', ONE).finally(() => ended++));
     const first = burst();

@@ -43,7 +43,7 @@ const ODD_TAGS = [
 
 test.each(ODD_TAGS)('a bulk load is refused: $want', async ({ odd, want }) => {
   await using store = await storeOf();
-  const { fs } = store.server.env;
+  const { fs } = store.engine.env;
   await fs.ensureFolder('/load/f');
   const writer = await HFileWriter.create(fs, '/load/f/one', { hasTags: true, createdMs: 1 });
   const cell = cellOf(odd);

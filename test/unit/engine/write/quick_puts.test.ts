@@ -148,7 +148,7 @@ test('no put waits while the oracle leads the clock after a crash', async () => 
   await crashed.drive(
     withTable(crashed, async ({ store, table, sleeps }) => {
       for (const value of ['a', 'b', 'c']) await table.put('r', { 'f:q': value });
-      expect(store.server.oracle.physicalMs).toBeGreaterThan(crashed.clock.nowMs());
+      expect(store.engine.oracle.physicalMs).toBeGreaterThan(crashed.clock.nowMs());
       expect([(await versionsOf(table))[0], sleeps()]).toEqual(['c', 0]);
     }),
   );

@@ -52,7 +52,7 @@ test('waiting writes of every kind keep their order within a row, and few hold l
       ];
       return kinds[i % kinds.length]!();
     });
-    const { locks } = store.server.catalog.get('t').regions[0]!;
+    const { locks } = store.engine.catalog.get('t').regions[0]!;
     expect(locks.heldCount).toBeLessThanOrEqual(RUNNING_MAX + 1);
     await Promise.all(writes);
     const found = new Map<string, string>();

@@ -30,7 +30,7 @@ async function begun(options: StoreOptions = {}, limits: Partial<HttpLimits> = {
   const server = await served(options, limits);
   const { transactions } = server.connection;
   const { txnId } = await transactions.begin(NAME);
-  const { env, layout } = server.connection.server;
+  const { env, layout } = server.connection.engine;
   const runs = () => env.fs.list(layout.transaction(txnId)).catch(() => []);
   const commit = async () => {
     await transactions.commit(NAME, { onePhase: true });

@@ -115,7 +115,7 @@ test('a store in memory loads files of the machine', async () => {
 test('a store that is closed during a load waits for it', async () => {
   const file = `${dir}/four`;
   copyFileSync(path.join(GOLDEN, 'minimal.hfile'), file);
-  const { reached, go } = hold(connection.server.files, 'place');
+  const { reached, go } = hold(connection.engine.files, 'place');
   const loaded = client.call('BulkLoadHFile', loadRequest(name, 'f', file, true));
   await reached;
   const closed = connection.close();

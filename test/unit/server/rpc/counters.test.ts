@@ -45,7 +45,7 @@ test('an increment of a batch that has waited is not hidden by a delete that wen
   const clock = { nowMs: () => env.clock.nowMs() + aheadMs, monotonicMs: () => performance.now() };
   await using at = await served({ store: { env: { ...env, clock } } });
   const { client, name, store } = at;
-  const { locks } = store.server.catalog.get('t').regions[0]!;
+  const { locks } = store.engine.catalog.get('t').regions[0]!;
   locks.tryAcquire(Buffer.from('r'));
   const batchOf = (fields: Parameters<typeof writeMutation>[1]): Uint8Array =>
     message((w) =>
