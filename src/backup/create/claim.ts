@@ -76,7 +76,6 @@ export async function findClaim(
 ): Promise<Claim | null> {
   const claim = readClaim(engine.manifest, key);
   if (claim === null) return null;
-
   if (claim.storeDir === here.storeDir) return claim;
   if (here.storeInode === undefined || claim.storeInode !== here.storeInode) return null;
   // A path that this user may not look at counts as occupied.
@@ -123,24 +122,31 @@ const releasedBy = ([holder]: readonly string[]): Terms => ({
 });
 
 /**
- * Announces a backup before it is published. Throws ReplacedException, unless `isPromoted`, which
- * takes the lease from any holder.
+ * Announces a backup before it is published. Throws ReplacedException, unless it is a promotion,
+ * which takes the lease from any holder. A schedule takes no released lease here: that would be
+ * the one which a promotion has just taken from it.
  */
 export async function announce(
   engine: BackupHost,
   note: LeaseNote,
-  claim: Claim,
-  { id, isPromoted, isCopy }: Readonly<{ id: string; isPromoted: boolean; isCopy: boolean }>,
+  key: string,
+  {
+    id,
+    by,
+    place,
+  }: Readonly<{ id: string; by: 'schedule' | 'hand' | 'promotion'; place: StorePlace }>,
 ): Promise<void> {
-  const { tokens } = claim;
-
   const isDone = await note.update(engine.env, async (state) => {
+    // The store's own schedule may take the lease meanwhile, with a new token.
+    const claim = readClaim(engine.manifest, key);
+    if (claim === null) return null;
+    const { tokens } = claim;
     const isOwn = state !== null && tokens.includes(state.holder);
     const isFree =
       state === null ||
-      (((isOwn && !isCopy) || state.durationMs === 0) &&
+      (((isOwn && isClaimedAt(claim, place)) || (state.durationMs === 0 && by === 'hand')) &&
         (await hasHead(engine, note.dest, state, claim)));
-    if (!isFree && !isPromoted) return null;
+    if (!isFree && by !== 'promotion') return null;
     const own = isOwn
       ? state
       : handOver(state, releasedBy(tokens), (one) => isRecorded(engine, one));
@@ -155,9 +161,10 @@ export async function announce(
  */
 export async function confirm(engine: BackupHost, note: LeaseNote, key: string): Promise<void> {
   const { env, manifest, archive } = engine;
-  const { tokens } = readClaim(manifest, key)!;
   let end: Partial<Claim> = {};
   const isDone = await note.update(env, (state) => {
+    const tokens = readClaim(manifest, key)?.tokens;
+    if (tokens === undefined) return null;
     if (state !== null && !tokens.includes(state.holder)) return null;
     const records = [...manifest.all('backup')].filter((one) => locationKey(one) === key);
     const complete = records.filter((one) => one.state === 'complete');

@@ -14,7 +14,6 @@ import type { Backup, BackupBody } from '../chain/format.ts';
 import { requireFolder } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
-
 import {
   claimKey,
   draftTag,
@@ -157,7 +156,6 @@ async function planBackup(
   const key = survey.key ?? newKey(env);
   return {
     engine,
-
     work,
     id,
     draft: storage.draft(id, await draftTag(engine)),
@@ -209,7 +207,8 @@ async function publish(
       claim = { tokens: [newKey(env)], ...place, headTso: '0' };
       await saveClaim(manifest, key, claim);
     }
-    if (claim !== null) await announce(engine, note, claim, { id, isPromoted, isCopy });
+    const by = isPromoted ? 'promotion' : (body.takenBy ?? 'hand');
+    if (claim !== null) await announce(engine, note, key, { id, by, place });
     const placed = { ...body, ...place, ...(claim && { leased: true as const }) };
     const timeline =
       parent === null

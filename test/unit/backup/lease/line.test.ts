@@ -192,3 +192,22 @@ test('a kill at each write of a promotion leaves one of the two lines, and can b
   }
   expect([...outcomes]).toEqual(['true bad,good', 'false good']);
 });
+
+test('a promotion succeeds against a holder that backs up without a pause', async () => {
+  const site = await begin(BUCKET);
+  await restoreBackup(site.env, BUCKET, '/back');
+  await using back = await open('/back', { env: site.env, logSegmentBytes: 65_536 });
+  // The holder's next backup falls between the promotion's announcement and its manifest.
+  let holder: Promise<unknown> | undefined;
+  site.buckets.before = async ({ kind, url }) => {
+    if (holder !== undefined || kind !== 'put' || !url.endsWith('/backup.json')) return null;
+    holder = site.put('late').then(() => site.db.backups.sync());
+    await Promise.allSettled([holder]);
+    return null;
+  };
+  await back.backups.create(BUCKET, { promote: true });
+  await expect(holder).rejects.toThrow('has taken over');
+  await Promise.allSettled([site.db.close()]);
+  await using next = await openAt(site, '/next');
+  expect(await next.table('t').count()).toBe(1);
+});
