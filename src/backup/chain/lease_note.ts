@@ -39,7 +39,6 @@ export function handOver(
   keeps: (id: string) => boolean = () => false,
 ): LeaseState {
   const { head = null, pending = [], fenced = [] } = state ?? {};
-
   const allFenced = [...fenced, ...pending.filter((id) => !keeps(id))].slice(-FENCED_MAX);
   return { holder, durationMs, isLocked, head, pending: pending.filter(keeps), fenced: allFenced };
 }

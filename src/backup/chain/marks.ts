@@ -8,7 +8,6 @@
 import type { BackupHost } from '../../engine/index.ts';
 import { isUnreadable } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-
 import { storageOf } from '../storage/index.ts';
 import type { Marks } from './timelines.ts';
 
@@ -68,7 +67,6 @@ export async function writeMark(
 ): Promise<void> {
   const digits = Buffer.from(env.random.bytes(8)).toString('hex');
   const mark = `${new Date(env.clock.nowMs()).toISOString()} ${digits}`;
-
   const own: OwnMark = { timeline, storeDir, marks: [mark, marks.get(timeline) ?? mark] };
   await manifest.saveSetting(`${SETTING_PREFIX}${key}`, JSON.stringify(own));
   await storageOf(env, dest).write(NAME_PREFIX + timeline, Buffer.from(mark));

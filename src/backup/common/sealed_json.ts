@@ -8,7 +8,6 @@
  */
 import { crc32 } from 'node:zlib';
 import { CorruptionException } from '../../io/index.ts';
-
 import { crcText } from './checked_file.ts';
 import { ExportFormatException } from './errors.ts';
 

@@ -3,7 +3,6 @@
  * because it is copied with the data folder. The proof is the backup's closing record: the manifest
  * record that is committed with it, or its control record in the WAL.
  */
-
 import { backupFolder, locationKey } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { CorruptionException, IoException } from '../../io/index.ts';

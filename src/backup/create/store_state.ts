@@ -22,7 +22,6 @@ export interface CheckpointOptions {
   readonly owner: string;
   /** Null for all tables that exist at the checkpoint. */
   readonly tables: readonly string[] | null;
-
   /** Edits that are committed with the checkpoint. */
   readonly further?: (tso: bigint) => readonly Edit[];
 }

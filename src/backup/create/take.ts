@@ -31,7 +31,6 @@ import {
   preparedAsOf,
   stagedRecords,
 } from './backup_transactions.ts';
-
 import { copyLog } from './log_copy.ts';
 import { emptyBackup, holdHistory, tableNames, withCheckpoint } from './store_state.ts';
 import { resumedOf } from '../chain/origin.ts';

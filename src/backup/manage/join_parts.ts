@@ -11,7 +11,6 @@ import type { Work } from '../../work/index.ts';
 import type { BackupPart } from '../chain/format.ts';
 import { logOfPart } from '../chain/part_log.ts';
 import { CHUNK_SIZE, CheckedWriter } from '../common/checked_file.ts';
-
 import type { Draft } from '../storage/index.ts';
 
 /** A larger part is linked, because rewriting it costs more than its few files do. */

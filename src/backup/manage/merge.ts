@@ -16,7 +16,6 @@ import type { VerifyOptions } from '../common/verification.ts';
 import { groupParts, joinParts } from './join_parts.ts';
 import type { PlacedPart } from './join_parts.ts';
 import { listReaders } from './readers.ts';
-
 import { mergedPlaces } from './places.ts';
 import { verifyFiles } from './verify.ts';
 import { MERGE_TAG, removingBackups } from './removal.ts';
@@ -156,7 +155,6 @@ async function writeMerged(
       linked: row.some(({ linked }) => linked),
       replaces: row.flatMap((backup) => [backup.id, ...backup.replaces]),
       ...(ends.length === parts.length ? {} : { ends }),
-
       parts,
     };
     await refuseRead(env, dest, row);

@@ -44,7 +44,6 @@ export class BuiltTable {
   readonly startKeys: readonly Uint8Array[];
   readonly enabled: boolean;
   files: BuiltFile[] = [];
-
   readonly #builder: TableBuilder;
   readonly #families: ReadonlyMap<string, FamilySettings>;
   readonly #regions: readonly { readonly startKey: Uint8Array }[];
@@ -126,7 +125,6 @@ export class BuiltTable {
     const groups = groupBy(this.files, ({ region, family }) => `${region}/${family}`);
     const old = new Set(this.files.map(({ facts }) => facts.path));
     this.files = [];
-
     for (const group of groups.values()) {
       const { region, family } = group[0]!;
       const { source, hasTags, close } = await this.#open(group);

@@ -1,5 +1,4 @@
 /** Decides which restored tables are enabled. A catalog has only the state at its part's end. */
-
 import type { Env } from '../../io/index.ts';
 import { controlOf } from '../../wal/index.ts';
 import type { BackupPart, CatalogTable } from '../chain/format.ts';

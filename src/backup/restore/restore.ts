@@ -11,7 +11,6 @@ import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import { IoException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
-
 import { putAncestors } from '../chain/origin.ts';
 import { requireFolder as requireExisting } from '../common/checked_file.ts';
 import { requireFolder } from '../common/errors.ts';

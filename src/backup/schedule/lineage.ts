@@ -1,7 +1,6 @@
 /** A schedule's view of all backups in its target, and of the store's timeline among them. */
 import { isDeepStrictEqual } from 'node:util';
 import type { BackupHost } from '../../engine/index.ts';
-
 import { byEnd, readBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';

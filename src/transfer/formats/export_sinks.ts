@@ -3,7 +3,6 @@ import zlib from 'node:zlib';
 import { TYPE_PUT, compareRanges, putU64, u32 } from '../../cell/index.ts';
 import { HFileWriter, hbaseFileOptions } from '../../hfile/index.ts';
 import { compressionNamed } from '../../codec/index.ts';
-
 import { PACKED_CELL_HEADER, familySettings } from '../../model/index.ts';
 import type { FamilySettings, Result, TableSchema } from '../../model/index.ts';
 import { PackedCell } from '../../region/index.ts';
@@ -242,7 +241,6 @@ class FamilyFile {
     settings: FamilySettings,
   ): Promise<FamilyFile> {
     const { work, out, compress, exportId, momentMs } = options;
-
     const writer = await HFileWriter.create(work.env.fs, `${out}/${path}`, {
       createdMs: momentMs,
       ...hbaseFileOptions(settings),

@@ -148,9 +148,7 @@ export class SequenceFileWriter {
     const key = Buffer.allocUnsafe(4 + row.length);
     putU32(key, 0, row.length);
     key.set(row, 4);
-
     this.#keys.push(key);
-
     this.#values.push(Uint8Array.from(value));
     this.#blockBytes += key.length + value.length;
     return this.#blockBytes >= BLOCK_BYTES && this.#endBlock();

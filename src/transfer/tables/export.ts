@@ -169,7 +169,6 @@ function planOf(options: ExportOptions, moment: ExportMoment): Plan {
     ...(raw ? { raw } : {}),
     ...moment.scan,
     ...(columns === undefined ? {} : { columns }),
-
     ...(filter === undefined ? { batch: BATCH_CELLS } : { filter }),
   };
   const text = (bytes: Bytes | undefined): string | undefined =>
