@@ -216,7 +216,7 @@ async function settle(
       first!.some((old) => old.name === one.name && old.id !== one.id);
     const building = saved.filter((one) => one.state === 'building' && isOwn(one));
     if (building.length === 0 && indexNames.every(isBuilt)) return saved;
-    await finishBuilds(db, name, building, onProgress);
+    await finishBuilds(db, name, building, onProgress, 'declaration');
   }
   throw new IndexNotReadyException(
     `Cannot declare table ${name}: others keep dropping its indexes`,

@@ -48,14 +48,16 @@ export async function knowsIndexes(db: PortableConnection, table: string): Promi
 }
 
 /**
- * Fills the indexes that are being built, from their saved positions. It drops one that the records
- * do not fit, and then throws DuplicateValueException or IllegalArgumentException.
+ * Fills the indexes that are being built, from their saved positions. Throws DuplicateValueException
+ * or IllegalArgumentException if the records do not fit one. A declaration then drops it, since it
+ * can declare it again. A command has no declaration, so it leaves the build to be resumed.
  */
 export async function finishBuilds(
   db: PortableConnection,
   table: string,
   indexes: readonly SavedIndex[],
   onProgress: OnProgress,
+  caller: 'declaration' | 'command',
 ): Promise<void> {
   for (const index of indexes.filter(({ state }) => state === 'building')) {
     const fill = isOnHBase(db)
@@ -64,8 +66,11 @@ export async function finishBuilds(
     const giveUp = async (error: unknown): Promise<never> => {
       const isDuplicate = error instanceof DuplicateValueException;
       if (!isDuplicate && !(error instanceof IllegalArgumentException)) throw error;
-      await dropIndex(db, table, index.name, index.id);
-      const remedy = 'The index was dropped: correct the records, and declare it again';
+      if (caller === 'declaration') await dropIndex(db, table, index.name, index.id);
+      const remedy =
+        caller === 'declaration'
+          ? 'The index was dropped: correct the records, and declare it again'
+          : `Correct the records, and run cellar index ${table} --rebuild`;
       if (isDuplicate) throw withRemedy(error, remedy);
       throw new IllegalArgumentException(`${error.message}. ${remedy}`, { cause: error });
     };
@@ -99,7 +104,7 @@ export async function resumeOrRebuild(
   wanted: readonly SavedIndex[],
   onProgress?: OnProgress,
 ): Promise<void> {
-  await finishBuilds(db, name, wanted, onProgress);
+  await finishBuilds(db, name, wanted, onProgress, 'command');
   const rebuilt = wanted.filter(({ state }) => state !== 'building').map((one) => one.name);
   if (rebuilt.length === 0) return;
   await requireIndexSupport(db, name);
@@ -116,6 +121,7 @@ export async function resumeOrRebuild(
     name,
     saved.filter((one) => rebuilt.includes(one.name)),
     onProgress,
+    'command',
   );
 }
 

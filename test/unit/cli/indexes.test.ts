@@ -157,10 +157,16 @@ test('writers are warned of an unbuilt index, and an import reports the duplicat
   for (const line of ['put bare a d:serial s1', 'load bare in.csv --typed'])
     expect((await run(line)).stderr).toContain('index bySerial has no effect until');
   await run('export bare out');
-  expect((await run('import out --create --table copy')).stderr).toMatch(
-    /index bySerial.*was dropped.*All records are imported/,
-  );
+  // A script that retries must not succeed without the index.
+  for (let attempt = 0; attempt < 2; attempt++) {
+    expect((await run('import out --create --table copy')).stderr).toMatch(
+      /index bySerial.*cellar index copy --rebuild.*All records are imported/,
+    );
+  }
   expect(await rows('copy')).toEqual(['a', 'b']);
+  await run('put copy b d:serial s2');
+  expect((await run('index copy --rebuild')).status).toBe(0);
+  expect((await run('put copy c d:serial s2')).stderr).toContain('has the same values');
 });
 
 test('an import that stops at a duplicate names a way that works', async () => {
