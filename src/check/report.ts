@@ -66,4 +66,4 @@ export interface RepairReport {
 }
 
 export const REPAIR_REMEDY =
-  "restore the file from a copy, or stop the store and run 'cellar check --repair' (--dry-run shows what would be lost)";
+  "restore the file from a copy or the store from its backups, or stop the store and run 'cellar check --repair' (--dry-run shows what would be lost)";

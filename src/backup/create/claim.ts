@@ -44,7 +44,7 @@ export class ReplacedException extends BackupException {
 }
 
 export const adviseToPromote = (dest: string): string =>
-  `: give this data folder another target, or make it the line with 'cellar backup create ${dest} --promote', which abandons the commits that only the present line has`;
+  `: give this data folder another target, or make it the line with 'cellar backup create ${dest} --data DIR --promote', which abandons the commits that only the present line has`;
 
 export const readClaim = (manifest: ManifestReader, key: string | null): Claim | null =>
   JSON.parse(manifest.get('setting', `${PREFIX}${key}`)?.value ?? 'null') as Claim | null;

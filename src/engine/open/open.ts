@@ -137,7 +137,7 @@ async function lockAndOpen(
 }
 
 const repairAdvice = (dir: string): string =>
-  `. Restore the file from a copy, or run 'cellar check --repair --dry-run --data ${dir}' to see what a repair would salvage`;
+  `. Restore the file from a copy or the store from its backups, or run 'cellar check --repair --dry-run --data ${dir}' to see what a repair would salvage`;
 
 /** A store in memory has a WAL, also in memory, only for its change feed. */
 async function openInMemory(
