@@ -90,12 +90,13 @@ test('every method of an embedded store but getSync is there', async () => {
   const { store } = proxy;
   // These expose the engine, which only its own process has.
   expect(missing(store, db)).toEqual([
-    'server',
+    'engine',
     'service',
     'leasedPins',
     'backupSchedule',
     'commitOf',
     'followRows',
+    'server',
     'recovery',
     'setAddress',
   ]);
