@@ -20,10 +20,19 @@ const DUPLICATE = 'DuplicateValueException';
 const PROGRAMS_A_STORE = 25;
 
 const plain = (records) => records.map(({ row, values }) => ({ row, values }));
+/**
+ * A write that is repeated after a lost response reports its refusal as the cause of an unknown
+ * outcome. The model takes it for that refusal, so the next comparison fails if it was applied.
+ */
+const refusalIn = (error) =>
+  error.code === 'OutcomeUnknownException' && error.cause?.code === DUPLICATE
+    ? DUPLICATE
+    : error.code;
+
 const codeOf = (promise) =>
   Promise.resolve(promise).then(
     () => null,
-    (error) => error.code ?? assert.ifError(error),
+    (error) => refusalIn(error) ?? assert.ifError(error),
   );
 
 export class IndexRunner {
