@@ -165,6 +165,8 @@ async function besideSqlite(db: StoreConnection): Promise<void> {
 
 async function besideItself(db: StoreConnection): Promise<void> {
   console.log('\n| operation | first, a second | second, a second | ratio |\n|---|---|---|---|');
+  // Both tables are new: the puts beside SQLite have left more records and files in the first one.
+  await load(db, 'withIndexes', RECORDS, indexes);
   await load(db, 'plain', RECORDS);
   await db.admin.flush();
   const update = async (name: string): Promise<Operation> => {
@@ -173,7 +175,7 @@ async function besideItself(db: StoreConnection): Promise<void> {
   };
   await compare(
     'update of an unindexed field, with and without indexes',
-    await update('indexed'),
+    await update('withIndexes'),
     await update('plain'),
   );
   const queue = async (name: string, deleted: number): Promise<Operation> => {
