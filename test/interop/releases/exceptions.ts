@@ -109,6 +109,12 @@ export const CORRECTIONS: readonly Correction[] = [
         was: "'leasedPins',",
         now: "$& 'backupSchedule',",
       },
+      {
+        releases: ['0.1.0-2', '0.2.0', '0.3.0', '0.4.0'],
+        file: '/cellar_server.test.ts',
+        was: /'server',(\s*'service',[^\]]*)'recovery',/,
+        now: "'engine',$1'server', 'recovery',",
+      },
     ],
   },
   {
