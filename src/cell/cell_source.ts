@@ -232,3 +232,18 @@ export interface CellSource {
   /** Frees what is pinned. Idempotent. */
   close(): void;
 }
+
+/** Calls `take` for every cell of the source, and awaits each promise that it returns. */
+export async function forEachCell(
+  source: CellSource,
+  take: (cell: CellView) => Promise<void> | null,
+): Promise<void> {
+  let state = source.seekToFirst();
+  for (; state === WAIT; state = source.seekToFirst()) await source.load();
+  while (state === READY) {
+    const taken = take(source.cell);
+    if (taken !== null) await taken;
+    state = source.next();
+    for (; state === WAIT; state = source.next()) await source.load();
+  }
+}

@@ -49,7 +49,8 @@ export async function detachDisplacedHolder(fs: FileSystem, layout: DataLayout):
 /**
  * Returns the number of the WAL's next segment, given the one that recovery proposes. After a
  * takeover it skips the segment numbers and manifest generations that the displaced holder may use,
- * and records that for later opens. Throws ManifestFailedException. After an IoException, the next open tries again.
+ * and records that for later opens. Throws ManifestFailedException. After an IoException, the next
+ * open tries again.
  */
 export async function finishTakeover(
   {

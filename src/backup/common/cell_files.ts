@@ -1,11 +1,5 @@
 /** Reads the cells of store files as one source, and writes the cells of a source into a file. */
-import {
-  READY,
-  ROW_LENGTH_SIZE,
-  TIMESTAMP_FROM_KEY_END,
-  WAIT,
-  equalBytes,
-} from '../../cell/index.ts';
+import { ROW_LENGTH_SIZE, TIMESTAMP_FROM_KEY_END, equalBytes } from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import { readerStampOf } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
@@ -53,20 +47,6 @@ export async function openCells<F extends Pick<FileRecord, 'path' | 'stamp' | 'm
   }
   const hasTags = readers.some(({ properties }) => properties.hasTags);
   return { source: mergeOf(sources, false), hasTags, close };
-}
-
-/** Passes each cell to `visit`, and waits only if that returns a promise. */
-export async function eachCell(
-  source: CellSource,
-  visit: (cell: CellView) => Promise<void> | null,
-): Promise<void> {
-  let state = source.seekToFirst();
-  for (; state === WAIT; state = source.seekToFirst()) await source.load();
-  while (state === READY) {
-    const visited = visit(source.cell);
-    if (visited !== null) await visited;
-    for (state = source.next(); state === WAIT; state = source.next()) await source.load();
-  }
 }
 
 /** Returns a cell's length without the empty tags field that it has in a file with tags. */

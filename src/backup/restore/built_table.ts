@@ -3,7 +3,7 @@
  * new files without dropping any. The files lie in the data folder, but the manifest names them
  * only when the tables are placed. After a crash before that, the next open sweeps them away.
  */
-import { rowIn } from '../../cell/index.ts';
+import { rowIn, forEachCell } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
 import { HFileWriter, familyFileOptions } from '../../hfile/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
@@ -15,7 +15,7 @@ import type { FamilySettings, TableSchema } from '../../model/index.ts';
 import { Memstore, regionIndexOf } from '../../region/index.ts';
 import { syncFolders } from '../common/checked_file.ts';
 import type { Work } from '../../work/index.ts';
-import { drainerOf, eachCell, firstOfKeys, openCells } from '../common/cell_files.ts';
+import { drainerOf, firstOfKeys, openCells } from '../common/cell_files.ts';
 import type { OpenedCells } from '../common/cell_files.ts';
 import { groupBy } from '../common/group_by.ts';
 import { parentOf } from '../../io/index.ts';
@@ -165,7 +165,7 @@ export class BuiltTable {
     });
     const [isFirst, drain] = [firstOfKeys(), drainerOf(work, writer)];
     try {
-      await eachCell(source, (cell) =>
+      await forEachCell(source, (cell) =>
         (!isUnique || isFirst(cell)) && writer.append(cell) ? drain() : null,
       );
       if (writer.cellCount === 0) return;

@@ -3,7 +3,7 @@
  * TSO, and places them together with the transactions of that time.
  */
 import { MERGED_FLAG } from '../../engine/index.ts';
-import { highOf, joinHalves, lowOf } from '../../cell/index.ts';
+import { highOf, joinHalves, lowOf, forEachCell } from '../../cell/index.ts';
 import type { Logger, BackupHost } from '../../engine/index.ts';
 import type { CellSource } from '../../cell/index.ts';
 import { BlockCache, HFileReader, isInRange } from '../../hfile/index.ts';
@@ -37,7 +37,7 @@ import { isWhole, restoreStoreWide } from './whole_store.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work, WorkOptions } from '../../work/index.ts';
 import { stagedIn } from '../chain/staged.ts';
-import { bareLength, eachCell } from '../common/cell_files.ts';
+import { bareLength } from '../common/cell_files.ts';
 
 /** A file that is copied unchanged, and its records. */
 interface FileCopy {
@@ -417,7 +417,7 @@ export class Restore {
       const source: CellSource = record.flags.includes(MERGED_FLAG)
         ? new DroppedAfter(cursor, highOf(drop), lowOf(drop))
         : cursor;
-      await eachCell(source, (cell) => {
+      await forEachCell(source, (cell) => {
         const { block, at, writeHigh, writeLow } = cell;
         const counts = !isCovering || this.#isSkipped(part, joinHalves(writeHigh, writeLow));
         if (!counts || !isInRange(cell, rows)) return null;

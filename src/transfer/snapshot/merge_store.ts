@@ -5,7 +5,8 @@
  * and holds the write number and timestamp of a loaded or staged file. The merge puts both into
  * the cells. It drops nothing, so markers, versions and TTLs mean in HBase what they mean here.
  */
-import { drainerOf, eachCell, openCells } from '../../backup/common/cell_files.ts';
+import { forEachCell } from '../../cell/index.ts';
+import { drainerOf, openCells } from '../../backup/common/cell_files.ts';
 import { rowsOf } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import {
@@ -52,7 +53,7 @@ export async function mergeStore(
   try {
     const cells = await openCells(host, files, (file) => rowsOf(file, region), { checksums });
     const drain = drainerOf(work, writer);
-    await eachCell(cells.source, (cell) => {
+    await forEachCell(cells.source, (cell) => {
       work.cells++;
       return writer.append(cell) ? drain() : null;
     }).finally(cells.close);

@@ -5,7 +5,7 @@
  */
 import path from 'node:path';
 import type { BackupHost } from '../../engine/index.ts';
-import { joinHalves } from '../../cell/index.ts';
+import { joinHalves, forEachCell } from '../../cell/index.ts';
 import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { HFileWriter, hbaseFileOptions } from '../../hfile/index.ts';
@@ -41,7 +41,7 @@ import { isVacant } from '../../backup/common/store_place.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { Timelines, linesText } from '../../backup/chain/timelines.ts';
-import { eachCell, firstOfKeys } from '../../backup/common/cell_files.ts';
+import { firstOfKeys } from '../../backup/common/cell_files.ts';
 
 const BATCH_CELLS = 2000;
 const HFILE_GATHER_BYTES: number = 32 * 1024 * 1024;
@@ -502,7 +502,7 @@ class HFileTarget implements Target {
       isMajorCompaction: true,
     });
     const isFirst = firstOfKeys();
-    await eachCell(memstore.cursor(), (cell) =>
+    await forEachCell(memstore.cursor(), (cell) =>
       isFirst(cell) && writer.append(cell) ? writer.drain() : null,
     );
     await writer.finish();

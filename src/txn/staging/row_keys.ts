@@ -1,7 +1,7 @@
 /** Reads the row keys of a staged file, on a worker. */
-import { compareRanges, copyBytes, putU16, u16 } from '../../cell/index.ts';
+import { compareRanges, copyBytes, putU16, u16, forEachCell } from '../../cell/index.ts';
 import type { Env, Job } from '../../io/index.ts';
-import { forEachCell, readSpills } from './spills.ts';
+import { readSpills } from './spills.ts';
 
 /** Distinct rows in ascending order, each after its u16 length, and the offsets of the lengths. */
 export interface RowKeys {

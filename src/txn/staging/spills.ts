@@ -7,8 +7,8 @@
  * scatter the reads, so the smallest are merged when a family has SPILLS_MAX. At 10 GB, that writes
  * every byte about once more.
  */
-import { READY, WAIT } from '../../cell/index.ts';
-import type { CellSource, CellView } from '../../cell/index.ts';
+import { forEachCell } from '../../cell/index.ts';
+import type { CellSource } from '../../cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter } from '../../hfile/index.ts';
 import type { Env, Job } from '../../io/index.ts';
 import { PackedCell, mergeOf } from '../../region/index.ts';
@@ -150,20 +150,5 @@ export async function readSpills(
   } finally {
     for (const source of sources) source.close();
     for (const reader of readers) await reader.close();
-  }
-}
-
-/** Calls `take` for every cell of the source, and awaits each promise that it returns. */
-export async function forEachCell(
-  source: CellSource,
-  take: (cell: CellView) => Promise<void> | null,
-): Promise<void> {
-  let state = source.seekToFirst();
-  for (; state === WAIT; state = source.seekToFirst()) await source.load();
-  while (state === READY) {
-    const taken = take(source.cell);
-    if (taken !== null) await taken;
-    state = source.next();
-    for (; state === WAIT; state = source.next()) await source.load();
   }
 }

@@ -17,6 +17,7 @@ import {
   timestampAt,
   u16,
   u32,
+  forEachCell,
 } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../../hfile/index.ts';
@@ -28,7 +29,7 @@ import { Folder } from './fold.ts';
 import type { LoadPlace } from './fold.ts';
 import { sortLoaded } from './load_order.ts';
 import type { StoreCells } from './load_order.ts';
-import { forEachCell, readSpills } from './spills.ts';
+import { readSpills } from './spills.ts';
 import type { LoadBatch } from './staging.ts';
 
 /** One family's part of a seal. */
