@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { load, machine } from './common/machine.ts';
+import { cellarVersion } from './common/peers.ts';
 import { BASELINE, embeddedField } from './embedded/field.ts';
 import { describeRow } from './report/figures.ts';
 import { writePages } from './report/pages.ts';
@@ -51,7 +52,13 @@ async function runPart(part: Part, dir: string, options: Options): Promise<void>
   const field =
     part === 'server' ? await serverField(names, dir) : embeddedField(names, dir, options.baseline);
   const date = new Date().toISOString().slice(0, 10);
-  const head = { date, machine: machine(), loadBefore, versions: field.versions };
+  const run = {
+    cellar: cellarVersion(),
+    date,
+    machine: machine(),
+    loadBefore,
+    versions: field.versions,
+  };
   const onRow = (row: Row): void => {
     console.log(`${seconds()}  ${describeRow(row)}`);
     if (Object.keys(row.failures).length > 0) process.exitCode = 1;
@@ -60,10 +67,10 @@ async function runPart(part: Part, dir: string, options: Options): Promise<void>
     const { [BASELINE]: _, ...samples } = row.samples;
     const rows = mergeRows(
       listWorkloads(part),
-      [{ ...row, samples }],
+      [{ ...row, samples, run }],
       readResult(part)?.rows ?? [],
     );
-    writeResult(part, { ...head, rows });
+    writeResult(part, { rows });
   };
   try {
     for (const dataset of planPart(part, options.scale)) {

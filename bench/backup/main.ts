@@ -7,7 +7,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { load, machine } from '../common/machine.ts';
-import { ROOT } from '../common/peers.ts';
+import { ROOT, cellarVersion } from '../common/peers.ts';
 import { hbaseExports, missingForHBase } from './hbase_export.ts';
 import { goalOf, reportOf, workResult } from './report.ts';
 import type { BackupRun, Goal, WorkResult } from './report.ts';
@@ -150,6 +150,7 @@ async function besideHBase(): Promise<void> {
 
 function save(): void {
   const run: BackupRun = {
+    cellar: cellarVersion(),
     taken: new Date().toISOString(),
     megabytes,
     rounds,

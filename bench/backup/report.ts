@@ -26,6 +26,7 @@ export interface Goal {
 }
 
 export interface BackupRun {
+  readonly cellar: string;
   readonly taken: string;
   readonly megabytes: number;
   readonly rounds: number;
@@ -79,7 +80,7 @@ export function reportOf(run: BackupRun): string {
   return [
     '# Backups, exports and restores',
     '',
-    `Taken ${run.taken}; ${run.megabytes} MB of store files, ${run.rounds} rounds (medians); load before ${run.loadBefore.toFixed(1)}; ${run.machine.cpu}, ${run.machine.cores} cores, Node ${run.machine.node}.`,
+    `Cellar ${run.cellar}, taken ${run.taken}; ${run.megabytes} MB of store files, ${run.rounds} rounds (medians); load before ${run.loadBefore.toFixed(1)}; ${run.machine.cpu}, ${run.machine.cores} cores, Node ${run.machine.node}.`,
     'A full backup is copied, checksummed and synced; the plain copy reads, writes and syncs the same files, in alternation with it. Before each piece of work garbage is collected; its peak of memory is that of the process meanwhile, runtime and open store included.',
     '',
     '| goal | wanted | measured | lowest – highest | reached |',

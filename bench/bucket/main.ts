@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { BUCKET, KEYS, condaProgram, startMinio } from '../../test/interop/buckets/minio.ts';
 import { load, machine } from '../common/machine.ts';
-import { ROOT } from '../common/peers.ts';
+import { ROOT, cellarVersion } from '../common/peers.ts';
 import { spreadOf } from '../common/stats.ts';
 import type { Measured } from './child.ts';
 
@@ -65,7 +65,13 @@ try {
 }
 
 const median = (values: number[]): number => spreadOf(values).median;
-const result = { machine: machine(), loadBefore, megabytes: Number(flags.mb), steps };
+const result = {
+  cellar: cellarVersion(),
+  machine: machine(),
+  loadBefore,
+  megabytes: Number(flags.mb),
+  steps,
+};
 writeFileSync(`${ROOT}/bench/results/bucket.json`, `${JSON.stringify(result)}\n`);
 console.table(
   Object.entries(steps).map(([step, rounds]) => ({

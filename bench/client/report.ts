@@ -1,6 +1,7 @@
 /** Prints the benchmark's samples as a table, and saves them with the table of docs/bench.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
+import { cellarVersion } from '../common/peers.ts';
 import { JAVA_CLIENT, REST_CLIENT } from './contestants.ts';
 
 const PAGE = 'docs/bench.md';
@@ -49,7 +50,8 @@ export function save(samples: Samples, table: string, options: object): void {
   const cpus = os.cpus();
   const machine = `${cpus.length} cores (${cpus[0]!.model.trim()}), Node ${process.versions.node}`;
   const peers = `hbase-shaded-client ${JAVA_CLIENT}; ${REST_CLIENT}`;
-  writeFileSync(RESULTS, `${JSON.stringify({ machine, peers, options, samples }, null, 2)}\n`);
-  const figures = `\n${table}\n\nMeasured on ${machine}.\nPeers: ${peers}.\n\n`;
+  const result = { cellar: cellarVersion(), machine, peers, options, samples };
+  writeFileSync(RESULTS, `${JSON.stringify(result, null, 2)}\n`);
+  const figures = `\n${table}\n\nCellar ${result.cellar}, measured on ${machine}.\nPeers: ${peers}.\n\n`;
   writeFileSync(PAGE, readFileSync(PAGE, 'utf8').replace(FIGURES, figures));
 }

@@ -12,6 +12,14 @@ export const ROOT: string = path.resolve(
 const PEERS = path.join(ROOT, 'bench', 'peers');
 const requirePeer = createRequire(path.join(PEERS, 'package.json'));
 
+function readVersion(folder: string): string {
+  const text = readFileSync(path.join(folder, 'package.json'), 'utf8');
+  return (JSON.parse(text) as { version: string }).version;
+}
+
+/** Returns the version of the Cellar that is measured. */
+export const cellarVersion = (): string => readVersion(ROOT);
+
 /** Returns a peer's module, typed as the part that the caller uses. Throws if it is not installed. */
 export function loadPeer<T>(name: string): T {
   return requirePeer(name) as T;
@@ -20,8 +28,7 @@ export function loadPeer<T>(name: string): T {
 /** Returns the installed version of a peer. Throws if it is not installed. */
 export function peerVersion(name: string): string {
   try {
-    const text = readFileSync(path.join(PEERS, 'node_modules', name, 'package.json'), 'utf8');
-    return (JSON.parse(text) as { version: string }).version;
+    return readVersion(path.join(PEERS, 'node_modules', name));
   } catch (cause) {
     throw new Error(`cannot find the peer ${name}: run npm run bench -- peers`, { cause });
   }

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { load, machine } from '../common/machine.ts';
-import { ROOT } from '../common/peers.ts';
+import { ROOT, cellarVersion } from '../common/peers.ts';
 import { replaceBlock } from '../report/tables.ts';
 import { startServer } from '../server/processes.ts';
 import { startJobs } from './jobs.ts';
@@ -64,7 +64,12 @@ const sinkOptions = {
   seconds: positive(values.seconds),
 };
 const sourceOptions = { rows: positive(values.rows), rounds: positive(values.rounds) };
-const setting = { date: new Date().toISOString().slice(0, 10), machine: machine(), load: load() };
+const setting = {
+  cellar: cellarVersion(),
+  date: new Date().toISOString().slice(0, 10),
+  machine: machine(),
+  load: load(),
+};
 
 function save(file: string, text: string): void {
   if (!values['no-save']) writeFileSync(path.join(ROOT, file), text);

@@ -6,6 +6,7 @@ import type { Sink, SinkRun } from './sink.ts';
 import type { SourceRun } from './source.ts';
 
 export interface Results<Run> {
+  readonly cellar: string;
   readonly date: string;
   readonly machine: Machine;
   /** The load average before the benchmark. */
@@ -15,8 +16,8 @@ export interface Results<Run> {
 
 const SINKS: readonly Sink[] = ['exactly-once', 'at-least-once', 'hbase'];
 
-const measuredOn = ({ date, machine, load }: Results<unknown>): string =>
-  `Measured on ${date}: ${machine.cpu}, ${machine.cores} cores, load average ${load.toFixed(1)} before the run.`;
+const measuredOn = ({ cellar, date, machine, load }: Results<unknown>): string =>
+  `Cellar ${cellar}, measured on ${date}: ${machine.cpu}, ${machine.cores} cores, load average ${load.toFixed(1)} before the run.`;
 
 const rate = (value: number): string =>
   Number.isFinite(value) ? Number(value.toPrecision(3)).toLocaleString('en-US') : '–';

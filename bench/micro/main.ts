@@ -7,7 +7,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import Benchmark from 'benchmark';
 import { load, machine } from '../common/machine.ts';
-import { ROOT } from '../common/peers.ts';
+import { ROOT, cellarVersion } from '../common/peers.ts';
 import { addBlocks, addBloom } from './blocks.ts';
 import { addChecksums, addCompares } from './cells.ts';
 import { addFrames } from './frames.ts';
@@ -53,7 +53,7 @@ function save(pieces: readonly Piece[], seconds: number, loadBefore: number): vo
   const folder = path.join(ROOT, 'bench', 'results');
   mkdirSync(folder, { recursive: true });
   const taken = new Date().toISOString().slice(0, 10);
-  const run = { taken, seconds, loadBefore, machine: machine(), pieces };
+  const run = { cellar: cellarVersion(), taken, seconds, loadBefore, machine: machine(), pieces };
   writeFileSync(path.join(folder, 'micro.json'), `${JSON.stringify(run, null, 2)}\n`);
 }
 

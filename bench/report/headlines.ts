@@ -3,7 +3,7 @@ import type { Part } from '../run/workloads.ts';
 import { figureOf, formatFigure, rankPeers, ratioOf } from './figures.ts';
 import { plotBars } from './plot.ts';
 import type { Bar } from './plot.ts';
-import type { PartResult } from './results.ts';
+import type { PartResult, SavedRow } from './results.ts';
 
 type Headline = readonly [part: Part, workload: string, label: string];
 type ResultOf = (part: Part) => PartResult | null;
@@ -45,8 +45,19 @@ export function listHeadlines(resultOf: ResultOf): string {
     .join('\n');
 }
 
-function compare([part, workload, label]: Headline, resultOf: ResultOf): Bar {
-  const row = resultOf(part)?.rows.find(({ id }) => id === workload);
+/** Returns the README's sentence on the versions of Cellar that its plot and list show. */
+export function describeVersions(resultOf: ResultOf): string {
+  const rows = [...PLOTTED, ...LISTED].flatMap((headline) => rowOf(headline, resultOf) ?? []);
+  const versions = new Set(rows.map(({ run }) => run.cellar).sort());
+  return `These are the figures of Cellar ${new Intl.ListFormat('en-GB').format(versions)}.`;
+}
+
+const rowOf = ([part, workload]: Headline, resultOf: ResultOf): SavedRow | undefined =>
+  resultOf(part)?.rows.find(({ id }) => id === workload);
+
+function compare(headline: Headline, resultOf: ResultOf): Bar {
+  const [, , label] = headline;
+  const row = rowOf(headline, resultOf);
   const ratio = row === undefined ? null : ratioOf(row, 'cellar');
   if (row === undefined || ratio === null) return { label, note: 'not measured', ratio };
   const best = rankPeers(row)[0]!;

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../common/peers.ts';
 import { PARTS } from '../run/workloads.ts';
-import { listHeadlines, plotHeadlines } from './headlines.ts';
+import { describeVersions, listHeadlines, plotHeadlines } from './headlines.ts';
 import { rasterize } from './png.ts';
 import { readResult } from './results.ts';
 import { partTables, replaceBlock } from './tables.ts';
@@ -16,7 +16,10 @@ export async function writePages(): Promise<void> {
   const png = await rasterize(plotHeadlines(readResult));
   writeFileSync(path.join(ROOT, PLOT), png);
   const image = `![Cellar's speed as a multiple of the best peer's](${PLOT})`;
-  const source = '[Benchmarks](docs/bench.md) has every figure, the machine and the method.';
+  const source = [
+    describeVersions(readResult),
+    '[Benchmarks](docs/bench.md) has every figure, the machine and the method.',
+  ].join('\n');
   writeBlock('README.md', 'speed', [image, listHeadlines(readResult), source].join('\n\n'));
 }
 

@@ -3,7 +3,7 @@ import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';
 import { figureOf, formatFigure, formatRatio, rankPeers, ratioOf, shareOf } from './figures.ts';
-import type { PartResult } from './results.ts';
+import type { PartResult, Run, SavedRow } from './results.ts';
 
 type Column = readonly [heading: string, cell: (row: Row) => string];
 
@@ -77,26 +77,42 @@ const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
 
 const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 
-/** Returns a part's machine and its tables, one for each dataset. */
+/** Returns a part's tables, one for each dataset, under the description of their run. */
 export function partTables(part: Part, result: PartResult | null): string {
   if (result === null) return 'No result is saved.';
-  if (part === 'cliffs') return [describeRun(result), cliffsTable(result)].join('\n\n');
-  const columns = COLUMNS[part];
-  const tables = [...new Set(result.rows.map((row) => row.dataset))].map((dataset) =>
-    [
-      line([dataset, ...columns.map(([heading]) => heading)]),
-      `|---|${'--:|'.repeat(columns.length)}`,
-      ...result.rows
-        .filter((row) => row.dataset === dataset)
-        .map((row) =>
-          line([`${row.title} (${row.unit})`, ...columns.map(([, cell]) => cell(row))]),
-        ),
-    ].join('\n'),
-  );
-  return [describeRun(result), ...tables].join('\n\n');
+  return groupBy(result.rows, ({ run }) => describeRun(run))
+    .flatMap(([description, ofRun]) => [
+      description,
+      ...groupBy(ofRun, ({ dataset }) => dataset).map(([, rows]) =>
+        part === 'cliffs' ? cliffsTable(rows) : datasetTable(COLUMNS[part], rows),
+      ),
+    ])
+    .join('\n\n');
 }
 
-function cliffsTable({ rows }: PartResult): string {
+function groupBy(
+  rows: readonly SavedRow[],
+  keyOf: (row: SavedRow) => string,
+): [string, SavedRow[]][] {
+  return [...new Set(rows.map(keyOf))].map((key) => [
+    key,
+    rows.filter((row) => keyOf(row) === key),
+  ]);
+}
+
+function datasetTable(columns: readonly Column[], rows: readonly SavedRow[]): string {
+  const { dataset, run } = rows[0]!;
+  const headings = columns.map(([name]) => (name === 'Cellar' ? `Cellar ${run.cellar}` : name));
+  return [
+    line([dataset, ...headings]),
+    `|---|${'--:|'.repeat(columns.length)}`,
+    ...rows.map((row) =>
+      line([`${row.title} (${row.unit})`, ...columns.map(([, cell]) => cell(row))]),
+    ),
+  ].join('\n');
+}
+
+function cliffsTable(rows: readonly Row[]): string {
   const reads = rows.filter(({ unit }) => unit === 'op/s');
   return [
     line([rows[0]?.dataset ?? '', ...reads.flatMap(({ title }) => [`${title} (op/s)`, 'share'])]),
@@ -113,7 +129,7 @@ function cliffsTable({ rows }: PartResult): string {
   ].join('\n');
 }
 
-function describeRun({ date, machine, loadBefore, versions }: PartResult): string {
+function describeRun({ cellar, date, machine, loadBefore, versions }: Run): string {
   const memory = `${Math.round(machine.memoryBytes / 2 ** 30)} GiB`;
   const software = [
     machine.system,
@@ -121,7 +137,7 @@ function describeRun({ date, machine, loadBefore, versions }: PartResult): strin
     ...Object.entries(versions).map((entry) => entry.join(' ')),
   ];
   return [
-    `Measured on ${date}: ${machine.cpu}, ${machine.cores} cores, ${memory},`,
+    `Cellar ${cellar}, measured on ${date}: ${machine.cpu}, ${machine.cores} cores, ${memory},`,
     `load average ${loadBefore.toFixed(1)} before the run;`,
     `${software.join(', ')}.`,
   ].join('\n');

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { open, openShared } from '../../src/index.ts';
 import type { SharedConnection } from '../../src/index.ts';
 import { load, machine } from '../common/machine.ts';
-import { ROOT } from '../common/peers.ts';
+import { ROOT, cellarVersion } from '../common/peers.ts';
 import { hashedKey } from '../common/rows.ts';
 import { spreadOf } from '../common/stats.ts';
 import { formatFigure } from '../report/figures.ts';
@@ -100,7 +100,7 @@ async function serveTurns(role: string, folder: string): Promise<void> {
 async function main(): Promise<void> {
   const { cpu, cores } = machine();
   const lines = [
-    `Measured on ${new Date().toISOString().slice(0, 10)}: ${cpu}, ${cores} cores, load average ${load().toFixed(1)} before the run.`,
+    `Cellar ${cellarVersion()}, measured on ${new Date().toISOString().slice(0, 10)}: ${cpu}, ${cores} cores, load average ${load().toFixed(1)} before the run.`,
     '',
     '| a second | `open` | holder | second process |',
     '|---|--:|--:|--:|',

@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { cellarVersion } from '../common/peers.ts';
 import { ingestion, preparedLatency } from './ingestion.ts';
 import { largeTransaction } from './large.ts';
 import type { LargeFigures } from './large.ts';
@@ -38,7 +39,7 @@ const gb = Number(values.gb ?? (isQuick ? 0.1 : 1));
 
 const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-txn-'));
 try {
-  const report = await measure();
+  const report = { cellar: cellarVersion(), ...(await measure()) };
   mkdirSync(out, { recursive: true });
   writeFileSync(path.join(out, 'txn.json'), `${JSON.stringify(report, null, 2)}\n`);
   process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);

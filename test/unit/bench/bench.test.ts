@@ -6,7 +6,7 @@ import type { Store } from '../../../bench/embedded/store.ts';
 import { figureOf, rankPeers, ratioOf } from '../../../bench/report/figures.ts';
 import { LISTED, PLOTTED, plotHeadlines } from '../../../bench/report/headlines.ts';
 import { mergeRows } from '../../../bench/report/results.ts';
-import { replaceBlock } from '../../../bench/report/tables.ts';
+import { partTables, replaceBlock } from '../../../bench/report/tables.ts';
 import { listWorkloads, parseOptions } from '../../../bench/run/options.ts';
 import type { Field, Unit } from '../../../bench/run/plan.ts';
 import { runDataset } from '../../../bench/run/turns.ts';
@@ -129,6 +129,17 @@ describe('figures', () => {
     const [a, b, gone] = ['a', 'b', 'gone'].map((id) => rowOf(id, 'ms', {})) as [Row, Row, Row];
     const fresh = rowOf('b', 'ms', values);
     expect(mergeRows(['a', 'b', 'c'], [fresh], [gone, b, a])).toEqual([a, fresh]);
+  });
+
+  test('a partial run leaves the other rows under their own version and machine', () => {
+    const saved = (title: string, cellar: string, cpu: string) => {
+      const run = { cellar, date: 'a day', machine: { cpu }, loadBefore: 0, versions: {} };
+      return { ...rowOf(title, 'ms', values), title, run };
+    };
+    const old = ['puts', 'gets'].map((id) => saved(id, '1.0.0', 'slow'));
+    const rows = mergeRows(['puts', 'gets'], [saved('gets', '2.0.0', 'fast')], old);
+    const words = partTables('guest', { rows }).match(/\d\.0\.0|slow|fast|puts|gets/g);
+    expect(words.join(' ')).toBe('1.0.0 slow 1.0.0 puts 2.0.0 fast 2.0.0 gets');
   });
 
   test('only the marked block of a page is rewritten', () => {
