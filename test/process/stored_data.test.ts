@@ -8,19 +8,22 @@ import {
   codecs,
   declareTable,
   listBackups,
+  mapOf,
   open,
   openShared,
   orderedKey,
   realEnv,
+  required,
   restoreBackup,
   typedTable,
   verifyBackups,
   verifyExport,
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
+import { decodeLease } from '../../src/backup/chain/lease_note.ts';
 import { mergeBackups, pruneBackups } from '../../src/backup/index.ts';
 import { MemoryBuckets } from '../../src/io/index.ts';
-import { readColumnTypes } from '../../src/model/index.ts';
+import { readColumnTypes, readSavedTypes } from '../../src/model/index.ts';
 import { repair } from '../support/check.ts';
 import {
   BACKED_UP,
@@ -346,16 +349,73 @@ test.each(RELEASES.slice(4))('a table that %s declared keeps its types', async (
   expect(await (await declare()).get(['a', 1])).toEqual({ at: new Date(1), n: 3n, pack: [1] });
 });
 
-test.each(RELEASES.slice(5))('the indexes that %s built are read as they are', async (release) => {
-  await using db = await openAt(unpack(release, 'indexed'));
-  const table = await declareTable(db, {
-    name: 't',
-    fields: { serial: codecs.text, n: codecs.int },
-    indexes: { bySerial: { on: ['serial'], unique: true }, byN: { on: ['n desc'] } },
-    onProgress: () => expect.unreachable('a build'),
+describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release) => {
+  test.each(['indexed', 'indexed-killed', 'chain-indexed'])(
+    'the indexes in %s are read as they are',
+    async (folder) => {
+      const from = unpack(release, folder);
+      const dir = folder === 'chain-indexed' ? path.join(work, 'new') : from;
+      if (dir !== from) await restoreBackup(machine(), from, dir);
+      await using db = await openAt(dir);
+      const { attributes } = await db.admin.describeTable('t');
+      expect(JSON.parse(attributes['CELLAR_TYPES']).version).toBe(3);
+      const table = await declareTable(db, {
+        name: 't',
+        fields: { serial: codecs.text, n: codecs.int },
+        indexes: { bySerial: { on: ['serial'], unique: true }, byN: { on: ['n desc'] } },
+        onProgress: () => expect.unreachable('a build'),
+      });
+      expect((await table.index('byN').scan().toArray()).map(({ row }) => row)).toEqual([
+        'r2',
+        'r1',
+      ]);
+      await expect(table.put('r3', { serial: 's1' })).rejects.toThrow("as record 'r1'");
+    },
+  );
+
+  test('a table keeps its required fields, defaults and maps', async () => {
+    await using db = await openAt(unpack(release, 'indexed'));
+    const saved = readSavedTypes(await db.admin.describeTable('devices'));
+    expect([...saved.required]).toEqual(['d:owner']);
+    expect(Buffer.from(saved.defaults.get('d:firmware')).toString()).toBe('unknown');
+    expect([...saved.maps]).toEqual([['alarms', 'long']]);
+    const fields = { owner: required(codecs.text), alarms: mapOf(codecs.long) };
+    const devices = await declareTable(db, { name: 'devices', fields });
+    expect(await devices.get('d')).toEqual({ owner: 'ada', alarms: { heat: 2n } });
   });
-  expect((await table.index('byN').scan().toArray()).map(({ row }) => row)).toEqual(['r2', 'r1']);
-  await expect(table.put('r3', { serial: 's1' })).rejects.toThrow("as record 'r1'");
+
+  test('a resumed chain of format 7 goes on under its lease, and restores', async () => {
+    const to = unpack(release, 'leased');
+    const list = async () => (await listBackups(machine(), to)).backups;
+    const before = await list();
+    expect(new Set(before.map(({ version }) => version))).toEqual(new Set([7]));
+    expect(before.some(({ parts }) => parts.some(({ resumed }) => resumed))).toBe(true);
+    const lease = decodeLease(fs.readFileSync(path.join(to, '.lease')), to);
+    expect(lease).toMatchObject({ head: before.at(-1).id, durationMs: 0 });
+
+    const backup = { to, restoreIfMissing: true };
+    const db = await open(path.join(work, 'lost'), { env: machine(), backup });
+    await db.table('t').put('third', { 'f:q': 'x' }, { ts: 1 });
+    await db.close();
+    expect((await list()).filter(({ kind }) => kind === 'full')).toEqual([before[0]]);
+    expect((await verifyBackups(machine(), to, null)).faults).toEqual([]);
+    await restoreBackup(machine(), to, path.join(work, 'new'));
+    await using restored = await openAt(path.join(work, 'new'));
+    expect(await cellsOf(restored, 't')).toEqual([
+      'first f:q@1=x',
+      'second f:q@1=x',
+      'third f:q@1=x',
+    ]);
+  });
+
+  test("the store that resumed a chain opens, and backs up under that chain's id", async () => {
+    const [first] = (await listBackups(machine(), unpack(release, 'leased'))).backups;
+    await using db = await openAt(unpack(release, 'resumed'));
+    expect(await cellsOf(db, 't')).toEqual(['first f:q@1=x', 'second f:q@1=x']);
+    await db.backups.create(path.join(work, 'other'));
+    const { backups } = await listBackups(machine(), path.join(work, 'other'));
+    expect(backups.map(({ storeId }) => storeId)).toEqual([first.storeId]);
+  });
 });
 
 test.each(RELEASES.slice(4))('the timelines of %s go on and restore', async (release) => {

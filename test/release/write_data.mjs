@@ -174,7 +174,31 @@ if ('DuplicateValueException' in (await import(library.href))) {
   const indexes = { bySerial: { on: ['serial'], unique: true }, byN: { on: ['n desc'] } };
   const table = await declareTable(indexed, { name: 't', fields, indexes });
   for (const n of [1, 2]) await table.put(`r${n}`, { serial: `s${n}`, n });
+  await indexed.backups.create(at('chain-indexed'));
+
+  // So did required fields, defaults and maps.
+  const { mapOf, required, withDefault } = await import(library.href);
+  const devices = await declareTable(indexed, {
+    name: 'devices',
+    fields: {
+      owner: required(codecs.text),
+      firmware: withDefault(codecs.text, 'unknown'),
+      alarms: mapOf(codecs.long),
+    },
+  });
+  await devices.put('d', { owner: 'ada', alarms: { heat: 2n } });
+  readTree('indexed', 'indexed-killed');
   await indexed.close();
+
+  // So did the lease and backup format 7. The second run resumes the chain, and keeps its folder.
+  for (const row of ['first', 'second']) {
+    fs.rmSync(at('resumed'), { recursive: true, force: true });
+    const backup = { to: at('leased'), restoreIfMissing: true };
+    const resumed = await open(at('resumed'), { ...options, backup });
+    if (row === 'first') await resumed.admin.createTable({ name: 't', families: ['f'] });
+    await resumed.table('t').put(row, { 'f:q': 'x' }, { ts: 1 });
+    await resumed.close();
+  }
 }
 
 // The rest came after the archive of 0.3.0: declared tables, and backup format 6.
@@ -188,7 +212,9 @@ if (declareTable !== undefined) {
 
   // Each run loses its folder, so the second one begins a timeline.
   for (const row of ['first', 'second']) {
-    const backup = { to: at('timelines'), restoreIfMissing: true };
+    const backup = { to: at('timelines') };
+    const { restoreBackup } = await import(library.href);
+    if (row === 'second') await restoreBackup(options.env, backup.to, at('diskless'));
     const diskless = await open(at('diskless'), { ...options, backup });
     if (row === 'first') await diskless.admin.createTable({ name: 't', families: ['f'] });
     await diskless.table('t').put(row, { 'f:q': 'x' }, { ts: 1 });
