@@ -18,7 +18,7 @@ export const NOT_PROGRAMS: readonly RegExp[] = [
 /** Single tests of that kind, by their text. */
 export const NOT_PROGRAM_TESTS: readonly RegExp[] = [
   // The engine behind a connection is no part of the API.
-  /\b(db|store|connection)\.server\b/,
+  /\b(db|store|connection)\.(server|engine)\b/,
   // Its BLOCK_SIZE_MAX is an internal namesake of the exported one.
   /the largest block can be read/,
   // They compare the manual with the repository.
