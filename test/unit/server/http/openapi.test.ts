@@ -45,7 +45,8 @@ test('the document has exactly the registered routes, and describes each paramet
   for (const { method, path, operation } of routes) {
     for (const { name, schema } of operation.parameters)
       expect(schema, `${path} ${name}`).toBeDefined();
-    const body = ROUTES[`${method} ${path.replace('{table}', ':table')}`]?.body ?? [];
+    const url = path.replace('{table}', ':table');
+    const { body } = ROUTES[`${method} ${url}`] ?? ROUTES[`POST ${url}`];
     if (body.length === 0) continue;
     const { properties } = operation.requestBody.content['application/json'].schema;
     expect(Object.keys(properties), path).toEqual(body);
