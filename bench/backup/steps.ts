@@ -143,7 +143,7 @@ async function steps(config: StepConfig, tools: Tools): Promise<void> {
     else if (name === 'backup') await backUp(store, config, tools);
     else if (name === 'diff') await differences(store, tools);
     else if (name === 'fork') {
-      await timed(times, 'fork', () => backup.forkStore(store.server, at('fork')));
+      await timed(times, 'fork', () => backup.forkStore(store.engine, at('fork')));
       rmSync(at('fork'), { recursive: true });
     } else if (name === 'export') await exported(store, String(format), config, tools);
     else if (name === 'import') {
@@ -221,11 +221,11 @@ async function backUp(store: Connection, config: StepConfig, tools: Tools): Prom
     const copy = async (): Promise<void> => plainCopy(at('store/data'), at('copy'));
     // Whose turn is first changes.
     if (round % 2 === 0) await timed(of, 'copy', copy);
-    await timed(of, 'full', () => backup.createBackup(store.server, dest));
+    await timed(of, 'full', () => backup.createBackup(store.engine, dest));
     if (round % 2 === 1) await timed(of, 'copy', copy);
     await fill(store, { rows, every: 100, salt: round + 1 });
     await timed(of, 'incremental', () =>
-      backup.createBackup(store.server, dest, { incremental: true }),
+      backup.createBackup(store.engine, dest, { incremental: true }),
     );
     rmSync(at('copy'), { recursive: true });
     // The next full backup has nothing to flush: a flush starts a worker, whatever there is to copy.

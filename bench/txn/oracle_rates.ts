@@ -9,7 +9,7 @@ const HTTP_ROUNDS = 4;
 /** `allocate(1)` one after the other, each giving a bigint. */
 export async function allocations(dir: string, seconds: number): Promise<Record<string, number>> {
   const connection = await (await product()).open(dir);
-  const { oracle } = connection.server;
+  const { oracle } = connection.engine;
   let count = 0;
   let last = 0n;
   const start = performance.now();
