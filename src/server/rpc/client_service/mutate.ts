@@ -42,8 +42,8 @@ export class Mutates {
   }
 
   /**
-   * MutateRequest { 1 region · 2 mutation · 3 condition · 4 nonce_group } → MutateResponse { 1
-   * result · 2 processed }.
+   * MutateRequest { 1 region · 2 mutation · 3 condition · 4 nonce_group } →
+   * MutateResponse { 1 result · 2 processed }.
    */
   mutate(call: RpcCall): Promise<RpcAnswer> | RpcAnswer {
     const reader = new ProtoReader(call.param);
