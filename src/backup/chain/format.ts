@@ -3,7 +3,7 @@
  *
  *     DEST/<id>/backup.json
  *     DEST/<id>/files/…            store files, under their paths in the data folder
- *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts), whole records as they were
+ *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts)
  *
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch;
  *                     5 with ends; 6 with ancestors; 7 with leased or resumed

@@ -1,18 +1,23 @@
 /**
- * Copies the WAL's records of (from, to] into segments of their own. Whole records are copied byte
- * for byte, so their CRCs stay valid and `LogReader` reads the copy.
+ * Copies the WAL's records of (from, to] into segments of their own. Records are copied byte for
+ * byte, so their CRCs stay valid and `LogReader` reads the copy. Only a commit that also writes
+ * tables outside the backup is rewritten.
  */
 import type { BackupHost } from '../../engine/index.ts';
-import { isLess, highOf, joinHalves, lowOf } from '../../cell/index.ts';
+import { isLess, highOf, joinHalves, lowOf, putU32, u32, wordsOf } from '../../cell/index.ts';
 import { CorruptionException, invariant } from '../../io/index.ts';
 import {
+  GROUP_HEADER_SIZE,
   KIND_COMMIT,
   KIND_LOST,
-  KIND_OWN_MIN,
+  LENGTH_AT,
   LogReader,
   RECORD_HEADER_SIZE,
+  align8,
   controlOf,
   listSegments,
+  sealRecords,
+  segmentSeed,
 } from '../../wal/index.ts';
 import type { LogPlace, LogRecord } from '../../wal/index.ts';
 import type { SkippedRange } from '../chain/format.ts';
@@ -39,7 +44,7 @@ export interface LogCopyOptions {
   readonly dir: string;
   /** No record above `from` lies before this position; null if none is known. */
   readonly startAt: LogPlace | null;
-  /** Commits that touch none of these tables are left out; null keeps all. */
+  /** The cells of all other tables are left out; null keeps all. */
   readonly tableIds: ReadonlySet<number> | null;
 }
 
@@ -48,6 +53,24 @@ function recordStart(record: LogRecord): number {
   const { nonceAt, transactionAt, labelAt } = record;
   const behind = nonceAt >= 0 ? nonceAt : transactionAt >= 0 ? transactionAt : labelAt;
   return behind - RECORD_HEADER_SIZE;
+}
+
+/** Returns a sealed copy of a commit that has only the groups of these tables. */
+function narrowCommit(record: LogRecord, tableIds: ReadonlySet<number>): Uint8Array {
+  const { buf, bodyAt, segment, syncedSegment, syncedOffset } = record;
+  const pieces = [buf.subarray(recordStart(record), bodyAt)];
+  record.rewind();
+  for (let at = bodyAt; record.nextGroup(true);) {
+    // A group's header ends with the length of its edits.
+    const end = at + GROUP_HEADER_SIZE + u32(buf, at + GROUP_HEADER_SIZE - 4);
+    if (tableIds.has(record.tableId)) pieces.push(buf.subarray(at, end));
+    at = end;
+  }
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  const bytes = Buffer.concat([...pieces, new Uint8Array(align8(length) - length)]);
+  putU32(bytes, LENGTH_AT, length);
+  sealRecords(wordsOf(bytes), 0, bytes.length, segmentSeed(segment), syncedSegment, syncedOffset);
+  return bytes;
 }
 
 /**
@@ -205,7 +228,21 @@ class Copy {
   }
 
   #take(record: LogRecord): void {
-    if (record.kind < KIND_OWN_MIN && !this.#touches(record)) return;
+    const { tableIds } = this.#options;
+    if (tableIds !== null && record.kind === KIND_COMMIT) {
+      let hasOwn = false;
+      let hasOther = false;
+      while (record.nextGroup(true)) {
+        if (tableIds.has(record.tableId)) hasOwn = true;
+        else hasOther = true;
+      }
+      if (!hasOwn) return;
+      if (hasOther) {
+        this.#endRun(record.buf);
+        this.#writer!.add(narrowCommit(record, tableIds));
+        return;
+      }
+    }
     const at = recordStart(record);
     if (this.#runTo !== at) {
       this.#endRun(record.buf);
@@ -224,16 +261,6 @@ class Copy {
     const first = record.skippedFirst > from ? record.skippedFirst : from + 1n;
     const last = record.skippedLast < to ? record.skippedLast : to;
     if (first <= last) this.#skipped.push({ first, last });
-  }
-
-  #touches(record: LogRecord): boolean {
-    const { tableIds } = this.#options;
-    if (tableIds === null || record.kind !== KIND_COMMIT) return true;
-    let touches = false;
-    record.rewind();
-    while (!touches && record.nextGroup()) touches = tableIds.has(record.tableId);
-    record.rewind();
-    return touches;
   }
 
   async #begin(record: LogRecord): Promise<void> {
