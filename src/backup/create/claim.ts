@@ -9,7 +9,7 @@ import { locationKey, backupDetail } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { resolvePlace } from '../../manifest/index.ts';
 import type { Manifest, ManifestReader } from '../../manifest/index.ts';
-import { backupIdsIn, closingId } from '../chain/chains.ts';
+import { backupIdsIn, closingId, listBackups } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { LEASE_NAME, decodeLease, handOver } from '../chain/lease_note.ts';
 import type { LeaseNote, LeaseState, Terms } from '../chain/lease_note.ts';
@@ -58,6 +58,11 @@ export async function inheritClaim(engine: BackupHost, dest: string, last: Backu
   const lease = decodeLease(await storageOf(env, dest).read(LEASE_NAME), dest);
   // A holder that was killed may have published a backup beyond the head.
   if (lease === null || ![lease.head, ...lease.pending].includes(closingId(last.id))) return;
+  if (closingId(last.id) !== lease.head) {
+    // A full backup ends before the incremental ones that were confirmed during its copy.
+    const { backups } = await listBackups(env, dest);
+    if (backups.some(({ id, toTso }) => closingId(id) === lease.head && toTso > last.toTso)) return;
+  }
   const [key, { storeDir }] = [await readKey(env, dest), last];
   if (key === null || storeDir === undefined) return;
   await saveClaim(manifest, key, {

@@ -1,5 +1,6 @@
 /** Which data folders may continue the line of a target, and which need a promotion. */
 import { describe, expect, test } from 'vitest';
+import { LeaseNote } from '../../../../src/backup/chain/lease_note.ts';
 import { restoreBackup } from '../../../../src/backup/index.ts';
 import { repairFolder } from '../../../../src/check/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
@@ -114,6 +115,19 @@ test('a restore of a backup that its killed holder had not confirmed goes on', a
   await site.put('c');
   for (let minutes = 0; minutes < 2; minutes++) await site.pass();
   expect(await redeploy(site)).toEqual(['a', 'b', 'c']);
+});
+
+test('a restore of an unconfirmed backup from before the end of the line is behind', async () => {
+  const site = await begin(BUCKET);
+  const { id } = await site.db.backups.create(BUCKET);
+  await site.put('b');
+  await removeStore(site);
+  // A kill leaves this if the old chain went on while the full backup of a new one was copied.
+  await new LeaseNote(BUCKET).update(site.env, (state) => ({ ...state!, pending: [id] }));
+  await restoreBackup(site.env, BUCKET, '/data', { id });
+  await site.open({ to: BUCKET, ...OPTION });
+  await site.put('c');
+  await expect(site.db.backups.sync()).rejects.toThrow('--promote');
 });
 
 test('a restore at another path does not take the line while production has stopped', async () => {
