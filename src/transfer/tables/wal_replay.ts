@@ -496,7 +496,7 @@ class HFileTarget implements Target {
     const file = Buffer.from(env.random.bytes(16)).toString('hex');
     const writer = await HFileWriter.create(env.fs, `${folder}/${file}`, {
       createdMs: env.clock.nowMs(),
-      ...hbaseFileOptions(familySettings(families.find(({ name }) => name === family)!)),
+      ...hbaseFileOptions(familySettings(families.findLast(({ name }) => name === family)!)),
       hasTags: true,
       hasWriteNumbers: false,
       isMajorCompaction: true,
