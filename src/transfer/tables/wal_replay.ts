@@ -47,11 +47,19 @@ const BATCH_CELLS = 2000;
 const HFILE_GATHER_BYTES: number = 32 * 1024 * 1024;
 const MAX_TSO: bigint = (1n << 63n) - 1n;
 
+/** The commits in (fromTso, toTso]. */
+interface LogSpan extends BoundedLog {
+  readonly fromTso: bigint;
+  readonly toTso: bigint;
+  /** The tables whose cells it has; null for all. */
+  readonly tableIds: ReadonlySet<number> | null;
+}
+
 /** A log and the tables that its records name. */
 export interface LogSource {
   readonly env: Env;
-  /** The older first. Each ends with the commit `toTso`. */
-  readonly logs: readonly (BoundedLog & { readonly toTso: bigint })[];
+  /** In the order of their starts. Those of different chains may overlap. */
+  readonly logs: readonly LogSpan[];
   readonly tables: readonly TableRecord[];
   /** Returns the TSO ranges that it lacks, oldest first. The one before its start has `first` 0. */
   holes(): Promise<readonly SkippedRange[]>;
@@ -89,7 +97,7 @@ function logOfServer(engine: BackupHost): LogSource {
   const toTso = joinHalves(readPoint.durableHigh, readPoint.durableLow);
   return {
     env,
-    logs: [{ dirs, bounds, toTso }],
+    logs: [{ dirs, bounds, fromTso: 0n, toTso, tableIds: null }],
     tables: [...manifest.all('table')],
     holes: () => releasedOf(env, { dirs, bounds }),
   };
@@ -141,8 +149,8 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
   const dest = set.dir;
   requireWhole(set);
   const tables = new Map<number, TableRecord>();
-  const logs: LogSource['logs'][number][] = [];
-  for (const { id, parts } of set.backups) {
+  const logs: LogSpan[] = [];
+  for (const { id, all, parts } of set.backups) {
     for (const part of parts) {
       for (const { record } of part.catalog.tables) {
         // A data folder that was put back or restored gives the same ids to other tables.
@@ -157,9 +165,11 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
         tables.set(record.id, record);
       }
       const log = logOfPart(`${dest}/${id}`, part);
-      if (log !== null) logs.push({ ...log, toTso: part.toTso });
+      const tableIds = all ? null : new Set(part.catalog.tables.map(({ record }) => record.id));
+      if (log !== null) logs.push({ ...log, fromTso: part.fromTso, toTso: part.toTso, tableIds });
     }
   }
+  logs.sort((a, b) => Number(a.fromTso - b.fromTso));
   return { env, logs, tables: [...tables.values()], holes: () => Promise.resolve(holesOf(set)) };
 }
 
@@ -289,7 +299,8 @@ async function requireHeld(source: LogSource, from: bigint, to: bigint): Promise
   }
 }
 
-type Visitor = (record: LogRecord) => void;
+/** `isNew` is false if the log of another chain has had the record's TSO. */
+type Visitor = (record: LogRecord, isNew: boolean) => void;
 
 class Replay {
   readonly #source: LogSource;
@@ -301,6 +312,8 @@ class Replay {
   readonly #hidden: ReadonlySet<number>;
   readonly #counts = { commits: 0, cells: 0, dropped: 0, skipped: 0, inFiles: 0 };
   readonly #seen = new Set<string>();
+  /** By table id, the first TSO that the current log is to supply. */
+  #starts = new Map<number, bigint>();
 
   constructor(
     source: LogSource,
@@ -326,19 +339,24 @@ class Replay {
     const written = new Map<string, Set<string>>();
     await this.#walk({ isCounted: false }, (record) => this.#noteFamilies(record, written));
     for (const [table, families] of written) await this.#target.check?.(table, families);
-    await this.#walk({ isCounted: true }, (record) => {
-      if (record.hasSkipped) this.#counts.skipped++;
+    await this.#walk({ isCounted: true }, (record, isNew) => {
+      if (isNew && record.hasSkipped) this.#counts.skipped++;
       if (record.kind === KIND_COMMIT) this.#commit(record);
-      else if (isUnlogged(record)) this.#counts.inFiles++;
+      else if (isNew && isUnlogged(record)) this.#counts.inFiles++;
     });
     await this.#target.write(true);
     return { ...this.#counts, tables: [...this.#seen].sort() };
   }
 
+  /** Returns the route of the record's current group, unless another log supplies that. */
+  #routeOf({ tableId, tso }: LogRecord): Route | undefined {
+    return tso >= (this.#starts.get(tableId) ?? MAX_TSO) ? this.#routes.get(tableId) : undefined;
+  }
+
   /** Adds the families that the record would write to, by table. */
   #noteFamilies(record: LogRecord, written: Map<string, Set<string>>): void {
     while (record.nextGroup()) {
-      const route = this.#routes.get(record.tableId);
+      const route = this.#routeOf(record);
       const family = route?.families.get(record.familyId) ?? null;
       if (route === undefined || family === null) continue;
       written.set(route.table, (written.get(route.table) ?? new Set<string>()).add(family));
@@ -347,18 +365,23 @@ class Replay {
 
   /** Passes the records of the range to `visit`. `isCounted` adds their bytes to the progress. */
   async #walk({ isCounted }: { readonly isCounted: boolean }, visit: Visitor): Promise<void> {
-    let from = this.#from;
+    let unread = this.#from;
+    const next = new Map([...this.#routes.keys()].map((id) => [id, unread]));
+    const visitOnce = (record: LogRecord): void => visit(record, record.tso >= unread);
     for (const log of this.#source.logs) {
+      this.#starts = new Map([...next].filter(([id]) => log.tableIds?.has(id) ?? true));
+      const from = [...this.#starts.values()].reduce((a, b) => (a < b ? a : b), unread);
       const to = log.toTso < this.#to ? log.toTso : this.#to;
-      if (from <= to) await this.#log(log, { from, to, isCounted }, visit);
-      if (log.toTso >= from) from = log.toTso + 1n;
+      if (from <= to) await this.#log(log, { from, to, isCounted }, visitOnce);
+      for (const [id, start] of this.#starts) if (log.toTso >= start) next.set(id, log.toTso + 1n);
+      if (log.toTso >= unread) unread = log.toTso + 1n;
     }
   }
 
   async #log(
     log: BoundedLog,
     { from, to, isCounted }: Readonly<{ from: bigint; to: bigint; isCounted: boolean }>,
-    visit: Visitor,
+    visit: (record: LogRecord) => void,
   ): Promise<void> {
     this.#work.begin(log.dirs.at(-1)!);
     await using reader = readerFrom(this.#source.env, log, from);
@@ -384,7 +407,7 @@ class Replay {
     let isInFiles = record.transaction !== null;
     while (record.nextGroup()) {
       if (!this.#hidden.has(record.tableId)) isInFiles = false;
-      const route = this.#routes.get(record.tableId);
+      const route = this.#routeOf(record);
       const family = route?.families.get(record.familyId);
       while (record.nextCell()) {
         if (route === undefined || family === null) continue;
