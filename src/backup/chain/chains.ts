@@ -154,9 +154,7 @@ export function dependentsOf(set: Pick<BackupSet, 'backups'>, backup: BackupIds)
   const found: Backup[] = [];
   for (const other of set.backups) {
     const parents = [backup, ...found];
-    const hangs = parents.some(({ id, replaces }) =>
-      [id, ...replaces].includes(other.parentId ?? ''),
-    );
+    const hangs = parents.some((parent) => isBackupOf(parent, other.parentId ?? ''));
     // An interrupted merge leaves backups that are part of this one.
     if (hangs && !isBackupOf(backup, other.id)) found.push(other);
   }

@@ -1,5 +1,5 @@
 /** Writes local files durably. */
-import { parentOf } from '../../io/index.ts';
+import { replaceFile as replaceOwnFile } from '../../io/index.ts';
 import type { Env, FileHandle, Sink } from '../../io/index.ts';
 
 /** Bytes between two syncs. That keeps the last sync short, and none delays the WAL's for long. */
@@ -49,21 +49,8 @@ export class FileSink implements Sink {
   }
 }
 
-/** Writes and syncs a small file that must not exist. The caller syncs its folder. */
-export async function writeSynced({ fs }: Env, path: string, bytes: Uint8Array): Promise<void> {
-  const handle = await fs.open(path, 'create');
-  try {
-    await handle.write(bytes, 0);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
 /** Writes a small file durably and atomically. Another user may have left its `<path>.new`. */
 export async function replaceFile(env: Env, path: string, bytes: Uint8Array): Promise<void> {
   await env.fs.remove(`${path}.new`);
-  await writeSynced(env, `${path}.new`, bytes);
-  await env.fs.rename(`${path}.new`, path);
-  await env.fs.syncFolder(parentOf(path));
+  await replaceOwnFile(env.fs, path, bytes);
 }

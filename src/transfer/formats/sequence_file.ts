@@ -13,7 +13,13 @@
  * A key is a row: u32 length · bytes (ImmutableBytesWritable). A value is a delimited Result (result_message.ts).
  */
 import { NO_BYTES, putU32, u32 } from '../../cell/index.ts';
-import { hadoopClassOf, hadoopStreamOf, loadHadoopCodec } from '../../codec/index.ts';
+import {
+  hadoopClassOf,
+  hadoopStreamOf,
+  loadHadoopCodec,
+  putVlong,
+  vlongLow,
+} from '../../codec/index.ts';
 import type { StreamCodec } from '../../codec/index.ts';
 import { CorruptionException } from '../../io/index.ts';
 import type { Env, FileHandle } from '../../io/index.ts';
@@ -53,10 +59,8 @@ async function codecOfClass(className: string): Promise<SequenceCodec | null> {
 }
 
 function putVint(value: number): Uint8Array {
-  if (value <= 127) return Uint8Array.of(value);
-  const bytes: number[] = [];
-  for (let rest = value; rest > 0; rest = Math.floor(rest / 256)) bytes.unshift(rest % 256);
-  return Uint8Array.of(0x90 - bytes.length, ...bytes);
+  const bytes = Buffer.allocUnsafe(5);
+  return bytes.subarray(0, putVlong(bytes, 0, 0, value));
 }
 
 const textOf = (text: string): Uint8Array => {
@@ -372,17 +376,14 @@ function cut(input: Input, lengths: Uint8Array, bytes: Uint8Array, count: number
   let lengthAt = 0;
   let at = 0;
   for (let i = 0; i < count; i++) {
-    const first = lengths[lengthAt++];
+    const first = lengths[lengthAt];
     if (first === undefined) throw input.fault('a block has fewer lengths than records');
-    let length = first;
-    if (first > 127) {
-      const size = 0x90 - first;
-      if (size < 1 || size > 4 || lengthAt + size > lengths.length) {
-        throw input.fault('a length in a block is malformed');
-      }
-      length = 0;
-      for (let j = 0; j < size; j++) length = length * 256 + lengths[lengthAt++]!;
+    const size = first > 127 ? 0x90 - first : 0;
+    if (first >= 0x90 || size > 4 || lengthAt + size >= lengths.length) {
+      throw input.fault('a length in a block is malformed');
     }
+    const length = vlongLow(lengths, lengthAt);
+    lengthAt += 1 + size;
     if (length > bytes.length - at) throw input.fault('a record reaches past its block');
     parts.push(bytes.subarray(at, at + length));
     at += length;

@@ -7,7 +7,7 @@
  */
 import { SNAPSHOTS, archivePathOf, encodeSnapshot } from '../../rootdir/index.ts';
 import type { HBaseSnapshot } from '../../rootdir/index.ts';
-import { IoException, parentOf } from '../../io/index.ts';
+import { IoException, parentOf, replaceFile } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
 import { SnapshotExistsException } from '../../model/index.ts';
@@ -15,7 +15,6 @@ import { ensureDurableFolder, syncFolders } from '../../backup/common/checked_fi
 import { withLock } from '../../backup/common/folder_lock.ts';
 import { newFoldersOf } from '../../backup/common/new_folders.ts';
 import type { Work } from '../../work/index.ts';
-import { writeSynced } from '../../backup/common/file_sink.ts';
 
 const STAGING = '.cellar-snapshot.tmp';
 /** In a snapshot's folder: the store and TSO that it came from. HBase does not read it. */
@@ -117,8 +116,7 @@ async function publishFolder(
   const { fs } = work.env;
   const contents = encodeSnapshot(snapshot).set(ORIGIN, Buffer.from(origin));
   await fs.ensureFolder(staged);
-  for (const [name, bytes] of contents) await writeSynced(work.env, `${staged}/${name}`, bytes);
-  await fs.syncFolder(staged);
+  for (const [name, bytes] of contents) await replaceFile(fs, `${staged}/${name}`, bytes);
   const folder = `${SNAPSHOTS}/${snapshot.name}`;
   if ((await fs.stat(`${root}/${folder}`)) === null) return moves.move(staged, folder);
   for (const name of contents.keys()) await moves.move(`${staged}/${name}`, `${folder}/${name}`);

@@ -41,6 +41,7 @@ import { isVacant } from '../../backup/common/store_place.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { Timelines, linesText } from '../../backup/chain/timelines.ts';
+import { groupBy } from '../../backup/common/group_by.ts';
 import { firstOfKeys } from '../../backup/common/cell_files.ts';
 
 const BATCH_CELLS = 2000;
@@ -132,10 +133,8 @@ function requireWhole(set: BackupSet): void {
   const [broken] = set.broken;
   if (broken !== undefined)
     throw new BackupException(`backup ${broken.id} in ${set.dir} is damaged: ${broken.what}`);
-  const copies = [...new Set(set.backups.map(({ storeId }) => storeId))].flatMap((id) => {
-    const backups = set.backups.filter(({ storeId }) => storeId === id);
-    return new Timelines(backups, new Map()).lines();
-  });
+  const stores = [...groupBy(set.backups, ({ storeId }) => storeId).values()];
+  const copies = stores.flatMap((backups) => new Timelines(backups, new Map()).lines());
   if (copies.length > 1) {
     throw new BackupException(
       `${set.dir} holds backups of several stores, whose logs are not one: ${linesText(copies)}; move the chain to replay into a folder of its own`,
