@@ -11,7 +11,7 @@ import { retainByExpiry } from './expiry.ts';
 import type { Expiry } from './expiry.ts';
 import { placesOf } from './places.ts';
 import { planPrune, prunedIds, retainByRule } from './prune_plan.ts';
-import type { PruneFacts, PrunePlan, PruneRule } from './prune_plan.ts';
+import type { PrunePlan, PruneRule } from './prune_plan.ts';
 import { listReaders } from './readers.ts';
 import { verifyBackup } from './verify.ts';
 import { removingBackups } from './removal.ts';
@@ -36,7 +36,8 @@ export async function pruneBackups(
   const verified = new Set<string>();
   const damage = new Map<string, string>();
   const prove = async (): Promise<PrunePlan> => {
-    const folder = await readFolder(env, dest);
+    const set = await listBackups(env, dest);
+    const folder = { set, vacated: await findVacated(env, set), nowMs: env.clock.nowMs() };
     for (;;) {
       const facts = { ...folder, owner: options.owner ?? null, damage };
       const retention =
@@ -49,8 +50,7 @@ export async function pruneBackups(
       const unproved = [...needed].filter(({ id }) => !verified.has(id));
       if (unproved.length === 0) return plan;
       for (const backup of unproved) {
-        const [fault] = (await verifyBackup(work, facts.set, backup, options.quick === true))
-          .faults;
+        const [fault] = (await verifyBackup(work, set, backup, options.quick === true)).faults;
         if (fault === undefined) verified.add(backup.id);
         else damage.set(backup.id, `${fault.path}: ${fault.what}`);
       }
@@ -65,12 +65,6 @@ export async function pruneBackups(
     await removal.remove(prunedIds(plan));
     return plan;
   });
-}
-
-async function readFolder(env: Env, dest: string): Promise<Omit<PruneFacts, 'owner' | 'damage'>> {
-  const set = await listBackups(env, dest);
-  const vacated = await findVacated(env, set);
-  return { set, vacated, nowMs: env.clock.nowMs() };
 }
 
 async function findVacated({ fs }: Env, { backups }: BackupSet): Promise<Set<string>> {

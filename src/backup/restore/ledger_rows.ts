@@ -51,7 +51,6 @@ async function* rowsOf(source: CellSource): AsyncGenerator<LedgerRow> {
 class GatheredRow implements LedgerRow {
   readonly row: Uint8Array;
   readonly columns = new Map<string, Uint8Array>();
-  readonly #seen = new Set<string>();
   #deletedTo = -1n;
 
   constructor({ block, rowAt, rowLength }: CellView) {
@@ -73,8 +72,7 @@ class GatheredRow implements LedgerRow {
     if (type !== TYPE_PUT || timestamp <= this.#deletedTo) return;
     const from = block.byteOffset + qualifierAt;
     const name = Buffer.from(block.buffer, from, qualifierLength).toString('latin1');
-    if (this.#seen.has(name)) return;
-    this.#seen.add(name);
+    if (this.columns.has(name)) return;
     this.columns.set(name, Uint8Array.prototype.slice.call(block, valueAt, valueAt + valueLength));
   }
 }

@@ -9,7 +9,8 @@ import { readBackup, sizeOf } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
 import { timelineOf } from '../chain/timelines.ts';
 import { BackupException } from '../common/errors.ts';
-import { createBackup } from '../create/create_backup.ts';
+import { type Scheduled, createBackup } from '../create/create_backup.ts';
+import type { BackupOptions } from '../create/take.ts';
 import { requireKey } from '../create/destination.ts';
 import { applySurvey, reconcile, surveyBackups } from '../create/own_backups.ts';
 import type { Expiry } from '../manage/expiry.ts';
@@ -234,43 +235,35 @@ export class ChainKeeper {
     }
   }
 
-  async #extend({ engine, isStopped }: JobContext, parentId: string): Promise<void> {
+  #create(
+    { engine, isStopped }: JobContext,
+    options: BackupOptions,
+    step: Pick<Scheduled, 'parentId' | 'afterCopy'>,
+  ): Promise<Backup> {
     const { path, remembered } = this.#target;
     const { keepMs } = this.#settings;
-    const options = { incremental: true, isStopped };
+    const scheduled = { ...step, key: remembered!.key, keepMs, note: this.#lease.note };
+    return createBackup(forAutomaticBackup(engine), path, { ...options, isStopped }, scheduled);
+  }
+
+  async #extend(context: JobContext, parentId: string): Promise<void> {
     this.#parentId = parentId;
     try {
-      await createBackup(forAutomaticBackup(engine), path, options, {
-        key: remembered!.key,
-        keepMs,
-        note: this.#lease.note,
-        parentId,
-      });
+      await this.#create(context, { incremental: true }, { parentId });
     } finally {
       this.#parentId = null;
     }
   }
 
-  async #takeFull(
-    { engine, isStopped }: JobContext,
-    afterCopy?: () => Promise<void>,
-  ): Promise<Backup> {
-    const { path, remembered } = this.#target;
-    const { clock } = engine.env;
+  async #takeFull(context: JobContext, afterCopy?: () => Promise<void>): Promise<Backup> {
+    const { clock } = context.engine.env;
     const startMs = clock.monotonicMs();
     const restMsMax = afterCopy ? RETRY_MS_MAX : RETRY_INTERVALS_MAX * this.#settings.everyMs;
     const failure = this.#fullFailure;
     if (failure !== null && startMs < Math.min(failure.retryAtMs, failure.atMs + restMsMax))
       throw failure.error;
     try {
-      const { keepMs } = this.#settings;
-      const options = { isStopped, parallel: 1 };
-      return await createBackup(forAutomaticBackup(engine), path, options, {
-        key: remembered!.key,
-        keepMs,
-        note: this.#lease.note,
-        afterCopy,
-      });
+      return await this.#create(context, { parallel: 1 }, { afterCopy });
     } catch (error) {
       const atMs = clock.monotonicMs();
       this.#fullFailure = {

@@ -9,7 +9,6 @@ import { CorruptionException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 import { requireFolder } from '../../backup/common/checked_file.ts';
-import type { FileEntry } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { EXPORT_MARKER, readExportManifest } from './export_manifest.ts';
 import type { ExportFormat, ExportManifest } from './export_manifest.ts';
@@ -36,8 +35,6 @@ export interface ImportSource {
   /** Identifies the source, so that an interrupted import can resume. */
   readonly id: string;
   readonly manifest: ExportManifest | null;
-  /** With checksums, where there is a manifest. */
-  readonly entries: readonly FileEntry[];
   readonly tables: readonly SourceTable[];
 }
 
@@ -49,7 +46,6 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
     return {
       id: manifest.id,
       manifest,
-      entries: manifest.tables.flatMap(({ files }) => files),
       tables: manifest.tables.map((table) => ({
         name: table.name,
         schema: table.schema,
@@ -77,7 +73,7 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
     facts.push(`${path.slice(dir.length)} ${stat?.sizeBytes ?? 0} ${stat?.modifiedMs ?? 0}`);
   }
   const id = createHash('sha256').update(facts.join('\n')).digest('hex').slice(0, 16);
-  return { id, manifest: null, entries: [], tables: [table] };
+  return { id, manifest: null, tables: [table] };
 }
 
 async function foreignTable(env: Env, dir: string): Promise<SourceTable> {

@@ -276,7 +276,7 @@ function specOf(schema: TableSchema, options: ImportOptions): TableSpec {
 
 async function checkFiles(work: Work, dir: string, source: ImportSource): Promise<void> {
   work.begin('checking');
-  for (const entry of source.entries) {
+  for (const entry of source.manifest?.tables.flatMap(({ files }) => files) ?? []) {
     const fault = await entryFault(work, dir, entry);
     if (fault === null) continue;
     throw new CorruptionException(`the export is damaged: ${fault};`, `${dir}/${entry.path}`, 0);
