@@ -6,7 +6,7 @@
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts)
  *
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch;
- *                     5 with ends; 6 with ancestors; 7 with leased or resumed
+ *                     5 with ends; 6 with ancestors; 7 with leased, resumed or a table that has an index
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
  *     storeInode      the inode of its `manifest` folder, in decimal; absent: not known
@@ -43,6 +43,7 @@ import type {
   RegionRecord,
   TableRecord,
 } from '../../manifest/index.ts';
+import { withoutEntries } from '../../model/index.ts';
 import type { FamilyOrigin } from '../../txn/index.ts';
 import type { LogPlace } from '../../wal/index.ts';
 import type { FileEntry } from '../common/checked_file.ts';
@@ -201,11 +202,16 @@ export type BackupBody = Omit<Backup, 'format' | 'version'>;
  * takes staged files for those of a table; one of version 2 forgets heuristic XA outcomes; one of
  * version 3 takes two copies of a store for one; one of version 4 restores the wrong state for the
  * id of a backup whose part was joined with others; one of version 5 takes diverged timelines for
- * one line; one of version 6 ignores the lease, and mixes up the tables of a resumed chain.
+ * one line; one of version 6 ignores the lease, mixes up the tables of a resumed chain, and takes the
+ * entries of an index for rows.
  */
 export function sealedOf(body: BackupBody): Backup {
   const isLeased = body.leased ?? body.parts.some(({ resumed }) => resumed);
-  if (isLeased) return { format: FORMAT, version: 7, ...body };
+  const schemas = body.parts.flatMap(({ catalog }) =>
+    catalog.tables.flatMap(({ record }) => record.schemas),
+  );
+  const hasIndex = schemas.some(({ schema }) => withoutEntries(schema) !== schema);
+  if (isLeased || hasIndex) return { format: FORMAT, version: 7, ...body };
   if (body.ancestors !== undefined) return { format: FORMAT, version: 6, ...body };
   if (body.ends !== undefined) return { format: FORMAT, version: 5, ...body };
   const hasLedger = body.parts.some(({ ledger }) => ledger !== undefined);

@@ -4,6 +4,7 @@ import {
   DuplicateValueException,
   codecs,
   declareTable,
+  listBackups,
   mapOf,
   open,
   orderedKey,
@@ -323,6 +324,16 @@ test('only a descriptor with entries has a field that release 0.4.0 refuses', as
   for (const name of Object.keys(indexes)) expect(await s.table.dropIndex(name)).toBe(true);
   expect(await s.table.dropIndex('byOwner')).toBe(false);
   expect(schemaIn(packed())).toHaveLength(4);
+});
+
+test('only a backup with entries has a version that release 0.4.0 refuses', async () => {
+  const { env } = new TestMachine();
+  await using db = await open('store', { env });
+  await declareTable(db, { name: 't', fields });
+  await db.backups.create('/b');
+  await declareTable(db, { name: 't', fields, indexes });
+  for (const incremental of [true, false]) await db.backups.create('/b', { incremental });
+  expect((await listBackups(env, '/b')).backups.map(({ version }) => version)).toEqual([1, 7, 7]);
 });
 
 test('the rows of entries have the specified bytes', async () => {
