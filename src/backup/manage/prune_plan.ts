@@ -158,7 +158,10 @@ export function retainByRule(facts: PruneFacts, rule: PruneRule): Retention {
     owner === null || isOfOwner(vacated, set.backups, owner, chain);
   const judge: Retention['judge'] = (chain, newer, spare) => {
     const isOutranked = (by: readonly Chain[]): boolean => outranking(by, chain).length >= count;
-    const ofStore = newer.filter(([first]) => first!.storeId === chain[0]!.storeId);
+    // A start restores the lease's line, however new the backups of other copies are.
+    const ofStore = newer.filter(
+      (other) => other[0]!.storeId === chain[0]!.storeId && (isLeased(other) || !isLeased(chain)),
+    );
     const isOld = chain.every(({ createdMs }) => createdMs < oldestMs);
     // A running store may have extended or merged the chain since it named its backups.
     const isSurveyed = chain.every(({ id }) => surveyed?.has(id) ?? true);
@@ -183,6 +186,8 @@ export function retainByRule(facts: PruneFacts, rule: PruneRule): Retention {
     ],
   };
 }
+
+const isLeased = (chain: Chain): boolean => chain.some(({ leased }) => leased);
 
 /** Returns the chains that were asked for all tables of `chain`. A merge's sources do not count. */
 function outranking(newer: readonly Chain[], chain: Chain): Chain[] {

@@ -45,6 +45,11 @@ export function resumeLine(
         const warning = `the last backup in ${dest}, ${lease.head}, is gone, so ${dir} starts from backup ${last.id}, which may lack commits`;
         warnOwner(logger, BACKUP_WARNING, warning);
       }
+      const newer = set.backups.findLast(({ leased, toTso }) => !leased && toTso > last.toTso);
+      if (newer !== undefined) {
+        const warning = `${dir} starts without the commits of backup ${newer.id} in ${dest}, which a copy or an earlier release took without the lease: if it has the right state, restore it with --id and run 'cellar backup create --promote' on that folder`;
+        warnOwner(logger, BACKUP_WARNING, warning);
+      }
       return { ...choice, backups: isHead(last) && last.leased ? set.backups : null };
     },
     (choice) =>

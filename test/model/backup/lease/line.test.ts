@@ -1,7 +1,8 @@
 /** Which data folders may continue the line of a target, and which need a promotion. */
+import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
 import { LeaseNote } from '../../../../src/backup/chain/lease_note.ts';
-import { restoreBackup } from '../../../../src/backup/index.ts';
+import { pruneBackups, restoreBackup } from '../../../../src/backup/index.ts';
 import { repairFolder } from '../../../../src/check/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { overriding } from '../../../../src/io/index.ts';
@@ -224,4 +225,40 @@ test('a promotion succeeds against a holder that backs up without a pause', asyn
   await Promise.allSettled([site.db.close()]);
   await using next = await openAt(site, '/next');
   expect(await next.table('t').count()).toBe(1);
+});
+
+/** Returns a site whose line has the rows `a` and `line`, and whose old volume has backed up since. */
+async function runOldVolume() {
+  const site = await begin(BUCKET);
+  await site.db.close();
+  const next = await openAt(site, '/next');
+  await next.table('t').put('line', { 'f:q': 'v' });
+  await next.close();
+  site.machine.clock.advance(MINUTE);
+  await site.open({ to: BUCKET, ...OPTION });
+  await site.put('old');
+  await site.pass();
+  await removeStore(site);
+  return site;
+}
+
+test("a prune takes the old volume's chain for a copy's, and never that of the line", async () => {
+  const site = await runOldVolume();
+  const prune = () => pruneBackups(site.env, BUCKET, { chains: 1 });
+  expect(await prune()).toMatchObject({ pruned: [], spared: [] });
+  expect(await redeploy(site)).toEqual(['a', 'line']);
+  await site.put('b');
+  await site.db.close();
+  const [{ reason, chain }] = (await prune()).spared;
+  expect(reason).toBe('other-copy');
+  expect(await site.restored({ id: chain.at(-1).id })).toEqual({ a: 'a', old: 'old' });
+});
+
+test('a start names a newer backup that it does not restore', async () => {
+  const site = await runOldVolume();
+  const lines: string[] = [];
+  const logger = pino({ level: 'warn' }, { write: (line) => void lines.push(line) });
+  site.db = await open('/data', { env: site.env, logger, backup: { to: BUCKET, ...OPTION } });
+  const [, id] = /starts without the commits of backup ([\w-]+)/.exec(lines.join());
+  expect(await site.restored({ id })).toEqual({ a: 'a', old: 'old' });
 });
