@@ -18,6 +18,9 @@ import { holderProcess } from '../programs/holder.ts';
 import { WAYS, type Way } from '../programs/sites.ts';
 import { IndexRunner } from './program.ts';
 
+/** The programs on a shared folder take five times as long, because they start holders. */
+const SHARED_PROCESSES = 3;
+
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { seeds: text, seed: text, way: text } });
 const first = Number(values.seed ?? randomInt(2 ** 30));
@@ -54,7 +57,15 @@ async function runSeeds(way: Way): Promise<boolean> {
 
 /** As `runSeeds`. A program moves the clock of its whole process, so connections cannot share one. */
 async function runApart(way: Way): Promise<boolean> {
-  const args = [`--way=${way}`, `--seed=${first}`, `--seeds=${count}`];
+  const size = Math.ceil(count / (way === 'openShared' ? SHARED_PROCESSES : 1));
+  const runs = [];
+  for (let at = 0; at < count; at += size)
+    runs.push(forkSeeds(way, first + at, Math.min(size, count - at)));
+  return (await Promise.all(runs)).every(Boolean);
+}
+
+async function forkSeeds(way: Way, seed: number, seeds: number): Promise<boolean> {
+  const args = [`--way=${way}`, `--seed=${seed}`, `--seeds=${seeds}`];
   const [code, signal] = await once(fork(new URL(import.meta.url), args), 'exit');
   if (signal !== null) console.log(`${way}: ended by ${signal}`);
   return code === 0;
