@@ -66,6 +66,8 @@ const OBJECT_BYTES = 480;
 export const SPARE_BYTES: number = 20 * 1024;
 const SPARE_ENTRIES = 512;
 const SPARES_MAX = 64;
+/** The compiler would leave out reads whose result is not stored. */
+const PREFETCHED = new Int32Array(1);
 
 /** A buffer and a DataView of it. */
 export interface Memory {
@@ -94,6 +96,8 @@ export class RowBlock {
   #entries: DataView;
   /** The offset of the first entry in `#entries`; 0 in a lent block. */
   #entriesAt = 0;
+  /** Rounded down, so that `prefetch` stays within the cells; 0 in a lent block. */
+  #meanEntryBytes = 0;
   /** Only for lent blocks: the pool that `release` returns it to, and a buffer to read it into. */
   readonly #lender: SpareBlocks | null;
   readonly spare: Memory | null;
@@ -147,6 +151,23 @@ export class RowBlock {
       (entry === 0 ? ROW_HAS_FAMILY : 0);
     const { bytes, words, family } = this;
     return row.read(bytes, words, this.cellAt(entry), this.cellAt(entry + 1), format, family);
+  }
+
+  /**
+   * Touches the bytes where an entry of a cached block would lie if all had one size. The processor
+   * then fetches the row and the table of entries together, instead of one cache line after another.
+   */
+  prefetch(entry: number): void {
+    const { words } = this;
+    const size = this.#meanEntryBytes;
+    const at = this.#entriesAt + ENTRY_BYTES * (this.entryCount + 1) + entry * size;
+    const step = size >> 2;
+    PREFETCHED[0] =
+      words.getUint8(at) |
+      words.getUint8(at + step) |
+      words.getUint8(at + 2 * step) |
+      words.getUint8(at + 3 * step) |
+      words.getUint8(at + size - 1);
   }
 
   /** Orders an entry's row against the key's. */
@@ -308,6 +329,7 @@ export class RowBlock {
     }
     const copy = new RowBlock(words, null);
     copy.#entriesAt = to;
+    copy.#meanEntryBytes = ((this.cellAt(this.entryCount) - from) / this.entryCount) | 0;
     copy.offset = this.offset;
     copy.bytes = bytes;
     copy.words = words;

@@ -88,6 +88,7 @@ export class RowIndex implements IndexMemory {
         const block = handle === null ? null : (handle.block as RowBlock | null);
         const at = table[slot + 1]!;
         if (block === null || at === EDGE) return NEEDS_SEARCH;
+        block.prefetch(at);
         if (block.compareRow(at, key) === 0) {
           handle.touch();
           lookup.set(block, at, stamp);
