@@ -76,8 +76,6 @@ const SLAB_BYTES_MAX = 256 * 1024;
  */
 const SLAB_SHARE = 1 / 16;
 const SLAB_BLOCKS_MIN = 4;
-/** Even a full cache has up to a slab free after an eviction. */
-const ROOM_BYTES_MIN = 2 * SLAB_BYTES_MAX;
 /** Larger blocks get their own buffers: in a slab they would waste more space than they save. */
 const SHARING_BYTES_MAX = 16 * 1024;
 
@@ -213,11 +211,14 @@ export class CacheFile {
     return this.#cache.admits(Math.imul((offset | 0) ^ this.#seed, 0x9e3779b1), sizeBytes);
   }
 
-  /** Returns whether budget and demand allow the uncached rest of a file with so many plain bytes. */
-  hasRoomFor(plainBytes: number): boolean {
+  /**
+   * Returns whether budget and demand allow the uncached rest of a file with so many plain bytes,
+   * and the budget `spareBytes` more.
+   */
+  hasRoomFor(plainBytes: number, spareBytes: number): boolean {
     const cache = this.#cache;
     const lackingBytes = Math.max(plainBytes - this.sizeBytes, 0);
-    if (cache.freeBytes < lackingBytes + ROOM_BYTES_MIN) return false;
+    if (cache.freeBytes < lackingBytes + spareBytes) return false;
     return cache.demand === null || cache.dataBytes + lackingBytes < cache.demand.allowedBytes;
   }
 

@@ -4,9 +4,9 @@
  * A scan reads a file through rows/block_walk.ts, with read_ahead.ts. A get uses rows/row_finder.ts, which
  * tries the in-memory row index (about 13 bytes a row) before the Bloom filter and the block index.
  * An uncached block is read synchronously into a reused buffer for as long as such reads are quick
- * (io/real/read_pace.ts). While reads keep waiting for the disk, demand/page_warmer.ts brings the
- * file into the page cache. The daughters of a split share their parent's cached blocks and
- * complete row indexes (block_cache.ts).
+ * (io/real/read_pace.ts). If the whole file fits into the cache, misses also load the neighbouring
+ * blocks (read_around.ts). The daughters of a split share their parent's cached blocks and complete
+ * row indexes (block_cache.ts).
  */
 export { BlockCache, CACHE_SIZE_DEFAULT, CacheFile } from './block_cache.ts';
 export type {

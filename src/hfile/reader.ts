@@ -45,6 +45,7 @@ import { PageWarmer } from './demand/page_warmer.ts';
 import { readProperties } from './properties.ts';
 import type { HFileProperties } from './properties.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
+import { ReadAround } from './read_around.ts';
 import { convertBlock } from './rows/convert_block.ts';
 import { SPARE_BYTES, memoryOf } from './rows/row_block.ts';
 import type { Memory, RowBlock } from './rows/row_block.ts';
@@ -83,6 +84,7 @@ export class HFileReader implements BlockSource {
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
   readonly rows: RowFinder;
+  readonly around: ReadAround = new ReadAround(this);
   readonly #warmer: PageWarmer | undefined;
   readonly #handle: FileHandle;
   readonly context: BlockContext;
@@ -189,11 +191,6 @@ export class HFileReader implements BlockSource {
     return this.trailer.dataIndexLevels;
   }
 
-  /** Whether the cache has capacity for the uncached rest of the file. */
-  get hasRoom(): boolean {
-    return this.cached.hasRoomFor(this.trailer.plainSize);
-  }
-
   /** Returns a new cursor. Close it, or its read-ahead stays counted in the cache's budget. */
   cursor(options: CursorOptions = {}): HFileCursor {
     return new HFileCursor(this, options);
@@ -213,6 +210,12 @@ export class HFileReader implements BlockSource {
    * share one read.
    */
   async load(request: BlockRequest, isKept: boolean = true): Promise<CachedBlock> {
+    const run = request.kind === 'data' ? this.around.runOf(request.offset) : null;
+    if (run !== null) {
+      await run;
+      const block = this.cached.handle(request.offset)?.block;
+      if (block?.kind === 'data') return block;
+    }
     const inFlight = this.#loading.get(request.offset);
     const loading = inFlight ?? this.#read(request);
     if (inFlight === undefined) this.#loading.set(request.offset, loading);
@@ -231,9 +234,10 @@ export class HFileReader implements BlockSource {
    */
   async borrow(request: BlockRequest): Promise<CachedBlock> {
     const { kind, offset, sizeOnDisk } = request;
+    const { hasRoom } = this.around;
+    if (!hasRoom) this.#warmer?.noteWait();
     const fitsSpare = kind === 'data' && this.context.codec === null && sizeOnDisk <= SPARE_BYTES;
-    if (!fitsSpare || this.hasRoom) return this.load(request);
-    this.#warmer?.noteWait();
+    if (!fitsSpare || hasRoom) return this.load(request);
     const lent = this.cached.spares.lend();
     await fill(this.#handle, lent.spare!.bytes.subarray(0, sizeOnDisk), offset);
     this.#parseData(request, lent.spare!, 0, lent);
@@ -276,7 +280,7 @@ export class HFileReader implements BlockSource {
       if (!(error instanceof StoreException)) throw error;
     }
     if (block === null) lent?.release();
-    else if (isKept && lent !== null && this.hasRoom) {
+    else if (isKept && lent !== null && this.around.hasRoom) {
       return this.cached.addToSlab(lent, this.#priority);
     } else if (isKept && this.#isAdmitted(block)) this.#keep((block = lent?.keep() ?? block));
     return block;
@@ -322,7 +326,6 @@ export class HFileReader implements BlockSource {
   }
 
   async #read(request: BlockRequest): Promise<CachedBlock> {
-    this.#warmer?.noteWait();
     const buf = await readFully(this.#handle, request.offset, request.sizeOnDisk);
     return this.#parseOwn(request, buf);
   }

@@ -1,5 +1,5 @@
 /**
- * Reads a cold file into the operating system's page cache while reads keep waiting for its blocks.
+ * Reads a cold file into the operating system's page cache while gets keep waiting for its blocks.
  * A disk reads a mebibyte in the time of a few small blocks, and stores that use mmap get this
  * read-ahead from the kernel. Each file is read at most once, by BYTES_PER_WAIT for each wait.
  */
@@ -49,7 +49,7 @@ export class PageWarmer {
     this.#waits = 0;
   }
 
-  /** Counts a read that waits for a block, and reads on if that is due. */
+  /** Counts a get that waits for a block, and reads on if that is due. */
   noteWait(): void {
     if (++this.#waits <= WAITS_MIN) return;
     this.#allowedBytes += BYTES_PER_WAIT;

@@ -15,6 +15,7 @@ import type { FileStamp } from '../data_block.ts';
 import type { IndexChunk } from '../index_chunk.ts';
 import { READ_AHEAD_DEFAULT, ReadAhead } from '../read_ahead.ts';
 import type { FileRange, ReadRange } from '../read_ahead.ts';
+import type { ReadAround } from '../read_around.ts';
 import type { Memory, RowBlock } from './row_block.ts';
 
 /** What a cursor needs of its reader; see `HFileReader`. */
@@ -25,6 +26,7 @@ export interface BlockSource {
   readonly stamp: FileStamp | null;
   readonly cached: BlockLookup;
   readonly readRange?: ReadRange;
+  readonly around?: ReadAround;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   loadSync?(request: BlockRequest, isKept: boolean): CachedBlock;
   readNow?(request: BlockRequest, isKept: boolean, range: FileRange | null): CachedBlock | null;
@@ -292,6 +294,9 @@ export class BlockWalk {
       const request = { kind, offset, sizeOnDisk: chunk.entries.sizes[index]! };
       block = this.#readNow(request);
       if (block === null) this.#wanted = request;
+      if (block === null && kind === 'data' && this.#cacheBlocks && this.#ahead?.isOn !== true) {
+        this.#reader.around?.missed(chunk, index);
+      }
     }
     return block as Extract<CachedBlock, { kind: Kind }> | null;
   }

@@ -16,12 +16,14 @@ import type { FileStamp } from '../data_block.ts';
 import type { IndexChunk } from '../index_chunk.ts';
 import type { Trailer } from '../metadata.ts';
 import type { HFileProperties } from '../properties.ts';
+import type { ReadAround } from '../read_around.ts';
 import { ROW_BLOCK_BYTES } from './row_block.ts';
+import type { RowBlock } from './row_block.ts';
 import { NEEDS_SEARCH, RowIndex } from './row_index.ts';
 import type { BlockEdges } from './row_index.ts';
 import type { RowIndexBudget } from './row_index_budget.ts';
 import { ABSENT, FOUND, NEEDS_BLOCK, SPANS_BLOCKS } from './row_lookup.ts';
-import type { LookupResult, RowLookup } from './row_lookup.ts';
+import type { LookupResult, MissingBlock, RowLookup } from './row_lookup.ts';
 
 /** Searches that cost as much as reading and indexing STEP_BYTES of blocks. */
 const SEARCHES_PER_STEP = 64;
@@ -45,7 +47,7 @@ export interface SearchedFile {
   readonly bloom: BloomMeta | null;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
-  readonly hasRoom: boolean;
+  readonly around: ReadAround;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   borrow(request: BlockRequest): Promise<CachedBlock>;
   loadSync(request: BlockRequest, isKept: boolean): CachedBlock;
@@ -110,16 +112,21 @@ export class RowFinder {
   /** Loads what `find` needed. Rejects with IoException or CorruptionException. */
   async load({ row, rowAt, rowLength }: SeekKey, { missing }: RowLookup): Promise<void> {
     if (missing === null) return this.#reader.probe.loadForRow(row, rowAt, rowLength);
-    this.#reader.cached.countMiss();
+    this.#countMiss(missing);
     missing.loaded = await this.#reader.borrow(missing.request);
   }
 
   /** As `load`, blocking the thread. Returns false if the file cannot do that. */
   loadSync({ row, rowAt, rowLength }: SeekKey, { missing }: RowLookup): boolean {
     if (missing === null) return this.#reader.probe.loadForRowSync(row, rowAt, rowLength);
-    this.#reader.cached.countMiss();
+    this.#countMiss(missing);
     missing.loaded = this.#reader.loadSync(missing.request, true);
     return true;
+  }
+
+  /** Adds the block of this entry to the row index, if there is one. */
+  addToIndex(block: RowBlock, chunk: IndexChunk, entry: number): void {
+    this.#index?.add(block, this.#reader.cached.handle(block.offset), edgesOf(chunk, entry));
   }
 
   /** Releases the row index, unless it is shared. */
@@ -147,7 +154,7 @@ export class RowFinder {
     if (block === null) return NEEDS_BLOCK;
     if (block.kind === 'index') return this.#descend(key, lookup, block, level + 1);
     invariant(block.kind === 'data', 'a search ends in a data block', block.offset);
-    this.#index?.add(block, this.#reader.cached.handle(block.offset), edgesOf(chunk, entry));
+    this.addToIndex(block, chunk, entry);
     const found = block.search(key);
     if (found === block.entryCount || block.compareRow(found, key) !== 0) return ABSENT;
     lookup.set(block, found, this.#stamp);
@@ -156,7 +163,7 @@ export class RowFinder {
 
   /** Returns null, with `lookup.missing` set, if the entry's block must be loaded. */
   #blockOf(chunk: IndexChunk, level: number, entry: number, lookup: RowLookup): CachedBlock | null {
-    const { cached, indexLevels } = this.#reader;
+    const { cached, around, indexLevels } = this.#reader;
     const kind: BlockKind = level === indexLevels ? 'data' : 'index';
     const offset = chunk.entries.offsets[entry]!;
     if (lookup.missing !== null) {
@@ -173,11 +180,19 @@ export class RowFinder {
       return handle.block;
     }
     const request: BlockRequest = { kind, offset, sizeOnDisk: chunk.entries.sizes[entry]! };
+    const missing = { chunk, level, entry, request, loaded: null };
     const block = this.#reader.readNow(request, true, null);
-    if (block === null) lookup.missing = { chunk, level, request, loaded: null };
-    else cached.countMiss();
-    if (block?.kind === 'data') lookup.read = block;
+    if (block === null) lookup.missing = missing;
+    else this.#countMiss(missing);
+    if (block?.kind !== 'data') return block;
+    lookup.read = block;
+    lookup.indexing ??= around.backlog;
     return block;
+  }
+
+  #countMiss({ chunk, entry, request }: MissingBlock): void {
+    this.#reader.cached.countMiss();
+    if (request.kind === 'data') this.#reader.around.missed(chunk, entry);
   }
 
   #countSearch(lookup: RowLookup, range: KeyRange): void {
@@ -186,7 +201,7 @@ export class RowFinder {
     if (this.#index === null) {
       if (count % SEARCHES_PER_REQUEST === SEARCHES_BEFORE_INDEX) this.#makeIndex();
     } else if (count % SEARCHES_PER_STEP === 0 && this.#sweep.length > 0) {
-      if (count % SEARCHES_PER_UNCACHED_STEP !== 0 && !this.#reader.hasRoom) return;
+      if (count % SEARCHES_PER_UNCACHED_STEP !== 0 && !this.#reader.around.hasRoom) return;
       lookup.indexing = this.#indexing ??= this.#indexNext(this.#index, this.#sweep, range);
     }
   }
@@ -250,7 +265,7 @@ export class RowFinder {
   async #fetch(request: BlockRequest): Promise<CachedBlock> {
     const reader = this.#reader;
     const cached = reader.cached.handle(request.offset)?.block;
-    const isKept = reader.hasRoom;
+    const isKept = reader.around.hasRoom;
     const block =
       cached?.kind === request.kind
         ? cached

@@ -16,9 +16,10 @@ export const SPANS_BLOCKS = 3;
 export type LookupResult = typeof ABSENT | typeof FOUND | typeof NEEDS_BLOCK | typeof SPANS_BLOCKS;
 
 /** The entry of the block index at which a search has stopped. */
-interface MissingBlock {
+export interface MissingBlock {
   readonly chunk: IndexChunk;
   readonly level: number;
+  readonly entry: number;
   readonly request: BlockRequest;
   /**
    * Holds the loaded block, so that the search makes progress even if the cache does not keep it.
@@ -32,7 +33,7 @@ export class RowLookup {
   entry = 0;
   stamp: FileStamp | null = null;
   readonly #run: BlockCursor = new BlockCursor();
-  /** Set when blocks are being read for the row index, and the get should wait. It never rejects. */
+  /** Set when blocks are being read for the row index or the cache, and the get should wait. It never rejects. */
   indexing: Promise<void> | null = null;
   /** The block that was read for the run, which may be lent. */
   read: RowBlock | null = null;

@@ -19,10 +19,10 @@ const cellOf = (i: number): PlainCell => ({
   tags: '',
 });
 
-/** Every read of the file is quick, as from the page cache. */
+/** Every read of the file must be waited for, as from a disk. */
 async function written(cacheBytes: number, blockSizeBytes = 4096) {
   const fs = new SimFs({ random: seeded(1) });
-  fs.quickReadChance = 1;
+  fs.quickReadChance = 0;
   const file = '/f';
   const writer = await HFileWriter.create(fs, file, {
     createdMs: 1,
@@ -45,15 +45,26 @@ async function written(cacheBytes: number, blockSizeBytes = 4096) {
 const spread = (count: number): number[] =>
   Array.from({ length: count }, (_, i) => Math.floor(((i + 0.5) * ROWS) / count));
 
-test('only the blocks that were asked for are cached', async () => {
-  const { cache, read } = await written(64 * MIB);
-  for (let round = 0; round < 3; round++) for (const i of spread(24)) await read(i);
-  expect(cache.metrics().blockCount).toBe(24);
+test('many misses read the rest of the file in a few reads', async () => {
+  const { fs, cache, read, dataBlockCount } = await written(64 * MIB);
+  const before = fs.countOf('read');
+  for (let i = 0; i < ROWS; i += 7) expect(await read(i)).toEqual(cellOf(i));
+  expect(cache.metrics().blockCount).toBe(dataBlockCount);
+  expect(fs.countOf('read') - before).toBeLessThan(dataBlockCount / 10);
+});
+
+test.each([
+  ['a few hot rows', 64 * MIB, 6],
+  ['a cache with little room', 4 * MIB, 24],
+])('with %s, only the blocks that were asked for are cached', async (_, cacheBytes, count) => {
+  const { cache, read } = await written(cacheBytes);
+  for (let round = 0; round < 3; round++) for (const i of spread(count)) await read(i);
+  expect(cache.metrics().blockCount).toBe(count);
 });
 
 test('blocks that share memory leave the cache together, and are read again', async () => {
   const { cache, reader, read, dataBlockCount } = await written(16 * MIB);
-  for (let i = ROWS - 1; i >= 0; i -= 7) await read(i);
+  for (let i = 0; i < ROWS; i += 7) await read(i);
   const offsets = [...reader.root.entries.offsets];
   const memoryAt = (offset: number) => reader.cached.handle(offset)?.block?.bytes;
   const memories = offsets.map(memoryAt);
