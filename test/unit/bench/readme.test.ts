@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { cellarVersion } from '../../../bench/common/peers.ts';
+import { describeVersions, listHeadlines, plotHeadlines } from '../../../bench/report/headlines.ts';
+import { readResult } from '../../../bench/report/results.ts';
+import { textOf } from '../../support/pages.ts';
+
+test("the README's figures are those of this version", () => {
+  const sentence = `These are the figures of Cellar ${cellarVersion()}.`;
+  const list = listHeadlines(readResult);
+  expect(describeVersions(readResult), 'run `npm run bench`').toBe(sentence);
+  expect(plotHeadlines(readResult) + list, 'run `npm run bench`').not.toContain('not measured');
+  expect(textOf('README.md'), 'run `npm run bench -- --readme`').toContain(
+    `${list}\n\n${sentence}`,
+  );
+});
