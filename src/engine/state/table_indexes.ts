@@ -2,7 +2,7 @@
 import { ROW_AT, TYPE_DELETE_FAMILY, TYPE_DELETE_FAMILY_VERSION } from '../../cell/index.ts';
 import { compareRanges, equalBytes, rowLengthAt } from '../../cell/index.ts';
 import { DoNotRetryIOException, ENTRY_PREFIX_LENGTH, ENTRY_ROW_MARK } from '../../model/index.ts';
-import { IndexEntries, normalizeRead, readIndexes } from '../../model/index.ts';
+import { IndexEntries, normalizeRead, readIndexes, recordFamiliesOf } from '../../model/index.ts';
 import type { ReadSpec, TableSchema } from '../../model/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 
@@ -30,6 +30,8 @@ export class TableIndexes {
   readonly columns: readonly WatchedColumn[];
   /** Reads all of `columns`. */
   readonly spec: ReadSpec;
+  /** Selects every family that holds no entries. */
+  readonly recordFamilies: ReadSpec['families'];
   readonly #table: string;
 
   /** Returns null if no index of the table is building or ready. */
@@ -56,6 +58,8 @@ export class TableIndexes {
     }));
     this.columns = columns;
     this.spec = normalizeRead({ columns: columns.map((one) => [one.family, one.qualifier]) });
+    const families = recordFamiliesOf(schema).map(({ name }) => name);
+    this.recordFamilies = normalizeRead({ families }).families;
     this.#table = schema.name;
   }
 

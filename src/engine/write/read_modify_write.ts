@@ -97,8 +97,17 @@ function* checkCondition(context: WriteContext, condition: ByteCondition): Steps
   const { row, comparison, timeRange, filter } = condition;
   const { table, region, engine } = context;
   if (comparison === null) {
+    // No record has a value in an index's family, so a look there would only take time.
+    const families =
+      table.current.indexes?.recordFamilies?.map((one) => ({ ...one, timeRange })) ?? null;
     // HBase reads families on demand for gets and scans only (HRegion#get, RSRpcServices).
-    const spec = { ...READ_DEFAULT, timeRange, filter, loadColumnFamiliesOnDemand: false };
+    const spec = {
+      ...READ_DEFAULT,
+      families,
+      timeRange,
+      filter,
+      loadColumnFamiliesOnDemand: false,
+    };
     const result = yield* engine.reads.appliedRow(table, region, row, spec);
     return result === null ? null : result.cells[0]!.ts;
   }
