@@ -31,8 +31,7 @@ export interface OpenOptions {
   /**
    * Memory of the block cache, taken only as reads need it. Default: an eighth of the memory that
    * the process may use, at most 1 GiB; 64 MiB for a store without a folder. Unless it is set, the
-   * cache keeps 8 MiB of data, and more as reads miss more: 64 MiB once they have missed 16 MiB
-   * within a second, and 1 GiB after 40 MiB.
+   * cache keeps only 8 MiB of data until reads miss 16 MiB within a second.
    */
   readonly blockCacheBytes?: number;
   /**

@@ -23,6 +23,7 @@
 import { GarbageMeter, invariant } from '../io/index.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
+import { MODEST_CACHE_BYTES } from './demand/cache_demand.ts';
 import type { CacheDemand } from './demand/cache_demand.ts';
 import { SpareBlocks, memoryOf } from './rows/row_block.ts';
 import type { Memory, RowBlock } from './rows/row_block.ts';
@@ -219,7 +220,7 @@ export class CacheFile {
     const cache = this.#cache;
     const lackingBytes = Math.max(plainBytes - this.sizeBytes, 0);
     if (cache.freeBytes < lackingBytes + spareBytes) return false;
-    return cache.demand === null || cache.dataBytes + lackingBytes < cache.demand.allowedBytes;
+    return cache.demand?.isHigh !== false || cache.dataBytes + lackingBytes < MODEST_CACHE_BYTES;
   }
 
   /** Returns the block's entry, or null. It counts neither as a use nor as a miss. */
