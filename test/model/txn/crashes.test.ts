@@ -84,6 +84,7 @@ async function crashes(
   const connection = await env.drive(start(env, options));
   const progress: Progress = { stage: 'none', tso: null };
   const known: Progress[] = [];
+  let undecided!: Crashed;
   const machines = await env.drive(
     crashesOf(env, async () => {
       const fork = env.fs.failWhen;
@@ -91,14 +92,21 @@ async function crashes(
         if (!READS.has(op.kind)) known.push({ ...progress });
         return fork?.(op) ?? null;
       };
-      await client(connection, progress, (stage) => meddle(connection, stage));
+      await client(connection, progress, (stage) => {
+        // By chance, each crash at a step may lose the prepare or keep the commit.
+        if (stage === 'prepared')
+          undecided = { env: env.crash({ keepUnsynced: 0 }), progress: { ...progress } };
+        return meddle(connection, stage);
+      });
     }),
     10_000_000,
   );
   known.push({ ...progress });
   expect(known).toHaveLength(machines.length);
   await env.drive(connection.close(), 10_000_000);
-  return machines.map((machine, i) => ({ env: machine, progress: known[i]! }));
+  const all = machines.map((machine, i) => ({ env: machine, progress: known[i]! }));
+  const at = known.findIndex(({ stage }) => stage === 'prepared');
+  return all.toSpliced(at, 0, undecided);
 }
 
 /** Cut off or killed again while it recovers, twice. */
@@ -246,7 +254,7 @@ describe('a crash at each step of a transaction', () => {
       const first = all.findIndex(isWaiting);
       for (let i = 0; i < all.length; i++) {
         // Those right before the decision always, of the others as many as time allows.
-        if (i % step !== seed % step && (i < first || i > first + 4)) continue;
+        if (i % step !== seed % step && (i < first || i > first + 5)) continue;
         const { env, progress } = all[i]!;
         const machine = i % 4 === 0 ? await crashedAgain(env, options) : env;
         seen.add(await machine.drive(judge({ env: machine, progress }, options), 10_000_000));
