@@ -6,7 +6,7 @@
  * To add a field: at the end of its struct, with `added(field, value for older records)`.
  * An older program refuses records that it does not know with NewerVersionException.
  */
-import { withUnbuiltIndexes, withoutEntries } from '../model/index.ts';
+import { hasEntries, withUnbuiltIndexes } from '../model/index.ts';
 import type { FamilySchema, TableSchema } from '../model/index.ts';
 import {
   added,
@@ -352,9 +352,9 @@ const INDEX_VERSION = 1;
  */
 const tableSchema: Field<TableSchema> = {
   pack: (schema) =>
-    withoutEntries(schema) === schema
-      ? plainSchema.pack(schema)
-      : indexedSchema.pack({ ...schema, indexVersion: INDEX_VERSION }),
+    hasEntries(schema)
+      ? indexedSchema.pack({ ...schema, indexVersion: INDEX_VERSION })
+      : plainSchema.pack(schema),
   unpack(raw) {
     const { indexVersion, ...schema } = indexedSchema.unpack(raw);
     if (indexVersion > INDEX_VERSION) throw new UnknownFields(`indexes of version ${indexVersion}`);

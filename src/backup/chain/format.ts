@@ -43,7 +43,7 @@ import type {
   RegionRecord,
   TableRecord,
 } from '../../manifest/index.ts';
-import { withoutEntries } from '../../model/index.ts';
+import { hasEntries } from '../../model/index.ts';
 import type { FamilyOrigin } from '../../txn/index.ts';
 import type { LogPlace } from '../../wal/index.ts';
 import type { FileEntry } from '../common/checked_file.ts';
@@ -210,7 +210,7 @@ export function sealedOf(body: BackupBody): Backup {
   const schemas = body.parts.flatMap(({ catalog }) =>
     catalog.tables.flatMap(({ record }) => record.schemas),
   );
-  const hasIndex = schemas.some(({ schema }) => withoutEntries(schema) !== schema);
+  const hasIndex = schemas.some(({ schema }) => hasEntries(schema));
   if (isLeased || hasIndex) return { format: FORMAT, version: 7, ...body };
   if (body.ancestors !== undefined) return { format: FORMAT, version: 6, ...body };
   if (body.ends !== undefined) return { format: FORMAT, version: 5, ...body };

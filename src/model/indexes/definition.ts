@@ -85,11 +85,13 @@ export const scanOfRecords = <T extends { columns?: unknown; families?: unknown 
     ? scan
     : { ...scan, families: recordFamiliesOf(table).map(({ name }) => name) };
 
+/** Returns whether a family of the table holds the entries of an index. */
+export const hasEntries = (table: IndexHolder): boolean =>
+  table.families.some((family) => indexStateOf(family) !== null);
+
 /** Returns the descriptor of a copy that gets only the records. Its indexes are unbuilt. */
 export const withoutEntries = <T extends IndexHolder>(table: T): T =>
-  table.families.some((family) => indexStateOf(family) !== null)
-    ? { ...table, families: recordFamiliesOf(table) }
-    : table;
+  hasEntries(table) ? { ...table, families: recordFamiliesOf(table) } : table;
 
 /** Returns the descriptor of a table whose entries may be incomplete. */
 export function withUnbuiltIndexes<T extends IndexHolder>(table: T): T {
