@@ -1,4 +1,5 @@
 /** Turns saved results into the Markdown of docs/bench.md. */
+import { groupBy } from '../../src/backup/common/group_by.ts';
 import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';
@@ -80,24 +81,14 @@ const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 /** Returns a part's tables, one for each dataset, under the description of their run. */
 export function partTables(part: Part, result: PartResult | null): string {
   if (result === null) return 'No result is saved.';
-  return groupBy(result.rows, ({ run }) => describeRun(run))
+  return [...groupBy(result.rows, ({ run }) => describeRun(run))]
     .flatMap(([description, ofRun]) => [
       description,
-      ...groupBy(ofRun, ({ dataset }) => dataset).map(([, rows]) =>
+      ...[...groupBy(ofRun, ({ dataset }) => dataset)].map(([, rows]) =>
         part === 'cliffs' ? cliffsTable(rows) : datasetTable(COLUMNS[part], rows),
       ),
     ])
     .join('\n\n');
-}
-
-function groupBy(
-  rows: readonly SavedRow[],
-  keyOf: (row: SavedRow) => string,
-): [string, SavedRow[]][] {
-  return [...new Set(rows.map(keyOf))].map((key) => [
-    key,
-    rows.filter((row) => keyOf(row) === key),
-  ]);
 }
 
 function datasetTable(columns: readonly Column[], rows: readonly SavedRow[]): string {

@@ -328,14 +328,7 @@ describe.each(RELEASES.slice(3))('formats since 0.3.0, written by %s', (release)
     const db = await open(unpack(release, 'scheduled'), options);
     await db.table('t').put('third', { 'f:q': 'x' }, { ts: 1 });
     await db.close();
-    expect((await verifyBackups(machine(), to, null)).faults).toEqual([]);
-    await restoreBackup(machine(), to, path.join(work, 'new'));
-    await using restored = await openAt(path.join(work, 'new'));
-    expect(await cellsOf(restored, 't')).toEqual([
-      'first f:q@1=x',
-      'second f:q@1=x',
-      'third f:q@1=x',
-    ]);
+    await expectThreeRuns(to);
   });
 });
 
@@ -398,14 +391,7 @@ describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release)
     await db.table('t').put('third', { 'f:q': 'x' }, { ts: 1 });
     await db.close();
     expect((await list()).filter(({ kind }) => kind === 'full')).toEqual([before[0]]);
-    expect((await verifyBackups(machine(), to, null)).faults).toEqual([]);
-    await restoreBackup(machine(), to, path.join(work, 'new'));
-    await using restored = await openAt(path.join(work, 'new'));
-    expect(await cellsOf(restored, 't')).toEqual([
-      'first f:q@1=x',
-      'second f:q@1=x',
-      'third f:q@1=x',
-    ]);
+    await expectThreeRuns(to);
   });
 
   test("the store that resumed a chain opens, and backs up under that chain's id", async () => {
@@ -430,3 +416,15 @@ test.each(RELEASES.slice(4))('the timelines of %s go on and restore', async (rel
   const rows = ['first', 'second', 'third'];
   expect(await cellsOf(restored, 't')).toEqual(rows.map((row) => `${row} f:q@1=x`));
 });
+
+/** Checks that the backups are intact, and restore the row of each of three runs. */
+async function expectThreeRuns(to: string) {
+  expect((await verifyBackups(machine(), to, null)).faults).toEqual([]);
+  await restoreBackup(machine(), to, path.join(work, 'new'));
+  await using restored = await openAt(path.join(work, 'new'));
+  expect(await cellsOf(restored, 't')).toEqual([
+    'first f:q@1=x',
+    'second f:q@1=x',
+    'third f:q@1=x',
+  ]);
+}
