@@ -67,13 +67,17 @@ class StoreProcess implements Contestant {
     }
   }
 
+  /** The files of a store that has waited long for its turn may have left the page cache. */
+  prepare(): Promise<void> {
+    return fillPageCache(this.#options.dir);
+  }
+
   async take(turn: Turn): Promise<Sample> {
     const { dir } = this.#options;
     if (turn.kind === 'session' && turn.session === 'first-put') await this.#restart();
     let bytes = 0;
     if (turn.kind === 'disk') bytes = diskBytesOf(dir);
     else if (turn.kind === 'written') bytes = writtenBytesOf(this.#child.pid!);
-    else if (turn.kind === 'fill-page-cache') await fillPageCache(dir);
     else if (turn.kind === 'restart') await this.#restart();
     else if (turn.kind === 'cold-restart') await this.#restart(true);
     else return (await this.#request({ turn })).sample!;

@@ -68,7 +68,7 @@ export type Turn =
   | { readonly kind: 'idle-memory' | 'idle-cpu'; readonly ms: number }
   /** `settle` waits for background work. `drain` is a flush whose time counts towards a rate. */
   | { readonly kind: 'settle' | 'drain' | 'cold-restart' }
-  | { readonly kind: 'reopen' | 'close' | 'restart' | 'start' | 'flush' | 'fill-page-cache' }
+  | { readonly kind: 'reopen' | 'close' | 'restart' | 'start' | 'flush' }
   | { readonly kind: 'memory' | 'disk' | 'written' | 'get-wait' };
 
 /** A turn's result: a rate with the seconds it was held, or a time or size with 0 seconds. */
@@ -111,6 +111,8 @@ export interface Scale {
 export interface Contestant {
   readonly name: string;
   take(turn: Turn): Promise<Sample>;
+  /** Runs before each workload, untimed. */
+  prepare?(): Promise<void>;
   /** Starts a CPU profile under this name, or ends it with `null`. */
   profile?(name: string | null): Promise<void>;
   /** Releases the dataset. */

@@ -62,11 +62,9 @@ async function runWorkload(
   failures: Record<string, string>,
   profile: string | null,
 ): Promise<Record<string, Sample[]>> {
-  let first = 0;
+  let rounds = 0;
   const round = async (task: (contestant: Contestant) => Promise<unknown>): Promise<void> => {
-    // Each round starts with another contestant.
-    const at = first++ % contestants.length;
-    for (const contestant of [...contestants.slice(at), ...contestants.slice(0, at)]) {
+    for (const contestant of orderOfRound(contestants, rounds++)) {
       await attempt(contestant.name, failures, () => task(contestant));
     }
   };
@@ -75,6 +73,7 @@ async function runWorkload(
     const sample = await contestant.take(turn);
     (samples[contestant.name] ??= []).push(sample);
   };
+  for (const one of contestants) await attempt(one.name, failures, async () => one.prepare?.());
   for (const turn of workload.warmUp) await round((one) => one.take(turn));
   if (profile !== null) await round(async (one) => one.profile?.(profile));
   for (const turn of workload.turns) await round((one) => measure(one, turn));
@@ -86,6 +85,17 @@ async function runWorkload(
     await round((one) => one.take({ kind: 'settle' }));
   }
   return Object.fromEntries(Object.entries(samples).filter(([name]) => !(name in failures)));
+}
+
+/**
+ * Returns a row of a Williams square: 0, 1, -1, 2, -2 and so on, shifted by the round. A store's
+ * syncs wait for what the store before it has left unwritten, so none may always follow the same one.
+ */
+export function orderOfRound<T>(all: readonly T[], round: number): T[] {
+  return all.map((_, i) => {
+    const offset = i % 2 === 1 ? (i + 1) / 2 : all.length - i / 2;
+    return all[(round + offset) % all.length]!;
+  });
 }
 
 async function attempt(

@@ -174,9 +174,9 @@ function grown(layout: Layout, timing: Timing): Dataset {
   ];
   return dataset('grown', layout, [
     { ...load(layout), turns: slices('load', layout.rows, 1) },
-    inPageCache(mixed('uniform', 'uniform point reads', UNIFORM, timing)),
-    inPageCache(mixed('missing', 'missing keys', { ...UNIFORM, keys: 'missing' }, timing)),
-    inPageCache(mixed('scans', 'scans of 50 rows', SCANS, timing)),
+    mixed('uniform', 'uniform point reads', UNIFORM, timing),
+    mixed('missing', 'missing keys', { ...UNIFORM, keys: 'missing' }, timing),
+    mixed('scans', 'scans of 50 rows', SCANS, timing),
     {
       id: 'cold',
       title: 'uniform point reads from a cold disk',
@@ -187,20 +187,15 @@ function grown(layout: Layout, timing: Timing): Dataset {
   ]);
 }
 
-const inPageCache = (workload: Workload): Workload => ({
-  ...workload,
-  warmUp: [{ kind: 'fill-page-cache' }, ...workload.warmUp],
-});
-
 function outgrown(layout: Layout, timing: Timing): Dataset {
   const overwrite: Turn = { kind: 'overwrite', rows: layout.rows / 2 };
   return dataset('outgrown', layout, [
     load(layout),
     repeated('disk', 'bytes on the disk', 'MiB', { kind: 'disk' }, 1),
     repeated('written', 'bytes written', 'MiB', { kind: 'written' }, 1),
-    inPageCache(mixed('uniform', 'uniform point reads', UNIFORM, timing)),
-    inPageCache(mixed('scans', 'scans of 50 rows', SCANS, timing)),
-    inPageCache(repeated('overwrite', 'overwrites in batches of 100', 'rows/s', overwrite, 1)),
+    mixed('uniform', 'uniform point reads', UNIFORM, timing),
+    mixed('scans', 'scans of 50 rows', SCANS, timing),
+    repeated('overwrite', 'overwrites in batches of 100', 'rows/s', overwrite, 1),
     repeated('get-wait', '99th percentile of gets beside them', 'ms', { kind: 'get-wait' }, 1),
   ]);
 }

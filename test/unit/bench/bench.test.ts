@@ -9,7 +9,7 @@ import { mergeRows } from '../../../bench/report/results.ts';
 import { partTables, replaceBlock } from '../../../bench/report/tables.ts';
 import { listWorkloads, parseOptions } from '../../../bench/run/options.ts';
 import type { Field, Unit } from '../../../bench/run/plan.ts';
-import { runDataset } from '../../../bench/run/turns.ts';
+import { orderOfRound, runDataset } from '../../../bench/run/turns.ts';
 import type { Row } from '../../../bench/run/turns.ts';
 import { planPart } from '../../../bench/run/workloads.ts';
 
@@ -99,6 +99,15 @@ test('stores alternate, and a failure costs only the figures that depend on it',
   ]);
   expect(rows[2]!.failures).toEqual({ 'no-load': 'no', 'no-scan': 'no' });
   expect(order.slice(0, 4)).toEqual(['good', 'no-scan', 'no-scan', 'good']);
+});
+
+test('in as many rounds as there are stores, each starts once and follows each other once', () => {
+  const stores = [...'abcdef'];
+  const rounds = stores.map((_, round) => orderOfRound(stores, round));
+  for (const order of rounds) expect(order.toSorted()).toEqual(stores);
+  expect(rounds.map((order) => order[0])).toEqual(stores);
+  const pairs = rounds.flatMap((order) => order.slice(1).map((store, i) => order[i] + store));
+  expect(new Set(pairs).size).toBe(6 * 5);
 });
 
 describe('figures', () => {
