@@ -26,6 +26,7 @@ import { Memstore } from '../../region/index.ts';
 import { KIND_COMMIT, LogReader, addsFiles, controlOf } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import { CellWriter } from './cell_writer.ts';
+import { TsoCount } from './tso_count.ts';
 import { readingBackups } from '../../backup/manage/readers.ts';
 import type { SkippedRange } from '../../backup/chain/format.ts';
 import { chainOf, holdsBackups } from '../../backup/chain/chains.ts';
@@ -298,8 +299,8 @@ async function requireHeld(source: LogSource, from: bigint, to: bigint): Promise
   }
 }
 
-/** `isNew` is false if the log of another chain has had the record's TSO. */
-type Visitor = (record: LogRecord, isNew: boolean) => void;
+/** `mayRepeat` is true if the log of another chain may have the record too, or a part of it. */
+type Visitor = (record: LogRecord, mayRepeat: boolean) => void;
 
 class Replay {
   readonly #source: LogSource;
@@ -309,7 +310,10 @@ class Replay {
   readonly #from: bigint;
   readonly #to: bigint;
   readonly #hidden: ReadonlySet<number>;
-  readonly #counts = { commits: 0, cells: 0, dropped: 0, skipped: 0, inFiles: 0 };
+  readonly #counts = { cells: 0, dropped: 0 };
+  readonly #commits = new TsoCount();
+  readonly #skipped = new TsoCount();
+  readonly #inFiles = new TsoCount();
   readonly #seen = new Set<string>();
   /** By table id, the first TSO that the current log is to supply. */
   #starts = new Map<number, bigint>();
@@ -338,13 +342,19 @@ class Replay {
     const written = new Map<string, Set<string>>();
     await this.#walk({ isCounted: false }, (record) => this.#noteFamilies(record, written));
     for (const [table, families] of written) await this.#target.check?.(table, families);
-    await this.#walk({ isCounted: true }, (record, isNew) => {
-      if (isNew && record.hasSkipped) this.#counts.skipped++;
-      if (record.kind === KIND_COMMIT) this.#commit(record);
-      else if (isNew && isUnlogged(record)) this.#counts.inFiles++;
+    await this.#walk({ isCounted: true }, (record, mayRepeat) => {
+      if (record.hasSkipped) this.#skipped.add(record.skippedFirst, mayRepeat);
+      if (record.kind === KIND_COMMIT) this.#commit(record, mayRepeat);
+      else if (isUnlogged(record)) this.#inFiles.add(record.tso, mayRepeat);
     });
     await this.#target.write(true);
-    return { ...this.#counts, tables: [...this.#seen].sort() };
+    return {
+      commits: this.#commits.total(),
+      ...this.#counts,
+      skipped: this.#skipped.total(),
+      inFiles: this.#inFiles.total(),
+      tables: [...this.#seen].sort(),
+    };
   }
 
   /** Returns the route of the record's current group, unless another log supplies that. */
@@ -366,12 +376,15 @@ class Replay {
   async #walk({ isCounted }: { readonly isCounted: boolean }, visit: Visitor): Promise<void> {
     let unread = this.#from;
     const next = new Map([...this.#routes.keys()].map((id) => [id, unread]));
-    const visitOnce = (record: LogRecord): void => visit(record, record.tso >= unread);
-    for (const log of this.#source.logs) {
+    const { logs } = this.#source;
+    for (const [i, log] of logs.entries()) {
+      const nextFrom = logs[i + 1]?.fromTso ?? MAX_TSO;
+      const visitRecord = (record: LogRecord): void =>
+        visit(record, record.tso < unread || record.tso > nextFrom);
       this.#starts = new Map([...next].filter(([id]) => log.tableIds?.has(id) ?? true));
       const from = [...this.#starts.values()].reduce((a, b) => (a < b ? a : b), unread);
       const to = log.toTso < this.#to ? log.toTso : this.#to;
-      if (from <= to) await this.#log(log, { from, to, isCounted }, visitOnce);
+      if (from <= to) await this.#log(log, { from, to, isCounted }, visitRecord);
       for (const [id, start] of this.#starts) if (log.toTso >= start) next.set(id, log.toTso + 1n);
       if (log.toTso >= unread) unread = log.toTso + 1n;
     }
@@ -400,7 +413,7 @@ class Replay {
     }
   }
 
-  #commit(record: LogRecord): void {
+  #commit(record: LogRecord, mayRepeat: boolean): void {
     let isOurs = false;
     // The WAL has only the decision of a staged transaction, not its cells.
     let isInFiles = record.transaction !== null;
@@ -421,8 +434,8 @@ class Replay {
         isOurs = true;
       }
     }
-    if (isOurs) this.#counts.commits++;
-    if (isInFiles) this.#counts.inFiles++;
+    if (isOurs) this.#commits.add(record.tso, mayRepeat);
+    if (isInFiles) this.#inFiles.add(record.tso, mayRepeat);
   }
 }
 

@@ -34,3 +34,36 @@ test.each([{ first: {} }, { first: { tables: ['u'] } }])(
       expect([await db.table('t2').count(), await db.table('u2').count()]).toEqual([1, 3]);
     }),
 );
+
+test.each([
+  { chains: [['t'], ['u']] },
+  { chains: [['t'], null] },
+  { chains: [null, ['t']] },
+  { chains: [['t'], ['v'], ['u']] },
+])('a commit that the chains $chains supply in parts counts once', ({ chains }) =>
+  onStore(1, async (db, env) => {
+    for (const name of ['u', 'v']) await db.admin.createTable({ name, families: ['f'] });
+    await db.admin.snapshot('s', 'v');
+    const backUp = async (incremental: boolean) => {
+      for (const tables of chains) {
+        await db.backups.create('/b', { incremental, ...(tables && { tables }) });
+      }
+    };
+    await backUp(false);
+    for (let round = 0; round < 2; round++) {
+      for (let i = 0; i < 10; i++) {
+        await db.transact((tx) => {
+          for (const name of ['t', 'u']) tx.table(name).put(`both${i}`, { 'f:q': '' });
+        });
+      }
+      await db.table('t').put('alone', { 'f:q': '' });
+      // The next record lists the skipped commit, and a chain of `t` lacks that record.
+      await db.table('u').put('skipped', { 'f:q': '' }, { durability: 'SKIP_WAL' });
+      await db.table('u').put('alone', { 'f:q': '' });
+      await db.admin.cloneSnapshot('s', `clone${round}`);
+      await backUp(true);
+    }
+    const report = await withLogSource(env, '/b', null, (log) => replayToHFiles(log, env, '/out'));
+    expect(report).toMatchObject({ commits: 24, cells: 44, skipped: 2, inFiles: 2 });
+  }),
+);
