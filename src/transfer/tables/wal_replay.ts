@@ -63,6 +63,8 @@ export interface LogSource {
   /** In the order of their starts. Those of different chains may overlap. */
   readonly logs: readonly LogSpan[];
   readonly tables: readonly TableRecord[];
+  /** In backups, the TSOs of the commits that added files to their tables. */
+  readonly loadedTsos?: ReadonlySet<bigint>;
   /** Returns the TSO ranges that it lacks, oldest first. The one before its start has `first` 0. */
   holes(): Promise<readonly SkippedRange[]>;
 }
@@ -150,6 +152,7 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
   requireWhole(set);
   const tables = new Map<number, TableRecord>();
   const logs: LogSpan[] = [];
+  const loadedTsos = new Set<bigint>();
   for (const { id, all, parts } of set.backups) {
     for (const part of parts) {
       for (const { record } of part.catalog.tables) {
@@ -164,13 +167,16 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
         }
         tables.set(record.id, record);
       }
+      for (const { role, record } of part.files.flatMap(({ records }) => records))
+        if (role === 'loaded') loadedTsos.add(record.addedTso);
       const log = logOfPart(`${dest}/${id}`, part);
       const tableIds = all ? null : new Set(part.catalog.tables.map(({ record }) => record.id));
       if (log !== null) logs.push({ ...log, fromTso: part.fromTso, toTso: part.toTso, tableIds });
     }
   }
   logs.sort((a, b) => Number(a.fromTso - b.fromTso));
-  return { env, logs, tables: [...tables.values()], holes: () => Promise.resolve(holesOf(set)) };
+  const holes = (): Promise<SkippedRange[]> => Promise.resolve(holesOf(set));
+  return { env, logs, tables: [...tables.values()], loadedTsos, holes };
 }
 
 /**
@@ -435,7 +441,9 @@ class Replay {
       }
     }
     if (isOurs) this.#commits.add(record.tso, mayRepeat);
-    if (isInFiles) this.#inFiles.add(record.tso, mayRepeat);
+    // In a backup the files decide: it may also lack the cells of other tables' small transactions.
+    if (this.#source.loadedTsos?.has(record.tso) ?? isInFiles)
+      this.#inFiles.add(record.tso, mayRepeat);
   }
 }
 

@@ -1,6 +1,7 @@
 /** Replays of a WAL that has several records of a table, or that several chains have copied. */
 import { expect, test } from 'vitest';
 import { replayInto, replayToHFiles, withLogSource } from '../../../src/transfer/index.ts';
+import { onLife } from '../../support/backup_life.ts';
 import { onStore } from '../../support/transactions.ts';
 
 test('HFiles get the settings of the newest table of their name', () =>
@@ -66,4 +67,28 @@ test.each([
     const report = await withLogSource(env, '/b', null, (log) => replayToHFiles(log, env, '/out'));
     expect(report).toMatchObject({ commits: 24, cells: 44, skipped: 2, inFiles: 2 });
   }),
+);
+
+test.each([{ chains: [null] }, { chains: [['a'], ['b']] }])(
+  'the chains $chains report a staged commit once, and no small one',
+  ({ chains }) =>
+    onLife(1, async (life, env) => {
+      const db = life.connection;
+      const backUp = async (incremental: boolean) => {
+        for (const tables of chains) {
+          await db.backups.create('/b', { incremental, ...(tables && { tables }) });
+        }
+      };
+      await backUp(false);
+      await life.prepare(['a', 'b'], true);
+      await life.prepare(['b'], false);
+      for (const { label, state } of await db.transactions.list({})) {
+        if (state === 'PREPARED') await db.transactions.commit({ label });
+      }
+      await backUp(true);
+      const report = await withLogSource(env, '/b', null, (log) =>
+        replayToHFiles(log, env, '/out'),
+      );
+      expect(report).toMatchObject({ commits: 1, inFiles: 1 });
+    }),
 );
