@@ -433,8 +433,11 @@ export class BackupSchedule {
     isOver = true;
     const reason = `the store closed after waiting ${closeTimeoutMs} ms`;
     for (const job of Object.values(this.#jobs)) if (job !== check) job.end(reason);
+    // A job that is asleep ends when it wakes, and its sleep does not keep the process alive.
+    const keepAlive = env.timers.after(Infinity, () => undefined, true);
     await this.#giveUpCheck();
     await this.#settled();
+    keepAlive.cancel();
     await this.#lease.release(this.hasSuccessor ? HAND_OVER_MS : 0);
     this.#measureLag();
     await this.#lag.save();

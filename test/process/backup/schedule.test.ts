@@ -92,6 +92,24 @@ test('the schedule keeps no process alive', async () => {
   expect(await once(program(scratchFolder(), ''), 'exit')).toEqual([0, null]);
 }, 60_000);
 
+test('a program outlives a close that gives up a sleeping check', async () => {
+  const child = program(
+    scratchFolder(),
+    `await db.table('t').put('a', { 'f:q': new Uint8Array(1 << 20) });
+    await db.close();
+    const env = (await import('${LIBRARY}')).realEnv();
+    // A check is due a day later, and its rate limit never ends on a clock that stands still.
+    const clock = { nowMs: () => Date.now() + 86_400_000, monotonicMs: () => 0 };
+    const later = await open('data', {
+      env: { ...env, clock },
+      backup: { to: 'backups', closeTimeout: '1s' },
+    });
+    await later.close();
+    if (later.status().backup.checkedMs > Date.now()) throw new Error('the check has ended');`,
+  );
+  expect(await once(child, 'exit')).toEqual([0, null]);
+}, 60_000);
+
 test('a server reports its backups, serves without them, and takes one when it stops', async () => {
   const top = scratchFolder();
   const to = `${top}/backups`;
