@@ -19,6 +19,7 @@ export interface WorkOptions {
 export class Work {
   readonly env: Env;
   readonly #options: WorkOptions;
+  readonly #isAwaited: () => boolean;
   readonly #startMs: number;
   readonly #buffers: Uint8Array[] = [];
   #what = '';
@@ -30,8 +31,10 @@ export class Work {
   rows = 0;
   cells = 0;
 
-  constructor(env: Env, options: WorkOptions) {
+  /** The rate limit ends once `isAwaited` returns true. */
+  constructor(env: Env, options: WorkOptions, isAwaited: () => boolean = () => false) {
     this.env = env;
+    this.#isAwaited = isAwaited;
     this.#options = options;
     this.#startMs = env.clock.monotonicMs();
   }
@@ -81,7 +84,7 @@ export class Work {
     this.check();
     const rate = this.#options.bytesPerSecondMax ?? 0;
     if (rate === 0) return;
-    for (;;) {
+    while (!this.#isAwaited()) {
       const aheadMs = (this.#paced / rate) * 1000 - this.elapsedMs;
       if (aheadMs <= 1) return;
       await this.env.timers.sleep(Math.min(aheadMs, CHECK_EVERY_MS));

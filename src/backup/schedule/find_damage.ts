@@ -9,12 +9,17 @@ import type { Findings, Target } from './target.ts';
 /** The check decodes cells on the thread that serves requests. */
 const BYTES_PER_SECOND_MAX: number = 8 << 20;
 
-/** Reads everything once, slowly. Throws IoException and InterruptedIOException. */
+/**
+ * Reads everything once: slowly, or at full speed once the store `isClosing` and serves no requests.
+ * Throws IoException and InterruptedIOException.
+ */
 export async function findDamage(
   { engine, isStopped }: JobContext,
   target: Target,
+  isClosing: () => boolean,
 ): Promise<Findings> {
-  const work = new Work(engine.env, { isStopped, bytesPerSecondMax: BYTES_PER_SECOND_MAX });
+  const options = { isStopped, bytesPerSecondMax: BYTES_PER_SECOND_MAX };
+  const work = new Work(engine.env, options, isClosing);
   const context = { work, nativeChecksums: engine.files.nativeChecksums };
   const { findings } = await checkRunning(context, engine.layout, engine.manifest);
   const backups: Record<string, string> = {};

@@ -375,7 +375,7 @@ export class BackupSchedule {
     if (this.#target.remembered!.unfinished === undefined) {
       await this.#target.saveUnfinished({ sinceMs: oracle.nowMs(), waitedMs: 0 });
     }
-    const findings = await findDamage(context, this.#target);
+    const findings = await findDamage(context, this.#target, () => this.#closedTso !== null);
     // A disk that went away meanwhile would make every backup look damaged.
     await this.#target.identify(context.engine);
     await this.#target.saveCheck(findings, oracle.nowMs());

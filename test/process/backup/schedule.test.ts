@@ -92,23 +92,42 @@ test('the schedule keeps no process alive', async () => {
   expect(await once(program(scratchFolder(), ''), 'exit')).toEqual([0, null]);
 }, 60_000);
 
-test('a program outlives a close that gives up a sleeping check', async () => {
-  const child = program(
-    scratchFolder(),
-    `await db.table('t').put('a', { 'f:q': new Uint8Array(1 << 20) });
-    await db.close();
-    const env = (await import('${LIBRARY}')).realEnv();
-    // A check is due a day later, and its rate limit never ends on a clock that stands still.
-    const clock = { nowMs: () => Date.now() + 86_400_000, monotonicMs: () => 0 };
-    const later = await open('data', {
-      env: { ...env, clock },
-      backup: { to: 'backups', closeTimeout: '1s' },
-    });
-    await later.close();
-    if (later.status().backup.checkedMs > Date.now()) throw new Error('the check has ended');`,
-  );
-  expect(await once(child, 'exit')).toEqual([0, null]);
-}, 60_000);
+test.each([
+  { what: 'a close lifts the rate limit of a check', closeTimeout: 30_000, ends: true },
+  { what: 'a program outlives a close that gives up a check', closeTimeout: 0, ends: false },
+])(
+  '$what',
+  async ({ closeTimeout, ends }) => {
+    const child = program(
+      scratchFolder(),
+      `await db.table('t').put('a', { 'f:q': new Uint8Array(1 << 20) });
+      await db.close();
+      const env = (await import('${LIBRARY}')).realEnv();
+      // A check is due a day later, and its rate limit never ends on a clock that stands still.
+      const clock = { nowMs: () => Date.now() + 86_400_000, monotonicMs: () => 0 };
+      let onSleep;
+      const asleep = new Promise((resolve) => (onSleep = resolve));
+      const timers = Object.create(env.timers);
+      let sleeps = 0;
+      timers.after = (ms, ...rest) => {
+        if (ms > 1 && ms <= 100 && ++sleeps === 10) onSleep();
+        return env.timers.after(ms, ...rest);
+      };
+      const later = await open('data', {
+        env: { ...env, clock, timers },
+        backup: { to: 'backups', closeTimeout: ${closeTimeout} },
+      });
+      const alive = setInterval(() => undefined, 1000);
+      await asleep;
+      clearInterval(alive);
+      await later.close();
+      const hasEnded = later.status().backup.checkedMs > Date.now();
+      if (hasEnded !== ${ends}) throw new Error('the check has ended: ' + hasEnded);`,
+    );
+    expect(await once(child, 'exit')).toEqual([0, null]);
+  },
+  60_000,
+);
 
 test('a server reports its backups, serves without them, and takes one when it stops', async () => {
   const top = scratchFolder();
