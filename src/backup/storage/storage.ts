@@ -16,8 +16,8 @@ export interface BackupStorage {
   /** Its path if it is on a file system, and so has links and locks that end with their process. */
   readonly folder: string | null;
   /**
-   * Returns the names of the backups and notes, among others, sorted; null for an absent folder. In a
-   * schedule they may be an interval old, unless `isFresh`.
+   * Returns the sorted names of all entries, or null if the folder is absent. A schedule may get a
+   * listing that is up to one interval old, unless `isFresh` is set.
    */
   list(isFresh?: boolean): Promise<string[] | null>;
   /** Returns whether a backup is there, intact or not. */

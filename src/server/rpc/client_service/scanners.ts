@@ -23,7 +23,7 @@ export interface ClientScanner extends Lease {
   readonly maxResultSizeBytes: number;
   readonly needCursor: boolean;
   readonly wantsMetrics: boolean;
-  /** What the next call must carry as its `next_call_seq`. */
+  /** The `next_call_seq` that the next call must carry. */
   nextCallSeq: number;
   isBusy: boolean;
   /** Responses that still refer to the bytes of `batch`. */
