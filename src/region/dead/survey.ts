@@ -20,7 +20,12 @@ import { ALL_TIME, TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import type { Memstore } from '../memstore/index.ts';
 import { compareCellToKey } from '../scan/keys.ts';
-import { MATCH_PAST_MARKERS, MATCH_SKIP, StoreMatcher } from '../scan/store_matcher.ts';
+import {
+  MATCH_NEXT_COLUMN,
+  MATCH_PAST_MARKERS,
+  MATCH_SKIP,
+  StoreMatcher,
+} from '../scan/store_matcher.ts';
 import { isCellTtlExpired } from '../scan/time_checks.ts';
 import type { DeadRanges, Viewpoint, WatchedSpan } from './dead_ranges.ts';
 import {
@@ -36,6 +41,8 @@ import type { Position } from './position.ts';
 
 /** A survey pauses after so many cells. */
 const SLICE_CELLS = 4096;
+/** So many needless versions of a column are cheaper to step over than a seek is. */
+const STEPPED_VERSIONS_MAX = 3;
 
 export interface SurveyOptions {
   /** All cells of the store between `start` and `bound`. The survey closes it. */
@@ -68,8 +75,10 @@ export class Survey {
   readonly #qualifier: KeptBytes = new KeptBytes();
   /** Reversed: the last row that was wholly dead. */
   readonly #deadRow: KeptBytes = new KeptBytes();
-  /** The matcher has said that the rest of the empty column does not matter. */
-  #isUnderMarker = false;
+  /** The rest of the column does not matter, and is worth a seek. */
+  #isColumnDead = false;
+  /** The successive cells of the column after which the matcher would have left it. */
+  #needlessCells = 0;
   /** The earliest read point and time at which the cells so far are dead. */
   #sinceHigh = 0;
   #sinceLow = 0;
@@ -131,16 +140,13 @@ export class Survey {
       else {
         this.#isHidden(source.cell);
         this.#keepColumn(source.cell);
-        state = yield* this.#step(this.#isUnderMarker);
+        state = yield* this.#step(this.#isColumnDead);
       }
     }
     while (state === READY && (end === null || compareCellToKey(source.cell, end) < 0)) {
       const { cell } = source;
       if (!this.#isStable(cell) || !this.#isHidden(cell)) {
-        const isSameColumn =
-          this.#isInRow(cell) &&
-          this.#qualifier.equals(cell.block, cell.qualifierAt, cell.qualifierLength);
-        this.#recordProgress(!isSameColumn);
+        this.#recordProgress(!this.#isInRow(cell) || !this.#hasQualifier(cell));
         return false;
       }
       this.#keepColumn(cell);
@@ -192,15 +198,29 @@ export class Survey {
 
   /** Shows the matcher the next cell, and returns whether it leaves the cell out. */
   #isHidden(cell: CellView): boolean {
-    if (!this.#isInRow(cell)) this.#matcher.startRow();
+    const isInRow = this.#isInRow(cell);
+    if (!isInRow) this.#matcher.startRow();
     const match = this.#matcher.match(cell);
-    this.#isUnderMarker = match === MATCH_PAST_MARKERS;
+    if (!isInRow || !this.#hasQualifier(cell)) this.#needlessCells = 0;
+    // The rest of the empty column may still have markers of the family.
+    if (match === MATCH_NEXT_COLUMN && cell.qualifierLength > 0) this.#needlessCells++;
+    this.#isColumnDead = match === MATCH_PAST_MARKERS || this.#needlessCells > STEPPED_VERSIONS_MAX;
     this.examined++;
     return match >= MATCH_SKIP;
   }
 
   #isInRow({ block, rowAt, rowLength }: CellView): boolean {
     return this.#row.equals(block, rowAt, rowLength);
+  }
+
+  #hasQualifier({ block, qualifierAt, qualifierLength }: CellView): boolean {
+    return this.#qualifier.equals(block, qualifierAt, qualifierLength);
+  }
+
+  /** Returns the position of the last dead cell's column. */
+  #column(): Position {
+    const row = startOfRow(this.#row.buf, 0, this.#row.length);
+    return columnIn(row, this.#qualifier.buf, 0, this.#qualifier.length);
   }
 
   #keepColumn(cell: CellView): void {
@@ -213,27 +233,27 @@ export class Survey {
 
   /** Makes the usual step without the cost of a generator. Returns null if `#step` is needed. */
   #tryStep(): SourceState | null {
-    if (this.#isUnderMarker || this.examined % SLICE_CELLS === 0) return null;
+    if (this.#isColumnDead || this.examined % SLICE_CELLS === 0) return null;
     const state = this.source.next();
     return state === WAIT ? null : state;
   }
 
-  /** Returns whether the rest of the empty column is dead, and has no write to raise the TSO. */
-  #mayPassMarkers(): boolean {
-    if (!this.#isUnderMarker) return false;
+  /** Returns whether the rest of the column is dead, and has no write to raise the TSO. */
+  #mayPassColumn(): boolean {
+    if (!this.#isColumnDead) return false;
     const row = this.#row.buf.subarray(0, this.#row.length);
     const { memstores } = this.#options;
     return !memstores.some((one) => one.hasWriteAbove(row, this.#sinceHigh, this.#sinceLow));
   }
 
-  *#step(passesMarkers: boolean = this.#mayPassMarkers()): Walk<SourceState> {
+  *#step(passesColumn: boolean = this.#mayPassColumn()): Walk<SourceState> {
     const { source } = this;
     if (this.examined % SLICE_CELLS === 0) {
       this.#recordProgress(false);
       yield READY;
     }
-    if (!passesMarkers) return yield* this.#move(() => source.next());
-    const key = seekKeyOf(afterColumn(startOfRow(this.#row.buf, 0, this.#row.length)));
+    if (!passesColumn) return yield* this.#move(() => source.next());
+    const key = seekKeyOf(afterColumn(this.#column()));
     return yield* this.#move(() => source.reseek(key));
   }
 
@@ -251,9 +271,8 @@ export class Survey {
     const { reversed } = this.#span;
     const { buf, length } = reversed ? this.#deadRow : this.#row;
     if (length === 0) return;
-    const row = startOfRow(buf, 0, length);
-    if (reversed) return this.#record(row);
-    const column = columnIn(row, this.#qualifier.buf, 0, this.#qualifier.length);
+    if (reversed) return this.#record(startOfRow(buf, 0, length));
+    const column = this.#column();
     this.#record(isColumnOver ? afterColumn(column) : column);
   }
 

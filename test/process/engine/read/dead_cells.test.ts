@@ -124,6 +124,37 @@ describe.each(['memstores', 'files'])('a repeated read of %s', (place) => {
   );
 });
 
+describe.each(['memstores', 'files'])('many dead versions of many columns in %s', (place) => {
+  const COLUMNS = Array.from({ length: 40 }, (_, i) => `f:c${i}`);
+  const valuesOf = (columns) => Object.fromEntries(columns.map((column) => [column, 'x']));
+
+  test('cost nothing to a read after each rewrite of the row', () =>
+    expectNoCliff(async (dead) => {
+      const { db, table } = await newStore({ VERSIONS: 1000 });
+      let ts = 0;
+      const rewrite = () => table.put('m', valuesOf(COLUMNS), { ts: ++ts });
+      await table.delete('m', { ts: 1000 });
+      await each(dead / 10, rewrite);
+      if (place === 'files') await db.admin.flush('t');
+      return { get: () => rewrite().then(async () => expect(await table.get('m')).toBeNull()) };
+    }));
+
+  test("hide neither the next column nor the family's older markers", async () => {
+    const { db, table } = await newStore({ VERSIONS: 1000, KEEP_DELETED_CELLS: true });
+    const columns = ['f:', ...COLUMNS];
+    await each(20, (_, i) => table.put('m', valuesOf(columns), { ts: 10 + i }));
+    await table.put('m', { 'f:c39a': 'deleted' }, { ts: 1 });
+    await table.put('m', { 'f:c9\0': 'live' }, { ts: 3 });
+    await table.delete('m', { ts: 2 });
+    await table.delete('m', { columns, ts: 100 });
+    if (place === 'files') await db.admin.flush('t');
+    for (const reversed of [false, true, false]) {
+      const [row] = await table.scan({ reversed }).toArray();
+      expect(row.toObject()).toEqual({ 'f:c9\0': 'live' });
+    }
+  });
+});
+
 describe('deleted rows are also passed', () => {
   test.each([
     { filter: "RowFilter(!=, 'substring:j')" },
