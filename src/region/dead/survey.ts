@@ -77,7 +77,7 @@ export class Survey {
   readonly #deadRow: KeptBytes = new KeptBytes();
   /** The rest of the column does not matter, and is worth a seek. */
   #isColumnDead = false;
-  /** The successive cells of the column after which the matcher would have left it. */
+  /** The cells of the column after which the matcher would have left it. */
   #needlessCells = 0;
   /** The earliest read point and time at which the cells so far are dead. */
   #sinceHigh = 0;
@@ -203,8 +203,11 @@ export class Survey {
     const match = this.#matcher.match(cell);
     if (!isInRow || !this.#hasQualifier(cell)) this.#needlessCells = 0;
     // The rest of the empty column may still have markers of the family.
-    if (match === MATCH_NEXT_COLUMN && cell.qualifierLength > 0) this.#needlessCells++;
-    this.#isColumnDead = match === MATCH_PAST_MARKERS || this.#needlessCells > STEPPED_VERSIONS_MAX;
+    const isNeedless = match === MATCH_NEXT_COLUMN && cell.qualifierLength > 0;
+    // The seek is tried once, because `#mayPassColumn` would refuse it at the older versions too.
+    this.#isColumnDead = isNeedless
+      ? this.#needlessCells++ === STEPPED_VERSIONS_MAX
+      : match === MATCH_PAST_MARKERS;
     this.examined++;
     return match >= MATCH_SKIP;
   }
