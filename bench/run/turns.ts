@@ -92,10 +92,13 @@ async function runWorkload(
  * syncs wait for what the store before it has left unwritten, so none may always follow the same one.
  */
 export function orderOfRound<T>(all: readonly T[], round: number): T[] {
-  return all.map((_, i) => {
-    const offset = i % 2 === 1 ? (i + 1) / 2 : all.length - i / 2;
-    return all[(round + offset) % all.length]!;
+  const { length } = all;
+  const row = all.map((_, i) => {
+    const offset = i % 2 === 1 ? (i + 1) / 2 : length - i / 2;
+    return all[(round + offset) % length]!;
   });
+  // With an odd number of stores, only the square and its mirror image together have every pair.
+  return round % (2 * length) < length ? row : row.toReversed();
 }
 
 async function attempt(

@@ -101,13 +101,13 @@ test('stores alternate, and a failure costs only the figures that depend on it',
   expect(order.slice(0, 4)).toEqual(['good', 'no-scan', 'no-scan', 'good']);
 });
 
-test('in as many rounds as there are stores, each starts once and follows each other once', () => {
-  const stores = [...'abcdef'];
-  const rounds = stores.map((_, round) => orderOfRound(stores, round));
+test.each([3, 6, 7])('each of %i stores follows each other one equally often', (count) => {
+  const stores = [...'abcdefg'].slice(0, count);
+  const rounds = Array.from({ length: 2 * count }, (_, round) => orderOfRound(stores, round));
   for (const order of rounds) expect(order.toSorted()).toEqual(stores);
-  expect(rounds.map((order) => order[0])).toEqual(stores);
   const pairs = rounds.flatMap((order) => order.slice(1).map((store, i) => order[i] + store));
-  expect(new Set(pairs).size).toBe(6 * 5);
+  const all = stores.flatMap((a) => stores.filter((b) => b !== a).map((b) => a + b));
+  expect(pairs.toSorted()).toEqual([...all, ...all].toSorted());
 });
 
 describe('figures', () => {
