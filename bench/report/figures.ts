@@ -1,5 +1,5 @@
 /** Reduces a workload's samples to figures and ratios, and formats them. */
-import { spreadOf } from '../common/stats.ts';
+import { formatRatio, spreadOf } from '../common/stats.ts';
 import { BASELINE } from '../embedded/field.ts';
 import { PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
@@ -55,10 +55,6 @@ export function shareOf(row: Row, name: string): number | null {
 /** Formats a figure with three significant digits. */
 export const formatFigure = (value: number | null): string =>
   value === null ? '–' : value.toLocaleString('en', { maximumSignificantDigits: 3 });
-
-/** Formats a ratio with two significant digits. */
-export const formatRatio = (ratio: number | null): string =>
-  ratio?.toLocaleString('en', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 }) ?? '–';
 
 /** Returns the lines that a run prints for a workload. */
 export function describeRow(row: Row): string {

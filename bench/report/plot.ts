@@ -1,6 +1,6 @@
 /** The plots of all benchmarks, as SVG: bars of ratios, and panels of curves. */
+import { formatRatio } from '../common/stats.ts';
 import { FAINT, GRID, INK, line, rect, short, svg, text, ticks } from './draw.ts';
-import { formatRatio } from './figures.ts';
 
 export interface Heading {
   readonly title: string;

@@ -1,9 +1,10 @@
 /** Turns saved results into the Markdown of docs/bench.md. */
+import { formatRatio } from '../common/stats.ts';
 import { groupBy } from '../../src/backup/common/group_by.ts';
 import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';
-import { figureOf, formatFigure, formatRatio, rankPeers, ratioOf, shareOf } from './figures.ts';
+import { figureOf, formatFigure, rankPeers, ratioOf, shareOf } from './figures.ts';
 import type { PartResult, Run, SavedRow } from './results.ts';
 
 type Column = readonly [heading: string, cell: (row: Row) => string];

@@ -12,6 +12,7 @@ import type { Field, Unit } from '../../../bench/run/plan.ts';
 import { orderOfRound, runDataset } from '../../../bench/run/turns.ts';
 import type { Row } from '../../../bench/run/turns.ts';
 import { planPart } from '../../../bench/run/workloads.ts';
+import { plot as plotSoak } from '../../../bench/soak/report.mjs';
 
 const text = (key: Uint8Array): string => Buffer.from(key).toString();
 const SMALL = planPart('embedded', { rows: 0.005, time: 0.001 });
@@ -177,4 +178,11 @@ test('the plot shows a loss against the best peer, and says what was not measure
   expect(plot).toContain('>8 ms (SQLite: 2)<');
   expect(plot).toContain('>0.25 ×<');
   expect(plot.match(/not measured/g)).toHaveLength(PLOTTED.length - 1);
+});
+
+test('the soak, which runs without a compilation of bench/, can load the plotter', async () => {
+  const point = { written: 1, offered: 2, refused: 1, rssMib: 3, buffersMib: 1, heapMib: 1 };
+  const rest = { sockets: 4, files: 5, readMs: 6, heldMs: 7 };
+  const points = [0, 1, 2].map((second) => ({ second, ...point, ...rest }));
+  expect(await plotSoak(points, [1, 2], 'two cores')).toMatch(/^<svg.*Open descriptors/s);
 });
