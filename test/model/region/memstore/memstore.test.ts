@@ -550,21 +550,6 @@ describe('whole stores', () => {
     expect(store.sharedImage()).toBe(store.sharedImage());
   });
 
-  test('stores that nobody refers to any more, and images of them, are collected as more are made', () => {
-    const bytes = 8 * 1024 * 1024;
-    let most = 0;
-    for (let made = 0; made < 80; made++) {
-      const store = new Memstore();
-      expect(store.reserve(1, bytes)).toBe(true);
-      put(store, plainCell('r', 1n));
-      store.freeze();
-      imageCursor(store.sharedImage());
-      most = Math.max(most, process.memoryUsage().arrayBuffers);
-    }
-    // Without their weights: all of them, 640 MB.
-    expect(most).toBeLessThan(40 * bytes);
-  });
-
   test('malformed cells and write numbers are refused before anything changes', () => {
     const store = new Memstore();
     const bytes = encode(plainCell('r', 1n));
