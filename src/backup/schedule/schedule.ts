@@ -155,7 +155,6 @@ export class BackupSchedule {
   /** Resolves when all earlier commits are restorable. Throws BackupException if a backup fails. */
   async sync(): Promise<void> {
     const { env } = this.#engine;
-    const { to, restoreIfMissing } = this.settings;
     this.#engine.checkOpen();
     const [tso, count] = [this.#lastTso(), this.#backupCount];
     const keepAlive = env.timers.after(Infinity, () => undefined, true);
@@ -167,9 +166,8 @@ export class BackupSchedule {
     }
     if (!this.#has(tso)) await Promise.allSettled([this.#closing]);
     keepAlive.cancel();
-    if (restoreIfMissing === true && this.#lineage.isBehind)
-      throw new BackupException(describeBehind(to));
-    if (!this.#has(tso)) throw new BackupException(this.#describeFailure());
+    if (this.#lineage.isBehind || !this.#has(tso))
+      throw new BackupException(this.#describeFailure());
   }
 
   #has(tso: bigint): boolean {

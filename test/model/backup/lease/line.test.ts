@@ -141,6 +141,29 @@ test('a restore at another path does not take the line while production has stop
   expect(await redeploy(site)).toEqual(['a']);
 });
 
+test.each([
+  ['a restored folder at another path', '/staging'],
+  ['a store that began empty', '/data'],
+])('without restoreIfMissing, sync rejects in %s', async (_, dir) => {
+  const site = await begin(BUCKET);
+  await removeStore(site);
+  await restoreBackup(site.env, BUCKET, '/staging');
+  site.db = await open(dir, { env: site.env, logSegmentBytes: 65_536, backup: { to: BUCKET } });
+  await site.db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
+  await site.put('b');
+  await expect(site.db.backups.sync()).rejects.toThrow('--promote');
+  expect(await redeploy(site)).toEqual(['a']);
+});
+
+test('without restoreIfMissing, sync resolves in the folder that has the line', async () => {
+  const site = await begin(BUCKET);
+  await site.db.close();
+  await site.open({ to: BUCKET });
+  await site.put('b');
+  await site.db.backups.sync();
+  expect(await redeploy(site)).toEqual(['a', 'b']);
+});
+
 test('a restore at the same path that has seen the holder alive never takes the line', async () => {
   const site = await begin(BUCKET);
   const machine = new TestMachine({ now: site.machine.clock.nowMs(), seed: 1 });
