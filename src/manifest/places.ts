@@ -45,7 +45,7 @@ export async function resolvePlace(fs: FileSystem, path: string): Promise<string
   return place;
 }
 
-const childOf = (folder: string, name: string): string =>
+export const childOf = (folder: string, name: string): string =>
   folder === '' || folder.endsWith('/') ? `${folder}${name}` : `${folder}/${name}`;
 
 /**

@@ -12,7 +12,7 @@ import { inSequenceOrder, readHBaseTable } from '../../rootdir/index.ts';
 import type { ForeignFile } from '../../rootdir/index.ts';
 import { FileNotFoundException, IoException, machineOf, syncFile } from '../../io/index.ts';
 import type { Env, FileHandle, FileSystem } from '../../io/index.ts';
-import { DataLayout, exchangeName, put } from '../../manifest/index.ts';
+import { DataLayout, describeUnfinishedExport, exchangeName, put } from '../../manifest/index.ts';
 import type { FileRecord, Manifest } from '../../manifest/index.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
 import type { BulkLoadResult } from '../../model/index.ts';
@@ -183,6 +183,8 @@ export class BulkLoad {
     if (stat?.isDirectory !== true) {
       throw new FileNotFoundException(`Bulk load dir ${dir} is not a folder`, dir);
     }
+    const unfinished = await describeUnfinishedExport(fs, dir);
+    if (unfinished !== null) throw new IllegalArgumentException(unfinished);
     const sources: ForeignFile[] = [];
     const families = table.families.map(({ settings }) => settings.name);
     for (const entry of visible(await fs.list(dir))) {

@@ -12,7 +12,7 @@
  */
 import type { Env } from '../../io/index.ts';
 import type { TableSchema } from '../../model/index.ts';
-import { exchangeName } from '../../manifest/index.ts';
+import { EXPORT_MANIFEST, exchangeName } from '../../manifest/index.ts';
 import { parseTableName } from '../../model/index.ts';
 import { escapeFormulas } from '../../text/index.ts';
 import type { FileEntry } from '../../backup/common/checked_file.ts';
@@ -24,9 +24,6 @@ import { replaceFile } from '../../backup/common/file_sink.ts';
 export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';
 export const EXPORT_FORMATS: readonly ExportFormat[] = ['sequencefile', 'hfile', 'jsonl', 'csv'];
 
-export const EXPORT_MANIFEST = '_cellar.json';
-/** Marks the folder of an export that is running or was interrupted. */
-export const EXPORT_MARKER = '_cellar.partial';
 const SEAL = { format: 'cellar-export', version: 3 };
 
 /** One file of an export, with its counts. */

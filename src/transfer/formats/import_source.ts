@@ -7,10 +7,11 @@ import type { RowRange } from '../../hfile/index.ts';
 import type { ForeignFile } from '../../rootdir/index.ts';
 import { CorruptionException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
+import { describeUnfinishedExport } from '../../manifest/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 import { requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
-import { EXPORT_MARKER, readExportManifest } from './export_manifest.ts';
+import { readExportManifest } from './export_manifest.ts';
 import type { ExportFormat, ExportManifest } from './export_manifest.ts';
 import { MessageFault, readResult } from './result_message.ts';
 import { readSequenceFile } from './sequence_file.ts';
@@ -55,9 +56,8 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
       })),
     };
   }
-  if ((await env.fs.stat(`${dir}/${EXPORT_MARKER}`)) !== null) {
-    throw new ExportFormatException(`${dir} holds an export that was not finished`);
-  }
+  const unfinished = await describeUnfinishedExport(env.fs, dir);
+  if (unfinished !== null) throw new ExportFormatException(unfinished);
   const table = await foreignTable(env, dir);
   const { format } = table;
   if (format === 'csv' || format === 'jsonl') {

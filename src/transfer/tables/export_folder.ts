@@ -1,12 +1,16 @@
 /** Locks, prepares and cleans up the destination folder of an export. */
 import { IoException, isLockFileName, removeIfEmpty } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { refuseManagedPlace } from '../../manifest/index.ts';
+import {
+  EXPORT_DEPTH_MAX,
+  EXPORT_MANIFEST,
+  EXPORT_MARKER,
+  refuseManagedPlace,
+} from '../../manifest/index.ts';
 import { ensureDurableFolder } from '../../backup/common/checked_file.ts';
 import { withLock } from '../../backup/common/folder_lock.ts';
 import { LOST_AND_FOUND } from '../../backup/common/store_place.ts';
 import type { Work } from '../../work/index.ts';
-import { EXPORT_MANIFEST, EXPORT_MARKER } from '../formats/export_manifest.ts';
 
 /** Another export into the same folder may have been stopped and be about to end. */
 const LOCK_WAIT_MS = 3_000;
@@ -14,7 +18,6 @@ const LOCK_WAIT_MS = 3_000;
 /** The paths that an export writes: parts or HFiles below `<namespace>/<table>`, and its manifest. */
 const OWN_PATH =
   /^(?:[^/]+\/[^/]+\/(?:part-m-\d+|part-\d+\.\w+(?:\.gz)?|[^/]+\/[0-9a-f]{32})|_cellar\.json(?:\.new)?)$/;
-const FOLDER_DEPTH_MAX = 3;
 
 const isIgnored = (name: string): boolean => isLockFileName(name) || name === LOST_AND_FOUND;
 
@@ -87,7 +90,7 @@ async function survey(
       if (depth === 0 && (name === EXPORT_MARKER || isIgnored(name))) continue;
       const path = `${out}/${prefix}${name}`;
       const isFolder = (await fs.stat(path))?.isDirectory === true;
-      if (isFolder && depth < FOLDER_DEPTH_MAX) {
+      if (isFolder && depth < EXPORT_DEPTH_MAX) {
         await visit(`${prefix}${name}/`, depth + 1);
         found.folders.push(path);
       } else found[!isFolder && OWN_PATH.test(prefix + name) ? 'own' : 'foreign'].push(path);

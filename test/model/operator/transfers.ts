@@ -1,5 +1,5 @@
 /** Forks, exports and imports. */
-import { EXPORT_MARKER } from '../../../src/transfer/formats/export_manifest.ts';
+import { EXPORT_MARKER } from '../../../src/manifest/index.ts';
 import { verifyExport } from '../../../src/transfer/index.ts';
 import { filtered, overlaid, type Content } from './content.ts';
 import { check, isPlain, STORES, type Draw, type World } from './world.ts';

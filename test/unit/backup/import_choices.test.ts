@@ -48,6 +48,30 @@ test('a damaged export makes no table, and an unfinished one is refused', () =>
     );
   }));
 
+test.each([
+  ['import', 'jsonl', '/out/default'],
+  ['import', 'sequencefile', '/out/default/t/'],
+  ['import', 'hfile', '/out/default/t'],
+  ['bulkLoad', 'hfile', '/out/default/t'],
+])('%s takes %s from %s only once the export has its manifest', (call, format, dir) =>
+  onStore(1, async (store, env) => {
+    await store.table('t').put('r', { 'f:q': '1' });
+    await store.backups.export(['t'], '/out', { format });
+    await store.admin.truncateTable('t');
+    const load = () =>
+      call === 'import'
+        ? store.backups.import(dir, { rename: { '': 't' } })
+        : store.admin.bulkLoad('t', dir);
+    await (await env.fs.open('/out/_cellar.partial', 'create')).close();
+    await env.fs.rename('/out/_cellar.json', '/out/_cellar.json.new');
+    await expect(load()).rejects.toThrow('/out holds an export that was not finished');
+    expect(await contentOf(store)).toEqual([]);
+    await env.fs.rename('/out/_cellar.json.new', '/out/_cellar.json');
+    await load();
+    expect(await contentOf(store)).toEqual(['r f:q=1']);
+  }),
+);
+
 test('an import that was stopped begins anew under another filter', () =>
   onStore(1, async (store) => {
     await store
