@@ -171,8 +171,8 @@ class Served extends Site {
 
   async #stop() {
     const { store, server } = await this.#serving;
-    await server.close();
-    await store.close();
+    // After a kill the server's close fails, and the store's timers would keep it in memory.
+    await server.close().finally(() => store.close());
   }
 
   /** A restarted server has another port, because the old one may have been taken meanwhile. */
