@@ -212,6 +212,7 @@ export function chooseChain(set: BackupSet, asOf: AsOfMoment, options: ChainOpti
     set.backups.filter((backup) => backup.storeId === storeId),
     chosen,
   );
+  refuseUnreadTables(set, chosen.chain.at(-1)!);
   return chosen;
 }
 
@@ -281,6 +282,18 @@ function refuseFewerTables(backups: readonly Backup[], { chain, tso }: ChosenCha
   const others = wider.tables.filter((table) => !last.tables.includes(table));
   throw new BackupException(
     `backup ${last.id} has only ${last.tables.join(', ')}, and would leave out ${others.join(', ')} of backup ${wider.id}: choose with --tables or --id`,
+  );
+}
+
+/** As `refuseFewerTables`, for an earlier backup that may be intact but whose tables are unknown. */
+function refuseUnreadTables({ backups, broken }: BackupSet, last: Backup): void {
+  const whole = backups.findLast(
+    ({ all, storeId, id }) => all && storeId === last.storeId && id <= last.id,
+  );
+  const unread = broken.findLast(({ isUnread, id }) => isUnread === true && id < last.id);
+  if (last.all || unread === undefined || unread.id < (whole?.id ?? '')) return;
+  throw new BackupException(
+    `backup ${last.id} has only ${last.tables.join(', ')}, and may leave out tables of backup ${unread.id} (${unread.what}): try again, or choose with --tables or --id`,
   );
 }
 

@@ -270,6 +270,25 @@ describe('a restore', () => {
   );
 
   test(
+    'nor while the disk fails to read the backup that has the other tables',
+    onSite(async (site) => {
+      await site.with('/db', (store) => store.admin.createTable({ name: 'u', families: ['f'] }));
+      const { id } = await site.backUp('/db', 'a');
+      const part = await site.backUp('/db', 'b', { tables: ['t'] });
+      site.env.fs.failWhen = ({ kind, path }) =>
+        kind === 'readFile' && path === `/b/${id}/backup.json` ? 'io' : null;
+      await expect(site.restored()).rejects.toThrow(`may leave out tables of backup ${id}`);
+      await expect(site.restored({ asOf: part.toTso })).rejects.toThrow('may leave out');
+      expect(await site.restored({ tables: ['t'] })).toBe('ab');
+      expect(await site.restored({ id: part.id })).toBe('ab');
+      await site.backUp('/db', 'c');
+      expect(await site.restored()).toBe('abc');
+      await site.backUp('/db', 'd', { tables: ['t', 'u'] });
+      expect(await site.restored()).toBe('abcd');
+    }),
+  );
+
+  test(
     'nor into a copy that has lost the records of the backups before it',
     onSite(async (site) => {
       await site.with('/db', (store) => store.admin.createTable({ name: 'u', families: ['f'] }));
