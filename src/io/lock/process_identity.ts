@@ -4,8 +4,7 @@
  */
 import { readFileSync, readlinkSync } from 'node:fs';
 import * as os from 'node:os';
-import { systemCode } from '../real/errors.ts';
-import { toError } from '../realms.ts';
+import { isForbiddenByRuntime, systemCode } from '../real/errors.ts';
 
 export interface ProcessIdentity {
   readonly pid: number;
@@ -21,8 +20,6 @@ export interface ProcessIdentity {
 /** `unknown`: it cannot be seen from here, being in another container or on another machine. */
 export type Liveness = 'alive' | 'dead' | 'unknown';
 
-const isForbiddenByDeno = (error: unknown): boolean => toError(error).name === 'NotCapable';
-
 /** Returns what `read` finds in /proc; empty if the system has no such entry. */
 function textOrEmpty(read: () => string): string {
   // Wine shows the /proc of Linux, whose process ids are not those of Windows.
@@ -31,7 +28,7 @@ function textOrEmpty(read: () => string): string {
     return read().trim();
   } catch (error) {
     // Deno shows /proc only to a program that has all permissions.
-    if (systemCode(error) !== '' || isForbiddenByDeno(error)) return '';
+    if (systemCode(error) !== '' || isForbiddenByRuntime(error)) return '';
     throw error;
   }
 }
@@ -70,7 +67,7 @@ function pidExists(pid: number): boolean | null {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    if (isForbiddenByDeno(error)) return null;
+    if (isForbiddenByRuntime(error)) return null;
     // EPERM: it is there and belongs to somebody else.
     return systemCode(error) !== 'ESRCH';
   }

@@ -31,6 +31,10 @@ export function systemCode(error: unknown): string {
 export const isDiskFull = (error: unknown): boolean =>
   ['ENOSPC', 'EDQUOT'].includes(systemCode(error));
 
+/** Returns whether Deno's or Node's permission flags have refused an operation. */
+export const isForbiddenByRuntime = (error: unknown): boolean =>
+  isError(error) && (error.name === 'NotCapable' || systemCode(error) === 'ERR_ACCESS_DENIED');
+
 /** Wraps what a file operation threw; `doing` reads as "cannot <doing> <path>". An `IoException` passes as it is. */
 export function toIoException(error: unknown, doing: string, path: string): IoException {
   if (error instanceof IoException) return error;

@@ -65,6 +65,9 @@ test.each([
     await (await env.fs.open('/out/_cellar.partial', 'create')).close();
     await env.fs.rename('/out/_cellar.json', '/out/_cellar.json.new');
     await expect(load()).rejects.toThrow('/out holds an export that was not finished');
+    env.fs.failWhen = ({ path }) => (path === '/out/_cellar.partial' ? 'io' : null);
+    await expect(load()).rejects.toThrow('device error');
+    env.fs.failWhen = () => null;
     expect(await contentOf(store)).toEqual([]);
     await env.fs.rename('/out/_cellar.json.new', '/out/_cellar.json');
     await load();
