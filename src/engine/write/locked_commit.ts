@@ -8,7 +8,6 @@
  * row share a WAL sync.
  */
 import { compareBytes } from '../../cell/index.ts';
-import { RetiredFileException } from '../../region/index.ts';
 import type { Region } from '../../region/index.ts';
 import type { AdmitOptions } from '../commit/admission.ts';
 import type { CommitPart, CommitQueue } from '../commit/commit_queue.ts';
@@ -217,7 +216,7 @@ function distinctRows(rows: readonly LockedRow[]): readonly LockedRow[] {
 const compareRows = (a: LockedRow, b: LockedRow): number =>
   a.table.id - b.table.id || compareBytes(a.row, b.row);
 
-/** Returns the parts with their old values (CHANGE_BEFORE), or null if a region was replaced. */
+/** Returns the parts with their old values (CHANGE_BEFORE), or null if a table has changed. */
 async function prepareParts(
   { queue, reads }: CommitDependencies,
   plan: WritePlan<unknown>,
@@ -232,7 +231,8 @@ async function prepareParts(
     }
     return parts;
   } catch (error) {
-    if (error instanceof RetiredFileException && !plan.tables.every(hasSameVersion)) return null;
+    // The write may have used retired files, or the earlier positions of families.
+    if (!plan.tables.every(hasSameVersion)) return null;
     throw error;
   }
 }

@@ -226,7 +226,9 @@ class Program {
       const outcomes = table.batch(operations.map(toBatched));
       return operations.map((one, at) => [
         one,
-        outcomes.then((all) => all[at].error?.code ?? null),
+        outcomes.then((all) =>
+          all[at].ok ? null : (all[at].error.code ?? assert.ifError(all[at].error)),
+        ),
       ]);
     });
     const [codes] = await Promise.all([Promise.all(calls.map(([, code]) => code)), meanwhile()]);
