@@ -14,7 +14,10 @@ export function mustBranch(engine: BackupHost, survey: Survey, marks: Marks): bo
   // A lease keeps copies off the timeline, which then ends only with the records of its backups.
   if (survey.claim !== null) return survey.last === null && survey.foreign.length > 0;
   if (rivalIn(survey) !== null || (survey.isBehind && survey.last?.leased)) return true;
-  const timeline = timelineOf(survey.last ?? { storeId: backupStoreId(engine.manifest) });
+  const { last, place } = survey;
+  const timeline = timelineOf(last ?? { storeId: backupStoreId(engine.manifest) });
+  // A kill can come between a timeline's first backup and its first mark.
+  if (!marks.has(timeline) && last?.takenBy === 'schedule') return last.storeDir !== place.storeDir;
   return marks.has(timeline) && findHeldTimeline(engine, survey, marks) !== timeline;
 }
 

@@ -76,6 +76,24 @@ test("a copy with a shorter `keep` leaves its original's chains alone", async ()
   expect(await site.restored({ asOf })).toEqual({ a: 'a' });
 });
 
+test('a copy leaves its original alone, even if that was killed before its first mark', async () => {
+  const site = await Site.start();
+  const asOf = await site.put('a');
+  await site.db.close();
+  for (const name of await site.fs.list(TO)) {
+    if (name.startsWith('.seen-')) await site.fs.remove(`${TO}/${name}`);
+  }
+  await copyTree(site.machine.env, '/data', '/staging');
+  for (let day = 0; day < 4; day++) {
+    site.machine.clock.advance(DAY);
+    await runStaging(site, '1h');
+  }
+  expect(await site.restored({ asOf })).toEqual({ a: 'a' });
+  await site.open();
+  await site.pass();
+  expect(site.status.warnings).toEqual(DIVERGED);
+});
+
 test('an old volume neither hides nor prunes the commits that it lacks', async () => {
   const site = await Site.start();
   await copyTree(site.machine.env, '/data', '/volume');
