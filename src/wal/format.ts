@@ -5,7 +5,8 @@
  * Segment header:
  *     offset  size  field
  *          0     8  magic       "CELLWAL\n"
- *          8     4  version     2; a greater one is refused. In version 1, no edit has later cells
+ *          8     3  zero
+ *         11     1  version     2; a greater one is refused. In version 1, no edit has later cells
  *         12     4  crc         CRC-32C of bytes 16 … 64
  *         16     4  number      1 … 2^32-1, equals the file name's
  *         20     4  previous    number of the segment before it, 0 for the first of a log: finds missing segments
@@ -55,7 +56,7 @@ import { LogVersionException } from './errors.ts';
 export const LOG_VERSION = 2;
 const SEGMENT_MAGIC: Uint8Array = Buffer.from('CELLWAL\n', 'latin1');
 export const SEGMENT_HEADER_SIZE = 64;
-/** The version's last byte. No CRC covers it. */
+/** No CRC covers the version, so damage that raises it looks like a newer release. */
 export const VERSION_LOW_AT = 11;
 export const STORE_ID_SIZE = 16;
 
@@ -170,9 +171,10 @@ export function decodeSegmentHeader(bytes: Uint8Array, path: string): SegmentHea
     throw new CorruptionException('this is not a log segment', path, 0);
   }
   const version = u32(bytes, 8);
-  if (version > LOG_VERSION) throw new LogVersionException(path, version, LOG_VERSION);
+  const isVersion = version > 0 && version <= 0xff;
+  if (isVersion && version > LOG_VERSION) throw new LogVersionException(path, version, LOG_VERSION);
   const crc = crc32c(bytes, 16, SEGMENT_HEADER_SIZE - 16);
-  if (version === 0 || crc !== u32(bytes, 12)) {
+  if (!isVersion || crc !== u32(bytes, 12)) {
     throw new CorruptionException('damaged log segment header', path, 8);
   }
   return {

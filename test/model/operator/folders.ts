@@ -1,4 +1,5 @@
 /** What an operator does with cp and rm, what a disk does, and check and repair. */
+import { VERSION_LOW_AT } from '../../../src/wal/format.ts';
 import { SEGMENT_HEADER_SIZE } from '../../../src/wal/index.ts';
 import { describe, differences, type Content, type Difference } from './content.ts';
 import { BACKUP_FOLDERS, check, isPlain, STORES } from './world.ts';
@@ -104,6 +105,13 @@ function harming(world: World, dir: string, harm: (typeof HARMS)[number]): Comma
       else if (harm.startsWith('cut')) await machine.write(path, original.subarray(0, at));
       else if (harm.endsWith('read')) await machine.breakSector(path, at);
       else await machine.remove(path);
+      if (harm === 'flip a byte of the WAL' && at === VERSION_LOW_AT) {
+        // These are the very bytes of a newer release, which no repair may touch.
+        const refusal = await findDamage(world, dir, '--repair');
+        check(/LogVersionException/.test(`${refusal}`), `a repair of a newer WAL: ${refusal}`);
+        await machine.write(path, original);
+        store.damage = null;
+      }
     }
     await world.expectUnchanged(dir);
   };
@@ -119,9 +127,9 @@ const checkArguments = (dir: string, ...flags: string[]) => [
 ];
 
 /** Returns what `check` finds wrong; null if nothing. */
-const findDamage = (world: World, dir: string) =>
+const findDamage = (world: World, dir: string, ...flags: string[]) =>
   world.machine.inspect((process) =>
-    process.cli(checkArguments(dir), []).then(
+    process.cli(checkArguments(dir, ...flags), []).then(
       () => null,
       (error: Error) => error.message,
     ),

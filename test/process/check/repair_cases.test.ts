@@ -13,6 +13,23 @@ const sizeOf = (env: SimEnv, path: string) => env.fs.peek(path).length;
 const incremental = (env: SimEnv) =>
   session(env, (db) => db.backups.create('/backups', { incremental: true }));
 
+test.each([8, 9, 10])('a flipped bit in byte %i of a WAL header is repaired', async (at) => {
+  const { env, segment } = await killedStore();
+  env.fs.flip(segment, at, 4);
+  expect(await findings(env)).toMatchObject([{ path: segment }]);
+  expect((await repair(env)).losses).toEqual([]);
+  expect(await findings(env)).toEqual([]);
+  expect(await keysIn(env)).toHaveLength(100);
+});
+
+test('a repair leaves a WAL of a newer version alone', async () => {
+  const { env, segment } = await killedStore();
+  env.fs.flip(segment, 11, 4);
+  const before = env.fs.digest();
+  await expect(repair(env)).rejects.toThrow('has log version 6');
+  expect(env.fs.digest()).toBe(before);
+});
+
 describe('an unreadable sector', () => {
   test.each([
     { place: 'block', rowsLeast: 85 },
