@@ -144,6 +144,11 @@ export const push: Draw = (world) => {
     // A pushed table is replaced before the push resumes, more often than chance would have it.
     const begun = store.push === null ? undefined : world.pick(names.filter(isOwn));
     if (begun !== undefined && random.chance(0.25)) await createForeign(world, begun);
+    // A value that has left the far tables can return only as a store's own, after a pull.
+    const standing = valuesOf(far.content);
+    for (const value of world.foreignValues) {
+      if (!standing.includes(value)) world.foreignValues.delete(value);
+    }
     const isFree = (name: string) => (far.content.get(name)?.cells.size ?? 0) === 0;
     // A push goes on with the tables of the one before it.
     const mayTake = (name: string) =>
