@@ -2,6 +2,7 @@
  * Store files and log records that the manifest does not know. If the manifest and its copy have
  * both lost records, these are all that is left of the lost flushes and tables, and are adopted.
  */
+import { parentOf } from '../../io/index.ts';
 import { baseName, cloneMarks, LEDGER_FAMILIES, LEDGER_TABLE } from '../../manifest/index.ts';
 import { storeFilePaths, tableOfPath } from '../../manifest/index.ts';
 import { canonicalTableName, IllegalArgumentException } from '../../model/index.ts';
@@ -142,7 +143,8 @@ export class Orphans {
     const unnamed = this.#adoptLogged();
     const { committed, unknown } = this.#judgeStaged();
     plan.reserveId('table', plan.takeId('table') + LOST_TABLE_IDS_MAX);
-    for (const { table, path, family, facts } of [...this.#files, ...committed]) {
+    const adopted = [...this.#files, ...committed];
+    for (const { table, path, family, facts } of adopted) {
       if (this.#idOf(table) === undefined) {
         addTable(plan, plan.takeId('table'), table);
         // Its newest rows may be those of a table whose name the log does not tell.
@@ -158,7 +160,7 @@ export class Orphans {
     if (ledgerId !== undefined) {
       for (const family of LEDGER_FAMILIES) ensureFamily(plan, ledgerId, family, null);
     }
-    for (const { table, path } of [...this.#doubts, ...unknown]) {
+    for (const { table, path } of [...this.#doubts, ...unknown, ...findOverlaps(adopted)]) {
       plan.lose({ kind: 'rows', table, path });
     }
   }
@@ -213,4 +215,22 @@ export class Orphans {
     }
     return { committed, unknown };
   }
+}
+
+/**
+ * Returns one file of each table in which the rows of two region folders overlap. One folder may be
+ * that of a replaced table of the same name, whose cells can hide those of its successor.
+ */
+function findOverlaps(files: readonly Orphan[]): Trace[] {
+  const regionOf = ({ path }: Orphan): string => parentOf(parentOf(path));
+  const furthest = new Map<string, Orphan>();
+  const found = new Map<string, Trace>();
+  for (const file of files.toSorted((a, b) => Buffer.compare(a.facts.firstRow, b.facts.firstRow))) {
+    const { table, facts } = file;
+    const before = furthest.get(table) ?? file;
+    const overlaps = Buffer.compare(facts.firstRow, before.facts.lastRow) <= 0;
+    if (overlaps && regionOf(file) !== regionOf(before)) found.set(table, file);
+    if (Buffer.compare(facts.lastRow, before.facts.lastRow) >= 0) furthest.set(table, file);
+  }
+  return [...found.values()];
 }

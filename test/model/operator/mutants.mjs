@@ -68,7 +68,7 @@ export const OPERATOR_MUTANTS = [
     name: 'a repair drops a committed transaction',
     theme: 'repair',
     file: 'src/check/repair/orphans.ts',
-    from: 'of [...this.#files, ...committed]) {',
+    from: 'of adopted) {',
     to: 'of this.#files) {',
   },
   {

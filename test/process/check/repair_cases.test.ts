@@ -242,6 +242,21 @@ describe('after the loss of the manifest', () => {
     expect(incomplete).toBeGreaterThanOrEqual(3);
   });
 
+  test.each(['put', 'delete'])('a table is named if a restore has undone its %s', async (kind) => {
+    const env = simEnv({ seed: 1 });
+    await session(env, async (db) => {
+      for (const name of ['t', 'other']) {
+        await db.admin.createTable({ name, families: ['f', 'g'], SPLITS: ['b'] });
+        for (const row of 'abc') await db.table(name).put(row, { 'f:q': '1', 'g:q': '1' });
+      }
+      await db.backups.create('/backups');
+      await (kind === 'put' ? db.table('t').put('a', { 'f:q': '2' }) : db.table('t').delete('a'));
+      await db.backups.restore('/backups', { tables: ['t'], overwrite: true });
+    });
+    await loseManifest(env);
+    expect((await repair(env)).losses).toMatchObject([{ kind: 'catalog' }, { table: 't' }]);
+  });
+
   test('a clone is named', async () => {
     const { env } = await killedStore();
     await session(env, async (db) => {
