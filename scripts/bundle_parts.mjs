@@ -3,10 +3,12 @@
 /** @type {(...paths: string[]) => RegExp} Error classes stay, because `catch` blocks test for them. */
 const under = (...paths) => new RegExp(`(?:^|/)(?:${paths.join('|')})(?:/(?!errors\\.js)|\\.js)`);
 
-/** The parts of the command line. `serve` and the commands for rows and tables need none. */
+/** The parts of the command line. `serve` and the commands for a folder's rows and tables need none. */
 export const PROGRAM_PARTS = {
   shell: under('dist/cli/shell/(?!ruby)\\w+'),
   load: under('dist/cli/load'),
+  cluster: under('dist/client/cluster'),
+  schedule: under('dist/backup/schedule/(?!settings)\\w+'),
   // A server's health check asks whether replication is stalled.
   tools: under(
     'dist/(?:check|rootdir|transfer)',
