@@ -1,6 +1,7 @@
 /** Buckets of Amazon S3, and of the servers that have its API. */
-import type { Readable } from 'node:stream';
 import type { S3 } from '@aws-sdk/client-s3';
+import type { Env } from '../env.ts';
+import { within } from '../within.ts';
 import { BucketException, untilAborted } from './bucket.ts';
 import type {
   Bucket,
@@ -11,32 +12,39 @@ import type {
   StoredObject,
   Versioned,
 } from './bucket.ts';
-import { createClient, md5Of, quoteServer, requestFailure, statusOf } from './s3_client.ts';
+import { ATTEMPTS, STALL_MS, StalledError, sendWithRetries } from './retries.ts';
+import {
+  classifyFailure,
+  createClient,
+  md5Of,
+  quoteServer,
+  requestFailure,
+  statusOf,
+} from './s3_client.ts';
 import type { Call } from './s3_client.ts';
+import { conditionOf, probeConditions } from './s3_probe.ts';
+import type { Condition, Conditions } from './s3_probe.ts';
 import { S3Upload } from './s3_upload.ts';
 import type { SpareBuffers } from './s3_upload.ts';
 
 const PROBE_KEY = '.cellar-probe';
 /** A socket gives 64 KiB at a time, which is too little for one write to a file. */
 const CHUNK_BYTES: number = 1 << 20;
-/** Attempts in a row that bring no byte. The SDK does not retry once a reply has begun. */
-const DOWNLOAD_ATTEMPTS_MAX = 3;
-/** Attempts of a conditional write that meets another, which the SDK does not retry. */
-const CONFLICTS_MAX = 3;
 
 /** What the buckets of one environment share. */
 interface Session {
+  readonly env: Env;
   readonly stallMs: number;
   readonly given: S3Options | undefined;
   client: Promise<S3> | null;
   /** The results of the probes, by URL. */
-  readonly probed: Map<string, boolean>;
+  readonly probed: Map<string, Conditions>;
   readonly spare: SpareBuffers;
 }
 
-/** Returns the `buckets` of an `Env`. A request is repeated after `stallMs` without a byte. */
-export function s3Buckets(stallMs: number = 20_000, given?: S3Options): OpenBucket {
-  const session: Session = { stallMs, given, client: null, probed: new Map(), spare: [] };
+/** Returns the `buckets` of an `Env`. An attempt fails after `stallMs` without a byte. */
+export function s3Buckets(env: Env, given?: S3Options, stallMs: number = STALL_MS): OpenBucket {
+  const session: Session = { env, stallMs, given, client: null, probed: new Map(), spare: [] };
   return (url, signal) => new S3Bucket(session, url, signal);
 }
 
@@ -58,22 +66,7 @@ class S3Bucket implements Bucket {
   }
 
   async probe(): Promise<boolean> {
-    const { probed } = this.#session;
-    if (probed.has(this.#url)) return probed.get(this.#url)!;
-    const content = Uint8Array.of(10);
-    const isRefused = async (etag: string | null): Promise<boolean> =>
-      (await this.swap(PROBE_KEY, content, etag)) === null;
-    let honors = false;
-    try {
-      const keepsObject = (await isRefused(null)) || (await isRefused(null));
-      honors = keepsObject && (await isRefused(`"${'0'.repeat(32)}"`));
-    } catch (error) {
-      if (!(error instanceof NoConditions)) throw error;
-      // The caller also relies on the probe to find out that it may not write.
-      await this.#put(PROBE_KEY, content, {});
-    }
-    probed.set(this.#url, honors);
-    return honors;
+    return (await this.#findConditions()) !== 'none';
   }
 
   async list(prefix: string): Promise<Map<string, StoredObject>> {
@@ -101,22 +94,24 @@ class S3Bucket implements Bucket {
     return (await this.getCurrent(key))?.bytes ?? null;
   }
 
-  async getCurrent(key: string): Promise<Versioned | null> {
-    const first = await this.#open(key, {});
-    if (first === null) return null;
-    const pieces: Buffer[] = [];
-    for await (const piece of this.#resuming(key, first)) pieces.push(piece);
-    return { bytes: Buffer.concat(pieces), etag: first.etag };
+  getCurrent(key: string): Promise<Versioned | null> {
+    return this.#send('read', key, async (s3, object, options) => {
+      const reply = await s3.getObject(object, options).catch(nullIfAbsent);
+      if (reply === null) return null;
+      const pieces: Buffer[] = [];
+      for await (const piece of reply.Body as AsyncIterable<Buffer>) pieces.push(piece);
+      return { bytes: Buffer.concat(pieces), etag: reply.ETag! };
+    });
   }
 
   async put(key: string, bytes: Uint8Array, ifAbsent = false): Promise<string | null> {
     if (ifAbsent && (await this.probe())) return this.swap(key, bytes, null);
     // Without conditions, only a writer at the same instant goes unnoticed.
-    return ifAbsent && (await this.get(key)) !== null ? null : this.#put(key, bytes, {});
+    return ifAbsent && (await this.get(key)) !== null ? null : this.#put(key, bytes);
   }
 
-  swap(key: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
-    return this.#put(key, bytes, etag === null ? { IfNoneMatch: '*' } : { IfMatch: etag });
+  async swap(key: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
+    return this.#put(key, bytes, conditionOf(etag, await this.#findConditions()));
   }
 
   async download(key: string, use: ChunkReader): Promise<boolean> {
@@ -137,90 +132,116 @@ class S3Bucket implements Bucket {
     );
   }
 
-  #put(
-    key: string,
-    Body: Uint8Array,
-    condition: { IfNoneMatch?: string; IfMatch?: string },
-  ): Promise<string | null> {
+  async #findConditions(): Promise<Conditions> {
+    const { probed } = this.#session;
+    if (probed.has(this.#url)) return probed.get(this.#url)!;
+    const write = async (condition?: Condition): Promise<boolean> =>
+      (await this.#put(PROBE_KEY, Uint8Array.of(10), condition)) !== null;
+    const readEtag = async (): Promise<string | null> =>
+      (await this.getCurrent(PROBE_KEY))?.etag ?? null;
+    let found: Conditions = 'none';
+    try {
+      found = await probeConditions({ url: `${this.#url}/${PROBE_KEY}`, readEtag, write });
+    } catch (error) {
+      if (!(error instanceof NoConditions)) throw error;
+      // The caller also relies on the probe to find out that it may not write.
+      await write();
+    }
+    probed.set(this.#url, found);
+    return found;
+  }
+
+  #put(key: string, Body: Uint8Array, condition?: Condition): Promise<string | null> {
     const request = { Body, ContentMD5: md5Of(Body), ...condition };
     return this.#send('write', key, async (s3, object, options) => {
-      for (let attempts = 1; ; attempts++) {
-        try {
-          return (await s3.putObject({ ...object, ...request }, options)).ETag ?? '';
-        } catch (error) {
-          const [status, { name }] = [statusOf(error), error as Error];
-          if (Object.keys(condition).length === 0) throw error;
-          if (status === 412 || name === 'NoSuchKey') return null;
-          if (status === 501 || name === 'NotImplemented') {
-            throw new NoConditions(`${this.#url} takes no conditional writes`, this.#url);
-          }
-          if (status !== 409 || attempts === CONFLICTS_MAX) throw error;
-        }
+      try {
+        return (await s3.putObject({ ...object, ...request }, options)).ETag ?? '';
+      } catch (error) {
+        const [status, { name }] = [statusOf(error), error as Error];
+        if (condition === undefined) throw error;
+        if (status === 412 || name === 'NoSuchKey') return null;
+        if (status !== 501 && name !== 'NotImplemented') throw error;
+        throw new NoConditions(`${this.#url} takes no conditional writes`, this.#url);
       }
     });
   }
 
+  /** An attempt includes the first piece, so a download that brings no byte runs out of attempts. */
   #open(key: string, range: { Range?: string; IfMatch?: string }): Promise<Reply | null> {
-    return this.#send('read', key, async (s3, object, options) => {
+    return this.#send('read', key, async (s3, object, options, controller) => {
       const reply = await s3.getObject({ ...object, ...range }, options).catch(nullIfAbsent);
       if (reply === null) return null;
-      const body = reply.Body as Readable & { setTimeout?(ms: number, run: () => void): void };
-      // Some versions of the SDK, such as 3.940, cancel their own timeout once the reply begins.
-      body.setTimeout?.(this.#session.stallMs, () => body.destroy(stalled()));
-      return { body, sizeBytes: reply.ContentLength, etag: reply.ETag! };
+      const rest = (reply.Body as AsyncIterable<Buffer>)[Symbol.asyncIterator]();
+      const head = await rest.next();
+      return { head, rest, controller, sizeBytes: reply.ContentLength, etag: reply.ETag! };
     });
   }
 
-  /** Yields the bytes of a reply, and asks for the rest whenever its connection breaks. */
+  /** Yields the bytes of a reply, and asks for the rest whenever its connection breaks or stalls. */
   async *#resuming(key: string, first: Reply): AsyncGenerator<Buffer> {
-    let { body } = first;
-    for (let at = 0, failures = 0; ;) {
+    for (let at = 0, reply = first; ;) {
       try {
-        for await (const piece of body as AsyncIterable<Buffer>) {
+        for await (const piece of this.#readPieces(reply)) {
           at += piece.length;
-          failures = 0;
           yield piece;
         }
         return;
       } catch (error) {
         if (at === first.sizeBytes) return;
-        const range = { Range: `bytes=${at}-`, IfMatch: first.etag };
-        const rest = ++failures < DOWNLOAD_ATTEMPTS_MAX ? await this.#open(key, range) : null;
-        if (rest === null) throw requestFailure(error, 'read', `${this.#url}/${key}`);
-        body = rest.body;
+        const next = await this.#open(key, { Range: `bytes=${at}-`, IfMatch: first.etag });
+        if (next === null) throw requestFailure(error, 'read', `${this.#url}/${key}`);
+        reply = next;
       }
     }
   }
 
-  async #send<T>(action: string, key: string, call: Call<T>): Promise<T> {
-    const [session, abortSignal] = [this.#session, this.#signal];
-    const object = { Bucket: this.#name, Key: this.#prefix + key };
+  async *#readPieces({ head, rest, controller }: Reply): AsyncGenerator<Buffer> {
+    const { env, stallMs } = this.#session;
+    let piece: IteratorResult<Buffer> | null = head;
     try {
-      // The SDK heeds the signal neither between two attempts nor while it seeks credentials.
-      return await untilAborted(abortSignal, async () => {
-        const s3 = await (session.client ??= createClient(
-          this.#url,
-          session.stallMs,
-          session.given,
-        ));
-        try {
-          return await call(s3, object, abortSignal === undefined ? {} : { abortSignal });
-        } catch (error) {
-          throw requestFailure(error, action, `${this.#url}/${key}`, await quoteServer(error, s3));
-        }
-      });
+      while (piece.done !== true) {
+        yield piece.value;
+        const next = untilAborted(this.#signal, () => rest.next());
+        piece = await within(env.timers, stallMs, next, null);
+        if (piece === null) throw new StalledError();
+      }
+    } finally {
+      if (piece?.done !== true) controller.abort();
+    }
+  }
+
+  async #send<T>(action: string, key: string, call: Call<T>): Promise<T> {
+    const [session, signal] = [this.#session, this.#signal];
+    const object = { Bucket: this.#name, Key: this.#prefix + key };
+    let s3: S3 | undefined;
+    try {
+      s3 = await untilAborted(
+        signal,
+        () => (session.client ??= createClient(this.#url, session.given)),
+      );
+      const attempts = (await s3.config?.maxAttempts?.()) ?? ATTEMPTS;
+      const rule = { classify: classifyFailure, signal, stallMs: session.stallMs, attempts };
+      return await sendWithRetries(session.env, rule, ({ controller, onProgress }) =>
+        call(s3!, object, { abortSignal: controller.signal, onProgress }, controller),
+      );
     } catch (error) {
-      throw requestFailure(error, action, `${this.#url}/${key}`);
+      throw requestFailure(
+        error,
+        action,
+        `${this.#url}/${key}`,
+        s3 && (await quoteServer(error, s3)),
+      );
     }
   }
 }
 
 class NoConditions extends BucketException {}
 
-const stalled = (): Error => Object.assign(new Error('the reply stalled'), { code: 'ETIMEDOUT' });
-
 interface Reply {
-  readonly body: Readable;
+  readonly head: IteratorResult<Buffer>;
+  readonly rest: AsyncIterator<Buffer>;
+  /** Closes the connection. */
+  readonly controller: AbortController;
   readonly sizeBytes: number | undefined;
   readonly etag: string;
 }

@@ -1,24 +1,96 @@
-/** Sends requests through AWS's SDK, which finds the credentials and the endpoint, and retries. */
+/** Sends requests through AWS's SDK, which finds the credentials and the endpoint. */
 import { createHash } from 'node:crypto';
+import { Readable } from 'node:stream';
 import type * as Sdk from '@aws-sdk/client-s3';
 import { toError } from '../realms.ts';
 import { BucketException, UnusableBucketException } from './bucket.ts';
 import type { S3Options } from './bucket.ts';
+import type { FailureKind, Transmission } from './retries.ts';
 
 /** An optional peer dependency: a variable keeps the bundler from resolving it. */
 const PACKAGE_NAME: string = '@aws-sdk/client-s3';
+/** An upload reports its progress in steps of this size. */
+const PIECE_BYTES: number = 64 << 10;
+const BUSY_STATUSES: readonly number[] = [409, 429, 500, 502, 503, 504];
 
-/** Loads the SDK and returns a client. Throws UnusableBucketException if it is not installed. */
-export async function createClient(
-  url: string,
-  stallMs: number,
-  given?: S3Options,
-): Promise<Sdk.S3> {
+/** The SDK's options for a request, and one of Cellar's. */
+interface CallOptions {
+  readonly abortSignal: AbortSignal;
+  readonly onProgress: Transmission['onProgress'];
+}
+
+/** Sends one request for an object. */
+export type Call<T> = (
+  s3: Sdk.S3,
+  object: { readonly Bucket: string; readonly Key: string },
+  options: CallOptions,
+  controller: AbortController,
+) => Promise<T>;
+
+/**
+ * Loads the SDK, and returns a client that makes one attempt at each request and reports its
+ * progress. Throws UnusableBucketException if the SDK is not installed.
+ */
+export async function createClient(url: string, given?: S3Options): Promise<Sdk.S3> {
   const { S3 } = (given?.sdk as typeof Sdk | undefined) ?? (await loadSdk(url));
-  const own = given?.client as Sdk.S3Client | undefined;
+  const client = (given?.client as Sdk.S3Client | undefined) ?? (await createDefaultClient(S3));
+  const send = (command: Sdk.PutObjectCommand, options: CallOptions): Promise<unknown> => {
+    instrument(command, options.onProgress);
+    return client.send(command, { abortSignal: options.abortSignal });
+  };
   // An S3Client lacks the methods of S3, each of which only calls `send`.
-  if (own !== undefined)
-    return Object.assign(new S3({}), { config: own.config, send: own.send.bind(own) });
+  return Object.assign(Object.create(S3.prototype) as Sdk.S3, { config: client.config, send });
+}
+
+/** Changes the command and not its client, which the program may use for requests of its own. */
+function instrument(
+  { middlewareStack }: Sdk.PutObjectCommand,
+  onProgress: Transmission['onProgress'],
+): void {
+  middlewareStack.add((next) => next, {
+    name: 'retryMiddleware',
+    step: 'finalizeRequest',
+    priority: 'high',
+    override: true,
+  });
+  middlewareStack.add(
+    (next) => async (args) => {
+      const request = args.request as { body?: unknown };
+      const { body } = request;
+      if (ArrayBuffer.isView(body) && body.byteLength > PIECE_BYTES) {
+        request.body = toStream(reportSent(body as Uint8Array, onProgress));
+      }
+      const result = await next(args).finally(() => (request.body = body));
+      const response = result.response as { body?: unknown };
+      if (response.body instanceof Readable) {
+        response.body = toStream(reportReceived(response.body, onProgress));
+      }
+      return result;
+    },
+    // This step follows the signature, which could not cover a stream's content.
+    { step: 'deserialize', priority: 'low' },
+  );
+}
+
+/** Some versions of the SDK pipe a body without listening for its errors. */
+const toStream = (pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Readable =>
+  Readable.from(pieces, { objectMode: false }).on('error', () => undefined);
+
+function* reportSent(bytes: Uint8Array, report: (sent: number) => void): Generator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+    report(at);
+    yield bytes.subarray(at, at + PIECE_BYTES);
+  }
+}
+
+async function* reportReceived(body: Readable, report: () => void): AsyncGenerator<Uint8Array> {
+  for await (const piece of body) {
+    report();
+    yield piece;
+  }
+}
+
+async function createDefaultClient(S3: typeof Sdk.S3): Promise<Sdk.S3Client> {
   const { config } = new S3({});
   const hasEndpoint = (await config.serviceConfiguredEndpoint?.()) !== undefined;
   return new S3({
@@ -29,7 +101,6 @@ export async function createClient(
     // Many of them also refuse these checksums. The signature covers the content's SHA-256.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
-    requestHandler: { connectionTimeout: stallMs, socketTimeout: stallMs },
   });
 }
 
@@ -48,6 +119,17 @@ async function loadSdk(url: string): Promise<typeof Sdk> {
 /** Returns the HTTP status of the reply that an error of the SDK stands for, if there was one. */
 export const statusOf = (error: unknown): number | undefined =>
   (error as Partial<Sdk.S3ServiceException>).$metadata?.httpStatusCode;
+
+/** Returns whether a retry can help after an error of the SDK. */
+export function classifyFailure(error: unknown): FailureKind {
+  const { name, $metadata } = error as Error & { $metadata?: { clockSkewCorrected?: boolean } };
+  if (error instanceof BucketException || name === 'CredentialsProviderError') return 'final';
+  const status = statusOf(error) ?? 0;
+  if (BUSY_STATUSES.includes(status) || /SlowDown|Throttl/.test(name)) return 'busy';
+  // A reply can break off after its status, and the SDK signs the next request with the right time.
+  const isBroken = status < 300 || status === 408 || name === 'RequestTimeout';
+  return isBroken || $metadata?.clockSkewCorrected === true ? 'broken' : 'final';
+}
 
 /** Returns the value of Content-MD5, without which a bucket with Object Lock takes no upload. */
 export const md5Of = (bytes: Uint8Array): string =>
@@ -96,10 +178,3 @@ function remedyFor(name: string, status: number | undefined): string {
   if (status === undefined) return '; check the network and AWS_ENDPOINT_URL';
   return status >= 300 && status < 500 ? '; check AWS_REGION and AWS_ENDPOINT_URL' : '';
 }
-
-/** The members of a request that name its object, and the SDK's options for the request. */
-export type Call<T> = (
-  s3: Sdk.S3,
-  object: { readonly Bucket: string; readonly Key: string },
-  options: { readonly abortSignal?: AbortSignal },
-) => Promise<T>;

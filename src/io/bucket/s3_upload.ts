@@ -97,8 +97,9 @@ export class S3Upload implements Sink {
     const buf = this.#buf;
     const PartNumber = this.#parts.push({ PartNumber: this.#parts.length + 1 });
     const part = { UploadId: this.#id, PartNumber, ...bodyOf(buf, this.#length) };
-    const sent = this.#send(async (s3, object, options) => {
-      const { ETag } = await s3.uploadPart({ ...object, ...part }, options);
+    const sent = this.#send((s3, object, options) =>
+      s3.uploadPart({ ...object, ...part }, options),
+    ).then(({ ETag }) => {
       this.#parts[PartNumber - 1] = { PartNumber, ETag };
       return buf;
     });

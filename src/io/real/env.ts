@@ -108,7 +108,7 @@ export function realEnv(options: RealEnvOptions = {}): Env {
     random: new RealRandom(),
     timers: new RealTimers(),
     executor,
-    buckets: (url, signal) => (buckets ??= s3Buckets(undefined, options.s3))(url, signal),
+    buckets: (url, signal) => (buckets ??= s3Buckets(env, options.s3))(url, signal),
     newTempFolder: async () => env.fs.absolute!(await makeTempFolder()),
     // Without a limit, Node reports 0, undefined or a huge number, depending on its version.
     memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity),

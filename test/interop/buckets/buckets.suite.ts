@@ -61,7 +61,7 @@ beforeEach(() => {
 
 const newEnv = (stallMs?: number) => ({
   ...realEnv({ workersMax: 0 }),
-  buckets: s3Buckets(stallMs),
+  buckets: s3Buckets(realEnv(), undefined, stallMs),
 });
 
 /** Returns the output of Node, after `failed: ` if its status is not 0. */
@@ -281,7 +281,7 @@ test.each([
 ])(
   'with $option, a day takes under $busy requests, and an idle day under $idle',
   async ({ option, busy, idle }) => {
-    const site = await Site.start({ to, ...option }, 0, s3Buckets());
+    const site = await Site.start({ to, ...option }, 0, s3Buckets(realEnv()));
     for (const [limit, isBusy] of [
       [busy, true],
       [idle, false],
@@ -301,10 +301,12 @@ test.each([
 
 test('a server that is killed and loses its folder twenty times keeps all that it reported', async () => {
   // Only first attempts fail, because a start must not succeed on a bucket that stays away.
-  proxy.faultOf = ({ headers }) =>
-    String(headers['amz-sdk-request']).includes('attempt=1') && Math.random() < 0.05
-      ? (['drop', 'cut', BUSY] as const)[proxy.requests % 3]!
-      : null;
+  const failed = new Set<string>();
+  proxy.faultOf = ({ method, url }) => {
+    if (failed.delete(`${method} ${url}`) || Math.random() >= 0.05) return null;
+    failed.add(`${method} ${url}`);
+    return (['drop', 'cut', BUSY] as const)[proxy.requests % 3]!;
+  };
   const promised: string[] = [];
   for (let round = 0; ; round++) {
     const { child, http, rpc } = await serve(
