@@ -1,7 +1,10 @@
 /** Scans of which the client drops some results. A `limit` counts the results that are kept. */
+import { firstKeyOnlyFilter, keyOnlyFilter } from '../filter/index.ts';
+import { withOption } from '../model/argument_copy.ts';
 import { normalizeScan } from '../model/index.ts';
 import type { PortableTable, Result, ScanOptions, Scanner } from '../model/index.ts';
 import { PagedScanner } from './scanner.ts';
+import { allOf, rowFilterOf } from './value_filters.ts';
 
 type Keeps = ((result: Result) => boolean) | null;
 
@@ -38,6 +41,17 @@ export async function countKept(
   let count = 0;
   for (let page; (page = await scanner.nextBatch()).length > 0;) count += page.length;
   return count;
+}
+
+/** Returns a scan of the same rows whose cells have no values, unless its filter needs those. */
+export function withoutValues(options: ScanOptions): ScanOptions {
+  const { filter, batch, storeOffset } = options;
+  if (filter === undefined) {
+    const first = (batch ?? storeOffset) === undefined ? [firstKeyOnlyFilter()] : [];
+    return withOption(options, 'filter', allOf([...first, keyOnlyFilter()]));
+  }
+  const own = rowFilterOf(filter);
+  return own === null ? options : { ...options, filter: allOf([own, keyOnlyFilter()]) };
 }
 
 /** As `scanKept` for a transaction, whose scans return all results at once. */

@@ -7,7 +7,9 @@ import {
   IllegalArgumentException,
 } from '../../model/index.ts';
 import { requireArray, shown, toValueBytes } from '../../model/index.ts';
-import type { IndexEntries, ScanOptions } from '../../model/index.ts';
+import type { IndexEntries, IndexedColumn, ScanOptions } from '../../model/index.ts';
+import { encodingsOf } from '../../model/records/codecs.ts';
+import type { RecordSchema } from '../records/record_schema.ts';
 
 /** Returns the options of a range, with rows for bounds. `encode` returns the cells of a bound's values. */
 export function rangeOf<Bound>(
@@ -42,22 +44,40 @@ export function rangeOf<Bound>(
   } as ScanOptions;
 }
 
-/** Returns the values as their cells hold them. It needs at least `least` of them. */
-export function encodeValues(
+/** Returns the leading values of a bound as their cells hold them. */
+export function encodeBound(entries: IndexEntries, values: unknown): Uint8Array[] {
+  return encodeEach(entries, values, 0, (value, { type }) =>
+    Buffer.from(toValueBytes(BUILT_IN_CODECS.get(type)!.encode(value))),
+  );
+}
+
+/** Returns each list of cells that equals the values of a lookup, that of the given values first. */
+export function encodeLookup(
+  entries: IndexEntries,
+  values: unknown,
+  { fields }: RecordSchema,
+): Uint8Array[][] {
+  const choices = encodeEach(entries, values, entries.columns.length, (value, { name, family }) =>
+    encodingsOf(fields.get(name.slice(family.length + 1))!.codec, value),
+  );
+  if (choices.every(({ length }) => length === 1)) return [choices.map((cells) => cells[0]!)];
+  return choices.reduce<Uint8Array[][]>(
+    (lists, cells) => lists.flatMap((list) => cells.map((cell) => [...list, cell])),
+    [[]],
+  );
+}
+
+function encodeEach<T>(
   { index, columns }: IndexEntries,
   values: unknown,
   least: number,
-): Uint8Array[] {
+  encode: (value: unknown, column: IndexedColumn) => T,
+): T[] {
   requireArray(values, 'The values of an index');
   try {
     if (values.length < least || values.length > columns.length)
       throw new RangeError(`it has ${columns.length} field(s), not ${values.length}`);
-    const cells: Uint8Array[] = [];
-    for (let i = 0; i < values.length; i++) {
-      const bytes = toValueBytes(BUILT_IN_CODECS.get(columns[i]!.type)!.encode(values[i]));
-      cells.push(bytes === values[i] ? Buffer.from(bytes) : bytes);
-    }
-    return cells;
+    return [...values].map((value, i) => encode(value, columns[i]!));
   } catch (cause) {
     const text = `Cannot encode the values of index ${index.name}: ${toError(cause).message}`;
     throw new IllegalArgumentException(text, { cause });

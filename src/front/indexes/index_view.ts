@@ -9,9 +9,10 @@ import type { SteadyReads, Table } from '../../model/index.ts';
 import { DecodingScan, asScan } from '../../model/records/typed_scan.ts';
 import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../records/record_reads.ts';
+import type { RecordSchema } from '../records/record_schema.ts';
 import { PagedScanner } from '../scanner.ts';
 import { READ_AS_ONE, type GuardingTable } from '../transaction_table.ts';
-import { encodeValues, rangeOf } from './index_range.ts';
+import { encodeBound, encodeLookup, rangeOf } from './index_range.ts';
 import { IndexWalk, checkedRecords, steadyReadsOf, type RecordRead } from './index_walk.ts';
 import type { KnownIndexes } from './known_indexes.ts';
 
@@ -41,37 +42,38 @@ export class IndexView {
   readonly #known: KnownIndexes;
   readonly #name: string;
   readonly #reads: RecordReads;
+  readonly #schema: RecordSchema;
 
   constructor(
     source: Table | GroupTransaction,
     known: KnownIndexes,
     name: string,
-    reads: RecordReads,
+    { schema, reads }: { schema: RecordSchema; reads: RecordReads },
   ) {
     known.entriesOf(name);
     this.#source = source;
     this.#known = known;
     this.#name = name;
     this.#reads = reads;
+    this.#schema = schema;
   }
 
   get(values: unknown, given?: Given): Promise<unknown> {
     return this.#call(() => {
       const shape = this.#known.entriesOf(this.#name);
       const { plan, asOf } = this.#plan(given, GET_NAMES);
-      const cells = encodeValues(shape, values, shape.columns.length);
+      const lookups = encodeLookup(shape, values, this.#schema);
       const first = ([record]: Result[]): unknown => (record ? plan.decoder.toRow(record) : null);
       return this.#read(asOf, (reads, entries) => {
-        const row = entries.startOf(cells);
+        const rows = lookups.map((cells) => entries.startOf(cells));
         if (entries.index.isUnique) {
-          const found = reads.getMany([row], entries.read);
+          const found = reads.getMany(rows, entries.read);
           return andThen(
             andThen(found, (all) => checkedRecords(reads, entries, all, plan)),
             first,
           );
         }
-        const range = normalizeScan({ prefix: row.subarray(ENTRY_PREFIX_LENGTH), limit: 1 });
-        return new IndexWalk(reads, entries, range, plan).toArray().then(first);
+        return firstOfAny(reads, entries, rows, plan).then(first);
       });
     });
   }
@@ -168,9 +170,24 @@ export class IndexView {
   ): IndexQuery<ReadPlan> {
     const { plan, asOf } = this.#plan(given, names, selected);
     const entries = this.#known.entriesOf(this.#name);
-    const range = rangeOf(entries, given ?? {}, (values) => encodeValues(entries, values, 0));
+    const range = rangeOf(entries, given ?? {}, (values) => encodeBound(entries, values));
     return { plan, range, asOf };
   }
+}
+
+/** Returns the first record under the first of these rows that has one, as a list. */
+async function firstOfAny(
+  reads: SteadyReads,
+  entries: IndexEntries,
+  rows: readonly Uint8Array[],
+  plan: RecordRead,
+): Promise<Result[]> {
+  for (const row of rows) {
+    const range = normalizeScan({ prefix: row.subarray(ENTRY_PREFIX_LENGTH), limit: 1 });
+    const found = await new IndexWalk(reads, entries, range, plan).toArray();
+    if (found.length > 0) return found;
+  }
+  return [];
 }
 
 /** Returns the options of a read of some columns, with those that the check of an entry needs. */

@@ -46,7 +46,7 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
     toValues: reads.toStored,
   });
   const change = (row: Bytes, action: readonly Mutation[]): Step => ({
-    operation: { checkAndMutate: row, condition: writes.isRecord, action },
+    operation: { checkAndMutate: row, condition: schema.presence.condition, action },
     toValues: reads.toStored,
     refusal: notFound(row),
   });
@@ -58,7 +58,7 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
   if ('update' in one) {
     checkOptionNames(one, UPDATE_MEMBERS, 'an update');
     const row = schema.row(one.update);
-    return change(row, writes.updating(row, one.values, one.options as never));
+    return change(row, writes.updating(row, one.values, one.options));
   }
   if ('replace' in one) {
     const [values, options] = [writes.replacing(one.values), writes.replaceOptions(one.options)];

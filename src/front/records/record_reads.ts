@@ -18,7 +18,7 @@ import {
   splitColumn,
 } from '../../model/index.ts';
 import type { Cell, Column, FieldVersion, FilterSpec } from '../../model/index.ts';
-import type { ReadOptions, Result, RowShape, ScanOptions, TypedRow } from '../../model/index.ts';
+import type { ReadOptions, Result, ScanOptions, TypedRow } from '../../model/index.ts';
 import { InPlaceReader } from '../../model/records/in_place.ts';
 import { decodeCell } from '../../model/records/row_codec.ts';
 import { selects } from '../../mutation/index.ts';
@@ -26,7 +26,7 @@ import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
 import type { ValueTest } from './record_where.ts';
-import { presenceFilter, rowFilterOf, withFilters } from '../value_filters.ts';
+import { rowFilterOf, withFilters } from '../value_filters.ts';
 
 const HISTORY_NAMES: ReadonlySet<string> = new Set(['versions', 'timeRange', 'asOf']);
 const CELL_OPTIONS = ['batch', 'storeLimit', 'storeOffset', 'ts', 'familyTimeRanges'] as const;
@@ -40,6 +40,8 @@ type Query = ScanOptions & { readonly select?: unknown; readonly where?: unknown
 export interface RecordDecoder {
   /** Null if every result is a record. */
   readonly keeps: Keeps | null;
+  /** False if `keeps` looks only at the names of columns. */
+  readonly keepsByValue: boolean;
   readonly toValues: (result: Result | null) => Values | null;
   /** For a result that `keeps` has passed. */
   readonly toRow: (result: Result) => TypedRow<never, unknown>;
@@ -66,7 +68,7 @@ export class RecordReads {
 
   constructor(schema: RecordSchema) {
     this.#schema = schema;
-    const { codec, required, defaults, maps, columns } = schema;
+    const { codec, presence, defaults, maps, columns } = schema;
     const mapParts = maps.map((field) => partOf(field));
     this.#decodeAll = (result, reader) => {
       const record = codec.decode(result, reader);
@@ -75,7 +77,7 @@ export class RecordReads {
       }
       return maps.length === 0 ? record : addParts(record, mapParts, result, true);
     };
-    const decoder = this.#decoder(this.#decodeAll, [hasAll(required)]);
+    const decoder = this.#decoder(this.#decodeAll, [], presence.keeps);
     this.#all = { options: { columns }, decoder };
   }
 
@@ -121,10 +123,8 @@ export class RecordReads {
     const schema = this.#schema;
     const parts = select === undefined ? null : this.#selected(select);
     const filters = tests.map(({ filter }) => filter);
-    const keeps = tests.map((test) => test.keeps);
-    if (given.filter === undefined && (use === 'exact' || tests.length > 0))
-      filters.push(...schema.required.map(({ column }) => presenceFilter(column, true)));
-    else keeps.push(hasAll(schema.required));
+    const isFiltered = given.filter === undefined && (use === 'exact' || tests.length > 0);
+    if (isFiltered) filters.push(...schema.presence.filters);
     const used = [...(parts ?? []), ...tests.map(({ part }) => part)];
     // Unless some column must be there, any declared one shows that the record exists.
     const isFound = schema.required.length > 0 || tests.some(({ ifAbsent }) => !ifAbsent);
@@ -139,7 +139,7 @@ export class RecordReads {
       parts === null ? this.#decodeAll : (result) => addParts({}, parts, result, true);
     return {
       options: withFilters({ ...given, columns }, filters),
-      decoder: this.#decoder(decode, keeps),
+      decoder: this.#decoder(decode, tests, isFiltered ? null : schema.presence.keeps),
     };
   }
 
@@ -190,20 +190,18 @@ export class RecordReads {
         { ...given, columns: [...columns!, ...added] },
         tests.map((test) => test.filter),
       ),
-      decoder: this.#decoder(decode, [
-        ...tests.map(({ keeps }) => keeps),
-        added.length === 0 ? null : hasNamed,
-      ]),
+      decoder: this.#decoder(decode, tests, added.length === 0 ? null : hasNamed),
     };
   }
 
-  #decoder(decode: Decode, tests: readonly (Keeps | null)[]): RecordDecoder {
+  #decoder(decode: Decode, tests: readonly ValueTest[], hasColumns: Keeps | null): RecordDecoder {
     const { key: form } = this.#schema;
-    const all = tests.filter((test) => test !== null);
+    const all = [...tests.map((test) => test.keeps), hasColumns].filter((test) => test !== null);
     const keeps: Keeps | null =
       all.length < 2 ? (all[0] ?? null) : (result) => all.every((test) => test(result));
     return {
       keeps,
+      keepsByValue: tests.some((test) => test.keeps !== null),
       toValues: (result) => (result === null || keeps?.(result) === false ? null : decode(result)),
       toRow(result) {
         const key = result.row;
@@ -225,41 +223,38 @@ export class RecordReads {
     return addParts(this.#schema.codec.decode(result), parts, result, false);
   };
 
-  /** Returns the read of a value's versions, and the function that decodes them. */
+  /**
+   * Returns the read of a value's versions, and the function that decodes them. If a time range may
+   * hide the required fields, it also returns the read that must find the record.
+   */
   history(
     name: unknown,
     given: ReadOptions = {},
-  ): [ReadOptions, (result: Result | null) => FieldVersion<unknown>[]] {
+  ): [ReadOptions, (result: Result | null) => FieldVersion<unknown>[], ReadOptions | null] {
     checkOptionNames(given, HISTORY_NAMES, 'history');
     const part = this.#schema.part(name, 'read the history of');
     const { field, column } = part;
     if (isWholeMap(part))
       throw new IllegalArgumentException(`A map has a history for each key: name ${column}:KEY`);
     const options = withOption<ReadOptions, 'versions'>(given, 'versions', Infinity);
+    const { required, presence } = this.#schema;
+    const isApart = required.length > 0 && given.timeRange !== undefined;
+    const columns = [column, ...required.map((one) => one.column)];
+    const { families } = normalizeRead({ columns: [column] });
+    const cellsOf = (result: Result | null): readonly Cell[] =>
+      result === null || (!isApart && presence.keeps?.(result) === false) ? [] : result.cells;
     return [
-      withOption<ReadOptions, 'columns'>(options, 'columns', [column]),
+      withOption<ReadOptions, 'columns'>(options, 'columns', columns),
       (result) =>
-        (result?.cells ?? []).map(({ value, ts }) => ({
-          value: decodeCell(field.codec, value, name as string, result!),
-          time: new Date(Number(ts)),
-        })),
+        cellsOf(result)
+          .filter((cell) => selects(families, cell))
+          .map(({ value, ts }) => ({
+            value: decodeCell(field.codec, value, name as string, result!),
+            time: new Date(Number(ts)),
+          })),
+      isApart ? ({ columns, asOf: given.asOf } as ReadOptions) : null,
     ];
   }
-}
-
-function hasAll(fields: readonly Field[]): Keeps | null {
-  if (fields.length === 0) return null;
-  const columns = fields.map(({ column }) => splitColumn(column));
-  // Most rows of a table share one shape, which answers without a look at their cells.
-  let whole: RowShape | null = null;
-  return (result) => {
-    const { shape } = result;
-    if (shape === null) return fields.every(({ column }) => result.has(column));
-    if (shape !== whole && columns.some((one) => shape.indexOf(one.family, one.qualifier) < 0))
-      return false;
-    whole = shape;
-    return true;
-  };
 }
 
 /** `codecs.bytes` returns the bytes that it gets, which the caller may change. */

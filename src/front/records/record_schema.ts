@@ -12,6 +12,7 @@ import { isFieldRule, type FieldRule, type Fields } from '../../model/records/fi
 import type { OrderedKey } from '../../model/records/ordered_key.ts';
 import { RecordEncoder } from '../../model/records/record_encoder.ts';
 import { RowCodec } from '../../model/records/row_codec.ts';
+import { RecordPresence } from './record_presence.ts';
 
 export interface Field {
   /** The record's property. */
@@ -49,6 +50,7 @@ export class RecordSchema {
   readonly maps: readonly Field[];
   /** The `columns` of a read of all fields. */
   readonly columns: readonly string[];
+  readonly presence: RecordPresence;
   /** These two know the fields that are no maps. */
   readonly codec: RowCodec;
   readonly encoder: RecordEncoder;
@@ -75,6 +77,8 @@ export class RecordSchema {
     this.encoder = new RecordEncoder(codecOf, prefix);
     this.columns =
       this.maps.length === 0 ? this.codec.names : prepareColumns(all.map(({ column }) => column));
+    const needed = this.required.map(({ column }) => column);
+    this.presence = new RecordPresence(needed, this.columns);
   }
 
   /** Returns the field of this name, or the key of a map for `map:key`; null for any other name. */

@@ -13,6 +13,7 @@ import {
   toValueBytes,
 } from '../../model/index.ts';
 import type { ByteRanges, Codec, FieldType, FilterSpec, Order, Result } from '../../model/index.ts';
+import { encodingsOf } from '../../model/records/codecs.ts';
 import { decodeCell } from '../../model/records/row_codec.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
@@ -25,7 +26,7 @@ const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
   ['lt', '<'],
   ['lte', '<='],
 ]);
-const COMPARISONS = ['eq', 'in', ...ORDERS.keys(), 'prefix', 'exists'];
+const COMPARISONS = ['eq', 'ne', 'in', ...ORDERS.keys(), 'prefix', 'exists'];
 const ORDERED: readonly unknown[] = ['text', 'binary', 'int', 'long', 'double', 'date'];
 const PREFIXED: readonly unknown[] = ['text', 'binary'];
 
@@ -60,7 +61,7 @@ function testsOf(part: FieldPart, condition: unknown): ValueTest[] {
   try {
     const comparisons = Object.entries(isPlain(condition) ? condition : { eq: condition });
     if (comparisons.length === 0) throw new RangeError('its condition is empty');
-    return comparisons.map(([name, operand]) => testOf(part, name, operand));
+    return comparisons.flatMap(([name, operand]) => testOf(part, name, operand));
   } catch (cause) {
     const name = part.key === null ? part.field.name : part.column;
     const text = `Cannot compare ${name}: ${toError(cause).message}`;
@@ -68,16 +69,18 @@ function testsOf(part: FieldPart, condition: unknown): ValueTest[] {
   }
 }
 
-function testOf(part: FieldPart, name: string, operand: unknown): ValueTest {
+function testOf(part: FieldPart, name: string, operand: unknown): ValueTest | ValueTest[] {
   const { field, column } = part;
   const type = builtInTypeOf(field.codec);
   // A program's check of stored values need not hold for a bound or a prefix.
   const codec = type === null ? field.codec : BUILT_IN_CODECS.get(type)!;
-  const encode = (value: unknown): Uint8Array => {
+  const defined = (value: unknown): unknown => {
     // An unset variable must not select every record.
     if (value === undefined) throw new RangeError('undefined is no value: use { exists: false }');
-    return Buffer.from(toValueBytes(codec.encode(value)));
+    return value;
   };
+  const encode = (value: unknown): Uint8Array =>
+    Buffer.from(toValueBytes(codec.encode(defined(value))));
   const within = (ranges: ByteRanges, keeps: ValueTest['keeps'] = null): ValueTest => {
     const ifAbsent = passesIfAbsent(ranges, field.defaultBytes);
     return { part, filter: rangeFilter(column, ranges, ifAbsent), ifAbsent, keeps };
@@ -87,12 +90,13 @@ function testOf(part: FieldPart, name: string, operand: unknown): ValueTest {
     if (typeof operand === 'boolean') return within(operand ? ANY_VALUE : NO_VALUE);
     throw new RangeError(`exists must be true or false, not ${shown(operand)}`);
   }
-  if (name === 'eq' || name === 'in') {
-    const given = name === 'eq' ? [operand] : operand;
+  if (name === 'eq' || name === 'ne' || name === 'in') {
+    const given = name === 'in' ? operand : [operand];
     requireArray(given, 'in');
-    const values = Array.from(given, encode);
+    const values = Array.from(given, defined).flatMap((one) => encodingsOf(field.codec, one));
     const keeps = documentTest(part, type, codec, values);
-    if (keeps !== null) return within(ANY_VALUE, keeps);
+    if (keeps !== null) return within(ANY_VALUE, (result) => keeps(result) !== (name === 'ne'));
+    if (name === 'ne') return values.map((value) => within(rangesOf(compared, '!=', value)));
     return within(values.flatMap((value) => rangesOf(compared, '=', value)));
   }
   const order = ORDERS.get(name);

@@ -1,11 +1,5 @@
 /** Checks the writes of a typed table, and converts them for the table beneath. */
 import { toStringBinary } from '../../cell/index.ts';
-import {
-  familyFilter,
-  firstKeyOnlyFilter,
-  mustPassOne,
-  qualifierFilter,
-} from '../../filter/index.ts';
 import { isPlainObject } from '../../io/index.ts';
 import { copyArgument, hiddenMembersOf, withOption } from '../../model/argument_copy.ts';
 import {
@@ -16,18 +10,19 @@ import {
   requireArray,
   requireObject,
   shown,
-  splitColumn,
+  toValueBytes,
   toArgumentBytes,
 } from '../../model/index.ts';
-import type { Bytes, Condition, DeleteSpec, FilterSpec, Mutation } from '../../model/index.ts';
-import type { MutationOptions, ReadOptions, ReplaceOptions } from '../../model/index.ts';
+import type { Bytes, DeleteSpec, Mutation } from '../../model/index.ts';
+import type { MutationOptions, ReplaceOptions } from '../../model/index.ts';
 import type { UpdateOptions, Value, Values } from '../../model/index.ts';
 import { encodeWithCodec, type RankedRecord } from '../../model/records/record_encoder.ts';
+import { decodeCell } from '../../model/records/row_codec.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
 import type { GuardedWrite } from '../transaction_table.ts';
-import { allOf, isPlain, presenceFilter } from '../value_filters.ts';
+import { isPlain } from '../value_filters.ts';
 
 const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'] as const;
 const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability', 'nonce']);
@@ -35,7 +30,6 @@ const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability'
 /** Methods throw IllegalArgumentException. */
 export class RecordWrites {
   readonly #schema: RecordSchema;
-  #isRecord: Condition | null = null;
 
   constructor(schema: RecordSchema) {
     this.#schema = schema;
@@ -47,12 +41,14 @@ export class RecordWrites {
     if (maps.length > 0) return null;
     const ranked = encoder.rank(record);
     this.#checkRequired(record, 'put');
+    if (!ranked.values.some(isDefined)) throw nothingToPut();
     return ranked;
   }
 
   putting(record: object): Values {
     const values = this.#encode(record);
     this.#checkRequired(record, 'put');
+    if (Object.keys(values).length === 0) throw nothingToPut();
     return values;
   }
 
@@ -131,7 +127,7 @@ export class RecordWrites {
   }
 
   /** Returns the put and the delete of an update. They cover different columns. */
-  updating(row: Bytes, record: object, given: UpdateOptions<never> = {}): Mutation[] {
+  updating(row: Bytes, record: object, given: UpdateOptions = {}): Mutation[] {
     requireObject(record, 'Values of update');
     checkOptionNames(given, UPDATE_NAMES, 'update');
     const { remove = [], ...options } = { ...hiddenMembersOf(given), ...given };
@@ -187,43 +183,27 @@ export class RecordWrites {
   }
 
   /** Returns the sums of a transaction's increment, which are in the order of its amounts, as a record. */
-  toSums(amounts: object, sums: readonly bigint[]): Record<string, unknown> {
+  toSums(rowText: string, amounts: object, sums: readonly bigint[]): Record<string, unknown> {
     const { fields } = this.#schema;
     const record: Record<string, unknown> = {};
     for (const [i, column] of Object.keys(amounts).entries()) {
       const single = [...fields.values()].find((field) => field.column === column);
       const { field, key } = single ? partOf(single) : this.#schema.find(column)!;
       if (key !== null && !Object.hasOwn(record, field.name)) record[field.name] = {};
-      setEntry(key === null ? record : (record[field.name] as never), key ?? field.name, sums[i]);
+      const sum = decodeCell(
+        field.codec,
+        toValueBytes(sums[i]!),
+        key === null ? field.name : column,
+        { rowText },
+      );
+      setEntry(key === null ? record : (record[field.name] as never), key ?? field.name, sum);
     }
     return record;
   }
 
-  /** The condition that a row is a record. It reads at most one key of a map. */
-  get isRecord(): Condition {
-    const { fields, required } = this.#schema;
-    const filterOf = (column: string, isMap: boolean): FilterSpec => {
-      const { family, qualifier } = splitColumn(column);
-      const ofFamily = familyFilter('EQUAL', family);
-      return isMap ? ofFamily : allOf([ofFamily, qualifierFilter('EQUAL', qualifier)]);
-    };
-    const anyField = (): FilterSpec[] => [
-      mustPassOne(...[...fields.values()].map((one) => filterOf(one.column, one.kind === 'map'))),
-      firstKeyOnlyFilter(),
-    ];
-    const allRequired = (): FilterSpec[] => [
-      filterOf(required[0]!.column, true),
-      ...required.map(({ column }) => presenceFilter(column, true)),
-    ];
-    return (this.#isRecord ??= { filter: allOf(required.length > 0 ? allRequired() : anyField()) });
-  }
-
-  /** Returns the same condition as the reads of a transaction, which on Apache HBase take no filter. */
+  /** Returns a write of a transaction that needs its record. */
   guarded(row: Bytes, mutations: readonly Mutation[]): GuardedWrite {
-    const { required, columns } = this.#schema;
-    const needs: ReadOptions[] =
-      required.length === 0 ? [{ columns }] : required.map(({ column }) => ({ columns: [column] }));
-    return { row, needs, mutations, refusal: notFound(row) };
+    return { row, needs: this.#schema.presence.needs, mutations, refusal: notFound(row) };
   }
 }
 
@@ -235,6 +215,13 @@ export function notFound(row: Bytes): () => Error {
       `Cannot change record '${typeof key === 'string' ? key : toStringBinary(key)}': it does not exist. To create it, use put`,
     );
 }
+
+const isDefined = (value: unknown): boolean => value !== undefined;
+
+const nothingToPut = (): Error =>
+  new IllegalArgumentException(
+    'A put needs at least one value, because omitted defaults and empty maps are not stored: give a field, if only with its default',
+  );
 
 /** As the encoder sees a record: by its own enumerable properties. */
 const isGiven = (record: object, name: string): boolean =>

@@ -139,6 +139,26 @@ export function builtInTypeOf(codec: Codec<unknown>): FieldType | null {
   return null;
 }
 
+/**
+ * Returns the bytes of the cells that equal a value: as it is given, and as a wrapped codec encodes
+ * it. Stored values may be older than the wrapper. Throws only if both codecs refuse the value.
+ */
+export function encodingsOf(codec: Codec<unknown>, value: unknown): Uint8Array[] {
+  const builtIn = BUILT_IN_CODECS.get(builtInTypeOf(codec) ?? 'custom') ?? codec;
+  const found: Buffer[] = [];
+  let refusal: unknown;
+  for (const one of builtIn.encode === codec.encode ? [builtIn] : [builtIn, codec]) {
+    try {
+      const bytes = Buffer.from(toValueBytes(one.encode(value)));
+      if (found[0]?.equals(bytes) !== true) found.push(bytes);
+    } catch (error) {
+      refusal ??= error;
+    }
+  }
+  if (found.length === 0) throw refusal;
+  return found;
+}
+
 /** Returns the name under which a table saves a codec. Throws IllegalArgumentException. */
 export function fieldTypeOf(codec: Codec<unknown>): FieldType {
   const type = builtInTypeOf(codec);

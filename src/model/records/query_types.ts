@@ -13,6 +13,7 @@ interface Range<T> {
 /** The tests of one value, which must all hold. An absent value passes only `exists: false`. */
 export type Comparisons<T> = {
   readonly eq?: T;
+  readonly ne?: T;
   readonly in?: readonly T[];
   readonly exists?: boolean;
 } & ([T] extends [string | Uint8Array]

@@ -159,7 +159,12 @@ export class RowCodec {
 }
 
 /** Returns the value of a result's bytes. Throws RangeError, naming `what` and the row. */
-export function decodeCell<T>(codec: Codec<T>, bytes: Uint8Array, what: string, result: Result): T {
+export function decodeCell<T>(
+  codec: Codec<T>,
+  bytes: Uint8Array,
+  what: string,
+  result: Pick<Result, 'rowText'>,
+): T {
   try {
     return codec.decode(bytes);
   } catch (cause) {

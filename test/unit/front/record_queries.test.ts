@@ -14,7 +14,6 @@ import {
 } from '../../../src/index.ts';
 import { RecordReads } from '../../../src/front/records/record_reads.ts';
 import { RecordSchema } from '../../../src/front/records/record_schema.ts';
-import { RecordWrites } from '../../../src/front/records/record_writes.ts';
 
 const { date, double, int, long, text } = codecs;
 const fields = {
@@ -174,7 +173,7 @@ test.each([
   await db.admin.flush('t');
   const schema = new RecordSchema(declared, undefined, 'd');
   const { options } = new RecordReads(schema).plan({ select: ['m:k4000'] });
-  for (const one of [options, new RecordWrites(schema).isRecord]) {
+  for (const one of [options, schema.presence.condition]) {
     const { totals } = await table.raw.explain({ get: 'r', options: one });
     expect(totals.cells.lookedAt).toBeLessThan(50);
   }
