@@ -11,7 +11,6 @@ import type { CaptureDependencies } from './admin/checkpoint.ts';
 import type { SchemaChanges } from './admin/schema_changes.ts';
 import type { Background } from './background/scheduler.ts';
 import type { CommitQueue } from './commit/commit_queue.ts';
-import type { MemoryLog } from './commit/memory_log.ts';
 import type { Installer } from './install/installer.ts';
 import type { LogArchive } from './install/log_archive.ts';
 import type { Logger } from './logger.ts';
@@ -26,6 +25,7 @@ import type { PastTables } from './state/past_tables.ts';
 import type { Pins } from './state/pins.ts';
 import type { ReadPoint } from './state/read_point.ts';
 import type { StoreFiles } from './state/store_files.ts';
+import type { Watches } from './watch/watches.ts';
 
 interface Host {
   readonly env: Env;
@@ -49,6 +49,7 @@ export interface TransactionHost extends Host {
   /** Why the store takes no more writes; null while it does. */
   readonly fatal: StoreException | null;
   readonly queue: CommitQueue;
+  readonly watches: Pick<Watches, 'of'>;
   readonly rows: Pick<RowWriter, 'commitAfterQueued'>;
   readonly reads: Pick<Reads, 'clock' | 'renewHold' | 'readers' | 'retirementListeners'>;
   readonly files: Pick<StoreFiles, 'place' | 'syncFolderOf' | 'hold'>;
@@ -87,7 +88,7 @@ export interface BackupHost extends Host {
 export interface FeedHost extends Host {
   /** Null for a store in memory that has no change feed. */
   readonly log: Readonly<Pick<LogWriter, 'syncedPlace' | 'skippedCount'>> | null;
-  readonly memoryLog: Pick<MemoryLog, 'queues'>;
+  readonly watches: Pick<Watches, 'open'>;
   readonly pins: Pick<Pins, 'hold' | 'list' | 'checkFree' | 'plan' | 'release'>;
   readonly past: Readonly<Pick<PastTables, 'dropped' | 'asOf'>> & {
     readonly floors: Pick<HistoryFloor, 'of' | 'highest' | 'disposableForSpace'>;

@@ -44,6 +44,8 @@ import type { StoreFiles } from './state/store_files.ts';
 import { TableSnapshots } from './admin/table_snapshots.ts';
 import { Followers } from './state/followers.ts';
 import { Vacuum } from './admin/vacuum.ts';
+import { WatchMemory } from './watch/watch_memory.ts';
+import { Watches } from './watch/watches.ts';
 
 /** The commits and cells that were replayed from the WAL when the store was opened. */
 export interface RecoverySummary {
@@ -83,8 +85,6 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly oracle: Oracle;
   /** Null for a store in memory that has no change feed. */
   readonly log: LogWriter | null;
-  /** Takes the commits if `log` is null. */
-  readonly memoryLog: MemoryLog;
   readonly catalog: Catalog;
   readonly nonces: Nonces;
   readonly queue: CommitQueue;
@@ -107,6 +107,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly maintenance: Maintenance;
   readonly archive: LogArchive;
   readonly followers: Followers;
+  readonly watches: Watches;
   readonly lateSyncs: LateSyncs;
   readonly installer: Installer;
   readonly recovery: RecoverySummary;
@@ -135,7 +136,6 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.readPoint = deps.readPoint;
     this.oracle = deps.oracle;
     this.log = deps.log;
-    this.memoryLog = new MemoryLog(deps.readPoint);
     this.catalog = deps.catalog;
     this.nonces = deps.nonces;
     this.files = deps.files;
@@ -144,6 +144,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.#lock = deps.lock;
     this.#claim = deps.claim;
     this.confirmedClock = new ConfirmedClock(this);
+    const { env, logger, readPoint } = deps;
+    this.watches = new Watches({ env, logger, readPoint, memory: new WatchMemory(env.memoryBytes) });
     this.queue = this.#createQueue();
     this.turns = new Turns(this.env);
     this.durability = toDurability(this.settings.durability);
@@ -172,7 +174,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       publish: this.isInMemory ? null : (tso) => this.oracle.publish(tso),
     });
     this.archive = new LogArchive(this);
-    this.followers = new Followers(this.env.timers, () => this.sync());
+    this.followers = new Followers(this.env.timers);
     this.readPoint.onDurable = this.followers.wake;
     // A record that only names SKIP_WAL commits does not move the durable point.
     if (this.log !== null) this.log.onSynced = this.followers.wake;
@@ -242,11 +244,12 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     });
     return new CommitQueue({
       env,
-      log: this.log ?? this.memoryLog,
+      log: this.log ?? new MemoryLog(readPoint),
       clock: this.oracle,
       readPoint,
       memory,
       pacer,
+      watches: this.watches,
       indexesOf: (tableId) => this.catalog.byId(tableId)?.current.indexes ?? null,
       onNonce: (nonce, tso) => nonces.committed(nonce, tso),
       onBroken: (error) => this.logFailed(error),
@@ -361,6 +364,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       }
     };
     this.followers.wake();
+    const unwatched = this.watches.close();
     this.maintenance.beginClose();
     if (this.#running > 0) {
       await new Promise<void>((resolve) => (this.#whenIdle = resolve));
@@ -378,6 +382,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     await attempt(() => this.installer.stop());
     await attempt(() => this.#endWrites(isFlushed));
     await attempt(() => this.#closeLog());
+    await unwatched;
     await attempt(() => this.files.close());
     await attempt(() => this.manifest.close());
     await attempt(() => this.env.executor.close());

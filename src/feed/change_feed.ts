@@ -2,7 +2,7 @@
  * The change feed: the commits of the log, archived and live, in the order of their TSOs, up to the durable point. A commit
  * is given whole; what skipped the log shows as a gap.
  */
-import { KEY_AT, ROW_AT, joinHalves, u16 } from '../cell/index.ts';
+import { joinHalves } from '../cell/index.ts';
 import type { FeedHold, FeedHost } from '../engine/index.ts';
 import { selectRows, toChanges } from '../front/index.ts';
 import { interruptible } from '../io/index.ts';
@@ -14,7 +14,7 @@ import {
 } from '../model/index.ts';
 import { physicalMsOf } from '../tso/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT } from '../wal/index.ts';
-import type { LogRecord, RecordQueue } from '../wal/index.ts';
+import type { LogRecord } from '../wal/index.ts';
 import { changeCell } from './change_cell.ts';
 import type {
   Change,
@@ -36,9 +36,6 @@ const WAIT_MS_MAX = 60_000;
 const CLOCK_WAIT_MS_MAX = 1000;
 /** The oracle may reach the window's end later than the clock does. */
 const END_WAIT_MS_MIN = 20;
-
-/** Returns whether it has dealt with the row, whose bytes are valid only during the call. */
-type TakeRow = (row: Uint8Array) => boolean;
 
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach
@@ -71,7 +68,7 @@ async function* read(
   if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
     throw new IllegalArgumentException('a TSO must not be negative');
   }
-  const feed = new Feed(engine, options, signal, null);
+  const feed = new Feed(engine, options, signal);
   try {
     await feed.start();
     yield* feed.run(passed);
@@ -84,44 +81,14 @@ async function* read(
   }
 }
 
-/**
- * Follows a table from now on, for a watch, also in a store without a WAL. A watermark comes first,
- * once all earlier commits are visible. The rows of a WAL record are offered to `takeRow`, and
- * those that it takes are left out of the commit. Of the others, a commit has at least one cell each.
- * Throws as `changesOf` does.
- */
-export async function* followPresent(
-  engine: FeedHost,
-  table: string,
-  takeRow: TakeRow,
-  signal: AbortSignal,
-): AsyncGenerator<Change, void, void> {
-  engine.checkOpen();
-  const from = engine.readPoint.appliedTso + 1n;
-  const feed = new Feed(engine, { from, tables: [table], follow: true }, signal, takeRow);
-  const endSyncs = engine.log === null ? null : engine.followers.keepSynced();
-  try {
-    await engine.readPoint.whenAllApplied();
-    yield { kind: 'watermark', tso: from };
-    yield* feed.run(() => undefined);
-  } catch (error) {
-    feed.checkHeld();
-    throw error;
-  } finally {
-    endSyncs?.();
-    await feed.close();
-  }
-}
-
 class Feed {
   readonly #engine: FeedHost;
   readonly #options: ChangesOptions;
   readonly #tables: ReadonlySet<string> | null;
   readonly #names: FeedNames;
   readonly #signal: AbortSignal;
-  readonly #records: RecordCursor | RecordQueue;
+  readonly #records: RecordCursor;
   readonly #hold: FeedHold;
-  readonly #takeRow: TakeRow | null;
   /** What comes next. */
   #next: bigint;
   /** Given up to here, exclusive. */
@@ -132,13 +99,7 @@ class Feed {
   /** The number of SKIP_WAL commits that records on the disk are known to name. */
   #namedSkips = 0;
 
-  constructor(
-    engine: FeedHost,
-    options: ChangesOptions,
-    signal: AbortSignal,
-    takeRow: TakeRow | null,
-  ) {
-    this.#takeRow = takeRow;
+  constructor(engine: FeedHost, options: ChangesOptions, signal: AbortSignal) {
     this.#signal = signal;
     this.#engine = engine;
     this.#options = options;
@@ -147,17 +108,8 @@ class Feed {
     this.#names = new FeedNames(engine.manifest);
     this.#next = options.from ?? engine.archive.feed.lostBelow;
     this.#to = options.to ?? 2n ** 63n;
-    if (engine.log === null) {
-      const queue = (this.#records = engine.memoryLog.queues.open());
-      this.#hold = {
-        advance: () => undefined,
-        isLost: () => queue.isLost,
-        release: () => undefined,
-      };
-    } else {
-      this.#records = new RecordCursor(engine, this.#next, options.follow === true);
-      this.#hold = engine.archive.feed.hold(this.#next);
-    }
+    this.#records = new RecordCursor(engine, this.#next, options.follow === true);
+    this.#hold = engine.archive.feed.hold(this.#next);
   }
 
   async close(): Promise<void> {
@@ -387,8 +339,8 @@ class Feed {
           hasBefore: isBefore,
         });
       }
-      while (this.#takeRow === null ? record.nextCell() : record.nextEdit()) {
-        if (!isWanted || this.#takeRow?.(rowOf(record)) === true) continue;
+      while (record.nextCell()) {
+        if (!isWanted) continue;
         const cell = changeCell(record.cellBuf, record.cellAt, record.cellLength, name, family);
         if (isBefore) before!.push(cell);
         else cells.push(cell);
@@ -397,6 +349,3 @@ class Feed {
     return { cells, tables, before, hasOwn };
   }
 }
-
-const rowOf = ({ cellBuf, cellAt }: LogRecord): Uint8Array =>
-  cellBuf.subarray(cellAt + ROW_AT, cellAt + ROW_AT + u16(cellBuf, cellAt + KEY_AT));

@@ -12,7 +12,6 @@ export * from './indexes/index_admin.ts';
 export { checkedRecords, steadyReadsOf } from './indexes/index_walk.ts';
 export { KnownIndexes } from './indexes/known_indexes.ts';
 export * from './indexes/untyped_index.ts';
-export * from './key_set.ts';
 export * from './loads.ts';
 export * from './operation_list.ts';
 export * from './reads.ts';

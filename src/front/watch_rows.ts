@@ -1,21 +1,22 @@
 /**
- * Watches a range of rows, below the types of a typed table. The change feed only says which rows
- * were written (feed/touched_rows.ts). Their records come from ordinary reads, so a watch applies
+ * Watches a range of rows, below the types of a typed table. The store only says which rows
+ * were written (engine/watch). Their records come from ordinary reads, so a watch applies
  * filters and delete markers as a scan does, and needs neither old rows nor a pin.
  *
  * The copy is complete because the feed opens before the first read, and a key arrives only once
  * its commit is visible. So every write is followed by a read of its row.
  */
-import { NO_BYTES, compareBytes, mapKeyOf } from '../cell/index.ts';
-import { StoreException, interruptible, realEnv, untilAborted } from '../io/index.ts';
+import { NO_BYTES, compareBytes } from '../cell/index.ts';
+import { StoreException, realEnv, untilAborted } from '../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
-import { KeySet } from './key_set.ts';
+import { KnownKeys } from './known_keys.ts';
 
 const PAGE_ROWS = 1000;
 const PAGE_BYTES = 2 * 1024 * 1024;
-/** A watch remembers the keys of its reader's records up to this size: about 100,000 short ones. */
-const KNOWN_BYTES_MAX = 8 * 1024 * 1024;
 const RETRY_MS = 200;
+/** An error of the disk is tried again so often, for about a minute, before it ends the watch. */
+const DISK_RETRIES_MAX = 60;
+const DISK_RETRY_MS = 1000;
 /** These end when a server is back, or a table is enabled again. */
 const PASSING: ReadonlySet<string> = new Set(['StoreClosedException', 'TableNotEnabledException']);
 
@@ -30,7 +31,6 @@ export interface RowWatch<T> {
   readonly read: ScanOptions;
   /** Returns null if the row is no record. An error ends the watch. */
   decode(result: Result): T | null;
-  readonly signal?: AbortSignal | undefined;
 }
 
 export type RowEvent<T> =
@@ -63,20 +63,13 @@ export interface WatchSource {
 /**
  * Yields the records of a range in key order, then `ready`, then their changes. Changes of records
  * that were already yielded may come before `ready`, and several writes of a row may be one event.
- * A `delete` names a record that the reader has, unless the range has had over about 100,000.
+ * A `delete` names a record that the reader has, within the limits of `KnownKeys`.
  *
  * An abort ends the watch quietly. It throws StoreClosedException once `db` is closed,
  * UnsupportedOperationException on Apache HBase and on a server of 0.4.0 or earlier, and what a scan
- * throws. After its first event it waits for a server that is away and for a disabled table.
+ * throws. After its first event it waits for a server that is away, a disabled table and a failing disk.
  */
-export function watchRows<T>(
-  db: PortableConnection,
-  watch: RowWatch<T>,
-): AsyncGenerator<RowEvent<T>, void, void> {
-  return interruptible(watch.signal, (signal) => run(db, watch, signal));
-}
-
-async function* run<T>(
+export async function* watchRows<T>(
   db: PortableConnection,
   watch: RowWatch<T>,
   signal: AbortSignal,
@@ -84,39 +77,51 @@ async function* run<T>(
   const { start = NO_BYTES, stop = NO_BYTES } = watch.range;
   const rows = { table: watch.table, start, stop };
   let hasYielded = false;
+  let diskRetries = 0;
   while (!signal.aborted) {
     const touched = (db as PortableConnection & WatchSource).touchedRows(rows, signal);
+    const known = new KnownKeys(db);
     // A reader that has stopped reading never reaches the `finally`.
-    const release = (): Promise<unknown> => touched.return().catch(() => undefined);
+    const release = (): Promise<unknown> => {
+      known.forget();
+      return touched.return().catch(() => undefined);
+    };
     const onAbort = (): void => void release();
     signal.addEventListener('abort', onAbort);
     // The reader keeps its records until the first new ones are there.
     let owesReset: boolean = hasYielded;
     try {
-      const pass = new Pass(db.table(watch.table), watch, rows, signal);
+      const pass = new Pass(db.table(watch.table), watch, rows, known, signal);
       for await (const events of pass.run(touched)) {
         if (owesReset) events.unshift({ kind: 'reset' });
         owesReset = false;
         for (const event of events) {
           if (signal.aborted) return;
           hasYielded = true;
+          if (event.kind === 'ready') diskRetries = 0;
           yield event;
         }
       }
       continue;
     } catch (error) {
       if (signal.aborted) return;
-      if (!hasYielded || !isPassing(error)) throw error;
+      if (!hasYielded || !(error instanceof StoreException)) throw error;
+      if (error.code === 'IoException') {
+        if (++diskRetries > DISK_RETRIES_MAX) throw error;
+      } else if (!error.retryable && !PASSING.has(error.code)) throw error;
     } finally {
       signal.removeEventListener('abort', onAbort);
       await release();
     }
-    await realEnv({ workersMax: 0 }).timers.sleep(RETRY_MS);
+    await pause(diskRetries > 1 ? DISK_RETRY_MS : RETRY_MS, signal);
   }
 }
 
-const isPassing = (error: unknown): boolean =>
-  error instanceof StoreException && (error.retryable || PASSING.has(error.code));
+/** Resolves after `ms`, or at an abort. */
+async function pause(ms: number, signal: AbortSignal): Promise<void> {
+  const { timers } = realEnv({ workersMax: 0 });
+  await untilAborted(signal, () => timers.sleep(ms)).catch(() => undefined);
+}
 
 /** One read of the range, and its changes until the feed ends. */
 class Pass<T> {
@@ -124,12 +129,12 @@ class Pass<T> {
   readonly #watch: RowWatch<T>;
   readonly #rows: WatchedRows;
   readonly #signal: AbortSignal;
-  /** The keys of the reader's records; null once they are too many. */
-  #known: KeySet | null = new KeySet(KNOWN_BYTES_MAX);
+  readonly #known: KnownKeys;
   /** The rows of one `getMany`: about a page, by the size of the last rows that were read. */
   #getRows = PAGE_ROWS / 10;
 
-  constructor(table: PortableTable, watch: RowWatch<T>, rows: WatchedRows, signal: AbortSignal) {
+  constructor(table: PortableTable, watch: RowWatch<T>, rows: WatchedRows, known: KnownKeys, signal: AbortSignal) {
+    this.#known = known;
     this.#table = table;
     this.#watch = watch;
     this.#rows = rows;
@@ -192,11 +197,10 @@ class Pass<T> {
       const result = results[i] ?? null;
       const values = result === null ? null : this.#watch.decode(result);
       if (values !== null) {
-        this.#known?.add(mapKeyOf(key));
+        this.#known.add(key);
         events.push({ kind: 'put', key, values });
-      } else if (this.#known?.delete(mapKeyOf(key)) ?? true) events.push({ kind: 'delete', key });
+      } else if (this.#known.delete(key)) events.push({ kind: 'delete', key });
     }
-    if (this.#known?.isFull === true) this.#known = null;
     return events;
   }
 }

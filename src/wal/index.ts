@@ -11,7 +11,6 @@ export type { SegmentInfo } from './segment.ts';
 export type { LogHold } from './segment_store.ts';
 export * from './recover.ts';
 export * from './reader.ts';
-export { type RecordQueue, RecordQueues } from './record_queues.ts';
 export { LogTail } from './tail.ts';
 export * from './describe.ts';
 export * from './writer.ts';

@@ -1,26 +1,20 @@
 /** A reader that keeps a copy of what a watch of table `t` yields. */
 import { onTestFinished } from 'vitest';
-import { watchRows } from '../../src/front/index.ts';
+import { codecs, declareTable } from '../../src/index.ts';
 
 export const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 
-/** Watches column `f:q`, whose text is a record's value. */
-export const watchOf = (db, more = {}) =>
-  watchRows(db, {
-    table: 't',
-    range: {},
-    read: {},
-    decode: (row) => row.text('f:q') ?? null,
-    ...more,
-  });
+/** Returns a watch of column `f:q`, whose text is a record's value. */
+export const watchOf = async (db, options = {}) =>
+  (await declareTable(db, { name: 't', family: 'f', fields: { q: codecs.text } })).watch(options);
 
 /** `pause` runs after each event. `strays` has the deletes of records that the copy lacked. */
 export function copyOf(db, more = {}, pause = (): unknown => undefined) {
   const stop = new AbortController();
   const copy = { records: new Map(), isReady: false, resets: 0, strays: [], error: null };
   const ended = (async () => {
-    for await (const event of watchOf(db, { signal: stop.signal, ...more })) {
-      if (event.kind === 'put') copy.records.set(textOf(event.key), event.values);
+    for await (const event of await watchOf(db, { signal: stop.signal, ...more })) {
+      if (event.kind === 'put') copy.records.set(textOf(event.key), event.values.q);
       else if (event.kind === 'ready') copy.isReady = true;
       else if (event.kind === 'reset')
         Object.assign(copy, { records: new Map(), isReady: false, resets: copy.resets + 1 });

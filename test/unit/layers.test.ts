@@ -22,6 +22,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'logger.ts',
     'options.ts',
     'state',
+    'watch',
     'commit',
     'read',
     'write',

@@ -16,6 +16,8 @@ export class FeedWaits {
   #isPolling = false;
   /** A failed poll may still run on the server, and take reports until the next one arrives. */
   #mayHaveMissed = false;
+  /** Of the last poll. It changes with the socket, whose feeds are then lost. */
+  #idPrefix = '';
 
   /** Must precede each request for a page, because the report may overtake the page. */
   expect(id: string): void {
@@ -46,6 +48,8 @@ export class FeedWaits {
       while (this.#waiting.size > 0) {
         const { idPrefix, ids } = await poll();
         for (const id of ids) this.wake(id);
+        if (idPrefix === this.#idPrefix && !this.#mayHaveMissed) continue;
+        this.#idPrefix = idPrefix;
         for (const id of this.#quiet) {
           if (this.#mayHaveMissed || !id.startsWith(idPrefix)) this.wake(id);
         }

@@ -11,6 +11,7 @@ import type { Settings } from '../options.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { StoreFiles } from '../state/store_files.ts';
+import type { Watches } from '../watch/watches.ts';
 import type { RegionChanges } from './region_changes.ts';
 import type { Splitter } from './splitter.ts';
 
@@ -26,6 +27,7 @@ export interface StatusSources {
   readonly maintenance: Maintenance;
   readonly regionChanges: RegionChanges;
   readonly splitter: Splitter;
+  readonly watches: Watches;
   readonly transactConflicts: number;
   readonly fatal: StoreException | null;
 }
@@ -90,6 +92,7 @@ function collectCounters(sources: StatusSources): StoreStatus['counters'] {
     merges: regionChanges.merges,
     split_failures: sources.splitter.failures,
     transact_conflicts: sources.transactConflicts,
+    ...sources.watches.counters(),
     block_cache_bytes: files.cache.sizeBytes,
     // These count the files' row indexes. The names are kept for compatibility.
     row_cache_hits: files.cache.indexes.hits,

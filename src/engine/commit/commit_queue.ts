@@ -13,6 +13,7 @@ import type { Oracle } from '../../tso/index.ts';
 import type { RecordHead } from '../../wal/index.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { FamilyState, TableState } from '../state/table_state.ts';
+import type { Watches } from '../watch/watches.ts';
 import { Admission } from './admission.ts';
 import type { AdmissionDependencies, AdmissionLog } from './admission.ts';
 import { Indexer } from './indexer.ts';
@@ -75,6 +76,7 @@ export interface CommitDependencies {
   readonly readPoint: ReadPoint;
   readonly memory: MemstoreBudget;
   readonly pacer: WritePacer;
+  readonly watches: Pick<Watches, 'of'>;
   readonly indexesOf: AdmissionDependencies['indexesOf'];
   /** Called in the step of each commit that has a nonce. */
   readonly onNonce: (nonce: Uint8Array, tso: bigint) => void;
@@ -153,7 +155,7 @@ export class CommitQueue {
       this.rowTimes.stamp(region, mutation, ms, options.timing);
       mutation.settle(distinct);
       this.#begin(high, low, options);
-      this.#write(table.id, table.families, region, mutation, options.durability !== SKIP_WAL);
+      this.#write(table, region, mutation, options.durability !== SKIP_WAL);
       this.#end(high, low, options);
     } catch (error) {
       this.#failStep(error);
@@ -197,7 +199,7 @@ export class CommitQueue {
       for (const { table, region, mutation, distinct } of parts) {
         this.rowTimes.stamp(region, mutation, ms, options.timing);
         mutation.settle(distinct === true);
-        this.#write(table.id, table.families, region, mutation, options.durability !== SKIP_WAL);
+        this.#write(table, region, mutation, options.durability !== SKIP_WAL);
       }
       this.#end(high, low, options);
     } catch (error) {
@@ -228,8 +230,7 @@ export class CommitQueue {
   }
 
   #write(
-    tableId: number,
-    families: readonly FamilyState[],
+    { id: tableId, name, families }: TableState,
     region: Region,
     mutation: MutationBuffer,
     logged: boolean,
@@ -261,6 +262,7 @@ export class CommitQueue {
     if (keepsVersions) this.recentPuts.note(region, mutation);
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);
     if (!logged) this.#log.skippedTable(tableId);
+    this.#deps.watches.of(name)?.wrote(families, mutation);
     region.newestHigh = high;
     region.newestLow = low;
     region.writeRequests++;

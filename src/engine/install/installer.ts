@@ -19,12 +19,13 @@ import { StoreException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { DataLayout, Edit } from '../../manifest/index.ts';
 import type { Region } from '../../region/index.ts';
-import { encodeControl } from '../../wal/index.ts';
+import { addsFiles, encodeControl } from '../../wal/index.ts';
 import type { Control } from '../../wal/index.ts';
 import type { ControlStamp } from '../commit/commit_queue.ts';
 import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import { withReserve } from '../state/reserve.ts';
 import type { TableState } from '../state/table_state.ts';
+import type { Watches } from '../watch/watches.ts';
 import type { LateSyncs } from './late_sync.ts';
 import { checkFilesMatch, checkRegionsCover } from './version_checks.ts';
 import { VersionSwap } from './version_swap.ts';
@@ -84,6 +85,7 @@ export interface InstallerDependencies extends SwapDependencies {
   readonly layout: DataLayout;
   readonly lateSyncs: LateSyncs;
   readonly confirmedClock: ConfirmedClock;
+  readonly watches: Pick<Watches, 'of'>;
 }
 
 export class Installer {
@@ -253,13 +255,18 @@ export class Installer {
   }
 
   /** Swaps the versions and asserts the invariants. A violation stops all writes. */
-  #apply({ tables, changes }: Pick<Install, 'tables' | 'changes'>, edit: VersionEdit): void {
+  #apply({ tables, changes, control }: Omit<Install, 'plan'>, edit: VersionEdit): void {
     try {
+      const before = tables.map(({ families, regionTruncations }) => ({ families, regionTruncations }));
       const swapped = this.#swap.apply(tables, changes === 'table', edit);
       const pending = [...this.#unrecorded].flatMap(({ edits }) => edits);
       for (const table of swapped.tables) checkRegionsCover(table);
       checkFilesMatch(this.#deps.manifest, swapped.regions, pending);
       edit.installed?.();
+      // Watches get no keys for the rows that come or go without a write.
+      const isLoad = control !== undefined && addsFiles(control);
+      const changed = isLoad ? [...tables, ...swapped.tables] : tables.filter((table, i) => hasLostCells(table, before[i]!));
+      for (const { name } of changed) this.#deps.watches.of(name)?.reset();
       for (const { table, region } of swapped.loaded) this.onLoaded(table, region);
     } catch (cause) {
       const message = `failed to install table and region versions: ${String(cause)}`;
@@ -273,6 +280,16 @@ export class Installer {
 class InstallFailedException extends StoreException {
   readonly code: string = 'InstallFailedException';
   readonly retryable: boolean = false;
+}
+
+/** Returns whether the table, a region or a family of rows was dropped or truncated. */
+function hasLostCells(table: TableState, before: Pick<TableState, 'families' | 'regionTruncations'>): boolean {
+  const isKept = (id: number): boolean => table.families.some((family) => family.id === id);
+  return (
+    table.current.droppedTso !== null ||
+    table.regionTruncations !== before.regionTruncations ||
+    before.families.some(({ id, settings }) => settings.index === undefined && !isKept(id))
+  );
 }
 
 function overlap(a: Install, b: Install): boolean {

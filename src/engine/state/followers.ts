@@ -1,9 +1,7 @@
 /** The state that the followers of one store's change feed share. */
 import { Mutex } from '../../io/index.ts';
-import type { Timer, Timers } from '../../io/index.ts';
+import type { Timers } from '../../io/index.ts';
 import type { LogTail } from '../../wal/index.ts';
-
-const SYNC_MS = 100;
 
 export class Followers {
   /** The shared reader of the followers that have caught up. */
@@ -15,32 +13,9 @@ export class Followers {
   readonly #timers: Timers;
   readonly #waiting = new Set<() => void>();
   #isWaking = false;
-  readonly #sync: () => Promise<void>;
-  #watchCount = 0;
-  #syncTimer: Timer | null = null;
 
-  constructor(timers: Timers, sync: () => Promise<void>) {
+  constructor(timers: Timers) {
     this.#timers = timers;
-    this.#sync = sync;
-  }
-
-  /**
-   * Syncs the WAL at short intervals until the returned function is called, once. The feed has only
-   * durable commits, and a watch must also learn of those that ask for no sync.
-   */
-  keepSynced(): () => void {
-    if (this.#watchCount++ === 0) this.#syncLater();
-    return () => {
-      if (--this.#watchCount === 0) this.#syncTimer?.cancel();
-    };
-  }
-
-  #syncLater(): void {
-    this.#syncTimer = this.#timers.after(SYNC_MS, () => {
-      this.#syncLater();
-      // The WAL's failure is reported to writers, and a closed store to followers.
-      this.#sync().catch(() => undefined);
-    });
   }
 
   /** Ends all waits in the next turn of the event loop, so that writers are acknowledged first. */

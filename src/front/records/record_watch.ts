@@ -1,4 +1,5 @@
 /** The `watch` of a declared table: gives the events of `watch_rows.ts` their types. */
+import { interruptible } from '../../io/index.ts';
 import { hiddenMembersOf } from '../../model/argument_copy.ts';
 import { IllegalArgumentException, checkOptionNames, justAfter } from '../../model/index.ts';
 import { normalizeScan, toRow } from '../../model/index.ts';
@@ -31,8 +32,8 @@ export function watchRecords(
     const start = Buffer.from(toRow(schema.row(row)));
     range = { start, stop: justAfter(start) };
   }
-  const rows = watchRows(db, { table, range, read: options, decode: decoder.toValues, signal });
-  return named(rows, schema);
+  const watch = { table, range, read: options, decode: decoder.toValues };
+  return interruptible(signal, (stopped) => named(watchRows(db, watch, stopped), schema));
 }
 
 async function* named(events: AsyncIterable<RowEvent<object>>, { key }: RecordSchema): Events {

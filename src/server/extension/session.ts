@@ -45,6 +45,8 @@ import { DrivenTransaction } from './transact.ts';
 const PAGE_ROWS = 10_000;
 const PAGE_CHANGES = 1000;
 const PAGE_CHANGE_CELLS = 10_000;
+/** The client calls at once for each feed that is reported, which must not stall either side. */
+const READY_FEEDS_MAX = 32;
 const WAIT_MS_MAX = 10_000;
 
 export type SessionDependencies = Pick<
@@ -292,8 +294,11 @@ export class ClientSession {
       // The client has given up this call and made another, which must get the report.
       if (this.#endFeedWait !== end) return { idPrefix, ids: [] };
     }
-    const ids = [...this.#readyFeeds];
-    this.#readyFeeds.clear();
+    const ids: string[] = [];
+    for (const id of this.#readyFeeds) {
+      this.#readyFeeds.delete(id);
+      if (ids.push(id) === READY_FEEDS_MAX) break;
+    }
     return { idPrefix, ids };
   }
 

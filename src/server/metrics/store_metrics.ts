@@ -11,6 +11,8 @@ const LEVELS: readonly string[] = [
   'compactions_waiting',
   'nonces',
   'row_cache_bytes',
+  'watch_backlog_bytes',
+  'watches',
 ];
 
 /** A TSO has 64 bits and a sample is a double, so only its physical part is reported. */

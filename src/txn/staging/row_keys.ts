@@ -1,6 +1,8 @@
-/** Reads the row keys of a staged file, on a worker. */
+/** Reads the row keys of a staged file, for conflict checks and for watches. */
 import { compareRanges, copyBytes, putU16, u16, forEachCell } from '../../cell/index.ts';
+import type { TransactionHost } from '../../engine/index.ts';
 import type { Env, Job } from '../../io/index.ts';
+import type { FileRecord } from '../../manifest/index.ts';
 import { readSpills } from './spills.ts';
 
 /** Distinct rows in ascending order, each after its u16 length, and the offsets of the lengths. */
@@ -13,6 +15,22 @@ export interface RowKeys {
 const CHUNK_BYTES: number = 16 * 1024 * 1024;
 /** More than the longest row takes, so that one doubling always makes room. */
 const FIRST_BYTES: number = 64 * 1024;
+
+/** Hands a file to the watches of its table. Call it in the step of the file's commit. */
+export function notifyWatches(
+  { env, layout, catalog, files, watches }: TransactionHost,
+  { tableId, path, firstRow, lastRow }: FileRecord,
+): void {
+  watches.of(catalog.byId(tableId)!.name)?.wroteFile({
+    firstRow: firstRow!,
+    lastRow: lastRow!,
+    read: (visit) =>
+      readSpills(env, [layout.resolve(path)], (source) =>
+        forEachCell(source, ({ block, rowAt, rowLength }) => visit(block.subarray(rowAt, rowAt + rowLength))),
+      ),
+    release: files.hold([path]),
+  });
+}
 
 export function rowKeysJob(path: string): Job<string, RowKeys[]> {
   return { module: import.meta.url, name: 'readRowKeys', run: readRowKeys, input: path };

@@ -23,6 +23,7 @@ import { LookAgain } from '../conflicts.ts';
 import type { TransactionKnobs } from '../knobs.ts';
 import type { Ledger, LedgerRecord } from '../ledger.ts';
 import { LATEST_FLAG, MARKERS_FLAG, buildCommitEdits } from './commit_edits.ts';
+import { notifyWatches } from './row_keys.ts';
 import { archivedStaged, pathsOfRecord, recordOfStaged } from './staged_files.ts';
 import type { StagedFiles } from './staged_files.ts';
 import { mergeJob, spillJob, spillsToMerge } from './spills.ts';
@@ -264,6 +265,7 @@ export class Stager {
       .catch((error: unknown) => {
         logger.error({ label, error }, 'files of a committed transaction are not named');
       });
+    for (const file of staged) notifyWatches(this.#engine, file);
   }
 
   #tablesOf(files: readonly FileRecord[], commit: Pick<TransactionCommit, 'gone'>): TableState[] {

@@ -5,7 +5,7 @@ import { connect, open, openShared, startServer } from '../../../src/index.ts';
 import { memoryEnv, seeded } from '../../../src/io/index.ts';
 import { PATIENT, scratchFolder } from '../../support/processes.ts';
 import { seeds } from '../../support/rounds.ts';
-import { copyOf } from '../../support/watch.ts';
+import { copyOf, watchOf } from '../../support/watch.ts';
 
 const ROWS = 2500;
 const options = { logSegmentBytes: 65_536 };
@@ -89,17 +89,14 @@ test.each(cases)('%s, seed %i', async (way, seed) => {
   await db.admin.createTable({ name: 't', families: ['f', 'g'] });
   const all = Array.from({ length: ROWS }, (_, row) => nameOf(row));
   await db.table('t').batch(all.map((put) => ({ put, values: { 'f:q': 'a' } })));
+  await watchOf(db);
   await db.admin.snapshot('full', 't');
-  const range = (start, stop) => ({
-    range: { start: Buffer.from(start), stop: Buffer.from(stop) },
-  });
-  const filter = "SingleColumnValueFilter('f', 'q', <, 'binary:b', true, true)";
   const pause = () => (random.int(400) === 0 ? sleep(2) : undefined);
   const watchers = [
     { more: {}, has: () => true },
-    { more: { read: { columns: ['f:q'], filter } }, has: (_, value) => value < 'b' },
-    { more: range('r0900', 'r2100'), has: (key) => key >= 'r0900' && key < 'r2100' },
-    { more: range('r1001', 'r1001\0'), has: (key) => key === 'r1001' },
+    { more: { where: { q: { lt: 'b' } } }, has: (_, value) => value < 'b' },
+    { more: { start: 'r0900', stop: 'r2100' }, has: (key) => key >= 'r0900' && key < 'r2100' },
+    { more: { row: 'r1001' }, has: (key) => key === 'r1001' },
   ].map(({ more, has }) => ({ has, copy: copyOf(db, more, pause) }));
   const whileDisabled = async (change) => {
     await writer().admin.disableTable('t');

@@ -1,0 +1,26 @@
+/**
+ * What many watches and many stores cost a service.
+ *
+ *     npm run bench -- service [--part watches|stores] [--rounds 7] [--dir FOLDER]
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { parseArgs } from 'node:util';
+import { measureStores } from './stores.ts';
+import { measureWatches } from './watches.ts';
+
+const { values: flags } = parseArgs({
+  options: {
+    part: { type: 'string' },
+    rounds: { type: 'string', default: '7' },
+    dir: { type: 'string', default: tmpdir() },
+  },
+});
+const folder = mkdtempSync(`${flags.dir}/cellar-bench-service-`);
+try {
+  // The stores come first, because they report the peak memory of this process.
+  if (flags.part !== 'watches') await measureStores(`${folder}/stores`);
+  if (flags.part !== 'stores') await measureWatches(`${folder}/watches`, Number(flags.rounds));
+} finally {
+  rmSync(folder, { recursive: true });
+}

@@ -1,0 +1,89 @@
+/** One watch inside the store: its range, its unread keys and its waiting reader. */
+import { Backlog } from './key_lists.ts';
+import type { KeyList, KeyLists } from './key_lists.ts';
+import type { KeyRange } from './range_index.ts';
+import type { WakeLine } from './wake_line.ts';
+import type { WatchMemory } from './watch_memory.ts';
+
+/** A batch is its reader's own copy, so the watches that are behind divide this size. */
+const BATCHES_BYTES = 1024 * 1024;
+const BATCH_BYTES_MIN = 16 * 1024;
+
+interface WatchDependencies {
+  readonly lists: KeyLists;
+  readonly memory: WatchMemory;
+  readonly line: WakeLine;
+  readonly onEnd: (isReset: boolean) => void;
+}
+
+export class Watch implements KeyRange {
+  readonly start: string;
+  readonly stop: string;
+  readonly #deps: WatchDependencies;
+  readonly #backlog: Backlog;
+  #resolve: ((keys: Uint8Array[] | null) => void) | null = null;
+  #hasEnded = false;
+
+  constructor(range: KeyRange, deps: WatchDependencies) {
+    this.start = range.start;
+    this.stop = range.stop;
+    this.#deps = deps;
+    this.#backlog = new Backlog(deps.lists, range);
+  }
+
+  get position(): number {
+    return this.#backlog.first?.number ?? Infinity;
+  }
+
+  /** Waits for the next written keys. Returns null once the watch has ended. Calls must not overlap. */
+  async next(): Promise<Uint8Array[] | null> {
+    const { line } = this.#deps;
+    if (this.#hasEnded) return null;
+    if (this.#backlog.first !== undefined) {
+      if (line.isEmpty) return this.#take();
+      line.join(this);
+    }
+    return line.keepAlive(new Promise((resolve) => (this.#resolve = resolve)));
+  }
+
+  /** Takes note of a list that has a key in the range. */
+  offer(list: KeyList): void {
+    this.#backlog.offer(list);
+    this.#deps.memory.behind.add(this);
+    if (this.#resolve !== null) this.#deps.line.join(this);
+  }
+
+  wake(): number {
+    const keys = this.#hasEnded ? null : this.#take();
+    this.#resolve?.(keys);
+    this.#resolve = null;
+    return keys?.length ?? 0;
+  }
+
+  /** Ends the watch because it misses writes. Its reader will read the range again. */
+  reset(): void {
+    this.#end(true);
+    if (this.#resolve !== null) this.#deps.line.join(this);
+  }
+
+  /** Ends the watch and its reader's wait. Idempotent. */
+  close(): void {
+    this.#end(false);
+    this.wake();
+  }
+
+  #end(isReset: boolean): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#backlog.clear();
+    this.#deps.memory.behind.delete(this);
+    this.#deps.onEnd(isReset);
+  }
+
+  #take(): Uint8Array[] {
+    const { behind } = this.#deps.memory;
+    const keys = this.#backlog.take(Math.max(BATCH_BYTES_MIN, BATCHES_BYTES / behind.size));
+    if (this.#backlog.first === undefined) behind.delete(this);
+    return keys;
+  }
+}
