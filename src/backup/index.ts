@@ -30,7 +30,7 @@ export { verifyBackups } from './manage/verify.ts';
 export { branchText, storeText } from './chain/timelines.ts';
 export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
-export { restoreIfMissing } from './restore/if_missing.ts';
+export { type LeaseWait, restoreIfMissing } from './restore/if_missing.ts';
 export { planRestore } from './restore/dry_run.ts';
 export { keepLog } from './create/log_keeping.ts';
 export type { LogKeeping, SegmentSum } from './create/log_keeping.ts';

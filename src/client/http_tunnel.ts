@@ -45,6 +45,7 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
       const cause = status === 401 ? unknown : 'this user or token is not one';
       throw new AuthenticationException(`${url} needs an administrator: ${cause}`);
     }
+    if (status === 503) throw new ConnectionException(`${url} is not ready yet: try again`);
     if (status === 501) {
       throw new UnsupportedOperationException(
         `this needs RPC, which is off at ${url}: start the server with an --rpc-port, or with --rpc-tunnel`,

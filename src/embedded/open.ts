@@ -5,6 +5,7 @@ import {
   restoreIfMissing,
   warnOfNoSchedule,
 } from '../backup/index.ts';
+import type { LeaseWait } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows, touchedRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
@@ -206,13 +207,13 @@ export function open(dir?: string, options: StoreOptions = {}): Promise<StoreCon
  * As `open`. A `tool` may lack the settings of the program that owns the store, and may only be
  * looking at it, so it starts no maintenance unless it writes. A `holder` is a program that calls
  * `inheritBackups` next. The `server` is such a holder, of a folder that a program may own.
- * `signal` ends the wait for a lease of backups.
+ * `onWait` runs while another store holds the lease of the backups.
  */
 export async function openStore(
   dir: string | undefined,
   options: StoreOptions,
   user: 'program' | 'holder' | 'server' | 'tool',
-  signal?: AbortSignal,
+  onWait?: LeaseWait,
 ): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
   const { transactions, backup, ...engineOptions } = options;
@@ -224,7 +225,7 @@ export async function openStore(
   }
   const start =
     backup?.restoreIfMissing === true
-      ? await restoreMissing(dir!, schedule!, engineOptions, signal).catch(adviseSharing)
+      ? await restoreMissing(dir!, schedule!, engineOptions, onWait).catch(adviseSharing)
       : null;
   const opener = user === 'holder' ? 'program' : user;
   const engine = await openRegionServer(dir, engineOptions, opener).catch(
@@ -278,13 +279,13 @@ async function restoreMissing(
   dir: string,
   from: ScheduleSettings,
   options: OpenOptions,
-  signal: AbortSignal | undefined,
+  onWait: LeaseWait | undefined,
 ): ReturnType<typeof restoreIfMissing> {
   const { address, mustExist } = settingsOf(options);
   // The open itself refuses these paths.
   if (mustExist || typeof dir !== 'string' || dir === '') return null;
   const { env = realEnv({ workersMax: 0 }), logger = SILENT } = options;
-  return restoreIfMissing(env, from, dir, { address, logger, signal });
+  return restoreIfMissing(env, from, dir, { address, logger, onWait });
 }
 
 function adviseSharing(error: unknown): never {

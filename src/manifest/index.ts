@@ -15,6 +15,7 @@ export * from './errors.ts';
 export * from './layout.ts';
 export * from './disk_names.ts';
 export * from './places.ts';
+export * from './unfinished_store.ts';
 export * from './export_place.ts';
 export * from './records.ts';
 export {

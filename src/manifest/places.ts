@@ -2,10 +2,12 @@
 import {
   isAbsolutePath,
   isBucketUrl,
+  isForbiddenByRuntime,
   listIfFolder,
   listIfPermitted,
   parentOf,
   removeIfEmpty,
+  toError,
 } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
@@ -16,9 +18,6 @@ const MANAGED: ReadonlySet<string> = new Set(['manifest', 'wal', 'data', 'archiv
 
 /** All that a store has in its data folder, apart from the lock and what a repair leaves. */
 export const STORE_ENTRIES: readonly string[] = [...MANAGED, 'cellar-manifest.copy'];
-
-/** In a data folder: how the names of the folders begin in which `restoreIfMissing` works. */
-export const RESTORED_NAME = '.cellar-restored';
 
 /** In `tmp/`: the file that keeps space for dropping a table on a full disk. */
 export const RESERVE_NAME = 'cellar.reserve';
@@ -48,6 +47,22 @@ export async function resolvePlace(fs: FileSystem, path: string): Promise<string
 export const childOf = (folder: string, name: string): string =>
   folder === '' || folder.endsWith('/') ? `${folder}${name}` : `${folder}/${name}`;
 
+/** Returns whether `dir` has a store's manifest. */
+export const hasStore = async (fs: FileSystem, dir: string): Promise<boolean> =>
+  (await fs.stat(childOf(dir, 'manifest/CURRENT'))) !== null;
+
+/** Returns whether a folder near one that the program has named has this entry. Throws IoException. */
+export async function hasEntry(fs: FileSystem, folder: string, name: string): Promise<boolean> {
+  try {
+    return (await fs.stat(childOf(folder, name))) !== null;
+  } catch (error) {
+    // A program may be permitted to read its own folder, but not those above or beside it.
+    const cause = toError(error).cause as NodeJS.ErrnoException | undefined;
+    if (isForbiddenByRuntime(cause) || cause?.code === 'ENAMETOOLONG') return false;
+    throw error;
+  }
+}
+
 /**
  * Throws IllegalArgumentException if `path` is, or lies in, a folder that some store manages.
  * `action` completes "cannot …", for example `export to`.
@@ -62,7 +77,7 @@ export async function refuseManagedPlace(
     // In lower case, because the disk may ignore case.
     if (!MANAGED.has(at.slice(at.lastIndexOf('/') + 1).toLowerCase())) continue;
     const store = parentOf(at);
-    if ((await fs.stat(childOf(store, 'manifest/CURRENT'))) === null) continue;
+    if (!(await hasStore(fs, store))) continue;
     throw new IllegalArgumentException(
       `cannot ${action} ${path}: ${at} is managed by the store in ${store}; choose a folder outside of it`,
     );

@@ -55,6 +55,7 @@ export { RPC_LIMITS } from './rpc/limits.ts';
 export type { RpcLimits } from './rpc/limits.ts';
 export { createRequestMemory } from './start/request_memory.ts';
 export { RPC_PORT, ZOOKEEPER_PORT, startServer, startServerWithin } from './start/server.ts';
+export { Standby } from './start/standby.ts';
 export { MovableStore } from './start/movable_store.ts';
 export { RestartableServer } from './start/restartable.ts';
 export type { ClusterFolders, MountedFs } from './access/cluster_files.ts';

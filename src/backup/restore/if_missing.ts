@@ -1,15 +1,14 @@
 /**
- * Restores a data folder that holds no store, before its open. The store is restored into
- * a subfolder and moved up, the manifest last, so the next start finishes an interrupted move.
- * The folder's own lock keeps out the other processes that start at the same time.
+ * Restores a data folder that holds no store, before its open. The folder's own lock keeps out the
+ * other processes that start at the same time.
  */
 import { type Logger, warnOwner } from '../../engine/index.ts';
 import { IoException, listIfFolder, parentOf } from '../../io/index.ts';
 import type { Env, LockNote } from '../../io/index.ts';
 import {
   BACKUP_ID,
-  RESTORED_NAME,
   STORE_ENTRIES,
+  hasStore,
   refuseBackupPlace,
   refuseManagedPlace,
 } from '../../manifest/index.ts';
@@ -21,9 +20,10 @@ import { Lease, canLease } from '../schedule/lease.ts';
 import type { ScheduleSettings } from '../schedule/settings.ts';
 import { listCurrent } from '../chain/retired.ts';
 import { resumeLine } from './resume.ts';
-import { restoreBackup } from './restore.ts';
-
-const MANIFEST = 'manifest';
+import { restoreNew } from './restore.ts';
+import { chooseForRestore } from './choose.ts';
+import { buildInside, undoInterruptedMove } from '../common/store_place.ts';
+import { readingBackups } from '../manage/readers.ts';
 
 /** A run that began without a store. Its commits last only if they are backed up. */
 export interface DisklessStart {
@@ -31,14 +31,10 @@ export interface DisklessStart {
   readonly lease: Lease | null;
 }
 
-type Opener = LockNote & {
-  readonly logger: Logger;
-  /** Ends the wait for the lease, which then throws the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-};
+/** Is awaited again and again while another store holds the lease. Its error ends the wait. */
+export type LeaseWait = () => Promise<void>;
 
-const hasStore = async ({ fs }: Env, dir: string): Promise<boolean> =>
-  (await fs.stat(`${dir}/${MANIFEST}/CURRENT`)) !== null;
+type Opener = LockNote & { readonly logger: Logger; readonly onWait?: LeaseWait | undefined };
 
 /**
  * Returns null if `dir` has a store. Otherwise it waits for the target's lease, and restores the end
@@ -49,23 +45,22 @@ export async function restoreIfMissing(
   env: Env,
   settings: ScheduleSettings,
   dir: string,
-  { signal, ...opener }: Opener,
+  { onWait, ...opener }: Opener,
 ): Promise<DisklessStart | null> {
   const dest = settings.to;
-  if (await hasStore(env, dir)) return null;
-  const isRestored = await hasStore(env, `${dir}/${RESTORED_NAME}`);
+  if (await hasStore(env.fs, dir)) return null;
   // A target that cannot be listed fails the start before anything is written.
   await hasBackups(env, dest);
   await storageOf(env, dest).checkPlace(dir);
-  const lease = !isRestored && (await canLease(env, dest)) ? new Lease(env, settings) : null;
+  const lease = (await canLease(env, dest)) ? new Lease(env, settings) : null;
   try {
     // Another process of a shared folder may get the lease, and then makes the store.
-    await lease?.acquire(opener.logger, () => {
-      signal?.throwIfAborted();
-      return hasStore(env, dir);
+    await lease?.acquire(opener.logger, async () => {
+      await onWait?.();
+      return hasStore(env.fs, dir);
     });
     if (lease?.isHeld === false) return { lease: null };
-    if (isRestored || (await hasBackups(env, dest))) await restore(env, dest, dir, lease, opener);
+    if (await hasBackups(env, dest)) await restore(env, dest, dir, lease, opener);
     else {
       // A misspelt prefix and the mount point of an absent disk both look like a first start.
       const warning = `${dest} has no backup, so ${dir} starts empty: unless this is the first start, correct that name or mount its disk, and remove the new store`;
@@ -91,21 +86,23 @@ async function restore(
   await ensureDurableFolder(env, dir);
   const lock = await fs.lockFolder(dir, note);
   try {
-    if (await hasStore(env, dir)) return;
-    const restored = `${dir}/${RESTORED_NAME}`;
-    if (!(await hasStore(env, restored))) {
-      await refuseRemains(env, dest, dir);
-      logger.info({ from: dest }, 'restoring the missing store');
-      const { tso, tables, leftOut } = await (lease === null
-        ? restoreBackup(env, dest, restored)
-        : resumeLine(env, lease, restored, dir, logger));
-      logger.info({ from: dest, tso: `${tso}`, tables }, 'restored the missing store');
-      if (leftOut.length > 0) {
-        const warning = `${dir} starts without ${leftOut.join(', ')}, which backups do not hold`;
-        warnOwner(logger, BACKUP_WARNING, warning);
-      }
+    if (await hasStore(env.fs, dir)) return;
+    await undoInterruptedMove(env, dir);
+    await refuseRemains(env, dest, dir);
+    logger.info({ from: dest }, 'restoring the missing store');
+    const { tso, tables, leftOut } = await (lease === null
+      ? readingBackups(
+          env,
+          dest,
+          (set) => chooseForRestore(env, set, null, {}),
+          (choice) => restoreNew(env, dest, dir, choice, {}, buildInside),
+        )
+      : resumeLine(env, lease, dir, logger));
+    logger.info({ from: dest, tso: `${tso}`, tables }, 'restored the missing store');
+    if (leftOut.length > 0) {
+      const warning = `${dir} starts without ${leftOut.join(', ')}, which backups do not hold`;
+      warnOwner(logger, BACKUP_WARNING, warning);
     }
-    await moveUp(env, restored, dir);
   } catch (error) {
     // The error may name flags, which an open does not have.
     if (error instanceof BackupException) {
@@ -137,13 +134,4 @@ async function refuseRemains({ fs }: Env, dest: string, dir: string): Promise<vo
     `cannot restore ${dest} into ${dir}: it has ${name}, but no manifest; run 'cellar check' on it, or empty it`,
     dir,
   );
-}
-
-async function moveUp({ fs }: Env, restored: string, dir: string): Promise<void> {
-  const names = (await fs.list(restored)).filter((name) => STORE_ENTRIES.includes(name));
-  for (const step of [names.filter((name) => name !== MANIFEST), [MANIFEST]]) {
-    for (const name of step) await fs.rename(`${restored}/${name}`, `${dir}/${name}`);
-    for (const folder of [dir, restored]) await fs.syncFolder(folder);
-  }
-  await fs.remove(restored);
 }

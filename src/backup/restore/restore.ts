@@ -20,7 +20,7 @@ import type { RestoreChoice } from './choose.ts';
 import { Restore } from './restore_run.ts';
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './restore_run.ts';
 import { isWhole } from './whole_store.ts';
-import { buildAside, isVacant } from '../common/store_place.ts';
+import { buildAside, makeVacant } from '../common/store_place.ts';
 import { Work } from '../../work/index.ts';
 import { storageOf } from '../storage/index.ts';
 import { withTempInStore } from '../common/temp_folders.ts';
@@ -41,7 +41,7 @@ export async function restoreBackup(
   if (storageOf(env, dest).folder !== null) await requireExisting(env, dest);
   const stat = await env.fs.stat(dir);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dir} is a file`, dir);
-  if (await isVacant(env, dir)) {
+  if (await makeVacant(env, dir)) {
     return readingBackups(
       env,
       dest,
@@ -67,7 +67,7 @@ export async function withManager<T>(
 const BUILT_SEGMENT_BYTES: number = 256 * 1024;
 
 /** Runs `work` on the store in `dir`, without maintenance. */
-async function withStore<T>(
+export async function withStore<T>(
   env: Env,
   dir: string,
   { logger, isNew }: RestoreOptions & { readonly isNew: boolean },
@@ -86,22 +86,13 @@ export function restoreNew(
   dir: string,
   choice: RestoreChoice,
   options: RestoreOptions,
+  build: typeof buildAside = buildAside,
 ): Promise<RestoreReport> {
-  return buildStore(env, dir, options, (engine) =>
+  const fill = (engine: RegionServer): Promise<RestoreReport> =>
     withManager(engine, (manager) =>
       restoreInto({ engine, manager, isNew: true }, dest, choice, options),
-    ),
-  );
-}
-
-/** Makes a new store in `place`, which is vacant and holds it only when it is whole. */
-export function buildStore<T>(
-  env: Env,
-  place: string,
-  options: RestoreOptions,
-  fill: (engine: RegionServer) => Promise<T>,
-): Promise<T> {
-  return buildAside(env, place, (dir) => withStore(env, dir, { ...options, isNew: true }, fill));
+    );
+  return build(env, dir, (building) => withStore(env, building, { ...options, isNew: true }, fill));
 }
 
 /** As `restoreBackup`, into an open store that keeps serving. `manager` runs its transactions. */

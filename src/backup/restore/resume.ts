@@ -8,6 +8,7 @@ import { closingId } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { putResumed } from '../chain/origin.ts';
 import { timelineOf } from '../chain/timelines.ts';
+import { buildInside } from '../common/store_place.ts';
 import { recordOf } from '../create/classify.ts';
 import { locationOf } from '../create/own_backups.ts';
 import { readingBackups } from '../manage/readers.ts';
@@ -16,17 +17,16 @@ import type { Lease } from '../schedule/lease.ts';
 import { chooseForRestore } from './choose.ts';
 import { tablesAsOf } from './forgotten.ts';
 import { raiseOracle } from './place_tables.ts';
-import { buildStore, restoreInto, withManager } from './restore.ts';
+import { restoreInto, withManager, withStore } from './restore.ts';
 import type { RestoreReport } from './restore_run.ts';
 
 /**
- * Builds the store in `place`, with a claim for the data folder `dir`. If the lease names no backup
+ * Builds the store in the locked folder `dir`, with a claim for it. If the lease names no backup
  * that is there, it is a plain restore, which a full backup follows. Throws as `restoreBackup` does.
  */
 export function resumeLine(
   env: Env,
   lease: Lease,
-  place: string,
   dir: string,
   logger: Logger,
 ): Promise<RestoreReport> {
@@ -53,22 +53,24 @@ export function resumeLine(
       return { ...choice, backups: isHead(last) && last.leased ? set.backups : null };
     },
     (choice) =>
-      buildStore(env, place, {}, async (engine) => {
-        const last = choice.chain.at(-1)!;
-        if (choice.backups !== null) raiseOracle(engine, last.toTso, 'the last backup was taken');
-        // The first backup copies the WAL from its start, which has the status table.
-        const hold = engine.log!.hold(0, 0);
-        try {
-          const report = await withManager(engine, (manager) =>
-            restoreInto({ engine, manager, isNew: true }, dest, choice, {}),
-          );
-          if (choice.backups !== null) await adoptChain(engine, lease, last, choice.backups);
-          await lease.saveClaim(engine, dir, choice.backups === null ? 0n : last.toTso);
-          return report;
-        } finally {
-          hold.release();
-        }
-      }),
+      buildInside(env, dir, (building) =>
+        withStore(env, building, { isNew: true }, async (engine) => {
+          const last = choice.chain.at(-1)!;
+          if (choice.backups !== null) raiseOracle(engine, last.toTso, 'the last backup was taken');
+          // The first backup copies the WAL from its start, which has the status table.
+          const hold = engine.log!.hold(0, 0);
+          try {
+            const report = await withManager(engine, (manager) =>
+              restoreInto({ engine, manager, isNew: true }, dest, choice, {}),
+            );
+            if (choice.backups !== null) await adoptChain(engine, lease, last, choice.backups);
+            await lease.saveClaim(engine, dir, choice.backups === null ? 0n : last.toTso);
+            return report;
+          } finally {
+            hold.release();
+          }
+        }),
+      ),
   );
 }
 

@@ -1,5 +1,6 @@
 /** The process around `cellar serve`, as a parameter, so that tests run the command in process. */
 import { createInterface } from 'node:readline';
+import type { LeaseWait } from '../../backup/index.ts';
 import type { KnobSet, StoreOptions } from '../../embedded/index.ts';
 import { blockingExchange } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -11,7 +12,7 @@ import { onHangup } from './hangup.ts';
 export type OpenStore = (
   dir?: string,
   options?: StoreOptions & { readonly knobs?: KnobSet },
-  signal?: AbortSignal,
+  onWait?: LeaseWait,
 ) => Promise<Connection>;
 
 /** The process around the command. */

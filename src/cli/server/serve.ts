@@ -1,5 +1,6 @@
 /** `cellar serve`: opens a store, prints a banner, and listens until it is stopped. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import type { Logger } from '../../engine/index.ts';
 import { DiskFullException, RealFs, measureSync } from '../../io/index.ts';
 import type { Env, SyncMeasure } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -13,6 +14,7 @@ import {
   ZOOKEEPER_PORT,
   hostPortText,
   parseHostPort,
+  Standby,
 } from '../../server/index.ts';
 import { OPEN_OPTIONS, StoreConnection } from '../../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../../server/index.ts';
@@ -244,14 +246,7 @@ interface Stop {
 
 async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): Promise<void> {
   const logger = createLogger(options.logLevel, (line) => host.stderr.write(line));
-  const config = await readConfig({
-    env: host.env,
-    variables: host.variables ?? {},
-    ...(options.config === undefined ? {} : { file: options.config }),
-    ...(options.set === undefined ? {} : { flags: options.set }),
-  });
-  for (const warning of misspeltVariables(host.variables ?? {})) logger.warn({}, warning);
-  for (const warning of findIdleFlags(options)) logger.warn({}, warning);
+  const config = await loadConfig(options, host, logger);
   const listeners = buildListeners(options, config);
   const memory = requestMemoryOf(options, config.gateways, listeners);
   const tls = await listenerTlsOf(options, host, '');
@@ -264,8 +259,19 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     ...(config.hasKnobs ? { knobs: config.knobs } : {}),
     ...(options.durability === undefined ? {} : { durability: options.durability }),
   };
+  const serverOptions = {
+    env: host.env,
+    ...serverOptionsOf(options, config, listeners),
+    ...(tls === undefined ? {} : { tls }),
+    logger,
+  };
+  await using standby = new Standby(serverOptions);
+  const onWait = (): Promise<void> => {
+    stop.signal.throwIfAborted();
+    return standby.listen();
+  };
   const openIn = (env?: Env): Promise<Connection> =>
-    host.open(options.dir, { ...(env === undefined ? {} : { env }), ...storeOptions }, stop.signal);
+    host.open(options.dir, { ...(env === undefined ? {} : { env }), ...storeOptions }, onWait);
   const movable = await openMovable(options, host, openIn);
   const open = async (): Promise<Connection> => movable?.connection ?? openIn();
   const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) =>
@@ -281,15 +287,12 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     const banner = await describeStore(connection, sync);
     banner.push(...suggestCommands(options, host.program));
     stop.signal.throwIfAborted();
-    const serverOptions = {
-      connection,
-      env: host.env,
-      ...serverOptionsOf(options, config, listeners),
-      ...(tls === undefined ? {} : { tls }),
-      logger,
-    };
     const classes = classesOf(options, host);
-    const restartable = new RestartableServer(memory, serverOptions, options, { classes, movable });
+    const restartable = new RestartableServer(memory, { connection, ...serverOptions }, options, {
+      classes,
+      movable,
+    });
+    await standby.close();
     const server = await restartable.start();
     const endCommands =
       options.inputCommands === true ? obeyInput(restartable, movable, host) : null;
@@ -310,6 +313,19 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     await local?.close();
     await connection.close();
   }
+}
+
+/** Returns the settings of the file, the environment and the flags, and warns of useless ones. */
+async function loadConfig(options: ServeOptions, host: ServeHost, logger: Logger): Promise<Config> {
+  const config = await readConfig({
+    env: host.env,
+    variables: host.variables ?? {},
+    ...(options.config === undefined ? {} : { file: options.config }),
+    ...(options.set === undefined ? {} : { flags: options.set }),
+  });
+  for (const warning of misspeltVariables(host.variables ?? {})) logger.warn({}, warning);
+  for (const warning of findIdleFlags(options)) logger.warn({}, warning);
+  return config;
 }
 
 /** Returns the server's options that follow from the flags and the config file alone. */

@@ -22,12 +22,12 @@ export async function openFolder(
 
 /** The way of `serve`: without a folder the store is in memory, with a world of its own. */
 export function openForServe(env: Env): OpenStore {
-  return async (dir, { knobs, ...options } = {}, signal) =>
+  return async (dir, { knobs, ...options } = {}, onWait) =>
     openStore(
       dir,
       { ...options, ...knobs, ...(dir === undefined ? {} : { env }) },
       'server',
-      signal,
+      onWait,
     );
 }
 

@@ -161,7 +161,7 @@ export class Channel {
     if (!needsHint || !(error instanceof ConnectionException)) return this.close(error);
     const hint =
       this.#settings.tls === null
-        ? `If it requires TLS, pass the option tls. ${this.#portHint}`
+        ? `It may still be starting. If it requires TLS, pass the option tls. ${this.#portHint}`
         : 'If it requires a client certificate, pass cert and key in the option tls';
     this.close(new ConnectionException(`${error.message} before its first response. ${hint}`));
   }

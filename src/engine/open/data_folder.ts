@@ -1,10 +1,17 @@
 /** Prepares the folder of a store before its lock is taken. */
-import { IoException, listIfPermitted, parentOf, ReadOnlyException } from '../../io/index.ts';
+import {
+  IoException,
+  isLockFileName,
+  listIfPermitted,
+  parentOf,
+  ReadOnlyException,
+} from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
 import {
   DataLayout,
-  RESTORED_NAME,
   findCollision,
+  findUnfinishedStore,
+  hasStore,
   refuseBackupPlace,
   refuseManagedPlace,
 } from '../../manifest/index.ts';
@@ -22,8 +29,8 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
     throw new IoException(`${dir} is a file, not a data folder`, dir);
   }
   const { manifest, wal } = new DataLayout(dir);
-  if ((await fs.stat(`${manifest}/CURRENT`)) !== null) return;
-  if (stat !== null) await refuseUnfinishedRestore(fs, dir);
+  if (await hasStore(fs, dir)) return;
+  await refuseUnfinishedStore(fs, dir);
   const hasManifest = (await fs.stat(manifest)) !== null;
   if (mustExist && !hasManifest && (await fs.stat(wal)) === null) {
     throw new IoException(`${dir} holds no store`, dir);
@@ -43,16 +50,17 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   await syncAncestors(fs, dir);
 }
 
-/** An empty store in its place would keep every later start from restoring. */
-async function refuseUnfinishedRestore(fs: FileSystem, dir: string): Promise<void> {
-  const isRestoring = async (): Promise<boolean> =>
-    (await listIfPermitted(fs, dir)).some((name) => name.startsWith(RESTORED_NAME));
-  if (!(await isRestoring())) return;
-  // A restore that still runs has the lock, and a caller of a shared folder waits for that.
-  const lock = await fs.lockFolder(dir, { address: null });
-  if (!(await isRestoring().finally(() => lock.release()))) return;
+/** An empty store in its place would pass for the restored one. */
+async function refuseUnfinishedStore(fs: FileSystem, dir: string): Promise<void> {
+  const building = await findUnfinishedStore(fs, dir);
+  if (building === null) return;
+  // A start that still restores has the lock, and a caller of a shared folder waits for that.
+  if ((await listIfPermitted(fs, dir)).some(isLockFileName)) {
+    await (await fs.lockFolder(dir, { address: null })).release();
+  }
+  if (await hasStore(fs, dir)) return;
   throw new IoException(
-    `${dir} holds an interrupted restore: start again with restoreIfMissing (--restore-if-missing), or empty the folder`,
+    `cannot open ${dir}: ${building} holds a running or interrupted restore or fork; repeat that command or the start with restoreIfMissing (--restore-if-missing), or remove ${building} for an empty store`,
     dir,
   );
 }

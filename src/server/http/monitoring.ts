@@ -1,4 +1,4 @@
-/** `/health` and `/metrics`. Neither asks for a user, and neither shows rows. */
+/** `/live`, `/health` and `/metrics`. None asks for a user, and none shows rows. */
 import type { FastifyInstance } from 'fastify';
 import { StoreConnection } from '../../embedded/index.ts';
 import type { Connection } from '../../model/index.ts';
@@ -19,6 +19,7 @@ export function addMonitoringRoutes(
   requests: RequestLog,
 ): void {
   const store = connection instanceof StoreConnection ? connection : null;
+  addLiveRoute(app);
   addRoute(app, 'GET /health', (_request, reply) => {
     const now = connection.status();
     const { status, problems } = judgeHealth(connection, now);
@@ -48,6 +49,12 @@ export function addMonitoringRoutes(
       ...(store === null ? [] : transactionMetrics(store)),
     ];
   });
+}
+
+export function addLiveRoute(app: FastifyInstance): void {
+  addRoute(app, 'GET /live', (_request, reply) =>
+    reply.header('cache-control', 'no-store').send({ status: 'OK' }),
+  );
 }
 
 /** With `legacy=false`, the route leaves out the released names in `_ms`, which promtool objects to. */

@@ -10,7 +10,7 @@ import { isLoopback } from '../net/place.ts';
 import type { Advertiser } from './advertise.ts';
 
 /** Monitors may call these by any name. */
-const OPEN_PATHS = /^\/(?:health|metrics)(?:\?|$)/;
+const OPEN_PATHS = /^\/(?:live|health|metrics)(?:\?|$)/;
 
 /** Adds a hook that responds with 403 where `crossOriginRefusal` gives a reason. */
 export function addOriginCheck(

@@ -8,7 +8,7 @@ import { requireWholeLedger } from '../../txn/index.ts';
 import { sealedOf } from '../../backup/chain/format.ts';
 import { groupBy } from '../../backup/common/group_by.ts';
 import { requireFolder } from '../../backup/common/errors.ts';
-import { isVacant } from '../../backup/common/store_place.ts';
+import { makeVacant } from '../../backup/common/store_place.ts';
 import { restoreNew } from '../../backup/restore/restore.ts';
 import { emptyBackup, withCheckpoint } from '../../backup/create/store_state.ts';
 import type { WorkOptions } from '../../work/index.ts';
@@ -40,7 +40,7 @@ export async function forkStore(
 ): Promise<ForkReport> {
   const { env } = engine;
   requireFolder(env, 'fork');
-  if (!(await isVacant(env, dir))) throw new IoException(`${dir} is not empty`, dir);
+  if (!(await makeVacant(env, dir))) throw new IoException(`${dir} is not empty`, dir);
   requireWholeLedger(engine);
   const wanted = options.tables ?? null;
   return withCheckpoint(engine, { owner: 'fork', tables: wanted }, async ({ part, records }) => {

@@ -112,7 +112,7 @@ test('a start that crashes at any rename is finished by the next', async () => {
     let left = renames;
     let crashed: Promise<void> | undefined;
     site.machine.disk.failWhen = ({ kind, path }) => {
-      if (kind !== 'rename' || !path.includes('.cellar-restored') || left-- > 0) return null;
+      if (kind !== 'rename' || !path.includes('.restoring') || left-- > 0) return null;
       crashed = site.machine.crash({ keepUnsynced: renames % 2 });
       return 'io';
     };

@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { buildStore, restoreBackup } from '../../../src/backup/restore/restore.ts';
+import { buildAside } from '../../../src/backup/common/store_place.ts';
+import { restoreBackup } from '../../../src/backup/restore/restore.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { IoException, realEnv } from '../../../src/io/index.ts';
 
@@ -22,13 +23,13 @@ test.each([
   ['empty/.', 'empty'],
   ['link', 'empty'],
 ])('%s is the folder %s', async (given, want) => {
-  await buildStore(env, `${dir}/${given}`, {}, () => Promise.resolve());
+  await buildAside(env, `${dir}/${given}`, async (at) => (await open(at, { env })).close());
   expect(readdirSync(`${dir}/${want}`)).toContain('manifest');
 });
 
 test('what has come into the folder meanwhile stays', async () => {
   const fill = async (): Promise<void> => writeFileSync(`${dir}/empty/mine`, '');
-  await expect(buildStore(env, `${dir}/empty`, {}, fill)).rejects.toThrow('no longer empty');
+  await expect(buildAside(env, `${dir}/empty`, fill)).rejects.toThrow('no longer empty');
   expect(readdirSync(`${dir}/empty`)).toEqual(['mine']);
 });
 
