@@ -1,5 +1,6 @@
 /** Exports, imports, backups, restores and forks of an open store, on its connection. */
 import { createBackup, restoreIntoServer, summaryOf } from '../backup/index.ts';
+import { warnOwner } from '../engine/index.ts';
 import { exportTables, forkStore, importTables } from '../transfer/index.ts';
 import { managerOf, syncBackups } from '../tasks/index.ts';
 import type {
@@ -52,7 +53,13 @@ export class Backups {
     const connection = this.#connection;
     const engine = connection.engine;
     const env = machineOf(engine.env);
-    return engine.track(() => importTables(connection, env, dir, options));
+    return engine.track(async () => {
+      const tables = await importTables(connection, env, dir, options);
+      for (const warning of tables.flatMap(({ warnings = [] }) => warnings)) {
+        warnOwner(engine.logger, 'CellarImportWarning', warning);
+      }
+      return tables;
+    });
   }
 
   /**

@@ -287,6 +287,7 @@ function printImport(done: ImportedTable, printer: Printer): void {
   printer.either({ ...done }, [
     `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
     ...(done.builtIndexes ?? []).map((name) => `Built index ${name}`),
+    ...(done.warnings ?? []).map((text) => `warning: ${text}`),
     ...unbuiltWarnings(table, done.unbuiltIndexes).map((text) => `note: ${text}`),
   ]);
 }

@@ -10,7 +10,13 @@ import { END, WAIT, greater, lesser } from '../../cell/index.ts';
 import { BlockCache, HFileReader, copyRows } from '../../hfile/index.ts';
 import { inSequenceOrder, readHBaseTable } from '../../rootdir/index.ts';
 import type { ForeignFile } from '../../rootdir/index.ts';
-import { FileNotFoundException, IoException, machineOf, syncFile } from '../../io/index.ts';
+import {
+  FileNotFoundException,
+  IoException,
+  machineOf,
+  syncFile,
+  parentOf,
+} from '../../io/index.ts';
 import type { Env, FileHandle, FileSystem } from '../../io/index.ts';
 import { DataLayout, describeUnfinishedExport, exchangeName, put } from '../../manifest/index.ts';
 import type { FileRecord, Manifest } from '../../manifest/index.ts';
@@ -100,6 +106,9 @@ export class BulkLoad {
   ): Promise<BulkLoadResult> {
     const table = this.#deps.catalog.writable(tableName);
     for (const { family } of files) table.familyIndex(family);
+    // HBase's client splits a file that spans regions into the folder `.tmp` beside it.
+    const folders = files.map(({ path }) => parentOf(path).replace(/\/[._]tmp$/, ''));
+    for (const folder of new Set(folders)) await refuseUnfinishedExport(options.from, folder);
     return this.#load(tableName, await inSequenceOrder(options.from, files), options);
   }
 
@@ -183,8 +192,7 @@ export class BulkLoad {
     if (stat?.isDirectory !== true) {
       throw new FileNotFoundException(`Bulk load dir ${dir} is not a folder`, dir);
     }
-    const unfinished = await describeUnfinishedExport(fs, dir);
-    if (unfinished !== null) throw new IllegalArgumentException(unfinished);
+    await refuseUnfinishedExport(fs, dir);
     const sources: ForeignFile[] = [];
     const families = table.families.map(({ settings }) => settings.name);
     for (const entry of visible(await fs.list(dir))) {
@@ -425,4 +433,9 @@ function rowsWithIntents({ intents }: TableState, imported: readonly ImportedFil
 function refuseBypass(table: TableState, files: readonly ForeignFile[]): void {
   for (const { family } of files)
     table.current.indexes?.refuseBypass(table.knownFamilyIndex(family), 'A bulk load');
+}
+
+async function refuseUnfinishedExport(fs: FileSystem, dir: string): Promise<void> {
+  const unfinished = await describeUnfinishedExport(fs, dir);
+  if (unfinished !== null) throw new IllegalArgumentException(unfinished);
 }

@@ -53,6 +53,7 @@ import { LeftOutMarkers } from './markers.ts';
 import { entryFault } from '../../backup/common/checked_file.ts';
 import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
+import { checkExportPart } from '../formats/export_part.ts';
 import { openSource, readCells } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { WorkOptions } from '../../work/index.ts';
@@ -93,6 +94,8 @@ export interface ImportedTable {
   readonly builtIndexes?: readonly string[];
   /** Those that it has left unbuilt, if any. */
   readonly unbuiltIndexes?: readonly string[];
+  /** For a folder within an export: the files that are missing, added or changed, if any. */
+  readonly warnings?: readonly string[];
 }
 
 const BATCH_CELLS = 2000;
@@ -111,6 +114,7 @@ export async function importTables(
 ): Promise<ImportedTable[]> {
   const work = new Work(env, options);
   const source = await openSource(env, dir);
+  const warnings = await checkExportPart(work, source, options.skipVerify !== true);
   const chosen = chooseTables(source, options);
   const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) await checkFiles(work, dir, source);
@@ -141,7 +145,7 @@ export async function importTables(
     const indexes = await buildIndexes(store, one.target, work);
     imported.push({ table: one.target, ...done.get(one)!, ...indexes });
   }
-  return imported;
+  return warnings.length === 0 ? imported : imported.map((one) => ({ ...one, warnings }));
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Imports and replays write what was asked for, where it was asked for, or nothing. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { replayInto, withLogSource } from '../../../src/transfer/tables/wal_replay.ts';
 import { contentOf, onStore } from '../../support/transactions.ts';
 
@@ -73,6 +73,41 @@ test.each([
     await load();
     expect(await contentOf(store)).toEqual(['r f:q=1']);
   }),
+);
+
+test.each(['jsonl', 'hfile'])(
+  'a folder within an export of %s is compared with its manifest',
+  (format) =>
+    onStore(1, async (store, env) => {
+      const warn = vi.spyOn(store.engine.logger, 'warn');
+      const emit = vi.spyOn(process, 'emitWarning').mockReturnValue();
+      onTestFinished(() => vi.restoreAllMocks());
+      await store.admin.createTable({ name: 'u', families: ['f'], SPLITS: ['b', 'c'] });
+      for (const row of 'abc') await store.table('u').put(row, { 'f:q': row });
+      await store.table('t').put('t', { 'f:q': 't' });
+      const { tables } = await store.backups.export(['t', 'u'], '/out', { format });
+      const load = async (dir) =>
+        (await store.backups.import(dir, { rename: { '': 't' } }))[0].warnings;
+      await expect(load('/out/default')).rejects.toThrow('holds the tables t, u');
+      expect(await contentOf(store)).toEqual(['t f:q=t']);
+      expect(await load('/out/default/t/')).toBeUndefined();
+
+      const [a, b, c] = tables[1].files.map(({ path }) => `/out/${path}`);
+      const added = a.replace(/[^/]+$/, 'new-$&');
+      await env.fs.rename(b, added);
+      await env.fs.rename(c, b);
+      expect(await load('/out/default/u')).toEqual([
+        expect.stringMatching(`${b} .*changed`),
+        expect.stringMatching(`${c} .*missing`),
+        `${added} is not a file of the export`,
+      ]);
+      expect([...warn.mock.calls, ...emit.mock.calls]).toHaveLength(3);
+      expect(await contentOf(store)).toHaveLength(4);
+
+      env.fs.plant('/out/_cellar.json', Buffer.from('{'));
+      expect(await load('/out/default/t')).toEqual([expect.stringContaining('not checked')]);
+      await expect(load('/out/default')).rejects.toThrow('holds the tables');
+    }),
 );
 
 test('an import that was stopped begins anew under another filter', () =>

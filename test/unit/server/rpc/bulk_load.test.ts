@@ -1,5 +1,5 @@
 /** Bulk load as clients do it: a staging folder, files, a call for each region, the folder's end. */
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -97,6 +97,17 @@ test('paths are as Hadoop writes them: nothing in them is escaped', async () => 
   const file = `file:${folder.startsWith('/') ? '' : '/'}${folder}/one`;
   await client.call('BulkLoadHFile', loadRequest(name, 'f', file, true));
   expect(await connection.table('t').exists('py-007')).toBe(true);
+});
+
+test.each(['f', 'f/.tmp'])('a file in %s of an unfinished export is refused', async (family) => {
+  const folder = `${dir}/out/default/t/${family}`;
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(`${dir}/out/_cellar.partial`, '');
+  copyFileSync(path.join(GOLDEN, 'minimal.hfile'), `${folder}/one`);
+  await expect(
+    client.call('BulkLoadHFile', loadRequest(name, 'f', `${folder}/one`, true)),
+  ).rejects.toThrow(/DoNotRetry[^]*not finished/);
+  expect(await connection.table('t').count()).toBe(0);
 });
 
 test('a store in memory loads files of the machine', async () => {
