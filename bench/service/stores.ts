@@ -14,8 +14,13 @@ export async function measureStores(folder: string): Promise<void> {
   const constrainedMemory = process.constrainedMemory.bind(process);
   process.constrainedMemory = (): number => LIMIT_MIB * 2 ** 20;
   const { open } = await product();
-  const stores = await Promise.all(Array.from({ length: STORES }, (_, i) => open(`${folder}/${i}`)));
-  const phase = async (title: string, work: (db: StoreConnection) => Promise<unknown>): Promise<void> => {
+  const stores = await Promise.all(
+    Array.from({ length: STORES }, (_, i) => open(`${folder}/${i}`)),
+  );
+  const phase = async (
+    title: string,
+    work: (db: StoreConnection) => Promise<unknown>,
+  ): Promise<void> => {
     const startMs = performance.now();
     await Promise.all(stores.map(work));
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
@@ -25,7 +30,10 @@ export async function measureStores(folder: string): Promise<void> {
   await phase('create a table', (db) => db.admin.createTable({ name: 't', families: ['f'] }));
   await phase(`write ${(STORES * ROWS * VALUE.length) / 1e6} MB`, async (db) => {
     for (let from = 0; from < ROWS; from += BATCH_ROWS) {
-      const puts = Array.from({ length: BATCH_ROWS }, (_, i) => ({ put: `row${from + i}`, values: { 'f:q': VALUE } }));
+      const puts = Array.from({ length: BATCH_ROWS }, (_, i) => ({
+        put: `row${from + i}`,
+        values: { 'f:q': VALUE },
+      }));
       await db.table('t').batch(puts, { throwOnError: true });
     }
   });

@@ -37,7 +37,9 @@ async function measure(db: PortableConnection, name: string, rounds: number): Pr
   const table = await declareTable(db, { name, fields: { n: codecs.int } });
   const watch: Watch = (row, signal) => table.watch({ row, signal });
   for (let from = 0; from < SCANNED_ROWS; from += 1000)
-    await table.batch(Array.from({ length: 1000 }, (_, n) => ({ put: `user${from + n}`, values: { n } })));
+    await table.batch(
+      Array.from({ length: 1000 }, (_, n) => ({ put: `user${from + n}`, values: { n } })),
+    );
   await db.admin.flush(name);
 
   const fanOut: Measure = async () => {
@@ -50,13 +52,19 @@ async function measure(db: PortableConnection, name: string, rounds: number): Pr
     longestStall(async () => {
       for await (const record of table.scan()) void record;
     });
-  await compare(`${name}: longest stall in ms, a put to ${RECEIVERS} watches and a scan`, rounds, fanOut, scan);
+  await compare(
+    `${name}: longest stall in ms, a put to ${RECEIVERS} watches and a scan`,
+    rounds,
+    fanOut,
+    scan,
+  );
 
   const putRate: Measure = async () => {
     const startMs = performance.now();
     let n = 0;
     const write = async (): Promise<void> => {
-      while (performance.now() - startMs < TURN_MS) await table.put(`user${(++n * 7919) % SCANNED_ROWS}`, { n });
+      while (performance.now() - startMs < TURN_MS)
+        await table.put(`user${(++n * 7919) % SCANNED_ROWS}`, { n });
     };
     await Promise.all(Array.from({ length: WRITERS }, write));
     const rate = (1000 * n) / (performance.now() - startMs);
@@ -64,7 +72,10 @@ async function measure(db: PortableConnection, name: string, rounds: number): Pr
     return rate;
   };
   // The watched rows lie between the written ones.
-  const idle = Array.from({ length: IDLE_WATCHES }, (_, i) => `user${(i * SCANNED_ROWS) / IDLE_WATCHES}-tab`);
+  const idle = Array.from(
+    { length: IDLE_WATCHES },
+    (_, i) => `user${(i * SCANNED_ROWS) / IDLE_WATCHES}-tab`,
+  );
   await compare(
     `${name}: puts a second, beside ${IDLE_WATCHES} idle watches and none`,
     rounds,
@@ -74,7 +85,11 @@ async function measure(db: PortableConnection, name: string, rounds: number): Pr
 }
 
 /** Runs `work` beside a watch of each row. `allReceived` waits for one more event of each. */
-async function beside(watch: Watch, rows: readonly string[], work: (allReceived: () => Promise<void>) => Promise<number>): Promise<number> {
+async function beside(
+  watch: Watch,
+  rows: readonly string[],
+  work: (allReceived: () => Promise<void>) => Promise<number>,
+): Promise<number> {
   const stop = new AbortController();
   let events = 0;
   const readers = rows.map(async (row) => {
@@ -106,11 +121,18 @@ async function longestStall(work: () => Promise<void>): Promise<number> {
 }
 
 /** The two take turns, after one round of warming up. */
-async function compare(title: string, rounds: number, own: Measure, reference: Measure): Promise<void> {
+async function compare(
+  title: string,
+  rounds: number,
+  own: Measure,
+  reference: Measure,
+): Promise<void> {
   const pairs: [number, number][] = [];
   for (let round = 0; round <= rounds; round++) pairs.push([await own(), await reference()]);
   pairs.shift();
   const figures = [0, 1].map((i) => Math.round(spreadOf(pairs.map((pair) => pair[i]!)).median));
   const { median, min, max } = spreadOf(pairs.map(([a, b]) => a / b));
-  console.log(`| ${title} | ${figures.join(' | ')} | ${median.toFixed(2)} (${min.toFixed(2)}–${max.toFixed(2)}) |`);
+  console.log(
+    `| ${title} | ${figures.join(' | ')} | ${median.toFixed(2)} (${min.toFixed(2)}–${max.toFixed(2)}) |`,
+  );
 }

@@ -145,7 +145,12 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.#claim = deps.claim;
     this.confirmedClock = new ConfirmedClock(this);
     const { env, logger, readPoint } = deps;
-    this.watches = new Watches({ env, logger, readPoint, memory: new WatchMemory(env.memoryBytes) });
+    this.watches = new Watches({
+      env,
+      logger,
+      readPoint,
+      memory: new WatchMemory(env.memoryBytes),
+    });
     this.queue = this.#createQueue();
     this.turns = new Turns(this.env);
     this.durability = toDurability(this.settings.durability);

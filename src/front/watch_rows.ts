@@ -133,7 +133,13 @@ class Pass<T> {
   /** The rows of one `getMany`: about a page, by the size of the last rows that were read. */
   #getRows = PAGE_ROWS / 10;
 
-  constructor(table: PortableTable, watch: RowWatch<T>, rows: WatchedRows, known: KnownKeys, signal: AbortSignal) {
+  constructor(
+    table: PortableTable,
+    watch: RowWatch<T>,
+    rows: WatchedRows,
+    known: KnownKeys,
+    signal: AbortSignal,
+  ) {
     this.#known = known;
     this.#table = table;
     this.#watch = watch;

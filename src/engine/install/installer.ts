@@ -257,7 +257,10 @@ export class Installer {
   /** Swaps the versions and asserts the invariants. A violation stops all writes. */
   #apply({ tables, changes, control }: Omit<Install, 'plan'>, edit: VersionEdit): void {
     try {
-      const before = tables.map(({ families, regionTruncations }) => ({ families, regionTruncations }));
+      const before = tables.map(({ families, regionTruncations }) => ({
+        families,
+        regionTruncations,
+      }));
       const swapped = this.#swap.apply(tables, changes === 'table', edit);
       const pending = [...this.#unrecorded].flatMap(({ edits }) => edits);
       for (const table of swapped.tables) checkRegionsCover(table);
@@ -265,7 +268,9 @@ export class Installer {
       edit.installed?.();
       // Watches get no keys for the rows that come or go without a write.
       const isLoad = control !== undefined && addsFiles(control);
-      const changed = isLoad ? [...tables, ...swapped.tables] : tables.filter((table, i) => hasLostCells(table, before[i]!));
+      const changed = isLoad
+        ? [...tables, ...swapped.tables]
+        : tables.filter((table, i) => hasLostCells(table, before[i]!));
       for (const { name } of changed) this.#deps.watches.of(name)?.reset();
       for (const { table, region } of swapped.loaded) this.onLoaded(table, region);
     } catch (cause) {
@@ -283,7 +288,10 @@ class InstallFailedException extends StoreException {
 }
 
 /** Returns whether the table, a region or a family of rows was dropped or truncated. */
-function hasLostCells(table: TableState, before: Pick<TableState, 'families' | 'regionTruncations'>): boolean {
+function hasLostCells(
+  table: TableState,
+  before: Pick<TableState, 'families' | 'regionTruncations'>,
+): boolean {
   const isKept = (id: number): boolean => table.families.some((family) => family.id === id);
   return (
     table.current.droppedTso !== null ||

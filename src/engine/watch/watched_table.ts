@@ -1,5 +1,5 @@
 /** Hands the row keys of a table's commits to its watches, in commit order, once they are visible. */
-import { mapKeyOf, rowIn } from '../../cell/index.ts';
+import { KEY_AT, ROW_AT, mapKeyOf, u16 } from '../../cell/index.ts';
 import { nextTurn } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
@@ -55,7 +55,7 @@ export class WatchedTable {
   wrote(families: readonly FamilyState[], { count, family, buf, at }: MutationBuffer): void {
     for (let i = 0; i < count; i++) {
       if (families[family[i]!]!.settings.index === undefined)
-        this.#collect(this.#keys, rowIn(buf, at[i]!));
+        this.#collect(this.#keys, buf, at[i]! + ROW_AT, u16(buf, at[i]! + KEY_AT));
     }
     if (this.#keys.length > 0) this.#deliverSoon();
   }
@@ -71,9 +71,10 @@ export class WatchedTable {
     for (const watch of this.watches.all.slice()) watch.reset();
   }
 
-  #collect(keys: string[], row: Uint8Array): void {
-    const key = mapKeyOf(row);
-    if (key !== keys.at(-1) && this.watches.covers(key)) keys.push(key);
+  #collect(keys: string[], buf: Uint8Array, at: number, length: number): void {
+    if (!this.watches.covers(buf, at, length)) return;
+    const key = mapKeyOf(buf.subarray(at, at + length));
+    if (key !== keys.at(-1)) keys.push(key);
   }
 
   #deliverSoon(): void {
@@ -122,7 +123,7 @@ export class WatchedTable {
     const keys: string[] = [];
     let cells = 0;
     await file.read((row) => {
-      this.#collect(keys, row);
+      this.#collect(keys, row, 0, row.length);
       if (++cells % STEP_CELLS !== 0) return null;
       // The last row may have more cells.
       this.#deliver(keys.splice(0, keys.length - 1));

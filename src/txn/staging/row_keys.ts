@@ -26,7 +26,9 @@ export function notifyWatches(
     lastRow: lastRow!,
     read: (visit) =>
       readSpills(env, [layout.resolve(path)], (source) =>
-        forEachCell(source, ({ block, rowAt, rowLength }) => visit(block.subarray(rowAt, rowAt + rowLength))),
+        forEachCell(source, ({ block, rowAt, rowLength }) =>
+          visit(block.subarray(rowAt, rowAt + rowLength)),
+        ),
       ),
     release: files.hold([path]),
   });

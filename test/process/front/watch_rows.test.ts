@@ -53,7 +53,9 @@ describe.each(WAYS)('%s', (way) => {
     const kinds = [];
     const streams = [];
     for (let i = 0; i < 100; i++)
-      streams.push(Readable.from(await watchOf(db, { row: 'a' })).on('data', ({ kind }) => kinds.push(kind)));
+      streams.push(
+        Readable.from(await watchOf(db, { row: 'a' })).on('data', ({ kind }) => kinds.push(kind)),
+      );
     await vi.waitFor(() => expect(kinds).toEqual(Array(100).fill('ready')), PATIENT);
     await putAll(db, ['a', 'b']);
     await vi.waitFor(() => expect(kinds.slice(100)).toEqual(Array(100).fill('put')), PATIENT);
@@ -65,7 +67,12 @@ describe.each(WAYS)('%s', (way) => {
   test('an abort, a return and a close end a waiting watch', async () => {
     const db = await reach(way);
     const stop = new AbortController();
-    const watches = [await watchOf(db, { signal: stop.signal }), await watchOf(db), await watchOf(db), await watchOf(db)];
+    const watches = [
+      await watchOf(db, { signal: stop.signal }),
+      await watchOf(db),
+      await watchOf(db),
+      await watchOf(db),
+    ];
     for (const watch of watches) expect(await take(watch, 1)).toEqual(['ready']);
     const [aborted, left, closed] = watches.slice(0, 3).map((watch) => watch.next());
     stop.abort();

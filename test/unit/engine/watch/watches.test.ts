@@ -15,7 +15,11 @@ async function smallStore() {
 
 /** Returns a function that takes `count` keys, or returns null at a reset. */
 async function keysOf(db, start = '', stop = '') {
-  const batches = db.touchedRows({ table: 't', start: Buffer.from(start), stop: Buffer.from(stop) });
+  const batches = db.touchedRows({
+    table: 't',
+    start: Buffer.from(start),
+    stop: Buffer.from(stop),
+  });
   await batches.next();
   return async (count: number) => {
     const keys = [];
@@ -28,31 +32,39 @@ async function keysOf(db, start = '', stop = '') {
   };
 }
 
-const named = (prefix: string, length: number) => Array.from({ length }, (_, i) => prefix + String(i).padStart(5, '0'));
+const named = (prefix: string, length: number) =>
+  Array.from({ length }, (_, i) => prefix + String(i).padStart(5, '0'));
 const putsOf = (rows) => rows.map((put) => ({ put, values: { 'f:q': 'v', 'g:q': 'v' } }));
-const commit = (db, rows) => db.table('t').mutateRows(putsOf(rows)).then(() => turn());
+const commit = (db, rows) =>
+  db
+    .table('t')
+    .mutateRows(putsOf(rows))
+    .then(() => turn());
 const backlogOf = (db) => db.status().counters.watch_backlog_bytes;
 
-test.each([1, 2, 3])('each watch gets its written rows once, in commit order: seed %i', async (seed) => {
-  await using db = await smallStore();
-  const random = seeded(seed);
-  const anyRow = () => String(random.int(300));
-  const watches = [];
-  for (let round = 0; round < 30; round++) {
-    const start = anyRow();
-    const stop = [`${start}\0`, `${start}5`, anyRow(), ''][random.int(4)];
-    watches.push({ start, stop, take: await keysOf(db, start, stop), unread: new Set() });
-    const rows = Array.from({ length: 20 }, anyRow);
-    await Promise.all(rows.map((row) => commit(db, [row])));
-    for (const { start, stop, take, unread } of watches) {
-      for (const row of rows) if (row >= start && (stop === '' || row < stop)) unread.add(row);
-      if (round < 29 && random.int(4) > 0) continue;
-      expect(await take(unread.size)).toEqual([...unread]);
-      unread.clear();
+test.each([1, 2, 3])(
+  'each watch gets its written rows once, in commit order: seed %i',
+  async (seed) => {
+    await using db = await smallStore();
+    const random = seeded(seed);
+    const anyRow = () => String(random.int(300));
+    const watches = [];
+    for (let round = 0; round < 30; round++) {
+      const start = anyRow();
+      const stop = [`${start}\0`, `${start}5`, anyRow(), ''][random.int(4)];
+      watches.push({ start, stop, take: await keysOf(db, start, stop), unread: new Set() });
+      const rows = Array.from({ length: 20 }, anyRow);
+      await Promise.all(rows.map((row) => commit(db, [row])));
+      for (const { start, stop, take, unread } of watches) {
+        for (const row of rows) if (row >= start && (stop === '' || row < stop)) unread.add(row);
+        if (round < 29 && random.int(4) > 0) continue;
+        expect(await take(unread.size)).toEqual([...unread]);
+        unread.clear();
+      }
     }
-  }
-  expect(backlogOf(db)).toBe(0);
-});
+    expect(backlogOf(db)).toBe(0);
+  },
+);
 
 test('hot rows do not add to the memory of a reader that has paused', async () => {
   await using db = await smallStore();
@@ -71,7 +83,8 @@ test('watches share the keys of a commit that exceeds their limit, and none is r
   await commit(db, rows);
   await commit(db, ['z']);
   expect(backlogOf(db)).toBeLessThan(200 * rows.length);
-  for (const [i, take] of takes.entries()) expect(await take(3001 - i)).toEqual([...rows.slice(i), 'z']);
+  for (const [i, take] of takes.entries())
+    expect(await take(3001 - i)).toEqual([...rows.slice(i), 'z']);
 });
 
 test('the slowest reader is reset first', async () => {
@@ -83,7 +96,11 @@ test('the slowest reader is reset first', async () => {
   }
   await commit(db, ['z']);
   expect([await slow(1), await fast(1), await idle(1)]).toEqual([null, ['z'], ['z']]);
-  expect(db.status().counters).toMatchObject({ watches: 2, watch_resets: 1, watch_backlog_bytes: 0 });
+  expect(db.status().counters).toMatchObject({
+    watches: 2,
+    watch_resets: 1,
+    watch_backlog_bytes: 0,
+  });
 });
 
 test("a transaction in files arrives at its reader's pace, and a close ends that", async () => {
@@ -93,7 +110,9 @@ test("a transaction in files arrives at its reader's pace, and a close ends that
   const rows = named('r', 12_000);
   const transaction = db.transaction({ label: 'large' });
   await transaction.begin();
-  await transaction.load(rows.map((put) => ({ table: 't', put, values: { 'f:q': 'v'.repeat(100) } })));
+  await transaction.load(
+    rows.map((put) => ({ table: 't', put, values: { 'f:q': 'v'.repeat(100) } })),
+  );
   await transaction.prepare();
   await transaction.commit();
   await db.admin.compact('t', { major: true });
@@ -109,7 +128,8 @@ test.each([
   ['a truncation', (db) => db.admin.truncateTable('t'), null],
   [
     'the truncation of a region',
-    ({ engine: { catalog, regionChanges } }) => regionChanges.truncate(catalog.get('t'), catalog.get('t').regions[0]),
+    ({ engine: { catalog, regionChanges } }) =>
+      regionChanges.truncate(catalog.get('t'), catalog.get('t').regions[0]),
     null,
   ],
 ])('only a change of rows resets a watch: %s', async (_, change, expected) => {
