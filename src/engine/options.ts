@@ -19,7 +19,10 @@ import type { TsoKnobs } from '../tso/index.ts';
 export interface OpenOptions {
   /** The durability of commits whose mutation, family and table set none. Default FSYNC_WAL. */
   readonly durability?: Exclude<Durability, 'USE_DEFAULT'>;
-  /** Memory of all memstores, indexes included. Default 64 MiB. */
+  /**
+   * Memory of all memstores, indexes included. Default 64 MiB, within a quarter of the process's
+   * memory for all its stores.
+   */
   readonly memstoreBytes?: number;
   /** Memory of one region's memstores. Default: as `memstoreBytes`. */
   readonly regionMemstoreBytes?: number;
@@ -30,8 +33,9 @@ export interface OpenOptions {
   readonly oversizedCommits?: boolean;
   /**
    * Memory of the block cache, taken only as reads need it. Default: an eighth of the memory that
-   * the process may use, at most 1 GiB; 64 MiB for a store without a folder. Unless it is set, the
-   * cache keeps only 8 MiB of data until reads miss 16 MiB within a second.
+   * the process may use, shared by its stores, and at most 1 GiB for each; 64 MiB for a store without
+   * a folder. Unless it is set, the cache keeps only 8 MiB of data until reads miss 16 MiB within a
+   * second.
    */
   readonly blockCacheBytes?: number;
   /**
@@ -150,6 +154,8 @@ const MEBIBYTE = 1024 * 1024;
 const HOUR_MS: number = 60 * 60 * 1000;
 const MEMSTORE_BYTES = 64 * MEBIBYTE;
 const CACHE_BYTES = 64 * MEBIBYTE;
+/** Of the memory of the process. */
+export const CACHE_SHARE: number = 1 / 8;
 const CACHE_BYTES_MAX = 1024 * MEBIBYTE;
 const MEMSTORE_BYTES_MIN = MEBIBYTE;
 
@@ -157,9 +163,11 @@ export interface Settings {
   readonly durability: Exclude<Durability, 'USE_DEFAULT'>;
   readonly memstoreBytes: number;
   readonly regionMemstoreBytes: number;
+  /** Both have their defaults on a real machine; see `MemstorePool`. */
+  readonly sharesMemstores: boolean;
   readonly oversizedCommits: boolean;
   readonly blockCacheBytes: number;
-  /** The cache has its default size on a real machine; see `CacheDemand`. */
+  /** The cache has its default size on a real machine; see `CacheDemand` and `CachePool`. */
   readonly cachesOnDemand: boolean;
   readonly logBytesMax: number;
   readonly compactionBytesPerSecond: number;
@@ -209,6 +217,9 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     durability,
     memstoreBytes,
     regionMemstoreBytes: bytesOf('regionMemstoreBytes', options.regionMemstoreBytes, memstoreBytes),
+    sharesMemstores:
+      (options.memstoreBytes ?? options.regionMemstoreBytes) === undefined &&
+      memoryBytes !== undefined,
     oversizedCommits: flagOf('oversizedCommits', options.oversizedCommits, false),
     // A `getSync` that may not read files relies on the cache to keep what `get` has read.
     cachesOnDemand: hasDefaultCache && blockingReads && memoryBytes !== undefined,
@@ -258,7 +269,7 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
 /** Returns the default size of the block cache. */
 function cacheBytesFor(memoryBytes: number | undefined): number {
   if (memoryBytes === undefined) return CACHE_BYTES;
-  return Math.min(Math.floor(memoryBytes / 8 / MEBIBYTE) * MEBIBYTE, CACHE_BYTES_MAX);
+  return Math.min(Math.floor((CACHE_SHARE * memoryBytes) / MEBIBYTE) * MEBIBYTE, CACHE_BYTES_MAX);
 }
 
 function flagOf(name: string, value: boolean | undefined, otherwise: boolean): boolean {

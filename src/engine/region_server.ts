@@ -28,6 +28,7 @@ import { WritePacer } from './commit/write_pacer.ts';
 import { HistoryFloor } from './state/history_floor.ts';
 import type { Nonces } from './commit/nonces.ts';
 import type { Settings } from './options.ts';
+import { processMemoryOf } from './process_memory.ts';
 import { PastTables } from './state/past_tables.ts';
 import { Pins } from './state/pins.ts';
 import type { ReadPoint } from './state/read_point.ts';
@@ -121,6 +122,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   afterLastOperation: (() => Promise<void>) | null = null;
   readonly #lock: FolderLock | null;
   readonly #claim: FolderClaim | null;
+  readonly #leaveCachePool: (() => void) | undefined;
   /** Operations that `close` waits for. */
   #running = 0;
   #whenIdle: (() => void) | null = null;
@@ -145,12 +147,9 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.#claim = deps.claim;
     this.confirmedClock = new ConfirmedClock(this);
     const { env, logger, readPoint } = deps;
-    this.watches = new Watches({
-      env,
-      logger,
-      readPoint,
-      memory: new WatchMemory(env.memoryBytes),
-    });
+    const shared = processMemoryOf(env);
+    const memory = shared?.watches ?? new WatchMemory();
+    this.watches = new Watches({ env, logger, readPoint, memory });
     this.queue = this.#createQueue();
     this.turns = new Turns(this.env);
     this.durability = toDurability(this.settings.durability);
@@ -198,6 +197,10 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.bulkLoad = new BulkLoad(this);
     this.vacuum = new Vacuum(this);
     this.maintenance = new Maintenance(this);
+    // Last, so that the pools never call a store whose construction has failed.
+    if (shared !== null && this.settings.sharesMemstores) this.queue.memory.join(shared.memstores);
+    if (this.settings.cachesOnDemand)
+      this.#leaveCachePool = shared?.caches.join(this.files.cache, env.clock);
   }
 
   #createSchemaChanges(): SchemaChanges {
@@ -389,6 +392,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     await attempt(() => this.#closeLog());
     await unwatched;
     await attempt(() => this.files.close());
+    this.#leaveCachePool?.();
     await attempt(() => this.manifest.close());
     await attempt(() => this.env.executor.close());
     await attempt(() => this.#claim?.release());

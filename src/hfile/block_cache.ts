@@ -67,6 +67,7 @@ const ROW_INDEX_SHARE = 1 / 4;
 /** The table of recent misses has one slot for this many bytes of budget: two small blocks. */
 const BYTES_PER_MISS = 8192;
 const MISSES_MAX = 1 << 18;
+const MISSES_PER_CALL = 16;
 /** Evicted blocks may take this share on top of the budget until they are garbage collected. */
 const GARBAGE_SHARE = 1 / 4;
 const GARBAGE_BYTES_MIN = 16 * 1024 * 1024;
@@ -308,7 +309,10 @@ export class BlockCache {
   readonly spares: SpareBlocks;
   /** Null if the whole budget is used from the start. */
   readonly demand: CacheDemand | null;
-  readonly budgetBytes: number;
+  /** Only `resize` changes it. */
+  budgetBytes: number;
+  /** Is called after every few misses, in the middle of a read. */
+  onMisses: (() => void) | null = null;
   readonly #probation: List = new List();
   readonly #protected: List = new List();
   readonly #inMemory: List = new List();
@@ -332,9 +336,20 @@ export class BlockCache {
     this.spares = new SpareBlocks();
     this.#garbage = new GarbageMeter(Math.max(GARBAGE_SHARE * budgetBytes, GARBAGE_BYTES_MIN));
     const rowIndexBytesMax = (): number =>
-      Math.min(ROW_INDEX_SHARE * budgetBytes, INDEX_SHARE * budgetBytes - this.#index.sizeBytes);
+      Math.min(
+        ROW_INDEX_SHARE * this.budgetBytes,
+        INDEX_SHARE * this.budgetBytes - this.#index.sizeBytes,
+      );
     this.indexes = new RowIndexBudget(rowIndexBytesMax, () => this.#makeRoom());
     this.readAhead = new ReadAheadBudget(budgetBytes, () => this.#makeRoom());
+  }
+
+  /** Sets the budget, and evicts what no longer fits. */
+  resize(budgetBytes: number): void {
+    this.budgetBytes = budgetBytes;
+    this.readAhead.resize(budgetBytes);
+    this.indexes.shrink();
+    this.#makeRoom();
   }
 
   /** Returns the cache of one file. Callers that pass the same `name` share it. */
@@ -379,7 +394,7 @@ export class BlockCache {
 
   /** For CacheFile only, as are the methods below. */
   countMiss(): undefined {
-    this.#misses++;
+    if (this.#misses++ % MISSES_PER_CALL === 0) this.onMisses?.();
     return undefined;
   }
 
@@ -402,8 +417,10 @@ export class BlockCache {
     if (this.freeBytes >= 2 * sizeBytes) return true;
     if (sizeBytes > this.budgetBytes) return false;
     const count = Math.min(Math.ceil(this.budgetBytes / BYTES_PER_MISS), MISSES_MAX);
-    const missed = (this.#missed ??= new Int32Array(count));
-    const slot = (hash >>> 8) % count;
+    let missed = this.#missed;
+    if (missed === null || missed.length > 2 * count || count > 2 * missed.length)
+      missed = this.#missed = new Int32Array(count);
+    const slot = (hash >>> 8) % missed.length;
     const isRepeated = missed[slot] === hash;
     missed[slot] = hash;
     return isRepeated;

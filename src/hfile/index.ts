@@ -61,4 +61,5 @@ export { verifyRange } from './inspect/verify.ts';
 export type { VerifyRange } from './inspect/verify.ts';
 export { murmur } from './hashes.ts';
 export { CacheDemand } from './demand/cache_demand.ts';
+export { CachePool } from './demand/cache_pool.ts';
 export { WarmingBudget } from './demand/page_warmer.ts';

@@ -124,13 +124,17 @@ export class ReadAhead {
  */
 export class ReadAheadBudget {
   sizeBytes = 0;
-  readonly #shareBytes: number;
+  #shareBytes = 0;
   readonly #onGrowth: () => void;
 
   /** `onGrowth` evicts blocks to make up for a new buffer. */
   constructor(cacheBytes: number, onGrowth: () => void) {
-    this.#shareBytes = Math.floor(CACHE_SHARE * cacheBytes);
+    this.resize(cacheBytes);
     this.#onGrowth = onGrowth;
+  }
+
+  resize(cacheBytes: number): void {
+    this.#shareBytes = Math.floor(CACHE_SHARE * cacheBytes);
   }
 
   /** The part of `sizeBytes` that counts against the cache's budget. */

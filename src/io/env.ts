@@ -179,6 +179,8 @@ export interface Job<Input, Output> {
   readonly sharedBytes?: number;
   /** The job takes less time than the start of a worker, and may hold the calling thread instead. */
   readonly isBrief?: boolean;
+  /** Writers may be waiting for the job, so it does not queue behind other stores' long jobs. */
+  readonly isUrgent?: boolean;
   /**
    * Classes beyond io's own that come back from the worker as themselves, with their fields (those that are text,
    * numbers, booleans, bytes or null). Any other error comes back as `JobFailedException`.
@@ -189,7 +191,7 @@ export interface Job<Input, Output> {
 /** Runs background jobs: on a pool of workers, one a process, or inline step by step in the simulator. */
 export interface Executor {
   run<Input, Output>(job: Job<Input, Output>): Promise<Output>;
-  /** Waits for running jobs and stops the workers. The executor starts again at the next job. */
+  /** Waits for its jobs, and stops the workers unless others use them. The next job starts it again. */
   close(): Promise<void>;
 }
 

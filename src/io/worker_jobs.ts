@@ -1,4 +1,4 @@
-/** What a worker thread does: it runs one job after another. */
+/** What a worker thread does: it runs the jobs that the pool sends it. */
 import { parentPort } from 'node:worker_threads';
 import { COLLECTED_BYTES_MIN, GarbageMeter, urgeCollection } from './collection.ts';
 import { invariant } from './errors.ts';

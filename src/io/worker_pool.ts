@@ -36,10 +36,21 @@ export type FromWorker = 'accepted' | { readonly warning: string } | JobAnswer;
 /** The reason why a worker refuses its orders. */
 export const OTHER_BUILD = 'the installed package cellardb is of another build than this program';
 
+/** An executor, as its pool sees it. */
+export interface PoolUser {
+  /** How many of its jobs run at a time. */
+  readonly jobsMax: number;
+  /** Runs each job for which no worker of this build can start, and brief ones if none is idle. */
+  readonly fallback: Executor;
+  runningCount: number;
+}
+
 interface Waiting {
   readonly order: JobOrder;
-  /** Runs the job on the calling thread instead; null if the pool has no fallback. */
-  readonly runInline: (() => Promise<unknown>) | null;
+  readonly user: PoolUser;
+  readonly isUrgent: boolean;
+  readonly runInline: () => Promise<unknown>;
+  startedMs: number;
   readonly errors: ErrorClasses;
   readonly resolve: (output: unknown) => void;
   readonly reject: (error: Error) => void;
@@ -77,11 +88,16 @@ const WORKER_YOUNG_MIB = 4;
  * as a flush itself.
  */
 const IDLE_MS = 8_000;
+/** A worker takes a further job once its last one has run this long for each job that it has. */
+const PATIENCE_MS = 250;
 
-/** One worker and the job it is at. */
+/** Fake timers do not freeze the uptime. */
+const nowMs = (): number => process.uptime() * 1000;
+
 class PooledWorker {
   readonly thread: Worker;
-  job: Waiting | null = null;
+  /** In the order of their starts. An urgent job is alone. */
+  readonly jobs: Waiting[] = [];
   hasAccepted = false;
   idle: NodeJS.Timeout | null = null;
   constructor(thread: Worker) {
@@ -89,27 +105,26 @@ class PooledWorker {
   }
 }
 
-/** An idle pool does not keep the process alive; a running job does. Jobs start in the order of their calls. */
-export class WorkerPool implements Executor {
+/**
+ * Jobs start in the order of their calls, as far as their users' limits allow. Urgent jobs always
+ * have a worker, if need be one beyond the limit. Long jobs share their worker with those that wait,
+ * so a compaction of hours delays no other store for long. Only a running job keeps the process alive.
+ */
+export class WorkerPool {
   readonly #workersMax: number;
   readonly #idleMs: number;
-  readonly #fallback: Executor | null;
   readonly #workers = new Set<PooledWorker>();
   readonly #ending = new Set<Promise<unknown>>();
-  readonly #queue: Waiting[] = [];
+  readonly #queue = new Set<Waiting>();
   #nextId = 1;
-  #whenIdle: (() => void)[] = [];
+  #userCount = 0;
+  #retry: NodeJS.Timeout | undefined;
 
-  /**
-   * A worker that has had nothing to do for `idleMs` is stopped; the next job starts another.
-   * `fallback` runs each job for which no worker of this build can be started, and brief jobs that
-   * find no idle worker.
-   */
-  constructor(workersMax: number, idleMs: number = IDLE_MS, fallback: Executor | null = null) {
+  /** A worker that has had nothing to do for `idleMs` is stopped; the next job starts another. */
+  constructor(workersMax: number, idleMs: number = IDLE_MS) {
     invariant(workersMax >= 1, 'a pool has at least one worker', workersMax);
     this.#workersMax = workersMax;
     this.#idleMs = idleMs;
-    this.#fallback = fallback;
   }
 
   /** Threads that are there now. */
@@ -117,11 +132,9 @@ export class WorkerPool implements Executor {
     return this.#workers.size;
   }
 
-  async run<Input, Output>(job: Job<Input, Output>): Promise<Output> {
-    const fallback = this.#fallback;
-    if (job.isBrief === true && fallback !== null && this.#idleWorker() === undefined) {
-      return fallback.run(job);
-    }
+  async run<Input, Output>(job: Job<Input, Output>, user: PoolUser): Promise<Output> {
+    const runInline = (): Promise<Output> => user.fallback.run(job);
+    if (job.isBrief === true && this.#idleWorker() === undefined) return runInline();
     const order: JobOrder = {
       id: this.#nextId++,
       module: builtModule(job.module),
@@ -129,22 +142,25 @@ export class WorkerPool implements Executor {
       input: job.input,
       sharedBytes: job.sharedBytes ?? 0,
     };
-    const runInline = fallback && (() => fallback.run(job));
+    const { errors = {}, isUrgent = false } = job;
     const output = await new Promise((resolve, reject) => {
-      this.#queue.push({ order, runInline, errors: job.errors ?? {}, resolve, reject });
+      this.#queue.add({ order, user, isUrgent, runInline, startedMs: 0, errors, resolve, reject });
       this.#startNext();
     });
     // The worker ran `job.run` itself, whose type says so.
     return output as Output;
   }
 
-  async close(): Promise<void> {
-    while (this.#isBusy()) {
-      await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
-    }
+  /** Counts a user, before its first job. */
+  join(): void {
+    this.#userCount++;
+  }
+
+  /** Forgets a user whose jobs have ended. The last one stops the workers. */
+  async leave(): Promise<void> {
+    if (--this.#userCount > 0) return;
     for (const worker of this.#workers) this.#stop(worker);
     await Promise.all(this.#ending);
-    await this.#fallback?.close();
   }
 
   #stop(worker: PooledWorker): void {
@@ -155,34 +171,49 @@ export class WorkerPool implements Executor {
   }
 
   #idleWorker(): PooledWorker | undefined {
-    return [...this.#workers].find((worker) => worker.job === null);
-  }
-
-  #isBusy(): boolean {
-    return this.#queue.length > 0 || [...this.#workers].some((worker) => worker.job !== null);
+    return [...this.#workers].find(({ jobs }) => jobs.length === 0);
   }
 
   #startNext(): void {
-    const waiting = this.#queue[0];
-    if (waiting === undefined) {
-      if (!this.#isBusy()) for (const tell of this.#whenIdle.splice(0)) tell();
-      return;
+    systemTimers.clearTimeout(this.#retry);
+    for (const job of this.#queue) {
+      if (job.user.runningCount >= job.user.jobsMax) continue;
+      const worker = this.#choose(job);
+      if (worker !== null) this.#start(job, worker);
     }
-    let worker = this.#idleWorker();
-    if (worker === undefined && this.#workers.size >= this.#workersMax) return;
-    this.#queue.shift();
+    if (this.#queue.size > 0)
+      this.#retry = systemTimers.setTimeout(() => this.#startNext(), PATIENCE_MS).unref();
+  }
+
+  /** Returns the worker for a job, or null if the job must wait. */
+  #choose({ isUrgent }: Waiting): PooledWorker | 'new' | null {
+    const busy = [...this.#workers].filter(({ jobs }) => jobs.length > 0);
+    const alike = busy.filter(({ jobs }) => jobs[0]!.isUrgent === isUrgent);
+    if (busy.length < this.#workersMax || (isUrgent && alike.length === 0))
+      return this.#idleWorker() ?? 'new';
+    if (isUrgent) return null;
+    const hasOnlyLongJobs = ({ jobs, hasAccepted }: PooledWorker): boolean =>
+      hasAccepted && nowMs() - jobs.at(-1)!.startedMs >= PATIENCE_MS * jobs.length;
+    return alike.sort((a, b) => a.jobs.length - b.jobs.length).find(hasOnlyLongJobs) ?? null;
+  }
+
+  #start(job: Waiting, chosen: PooledWorker | 'new'): void {
+    this.#queue.delete(job);
+    let worker: PooledWorker | undefined;
     try {
-      worker ??= this.#startWorker();
-      worker.thread.postMessage({ buildId: BUILD_ID, order: waiting.order } satisfies ToWorker);
-      worker.job = waiting;
-      if (worker.idle !== null) systemTimers.clearTimeout(worker.idle);
-      worker.thread.ref();
+      worker = chosen === 'new' ? this.#startWorker() : chosen;
+      worker.thread.postMessage({ buildId: BUILD_ID, order: job.order } satisfies ToWorker);
     } catch (error) {
       // With a worker, the input cannot be cloned.
-      if (worker === undefined) runWithoutWorker(waiting, toError(error));
-      else waiting.reject(toError(error));
-      this.#startNext();
+      if (worker === undefined) runWithoutWorker(job, toError(error));
+      else job.reject(toError(error));
+      return;
     }
+    job.startedMs = nowMs();
+    job.user.runningCount++;
+    worker.jobs.push(job);
+    if (worker.idle !== null) systemTimers.clearTimeout(worker.idle);
+    worker.thread.ref();
   }
 
   #startWorker(): PooledWorker {
@@ -211,14 +242,15 @@ export class WorkerPool implements Executor {
   }
 
   #finish(worker: PooledWorker, answer: JobAnswer): void {
-    const job = worker.job;
-    if (job === null || job.order.id !== answer.id) return;
-    worker.job = null;
-    worker.thread.unref();
+    const at = worker.jobs.findIndex(({ order }) => order.id === answer.id);
+    if (at < 0) return;
+    const job = worker.jobs.splice(at, 1)[0]!;
+    job.user.runningCount--;
     if (answer.error === undefined) job.resolve(answer.output);
     else job.reject(errorFromData(answer.error, job.errors));
     this.#startNext();
-    if (worker.job === null) {
+    if (worker.jobs.length === 0) {
+      worker.thread.unref();
       worker.idle = systemTimers.setTimeout(() => this.#stop(worker), this.#idleMs).unref();
     }
   }
@@ -226,16 +258,16 @@ export class WorkerPool implements Executor {
   #lose(worker: PooledWorker, error: Error): void {
     this.#workers.delete(worker);
     if (worker.idle !== null) systemTimers.clearTimeout(worker.idle);
-    const job = worker.job;
-    worker.job = null;
-    if (job !== null) (worker.hasAccepted ? failJob : runWithoutWorker)(job, error);
+    for (const job of worker.jobs.splice(0)) {
+      job.user.runningCount--;
+      (worker.hasAccepted ? failJob : runWithoutWorker)(job, error);
+    }
     this.#startNext();
   }
 }
 
 /** Only for a job that no worker has begun: one that has may have left files. */
 function runWithoutWorker(job: Waiting, cause: Error): void {
-  if (job.runInline === null) return failJob(job, cause);
   warnOfFallback(
     `cannot start a worker thread, so flushes and compactions run on the calling thread: ${cause.message}`,
   );

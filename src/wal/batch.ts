@@ -51,6 +51,12 @@ export class Batch {
     this.lastLow = this.loggedLow = this.waitingLow = this.fsyncLow = lastLow;
   }
 
+  /** Frees a grown buffer, unless it has records. */
+  trim(): void {
+    if (this.length === 0 && this.buf.length > BUFFER_SIZE_MIN)
+      this.#use(new Uint8Array(BUFFER_SIZE_MIN));
+  }
+
   /** Ensures capacity for `size` more bytes. If the allocation throws, the batch is unchanged. */
   ensure(size: number): void {
     const need = this.length + size;

@@ -192,6 +192,13 @@ export class LogWriter {
     }
   }
 
+  /** Frees the memory that large batches have left. Never call it between `roomFor` and `end`. */
+  trimBuffers(): void {
+    // A running write keeps its batch.
+    this.#otherBatch = new Batch();
+    this.#gathering.trim();
+  }
+
   /** Starts a commit's record, copying `head`. `group`, `edit` and `end` follow. TSOs must grow. */
   begin(head: RecordHead): void {
     this.#checkAlive();

@@ -30,6 +30,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'background',
     'maintenance',
     'admin',
+    'process_memory.ts',
     'hosts.ts',
     'region_server.ts',
     'region_service.ts',

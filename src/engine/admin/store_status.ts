@@ -56,7 +56,7 @@ export function collectStatus(sources: StatusSources, data: string | null): Stor
     memstoreCells: cells,
     memstoreBytes: bytes,
     memstoreHeapBytes: queue.memory.heapBytes,
-    memstoreLimitBytes: settings.memstoreBytes,
+    memstoreLimitBytes: queue.memory.limitBytes,
     logBytes: log === null ? 0 : log.sizeBytes,
     history: background.history.status(),
     ...sources.maintenance.status(),

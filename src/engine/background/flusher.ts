@@ -281,7 +281,7 @@ export class Flusher {
     const { env, files } = this.#deps;
     const places = await allOf(parts.map(({ place }) => files.place(place)));
     const inputs = parts.map((part, i) => this.#inputOf(part, places[i]!, isSynced));
-    const outputs = await env.executor.run({ ...rewriteEachJob(inputs), isBrief });
+    const outputs = await env.executor.run({ ...rewriteEachJob(inputs), isBrief, isUrgent: true });
     if (isSynced) await allOf(inputs.map(({ outputPath }) => files.syncFolderOf(outputPath)));
     return outputs;
   }

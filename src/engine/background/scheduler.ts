@@ -171,6 +171,14 @@ export class Background {
     else this.#flushSmall();
   }
 
+  /** As `relieve`, and frees the WAL's buffers too, once the current commit has used them. */
+  shed(): void {
+    const { env, log } = this.#deps;
+    if (this.#isClosing) return;
+    this.relieve();
+    if (this.flusher.runningCount > 0) env.timers.soon(() => log?.trimBuffers());
+  }
+
   #requestForWrites({ table, region }: RegionPlace): void {
     this.compactor.unwritten.delete(table);
     this.flusher.request(table, region);

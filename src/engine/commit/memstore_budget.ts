@@ -4,6 +4,7 @@ import type { Env, Timer, Timers } from '../../io/index.ts';
 import { DoNotRetryIOException, RegionTooBusyException } from '../../model/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import { MemoryWaits } from './memory_waits.ts';
+import { MemstorePool } from './memstore_pool.ts';
 
 export interface MemstoreLimits {
   readonly serverBytes: number;
@@ -24,6 +25,8 @@ export interface RegionCells {
 export interface Flushes {
   /** Starts flushes of the fullest regions, unless enough are running. */
   relieve(): void;
+  /** As `relieve`, when the whole process is short of memory. */
+  shed(): void;
   /** True if no further flush will start. */
   readonly isStopped: boolean;
   /** `lastFailure` is null unless the last flush failed. */
@@ -65,8 +68,9 @@ export class MemstoreBudget {
   #heapBytes = 0;
   /** The size of a large commit that waits for memory; 0 if none does. */
   #reservedBytes = 0;
-  /** Bytes of the memstores that were freed since a collection was last asked for. */
-  #garbageBytes = 0;
+  #pool: MemstorePool = new MemstorePool(Infinity);
+  /** A wait for the pool has timed out, so only the store's own limits hold until memory is freed. */
+  #ignoresPool = false;
   /** Memory use at the last call of `relieve`, and the checks since. */
   #relievedAtBytes = 0;
   #checksSinceRelief = RELIEVE_STEPS;
@@ -82,11 +86,34 @@ export class MemstoreBudget {
       clock: env.clock,
       timers: env.timers,
       timeoutMs: limits.busyTimeoutMs,
-      isFlushing: () => {
-        const { lastFailure, runningCount } = flushes().flusher;
-        return lastFailure === null && runningCount > 0;
-      },
+      isFlushing: () => this.#isFlushing,
     });
+  }
+
+  /** Shares the pool's memory until `stop`. */
+  join(pool: MemstorePool): void {
+    this.#pool = pool;
+    pool.heapBytes += this.#heapBytes;
+    // Stores that are only read have memstores too, from the replay of their WAL.
+    pool.relieve();
+    pool.members.add(this);
+  }
+
+  get #isFlushing(): boolean {
+    const { lastFailure, runningCount } = this.#flushes().flusher;
+    return lastFailure === null && runningCount > 0;
+  }
+
+  /** The size at which writers wait, unless other stores have taken the pool's memory. */
+  get limitBytes(): number {
+    return Math.min(this.#limits.serverBytes, this.#pool.bytesMax);
+  }
+
+  /** See `PoolMember#shed`. */
+  shed(): boolean {
+    const flushes = this.#flushes();
+    if (flushes.flusher.runningCount === 0) flushes.shed();
+    return this.#isFlushing;
   }
 
   /** Bytes of all memstores, indexes included. */
@@ -97,18 +124,22 @@ export class MemstoreBudget {
   /** Counts memstores that were created or have grown. */
   grew(heapBytes: number): void {
     this.#heapBytes += heapBytes;
+    this.#pool.heapBytes += heapBytes;
   }
 
   /** Counts memstores that were freed, and wakes the waiting writers. */
   released(heapBytes: number): void {
-    this.#heapBytes -= heapBytes;
+    this.grew(-heapBytes);
     invariant(this.#heapBytes >= 0, 'memstore bytes are not negative', heapBytes);
-    if (heapBytes > 0) this.#waits.freed();
+    if (heapBytes > 0) {
+      this.#waits.freed();
+      this.#ignoresPool = false;
+    }
     this.#waits.wake();
     // A flush reports 0 at its very end, when it no longer refers to its memstores.
-    this.#garbageBytes += heapBytes;
-    if (heapBytes > 0 || this.#garbageBytes < COLLECTED_BYTES_MIN) return;
-    this.#garbageBytes = 0;
+    this.#pool.garbageBytes += heapBytes;
+    if (heapBytes > 0 || this.#pool.garbageBytes < COLLECTED_BYTES_MIN) return;
+    this.#pool.garbageBytes = 0;
     this.#timers.soon(urgeCollection);
     this.#collectWhenIdle();
   }
@@ -130,6 +161,8 @@ export class MemstoreBudget {
   /** Ends every wait without an error, so that the writer asks again and is refused. */
   stop(): void {
     this.#isStopped = true;
+    if (this.#pool.members.delete(this)) this.#pool.heapBytes -= this.#heapBytes;
+    this.#pool = new MemstorePool(Infinity);
     this.#idleTimer?.cancel();
     this.#waits.wake();
   }
@@ -151,9 +184,15 @@ export class MemstoreBudget {
         return false;
       }
     }
-    // Parts that together exceed the limit would wait for ever, so each only has to fit alone.
-    return parts.length === 1 || bytes > this.#limits.serverBytes || this.#fits(null, bytes);
+    return this.#fitTogether(parts.length, bytes) && (parts.length === 0 || this.#fitsPool());
   }
+
+  /** Parts that together exceed the limit would wait for ever, so each only has to fit alone. */
+  #fitTogether(count: number, bytes: number): boolean {
+    return count === 1 || bytes > this.#limits.serverBytes || this.#fits(null, bytes);
+  }
+
+  readonly #fitsPool = (): boolean => this.#ignoresPool || this.#pool.admits(this);
 
   /** Returns whether memory is short with `bytes` more, and then asks for flushes. */
   #checkPressure(region: Region, bytes: number): boolean {
@@ -204,6 +243,10 @@ export class MemstoreBudget {
     const short = parts.find(({ region, mutation }) => !this.#fits(region, mutation.size));
     const region = short?.region ?? null;
     const bytes = short?.mutation.size ?? parts.reduce((sum, part) => sum + part.mutation.size, 0);
+    if (short === undefined && this.#fitTogether(parts.length, bytes)) {
+      if (!(await this.#waits.until(this.#fitsPool, sinceMs))) this.#ignoresPool = true;
+      return;
+    }
     if (this.#isTooLarge(bytes, serverBytes)) throw tooLarge(bytes, 'memstoreBytes', serverBytes);
     if (region !== null && this.#isTooLarge(bytes, regionBytes)) {
       throw tooLarge(bytes, 'regionMemstoreBytes', regionBytes);

@@ -1,13 +1,14 @@
 /** The machine itself: the `Env` of a store in production. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
-import { tmpdir, totalmem } from 'node:os';
+import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import type { OpenBucket, S3Options } from '../bucket/bucket.ts';
 import { s3Buckets } from '../bucket/s3_bucket.ts';
 import type { Clock, Env, Executor, Random, Timer, Timers } from '../env.ts';
 import { InlineExecutor } from '../inline_executor.ts';
 import { toIoException } from './errors.ts';
 import { nextTurn } from '../next_turn.ts';
+import { PoolExecutor } from '../pool_executor.ts';
 import { RealFs } from './fs.ts';
 import { TimeSlice } from './time_slice.ts';
 import { pause, systemTimers } from './timers.ts';
@@ -82,25 +83,46 @@ const makeTempFolder = (): Promise<string> =>
     throw toIoException(error, 'create a temporary folder in', tmpdir());
   });
 
+const JOBS_MAX = 2;
+/** The shared pool has at most one worker for each core, and for so much of the process's memory. */
+const BYTES_PER_WORKER = 512 * 1024 * 1024;
+const WORKERS_MAX = 8;
+let sharedPool: WorkerPool | undefined;
+
+function createExecutor(
+  { workersMax }: RealEnvOptions,
+  memoryBytes: number,
+  inline: Executor,
+): Executor {
+  if (workersMax === 0 || !expectsWorkers()) return inline;
+  if (typeof workersMax === 'number')
+    return new PoolExecutor(new WorkerPool(workersMax), workersMax, inline);
+  const affordable = Math.min(WORKERS_MAX, Math.floor(memoryBytes / BYTES_PER_WORKER));
+  sharedPool ??= new WorkerPool(Math.max(JOBS_MAX, Math.min(affordable, availableParallelism())));
+  return new PoolExecutor(sharedPool, JOBS_MAX, inline);
+}
+
 /** The options of {@link realEnv}. */
 export interface RealEnvOptions {
   /** AWS's SDK for buckets, as in the option `backup`. Default: the installed package. */
   readonly s3?: S3Options | undefined;
-  /** Threads for background jobs, started at the first job; 0 runs jobs on the calling thread. By default 2. */
+  /**
+   * Gives the environment so many threads of its own for background jobs; 0 runs jobs on the calling
+   * thread. By default it runs two jobs at a time on the threads that the process shares.
+   */
   readonly workersMax?: number;
 }
 
 /**
  * Returns a new environment with the real file system, clock and timers. Every function defaults to
  * one, so you need it only to replace a part or to set the number of worker threads.
- * `env.executor.close()` stops its workers. Where no worker can start, jobs run on the calling
- * thread.
+ * `env.executor.close()` waits for its jobs, and stops the workers that nothing else uses. Where no
+ * worker can start, jobs run on the calling thread.
  */
 export function realEnv(options: RealEnvOptions = {}): Env {
-  const workersMax = options.workersMax ?? 2;
-  const inline = new InlineExecutor(() => env);
-  const executor: Executor =
-    workersMax === 0 || !expectsWorkers() ? inline : new WorkerPool(workersMax, undefined, inline);
+  // Without a limit, Node reports 0, undefined or a huge number, depending on its version.
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const executor = createExecutor(options, memoryBytes, new InlineExecutor(() => env));
   let buckets: OpenBucket | undefined;
   const env: Env = {
     fs: new RealFs(),
@@ -110,8 +132,7 @@ export function realEnv(options: RealEnvOptions = {}): Env {
     executor,
     buckets: (url, signal) => (buckets ??= s3Buckets(env, options.s3))(url, signal),
     newTempFolder: async () => env.fs.absolute!(await makeTempFolder()),
-    // Without a limit, Node reports 0, undefined or a huge number, depending on its version.
-    memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity),
+    memoryBytes,
     loadsNativeCode: true,
   };
   return env;

@@ -15,11 +15,13 @@ import {
   type ErrorClasses,
 } from '../../../src/io/index.ts';
 import { errorFromData, errorToData } from '../../../src/io/job_errors.ts';
+import { PoolExecutor } from '../../../src/io/pool_executor.ts';
 import { WorkerPool, builtModule } from '../../../src/io/worker_pool.ts';
 
 const MODULE = pathToFileURL(path.join(import.meta.dirname, 'fixtures/jobs.mjs')).href;
 const dir = mkdtempSync(path.join(tmpdir(), 'cellar-jobs-'));
 const env = realEnv();
+const inline = realEnv({ workersMax: 0 }).executor;
 
 afterAll(async () => {
   await env.executor.close();
@@ -114,7 +116,7 @@ describe('the pool', () => {
   });
 
   test('stops a worker that has nothing to do, and starts another for the next job', async () => {
-    const pool = new WorkerPool(1, 0);
+    const pool = new PoolExecutor(new WorkerPool(1, 0), 1, inline);
     const sum = (): Promise<{ threadId: number }> =>
       pool.run({
         module: MODULE,
@@ -127,6 +129,33 @@ describe('the pool', () => {
     const second = await sum();
     expect(second.threadId).toBeGreaterThan(first.threadId);
     await pool.close();
+    expect(pool.workerCount).toBe(0);
+  });
+
+  test('environments share their workers', async () => {
+    const { executor } = realEnv();
+    const own = await call('sum', { numbers: [] });
+    expect(await executor.run({ module: MODULE, name: 'sum', input: { numbers: [] } })).toEqual(
+      own,
+    );
+    await executor.close();
+    expect(await call('sum', { numbers: [] })).toEqual(own);
+  });
+
+  test("a long job holds up neither another executor's jobs nor its close", async () => {
+    const pool = new WorkerPool(1);
+    const [busy, other] = [0, 1].map(() => new PoolExecutor(pool, 2, inline));
+    const flags = new Int32Array(new SharedArrayBuffer(4));
+    const long = busy.run({ module: MODULE, name: 'pollFor', input: flags });
+    const sum = (isUrgent) =>
+      other.run({ module: MODULE, name: 'sum', input: { numbers: [] }, isUrgent });
+    const [plain, urgent] = await Promise.all([sum(false), sum(true), sum(true)]);
+    await other.close();
+    expect(pool.workerCount).toBe(2);
+    Atomics.store(flags, 0, 1);
+    expect(plain.threadId).toBe(await long);
+    expect(urgent.threadId).not.toBe(await long);
+    await busy.close();
     expect(pool.workerCount).toBe(0);
   });
 
