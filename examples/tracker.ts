@@ -26,7 +26,11 @@ export async function openTracker(db: Database) {
     fields: { email: text, name: text },
     indexes: { byEmail: { on: ['email'], unique: true } },
   });
-  const sessions = await declareTable(db, { name: 'sessions', fields: { user: text } });
+  const sessions = await declareTable(db, {
+    name: 'sessions',
+    expiry: 'record',
+    fields: { user: text },
+  });
   const projects = await declareTable(db, { name: 'projects', fields: { issues: codecs.long } });
   const issues = await declareTable(db, {
     name: 'issues',

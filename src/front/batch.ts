@@ -5,6 +5,7 @@ import type {
   CheckAndMutateOutcome,
   Operation,
   OperationOutcome,
+  PortableTable,
 } from '../model/index.ts';
 import { checkOperation, ownRow } from '../mutation/index.ts';
 import { toRead } from './reads.ts';
@@ -32,6 +33,22 @@ export function toRequest(operation: Operation): BatchRequest {
   if (!('checkAndMutate' in operation)) return toWrite(operation);
   return toCheckedWrite(operation.checkAndMutate, operation.condition, operation.action);
 }
+
+/** The outcome of an operation that has succeeded. */
+export type Done = Extract<OperationOutcome, { ok: true }>;
+
+/** Returns a table's methods that write one row, each of which passes its operation to `run`. */
+export const writesThrough = (
+  run: (operation: Operation) => Promise<Done>,
+): Partial<PortableTable> => ({
+  put: async (row, values, options) => (await run({ put: row, values, options })).tso,
+  replace: async (row, values, options) => (await run({ replace: row, values, options })).tso,
+  delete: async (row, spec) => (await run({ delete: row, spec })).tso,
+  increment: (row, amounts, options) => run({ increment: row, amounts, options }),
+  append: (row, values, options) => run({ append: row, values, options }),
+  checkAndMutate: (row, condition, action) =>
+    run({ checkAndMutate: row, condition, action }) as never,
+});
 
 /** Runs `checkAndMutateAll` as a batch. Throws IllegalArgumentException for any other operation. */
 export async function checkAndMutateAll(

@@ -1,19 +1,22 @@
 /** Checks a declaration against the saved types and the rows of an existing table. */
-import { toStringBinary } from '../cell/index.ts';
+import { fromStringBinary, toStringBinary } from '../cell/index.ts';
 import { toError } from '../io/index.ts';
 import {
+  EXPIRY_QUALIFIER,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
+  familyOfName,
   fieldTypeOf,
   fitsField,
   fitsType,
+  mapsOfFamily,
   readSavedTypes,
   recordFamiliesOf,
   shownTypeOf,
   sizeOfType,
   typeOfColumn,
 } from '../model/index.ts';
-import type { FieldType, KeyPart, PortableTable, RecordTypes } from '../model/index.ts';
+import type { Column, FieldType, KeyPart, PortableTable, RecordTypes } from '../model/index.ts';
 import type { Result, SavedTypes, TableSchema, ValueType } from '../model/index.ts';
 import { RecordReads } from './records/record_reads.ts';
 import { savedNameOf, type Field, type RecordSchema } from './records/record_schema.ts';
@@ -47,7 +50,10 @@ export async function checkDeclaration(
   for (const field of added.filter(hasFamily)) await checkShownType(table, saved, field);
   const maps = schema.maps.filter(hasFamily).map(({ column }) => column);
   if (!saved.isDeclared || added.length > 0) await checkRows(table, schema, family, maps);
-  await checkRequired(table, saved, schema, [family, ...new Set([...maps, ...saved.maps.keys()])]);
+  await checkRequired(table, saved, schema, [
+    family,
+    ...new Set([...maps, ...mapsOfFamily(saved, family)]),
+  ]);
   const names = new Set(added.map(savedNameOf));
   const onlyAdded = (all: RecordTypes['fields']): RecordTypes['fields'] =>
     new Map([...all].filter(([name]) => names.has(name)));
@@ -137,22 +143,70 @@ async function checkRows(
   }
 }
 
-/** Throws if a newly required field would hide a record. It reads the whole table if none is hidden. */
+/**
+ * Throws if a required field would hide a record. For a new one it reads the whole table, and for
+ * one that has lapsed the rows that were written since.
+ */
 async function checkRequired(
   table: PortableTable,
   saved: SavedTypes,
   { required }: RecordSchema,
   families: readonly string[],
 ): Promise<void> {
-  const wasRequired = (field: Field): boolean => saved.required.has(savedNameOf(field));
-  const before = required.filter(wasRequired).map(({ column }) => presenceFilter(column, true));
-  for (const { name, column } of required.filter((field) => !wasRequired(field))) {
-    const filter = allOf([presenceFilter(column, false), ...before]);
-    const [row] = await table.scan({ families, filter, limit: 1 }).toArray();
-    if (row === undefined) continue;
+  const family = families[0]!;
+  const sinceMsOf = (name: string): number =>
+    saved.required.has(name) ? Infinity : (saved.lapsed.get(name) ?? 0);
+  // A row that lacks one of these is no record, but what an expired one has left behind.
+  const everywhere = [...saved.required, ...saved.lapsed.keys()]
+    .filter((name) => familyOfName(name) === family && sinceMsOf(name) === Infinity)
+    .map((name): Column => [family, fromStringBinary(name.slice(family.length + 1))]);
+  const due = required.filter((field) => sinceMsOf(savedNameOf(field)) < Infinity);
+  for (const field of due.sort((a, b) => sinceMsOf(savedNameOf(b)) - sinceMsOf(savedNameOf(a)))) {
+    const { name, column } = field;
+    const row = await findLacking(table, {
+      families,
+      column,
+      everywhere,
+      sinceMs: sinceMsOf(savedNameOf(field)),
+    });
+    everywhere.push(column);
+    if (row === null) continue;
     throw refusal(
       table.name,
-      `record '${toStringBinary(row.row)}' lacks the required field ${name}. Declare it with withDefault, or as optional until every record has it`,
+      `record '${toStringBinary(row)}' lacks the required field ${name}. Declare it with withDefault, or as optional until every record has it`,
     );
+  }
+}
+
+interface LackSearch {
+  readonly families: readonly string[];
+  readonly column: string;
+  /** The columns that every record has. */
+  readonly everywhere: readonly Column[];
+  readonly sinceMs: number;
+}
+
+/** Returns the key of a record that was written since then and lacks the column; null if none does. */
+async function findLacking(
+  table: PortableTable,
+  { families, column, everywhere, sinceMs }: LackSearch,
+): Promise<Uint8Array | null> {
+  const lacks = presenceFilter(column, false);
+  const filter = allOf([lacks, ...everywhere.map((one) => presenceFilter(one, true))]);
+  const hasValue = (result: Result | null): boolean =>
+    result !== null && (result.cells.length > 1 || !result.has([families[0]!, EXPIRY_QUALIFIER]));
+  // A time range skips the older files, but hides older cells from the filter too.
+  const scanner = table.scan(
+    sinceMs === 0 ? { families, filter } : { families, filter: lacks, timeRange: { min: sinceMs } },
+  );
+  try {
+    for (let page; (page = await scanner.nextBatch()).length > 0;) {
+      const rows = page.map(({ row }) => row);
+      const found = (await table.getMany(rows, { families, filter })).find(hasValue);
+      if (found) return found.row;
+    }
+    return null;
+  } finally {
+    await scanner.close();
   }
 }

@@ -1,12 +1,10 @@
 /** Declares a typed table: creates it, or brings it in line with the declaration. */
-import { isDeepStrictEqual } from 'node:util';
 import { realEnv, toError } from '../io/index.ts';
 import { partFormOf } from '../model/column_types/key_parts.ts';
 import {
   IllegalArgumentException,
   IndexNotReadyException,
   SPLIT_POLICY_KEY,
-  TTL_FOREVER,
   TYPES_ATTRIBUTE,
   TableNotFoundException,
   alterTypes,
@@ -15,7 +13,7 @@ import {
   checkOptionNames,
   coprocessorsOf,
   readIndexes,
-  readSavedTypes,
+  recordFamiliesOf,
   requireObject,
   shown,
   isOnHBase,
@@ -24,7 +22,6 @@ import type {
   Bytes,
   Codec,
   DeclaredTable,
-  FamilySpec,
   Fields,
   IndexProgress,
   Indexes,
@@ -39,6 +36,7 @@ import type {
   TypesChange,
 } from '../model/index.ts';
 import { checkDeclaration } from './declaration_checks.ts';
+import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
 import {
   dropIndex,
   finishBuilds,
@@ -47,9 +45,11 @@ import {
 } from './indexes/index_admin.ts';
 import { parseIndexes, refuseUnique, withIndexes } from './indexes/index_declaration.ts';
 import { KnownIndexes } from './indexes/known_indexes.ts';
+import { LapsedFields } from './records/lapsed_fields.ts';
 import { RecordSchema } from './records/record_schema.ts';
 import { watchRecords } from './records/record_watch.ts';
 import { recordsOf } from './records/records.ts';
+import { familyChanges, retentionOf } from './retention.ts';
 import { tableView } from './typed_table.ts';
 
 /** The argument of {@link declareTable}. */
@@ -64,10 +64,16 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
   /** The versions to keep of each value. If omitted, the table's setting stays; a new table keeps 1. */
   readonly versions?: number;
   /**
-   * The time after which each value expires, in milliseconds that make whole seconds, or Infinity.
-   * If omitted, the table's setting stays.
+   * The time after which a value or a record expires, in milliseconds that make whole seconds, or
+   * Infinity. If omitted, the table's setting stays.
    */
   readonly ttl?: number;
+  /**
+   * With `'value'`, each value expires alone. With `'record'`, a record has one deadline, which `put`
+   * and `replace` set, and which `update` and `increment` keep unless they are given a `ttl`. If
+   * omitted, the table's setting stays; a new table has `'value'`.
+   */
+  readonly expiry?: 'value' | 'record';
   /** Each index by its name. A saved index that is left out here stays, until `dropIndex`. */
   readonly indexes?: I;
   /** Called after each step while an index is built. If it throws, the next call resumes the build. */
@@ -81,6 +87,7 @@ const MEMBERS: ReadonlySet<string> = new Set([
   'family',
   'versions',
   'ttl',
+  'expiry',
   'indexes',
   'onProgress',
 ]);
@@ -90,11 +97,7 @@ const ENDPOINT = 'org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint';
 const SETTLE_MS = 1000;
 /** Two programs that declare different settings at once must not undo each other's for ever. */
 const ALTERS_MAX = 20;
-const VERSIONS_MAX = 0x7fffffff;
 const NO_SETTINGS = { attributes: {}, configuration: {} };
-
-/** The attributes of a family that a declaration sets, as text. */
-type Retention = Partial<Record<'VERSIONS' | 'TTL', string>>;
 
 /**
  * Returns a typed table, and creates it if it is absent, ready for transactions on the first part of
@@ -137,7 +140,7 @@ export async function declareTable(
     );
   }
   checkOptionNames(declaration, MEMBERS, 'declareTable');
-  const { name, key, fields, family = 'd', onProgress } = declaration;
+  const { name, key, fields, family = 'd', versions, ttl, expiry, onProgress } = declaration;
   checkFamilyName(family);
   checkFieldNames(fields, name);
   const schema = new RecordSchema(fields, key, family);
@@ -149,34 +152,39 @@ export async function declareTable(
     throw new IllegalArgumentException(`onProgress must be a function, not ${shown(onProgress)}`);
   if (isHBase) refuseUnique(name, declared);
   if (declared.length > 0) await requireIndexSupport(db, name);
-  const attributesFor = (
-    table: TableSchema,
-    types: RecordTypes,
-  ): Record<string, string | null> => ({
-    [TYPES_ATTRIBUTE]: changedTypesText(table, [], { ...types, isDeclared: true }),
-    ...(hasSplitPolicy(table) ? {} : splitPolicyFor(types.key)),
-    ...(isHBase ? endpointFor(table) : {}),
-  });
-  const names = [family, ...schema.maps.map(({ column }) => column)];
-  const withFamilies = (table: TableSchema): TableSchema => ({
-    ...table,
-    families: [...table.families, ...names.map((one) => ({ ...NO_SETTINGS, name: one }))],
+  const maps = schema.maps.map(({ column }) => column);
+  const request = { name, family, maps, expiry, ttl, versions, hasIndexes: declared.length > 0 };
+  const plan = (table: TableSchema, types: RecordTypes): Required<TypesChange> => ({
+    METADATA: attributesFor(table, { family, maps, isHBase }, types),
+    families: familyChanges(table, [family, ...maps], retention, types.expiry !== null),
   });
   if (!(await isReady(db, name))) {
-    const empty = withFamilies({ ...NO_SETTINGS, name, families: [] });
-    const families = names.map((one) => ({ name: one, ...retention }));
-    const METADATA = attributesFor(empty, schema.types());
-    const spec = withIndexes(empty, { METADATA, families }, { declared, isHBase, isNew: true });
+    const empty = { ...NO_SETTINGS, name, families: [] };
+    const change = plan(empty, { ...schema.types(), expiry: await planExpiry(db, null, request) });
+    const spec = withIndexes(withFamilies(empty, [family, ...maps]), change, {
+      declared,
+      isHBase,
+      isNew: true,
+    });
     await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
   }
   const indexNames = declared.map((index) => index.name);
   const saved = await settle(db, { name, indexNames, onProgress }, async (table) => {
     const types = await checkDeclaration(db.table(name), table, family, schema);
-    const families = familyChanges(table, names, retention);
-    const METADATA = attributesFor(withFamilies(table), types);
+    const { METADATA, families } = plan(table, {
+      ...types,
+      expiry: await planExpiry(db, table, request),
+    });
     return withIndexes(table, { METADATA, families }, { declared, isHBase });
   });
-  const records = recordsOf(schema, isHBase, new KnownIndexes(db, name, saved, indexNames));
+  const described = await db.admin.describeTable(name);
+  const rule = readExpiryRule(described);
+  const records = recordsOf(schema, {
+    isOnHBase: isHBase,
+    indexes: new KnownIndexes(db, name, saved, indexNames),
+    expiry: rule?.family === family ? rule : null,
+    lapsed: await LapsedFields.of(db, name, described, family, schema),
+  });
   return Object.assign(tableView(db.table(name) as Table, records), {
     watch: (options?: object) => watchRecords(db, name, records, options),
     dropIndex: (index: string) => dropIndex(db, name, index),
@@ -254,46 +262,28 @@ function checkMapNames({ maps }: RecordSchema, table: string, family: string): v
   }
 }
 
-function retentionOf({
-  name,
-  versions,
-  ttl,
-}: TableDeclaration<unknown, unknown, unknown>): Retention {
-  const text = (value: unknown, unit: number, most: number, rule: string): string => {
-    const count = typeof value === 'number' ? value / unit : NaN;
-    if (count >= 1 && (Number.isInteger(count) || count === Infinity))
-      return String(Math.min(count, most));
-    throw new IllegalArgumentException(
-      `Cannot declare table ${name}: ${rule}, not ${shown(value)}`,
-    );
-  };
-  const retention: Retention = {};
-  if (versions !== undefined)
-    retention.VERSIONS = text(versions, 1, VERSIONS_MAX, 'versions must be a positive integer');
-  // HBase counts seconds. Rounding would turn 86400, meant as a day, into the loss of most records.
-  if (ttl !== undefined)
-    retention.TTL = text(
-      ttl,
-      1000,
-      TTL_FOREVER,
-      'ttl is in milliseconds, and must be a multiple of 1000',
-    );
-  return retention;
-}
+const withFamilies = (table: TableSchema, names: readonly string[]): TableSchema => ({
+  ...table,
+  families: [...table.families, ...names.map((name) => ({ ...NO_SETTINGS, name }))],
+});
 
-/** Returns the families to add or change. The first name is the family whose settings a new map takes. */
-function familyChanges(table: TableSchema, names: string[], wanted: Retention): FamilySpec[] {
-  const retentionIn = (name: string): Required<Retention> | null => {
-    const family = table.families.find((one) => one.name === name);
-    if (family === undefined) return null;
-    const { VERSIONS = '1', TTL = String(TTL_FOREVER) } = family.attributes;
-    return { VERSIONS, TTL };
+/** Returns the attributes of a table that has these types. */
+function attributesFor(
+  table: TableSchema,
+  { family, maps, isHBase }: { family: string; maps: string[]; isHBase: boolean },
+  types: RecordTypes,
+): Record<string, string | null> {
+  const names = [family, ...maps];
+  // A declaration of only maps leaves no field by which another one could notice its family.
+  const isUnseen =
+    types.required?.size === 0 && recordFamiliesOf(table).some(({ name }) => !names.includes(name));
+  const owners = new Map(isUnseen || types.expiry ? maps.map((map) => [map, family]) : []);
+  const declared = { ...types, owners, isDeclared: true };
+  return {
+    [TYPES_ATTRIBUTE]: changedTypesText(withFamilies(table, names), [], declared),
+    ...(hasSplitPolicy(table) ? {} : splitPolicyFor(types.key)),
+    ...(isHBase ? endpointFor(table) : {}),
   };
-  return [...new Set([...names, ...readSavedTypes(table).maps.keys()])].flatMap((name) => {
-    const has = retentionIn(name);
-    if (has === null) return [{ name, ...retentionIn(names[0]!), ...wanted }];
-    return isDeepStrictEqual({ ...has, ...wanted }, has) ? [] : [{ name, ...wanted }];
-  });
 }
 
 /** A table that HBase is still creating is not enabled, and a second `createTable` waits for it. */

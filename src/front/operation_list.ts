@@ -31,6 +31,7 @@ export class OperationList {
   #reporting: Promise<void> | null = null;
   #rejections: Rejection[] | null = null;
   #failure: { readonly error: unknown } | null = null;
+  #lastSteps: Map<string, () => Promise<void>> | null = null;
   #hasReturned = false;
   #isOver = false;
   #hasPromised = false;
@@ -51,6 +52,10 @@ export class OperationList {
     } while (this.#pending > 0);
     this.#isOver = true;
     if ('error' in outcome) return outcome;
+    if (this.#lastSteps !== null) {
+      for (const step of this.#lastSteps.values()) this.require(step());
+      await new Promise<void>((resolve) => (this.#whenIdle = resolve));
+    }
     return this.#failure ?? this.#rejections?.find(isUnhandled) ?? outcome;
   }
 
@@ -117,6 +122,11 @@ export class OperationList {
   /** Makes the attempt wait for `running`, and fail if that rejects, whatever `work` handles. */
   require(running: Promise<unknown>): void {
     this.#count(running.catch((error: unknown) => (this.#failure ??= { error })));
+  }
+
+  /** Runs `step` after all operations, in place of an earlier step of this name. It may fail the attempt. */
+  atEnd(name: string, step: () => Promise<void>): void {
+    (this.#lastSteps ??= new Map()).set(name, step);
   }
 
   #enter(running: Promise<unknown>, isWrite: boolean): void {

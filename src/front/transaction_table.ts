@@ -41,6 +41,10 @@ export interface TransactionBackend {
   readonly name: string;
   /** It puts overlapping operations in order itself, so none needs to wait for another here. */
   readonly keepsOrder: boolean;
+  /** Its commit can depend on the absence of named columns, but not on that of a row. */
+  readonly checksOnlyColumns?: boolean;
+  /** Returns the time from which the store would count a TTL now. */
+  nowMs(): number;
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null>;
   /** Absent if the backend needs the whole `get`, as for the conditions of its commit. */
   exists?(row: Uint8Array, spec: ReadSpec): boolean | Promise<boolean>;
@@ -68,8 +72,20 @@ export interface GuardedWrite {
 /** The key of a method that typed tables use, and that is no part of the API. */
 export const WRITE_IF_FOUND: unique symbol = Symbol('write if found');
 export const READ_AS_ONE: unique symbol = Symbol('read as one');
+export const PARTS: unique symbol = Symbol('parts');
+/** Marks the `tx` of `db.transact` on a server of a release up to 0.5.0, which does not send its time. */
+export const LACKS_STORE_TIME: unique symbol = Symbol('lacks store time');
+
+/** Returns what a transaction's table is made of. Throws IllegalArgumentException for a wrapper. */
+export function partsOf(tx: object): GuardingTable[typeof PARTS] {
+  if (PARTS in tx) return (tx as GuardingTable)[PARTS];
+  throw new IllegalArgumentException(
+    "Cannot write a record with expiry: 'record' through a wrapper: use the transaction's own table",
+  );
+}
 
 export interface GuardingTable extends TransactTable {
+  readonly [PARTS]: { readonly list: OperationList; readonly backend: TransactionBackend };
   /** Runs the reads of an index as one operation, so that no write comes between them. */
   [READ_AS_ONE]<T>(read: (reads: SteadyReads) => Promise<T>): Promise<T>;
   /** Checks and writes as one operation, in the order of the calls. Returns the sums of an increment. */
@@ -140,6 +156,7 @@ export function transactionTable(
       change({ increment: row, amounts, options }, amounts, toSum) as Promise<never>,
     append: (row: Bytes, values: Values, options?: IncrementOptions) =>
       change({ append: row, values, options }, values, same) as Promise<never>,
+    [PARTS]: { list, backend },
     [WRITE_IF_FOUND]: (guarded) => list.add(true, () => prepareGuarded(backend, guarded)),
     [READ_AS_ONE]: (run) => list.add(true, () => prepareIndexRead(backend, prefix, run)),
   };
@@ -172,14 +189,22 @@ const exists = (
 ): boolean | Promise<boolean> =>
   backend.exists?.(row, spec) ?? andThen(backend.get(row, spec), isFound);
 
+/** Returns whether each of these reads finds the row. */
+export async function findsAll(
+  backend: TransactionBackend,
+  row: Uint8Array,
+  needs: GuardedWrite['needs'],
+): Promise<boolean> {
+  const found = needs.map(async (options) => exists(backend, row, normalizeRead(options)));
+  return !(await Promise.all(found)).includes(false);
+}
+
 /** Checks the arguments, and returns the operation. */
 function prepareGuarded(backend: TransactionBackend, given: GuardedWrite): () => Promise<bigint[]> {
   const row = ownRow(given.row);
-  const specs = given.needs.map(normalizeRead);
   const writes = given.mutations.map((one) => checkedWrite(backend, one));
   return async () => {
-    const found = await Promise.all(specs.map(async (spec) => exists(backend, row, spec)));
-    if (found.includes(false)) throw given.refusal();
+    if (!(await findsAll(backend, row, given.needs))) throw given.refusal();
     if (!isBlind(writes[0]!)) return (await backend.change(writes[0]!)).map(toSum);
     for (const write of writes) backend.write(write);
     return [];
@@ -198,7 +223,7 @@ export function newestOf(columns: readonly Column[], timeRange: TimeRangeSpec): 
 
 const same = <T>(value: T): T => value;
 const isFound = (result: Result | null): boolean => result !== null;
-const toSum = (value: Uint8Array): bigint => BigInt.asIntN(64, u64(value, 0));
+export const toSum = (value: Uint8Array): bigint => BigInt.asIntN(64, u64(value, 0));
 
 /** Returns the values by column or as a list, as the caller gave the columns. */
 const named = (names: readonly string[] | null, values: unknown[]): unknown =>

@@ -18,6 +18,8 @@ import type {
   TypedTransaction,
   TypedView,
 } from '../model/records/typed_api.ts';
+import { withRecordExpiry, type RecordWriter } from './expiry/expiring_table.ts';
+import { expiringTransaction } from './expiry/expiring_transaction.ts';
 import { withMaintainedWrites, withoutIndexedWrites } from './indexes/hbase_indexes.ts';
 import { withLaterMapsEmpty } from './records/past_maps.ts';
 import { runBatch } from './records/record_batch.ts';
@@ -25,9 +27,16 @@ import { tableReader, transactionReader } from './records/record_reader.ts';
 import { RecordSchema } from './records/record_schema.ts';
 import { notFound } from './records/record_writes.ts';
 import { recordsOf, type Records } from './records/records.ts';
-import { WRITE_IF_FOUND, type GuardedWrite, type GuardingTable } from './transaction_table.ts';
+import {
+  PARTS,
+  WRITE_IF_FOUND,
+  partsOf,
+  type GuardedWrite,
+  type GuardingTable,
+} from './transaction_table.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
+const WRITE_NAMES = ['put', 'update', 'replace', 'delete', 'increment'] as const;
 
 /**
  * Returns a view of a table that encodes and decodes these columns, and reads no others. The table
@@ -52,7 +61,7 @@ function viewOf(table: TypedSource, records: Records): unknown {
 }
 
 type Transaction = TypedTransaction<ColumnCodecs, unknown>;
-type WriteName = 'put' | 'update' | 'replace' | 'delete' | 'increment';
+type WriteName = (typeof WRITE_NAMES)[number];
 /** The methods `Names` of a view. The types of their results depend on the caller's fields. */
 type Methods<View, Names extends keyof View> = {
   [N in Names]: View[N] extends (...args: infer A) => unknown ? (...args: A) => unknown : never;
@@ -65,13 +74,15 @@ type TableMethods = Methods<
 /** Returns a typed table. `put` is not async, which would cost further promises. */
 export function tableView(table: Table, records: Records): TableMethods {
   const { schema, reads, writes, indexes } = records;
-  const writeRecord = RECORD_WRITERS.get(table);
-  const writable = (): Table => {
+  const writer = writerOf(records);
+  const writeRecord = writer === null ? RECORD_WRITERS.get(table) : undefined;
+  const maintained = (): Table => {
     if (indexes !== null && indexes.maintained.length > 0)
       return withMaintainedWrites(table, indexes, () => schema.presence.needs);
     if (table.put !== undefined) return table;
     throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
   };
+  const writable = writer === null ? maintained : () => withRecordExpiry(maintained(), writer);
   const changeRecord = async (
     row: Bytes,
     action: readonly Mutation[],
@@ -81,7 +92,7 @@ export function tableView(table: Table, records: Records): TableMethods {
     if (outcome.processed) return outcome;
     throw refusal();
   };
-  return {
+  const view: TableMethods = {
     ...tableReader(table, records),
     put(row, values, options) {
       try {
@@ -133,19 +144,24 @@ export function tableView(table: Table, records: Records): TableMethods {
     },
     saveTypes: async (admin) => saveColumnTypes(admin, table.name, new Map(), schema.types()),
   };
+  return awaitingLapses(view, records, (result, noted) =>
+    (result as Promise<unknown>).finally(() => noted),
+  );
 }
 
 /** Reports errors as `transactionReader` does. */
 function transactionView(raw: GroupTransaction, records: Records): Methods<Transaction, WriteName> {
   const { schema, writes, indexes } = records;
-  const tx = indexes?.maintained.length ? withoutIndexedWrites(raw, indexes) : raw;
+  const writer = writerOf(records);
+  const whole = writer === null ? raw : expiringTransaction(raw, writer);
+  const tx = indexes?.maintained.length ? withoutIndexedWrites(whole, indexes) : whole;
   const changeRecord = (write: GuardedWrite): Promise<bigint[]> => {
     if (WRITE_IF_FOUND in tx) return (tx as GuardingTable)[WRITE_IF_FOUND](write);
     throw new IllegalArgumentException(
       "Cannot check that a record exists through a wrapper: use the transaction's own table",
     );
   };
-  return {
+  const view: Methods<Transaction, WriteName> = {
     ...transactionReader(raw, records),
     put(row, values, options) {
       tx.put(schema.row(row), writes.putting(values), options);
@@ -170,6 +186,31 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
       return sums.then((all) => writes.toSums(rowText, amounts, all));
     },
   };
+  return awaitingLapses(view, records, (result, noted) => {
+    if (PARTS in raw) partsOf(raw).list.require(noted);
+    return result;
+  });
+}
+
+const writerOf = ({ schema, indexes, expiry }: Records): RecordWriter | null =>
+  expiry && { rule: expiry, indexes: indexes!, isRecord: schema.presence.isRecord };
+
+/** Returns the view, whose writes now end through `wait` while a lapse of required fields is being saved. */
+function awaitingLapses<View extends object>(
+  view: View,
+  { lapsed }: Records,
+  wait: (result: unknown, noted: Promise<void>) => unknown,
+): View {
+  if (lapsed === null) return view;
+  const methods = view as Record<string, (...args: unknown[]) => unknown>;
+  for (const name of [...WRITE_NAMES, 'batch'].filter((one) => one in view)) {
+    const write = methods[name]!;
+    methods[name] = (...args) => {
+      const result = write(...args);
+      return lapsed.pending === null ? result : wait(result, lapsed.pending);
+    };
+  }
+  return view;
 }
 
 function tableIn(scope: object, name: string): TypedSource {

@@ -6,7 +6,7 @@
  * To add a field: at the end of its struct, with `added(field, value for older records)`.
  * An older program refuses records that it does not know with NewerVersionException.
  */
-import { hasEntries, withUnbuiltIndexes } from '../model/index.ts';
+import { hasEntries, readSavedTypes, withUnbuiltIndexes } from '../model/index.ts';
 import type { FamilySchema, TableSchema } from '../model/index.ts';
 import {
   added,
@@ -345,6 +345,11 @@ const indexedSchema = struct<TableSchema & { indexVersion: number }>({
 
 /** On disk: the version of a descriptor that has the entries of an index. */
 const INDEX_VERSION = 1;
+/** Release 0.5.0 cannot read the indexes of a table whose records expire as a whole. */
+const EXPIRY_INDEX_VERSION = 2;
+
+const indexVersionOf = (schema: TableSchema): number =>
+  readSavedTypes(schema).expiry === null ? INDEX_VERSION : EXPIRY_INDEX_VERSION;
 
 /**
  * A descriptor with entries has a further field, so releases up to 0.4.0, which would not maintain
@@ -353,12 +358,13 @@ const INDEX_VERSION = 1;
 const tableSchema: Field<TableSchema> = {
   pack: (schema) =>
     hasEntries(schema)
-      ? indexedSchema.pack({ ...schema, indexVersion: INDEX_VERSION })
+      ? indexedSchema.pack({ ...schema, indexVersion: indexVersionOf(schema) })
       : plainSchema.pack(schema),
   unpack(raw) {
     const { indexVersion, ...schema } = indexedSchema.unpack(raw);
-    if (indexVersion > INDEX_VERSION) throw new UnknownFields(`indexes of version ${indexVersion}`);
-    return indexVersion === INDEX_VERSION ? schema : withUnbuiltIndexes(schema);
+    if (indexVersion > EXPIRY_INDEX_VERSION)
+      throw new UnknownFields(`indexes of version ${indexVersion}`);
+    return indexVersion === indexVersionOf(schema) ? schema : withUnbuiltIndexes(schema);
   },
 };
 

@@ -74,7 +74,7 @@ export const STORE_LIMIT_NONE = 0x7fffffff;
 /** HBase: hbase.client.scanner.max.result.size. */
 export const MAX_RESULT_SIZE_DEFAULT: number = 2 * 1024 * 1024;
 /** Bits of a TSO below its milliseconds. */
-const TSO_LOGICAL_BITS = 18n;
+export const TSO_LOGICAL_BITS: bigint = 18n;
 
 export const ALL_TIME: TimeRangeSpec = {
   minHigh: 0,

@@ -96,7 +96,8 @@ function addPut(program: Command, context: CliContext): void {
           const cells = pairs.map((pair) => types.cell(key, ...pair));
           await types.checkRequired(store.table(table), key, cells);
           const options = writeOptionsOf(flags);
-          const tso = await types.writable(store, table).put(key, cells, options);
+          const records = await types.writable(store, table);
+          const tso = await records.put(key, cells, options);
           const what = cells.length === 1 ? '1 cell' : `${cells.length} cells`;
           printer.either({ table, row, cells: cells.length, tso }, `Put ${what} of row ${row}`);
         });
@@ -130,9 +131,8 @@ function addIncrement(program: Command, context: CliContext): void {
           const key = types.row(row);
           types.checkUpdate(key, column, 'increment');
           await types.checkRequired(store.table(table), key, [splitColumn(column)]);
-          const { result, tso } = await types
-            .writable(store, table)
-            .increment(key, amounts, writeOptionsOf(flags));
+          const records = await types.writable(store, table);
+          const { result, tso } = await records.increment(key, amounts, writeOptionsOf(flags));
           const value = result?.int64(column) ?? null;
           printer.either({ table, row, value, tso }, `${value}`);
         });
@@ -161,9 +161,8 @@ function addAppend(program: Command, context: CliContext): void {
           const key = types.row(row);
           types.checkUpdate(key, column, 'append to');
           await types.checkRequired(store.table(table), key, [splitColumn(column)]);
-          const { result, tso } = await types
-            .writable(store, table)
-            .append(key, values, writeOptionsOf(flags));
+          const records = await types.writable(store, table);
+          const { result, tso } = await records.append(key, values, writeOptionsOf(flags));
           const value = result?.value(column) ?? new Uint8Array(0);
           printer.either({ table, row, value, tso }, printer.bytes(value));
         });
@@ -310,7 +309,8 @@ function addDelete(program: Command, context: CliContext): void {
       await withStore(context, flags, async (store, printer) => {
         const types = await TableTypes.read(context, store, table);
         types.checkDelete(columns);
-        const tso = await types.writable(store, table).delete(types.row(row), spec);
+        const records = await types.writable(store, table);
+        const tso = await records.delete(types.row(row), spec);
         const what = columns.length === 0 ? '' : `${columns.join(', ')} of `;
         printer.either({ table, row, tso }, `Deleted ${what}row ${row}`);
       });

@@ -1,7 +1,7 @@
 /** `cellar load`: CSV, TSV and JSON lines into a table. */
 import { Mutex } from '../../io/index.ts';
 import { Option, type Command } from 'commander';
-import { maintaining } from '../../front/index.ts';
+import { openToolTable } from '../../front/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
@@ -249,7 +249,8 @@ async function load(
   });
   let figures: LoadFigures;
   try {
-    figures = await loadLines(maintaining(store, table, schema), plan.lines, options, {
+    const records = await openToolTable(store, table, schema, 'records');
+    figures = await loadLines(records, plan.lines, options, {
       badLine: (line, reason) =>
         report({ badLine: line, file, reason }, `${file}:${line}: ${reason}`),
       progress: (current) => {

@@ -1,7 +1,7 @@
 /** The types that a command's table has saved, and the rows and values that are given in them. */
 import { fromStringBinary } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
-import { maintaining } from '../../front/index.ts';
+import { openToolTable } from '../../front/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   canonicalName,
@@ -151,10 +151,10 @@ export class TableTypes {
     );
   }
 
-  /** Returns the table for writes. On Apache HBase, they must maintain its indexes themselves. */
-  writable(store: TargetConnection, name: string): PortableTable {
+  /** Returns the table for writes. They keep its indexes and the expiry of its records. */
+  writable(store: TargetConnection, name: string): Promise<PortableTable> {
     for (const text of unbuiltWarnings(name, unreadyIndexesOf(this.#table))) this.#warn(text);
-    return maintaining(store, name, this.#table);
+    return openToolTable(store, name, this.#table, 'records');
   }
 
   ofRecords(scan: ScanOptions): ScanOptions {

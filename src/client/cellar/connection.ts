@@ -1,5 +1,11 @@
 /** A connection to a Cellar server: the asynchronous methods of the embedded API. */
-import { toRead, toScan, toTransact } from '../../front/index.ts';
+import {
+  afterQueuedWrites,
+  sharingWriteQueue,
+  toRead,
+  toScan,
+  toTransact,
+} from '../../front/index.ts';
 import type { WatchedRows } from '../../front/index.ts';
 import { withOption } from '../../model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
@@ -283,7 +289,7 @@ export class ExtensionConnection {
   }
 
   close(): Promise<void> {
-    return this.#invoker.session.close();
+    return afterQueuedWrites(this, () => this.#invoker.session.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -309,12 +315,13 @@ export class CellarConnection extends ExtensionConnection implements ServerConne
 
   withOptions(limits: OperationLimits): ServerConnection {
     const invoker = this.#invoker.withLimits(parseLimits(this.#invoker.limits, limits));
-    return new CellarConnection(
+    const view = new CellarConnection(
       invoker,
       this.native.withOptions(limits),
       this.transactions.serverId,
       this,
     );
+    return sharingWriteQueue(this, view);
   }
 
   httpUrl(): Promise<string | null> {

@@ -3,7 +3,7 @@
  * shapes of the server's tables, and are sent before the next read or with the commit.
  */
 import { mapKeyOf } from '../../cell/index.ts';
-import { OperationList, transactionTable } from '../../front/index.ts';
+import { LACKS_STORE_TIME, OperationList, transactionTable } from '../../front/index.ts';
 import type { TransactRequest, TransactionBackend, WorkOutcome } from '../../front/index.ts';
 import { isError } from '../../io/index.ts';
 import {
@@ -29,6 +29,8 @@ import type { Invoker } from './invoker.ts';
 
 const SESSION = ['session'] as const;
 const POLL_MS = 1000;
+/** The server's time is advanced in these steps, so that quick work sees a test's clock stand still. */
+const TIME_STEP_MS = 100;
 
 /** Returns whether the error says only that a call did not reach its transaction. */
 const isUnsent = (error: unknown, signal: AbortSignal | undefined): boolean =>
@@ -47,6 +49,7 @@ export class RemoteAttempt {
   readonly #writes: QueuedWrite[] = [];
   /** Those that the commit may have; undefined if a lost transaction is not run again. */
   readonly #nonces: Nonce[] | undefined;
+  readonly #startMs: number;
   #needsDefault = false;
 
   constructor(
@@ -61,6 +64,7 @@ export class RemoteAttempt {
     this.#invoker = invoker;
     this.#request = request;
     this.#step = step;
+    this.#startMs = invoker.session.env.clock.monotonicMs();
     this.#shapes = shapes;
   }
 
@@ -74,9 +78,8 @@ export class RemoteAttempt {
     const prefix = region && { bounds: this.#step.region ?? null, ...region };
     const table = (name: string): TransactTable =>
       transactionTable(this.#operations, this.#backend(canonicalTableName(name)), prefix);
-    return this.#operations.runWork(() =>
-      work((region ? table(region.table) : { table }) as never),
-    );
+    const wide = this.#step.nowMs === undefined ? { table, [LACKS_STORE_TIME]: true } : { table };
+    return this.#operations.runWork(() => work((region ? table(region.table) : wide) as never));
   }
 
   #backend(name: string): TransactionBackend {
@@ -88,6 +91,7 @@ export class RemoteAttempt {
     return {
       name,
       keepsOrder: shape !== null,
+      nowMs: () => this.#nowMs(),
       get: (row, spec) => this.#call(table, ['get', row, readOptions({ spec, asOf: undefined })]),
       exists: (row, spec) =>
         this.#call(table, ['exists', row, readOptions({ spec, asOf: undefined })]),
@@ -111,6 +115,12 @@ export class RemoteAttempt {
         return Object.values(await values).map((value) => toValueBytes(value));
       },
     };
+  }
+
+  #nowMs(): number {
+    const { clock } = this.#invoker.session.env;
+    const steps = Math.floor((clock.monotonicMs() - this.#startMs) / TIME_STEP_MS);
+    return this.#step.nowMs === undefined ? clock.nowMs() : this.#step.nowMs + steps * TIME_STEP_MS;
   }
 
   /** Throws what `tx.table` throws on an embedded store. */

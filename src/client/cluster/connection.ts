@@ -1,4 +1,5 @@
 /** A connection over HBase's native protocol alone. */
+import { afterQueuedWrites, sharingWriteQueue } from '../../front/index.ts';
 import { NO_BYTES } from '../../cell/index.ts';
 import { canonicalTableName } from '../../model/index.ts';
 import type {
@@ -115,7 +116,10 @@ export class HBaseConnection implements ClusterConnection {
   }
 
   withOptions(limits: OperationLimits): ClusterConnection {
-    return new HBaseConnection(this.#cluster, parseLimits(this.#limits, limits));
+    return sharingWriteQueue(
+      this,
+      new HBaseConnection(this.#cluster, parseLimits(this.#limits, limits)),
+    );
   }
 
   table(name: string): ClusterTable {
@@ -170,7 +174,7 @@ export class HBaseConnection implements ClusterConnection {
   }
 
   close(): Promise<void> {
-    return this.#cluster.session.close();
+    return afterQueuedWrites(this, () => this.#cluster.session.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -56,6 +56,7 @@ interface RowState {
 export class TransactAttempt implements TransactionBackend {
   readonly name: string;
   readonly keepsOrder: boolean = false;
+  readonly checksOnlyColumns: boolean = true;
   readonly #access: RowAccess;
   readonly #region: PortableRegion;
   readonly #replaces: { replacement: Replacement; plan: SurveyedReplace }[] = [];
@@ -82,6 +83,10 @@ export class TransactAttempt implements TransactionBackend {
     const state = this.#rows.get(latin1(row)) ?? { row, reads: [], writes: [] };
     this.#rows.set(latin1(row), state);
     return state;
+  }
+
+  nowMs(): number {
+    return this.#access.env.clock.nowMs();
   }
 
   async get(row: Uint8Array, spec: ReadSpec): Promise<Result | null> {

@@ -85,6 +85,11 @@ export class Caller {
     return this.#engine.turns.isWaiting(id);
   }
 
+  /** The store's time. */
+  get nowMs(): number {
+    return this.#engine.reads.clock.followedMs();
+  }
+
   /** A number that changes whenever the result of `tableShapes` may. */
   get catalogVersion(): number {
     return this.#engine.catalog.version;

@@ -1,4 +1,5 @@
 /** The connection of an embedded store. */
+import { afterQueuedWrites } from '../../front/index.ts';
 import type {
   Admin,
   Connection,
@@ -96,7 +97,7 @@ export class EmbeddedConnection implements Connection {
   }
 
   close(): Promise<void> {
-    return this.engine.close();
+    return afterQueuedWrites(this, () => this.engine.close());
   }
 
   /** Calls `close` at the end of an `await using` block. */

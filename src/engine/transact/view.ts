@@ -78,6 +78,10 @@ export class TransactView implements TransactionBackend {
     return !this.#isStale && engine.past.floors.of(this.table.id) <= tso;
   }
 
+  nowMs(): number {
+    return this.#snapshot.engine.reads.clock.followedMs();
+  }
+
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
     const found = andThen(this.#read(row, spec, true), (result) => {
       if (result !== null) this.writes.noteRead(result);

@@ -27,10 +27,11 @@ import type {
   Operation,
 } from '../../model/index.ts';
 import type {
-  OperationOutcome,
   PortableConnection,
   PortableTable,
+  PortableTransaction,
   Result,
+  TransactOptions,
 } from '../../model/index.ts';
 import {
   MUTATE_PUT,
@@ -41,7 +42,7 @@ import {
   selects,
 } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
-import { toRequest } from '../batch.ts';
+import { toRequest, writesThrough, type Done } from '../batch.ts';
 import { deleteRange } from '../delete_range.ts';
 import { WRITE_IF_FOUND } from '../transaction_table.ts';
 import type { GuardedWrite, GuardingTable } from '../transaction_table.ts';
@@ -51,7 +52,10 @@ import { KnownIndexes, isOutdated } from './known_indexes.ts';
 const FILL_ROWS = 1000;
 const TOKEN_BYTES = 8;
 
-type Done = Extract<OperationOutcome, { ok: true }>;
+/** Writes one row in a transaction, and returns the outcome and the mutations that it has made. */
+export type RowWork = (
+  tx: PortableTransaction,
+) => Promise<{ done: Done; mutations: readonly CallerMutation[] }>;
 /** Returns the reads that stand for the condition of a typed table, since a transaction takes no filter. */
 type Guard = (row: Bytes) => GuardedWrite['needs'] | null;
 /** An entry by its row and its token. */
@@ -114,28 +118,24 @@ export function withMaintainedWrites<T extends PortableTable>(
     const mutations = request.kind === 'get' ? [] : request.mutations;
     const attempt = async (): Promise<Done> => {
       const indexes = touchedBy(known.maintained, mutations);
-      if (indexes.length > 0)
-        return new IndexedWrite(table, indexes, mutations).run(operation, guard);
-      return (await table.batch([operation], { throwOnError: true }))[0] as Done;
+      if (indexes.length === 0)
+        return (await table.batch([operation], { throwOnError: true }))[0] as Done;
+      for (const mutation of mutations) checkFollowed(indexes, mutation);
+      return new IndexedWrite(table, indexes, request.row).run(async (tx) => ({
+        done: await applyOperation(tx as GroupTransaction, operation, {
+          indexes,
+          mutations,
+          guard,
+        }),
+        mutations,
+      }));
     };
-    return known.writeOrder.run(mapKeyOf(request.row), () =>
-      attempt().catch(async (error: unknown) => {
-        if (!isOutdated(error)) throw error;
-        await known.reload();
-        return attempt();
-      }),
-    );
+    return known.writeOrder.run(mapKeyOf(request.row), () => withCurrent(known, attempt));
   };
   const batch: PortableTable['batch'] = (operations, options = {}) =>
     batchWith(options, () => Promise.all(operations.map((one) => run(one).catch(failed))));
   const writes: Partial<PortableTable> = {
-    put: async (row, values, options) => (await run({ put: row, values, options })).tso,
-    replace: async (row, values, options) => (await run({ replace: row, values, options })).tso,
-    delete: async (row, spec) => (await run({ delete: row, spec })).tso,
-    increment: (row, amounts, options) => run({ increment: row, amounts, options }),
-    append: (row, values, options) => run({ append: row, values, options }),
-    checkAndMutate: (row, condition, action) =>
-      run({ checkAndMutate: row, condition, action }) as never,
+    ...writesThrough(run),
     batch,
     async deleteRange(...given) {
       const args = copyArgument(given);
@@ -147,6 +147,28 @@ export function withMaintainedWrites<T extends PortableTable>(
     },
   };
   return overriding(table, writes as Partial<T>);
+}
+
+/** Runs a transaction that may write any column of one row, and maintains all indexes for it. */
+export function transactIndexed(
+  known: KnownIndexes,
+  row: Uint8Array,
+  work: RowWork,
+  options: TransactOptions,
+): Promise<Done> {
+  const table = known.db.table(known.table);
+  return withCurrent(known, () =>
+    new IndexedWrite(table, known.maintained, row).run(work, options),
+  );
+}
+
+/** Runs a write, and again if another process has changed the indexes. */
+function withCurrent(known: KnownIndexes, write: () => Promise<Done>): Promise<Done> {
+  return write().catch(async (error: unknown) => {
+    if (!isOutdated(error)) throw error;
+    await known.reload();
+    return write();
+  });
 }
 
 /** Returns a table of this descriptor whose writes keep its indexes right. */
@@ -201,27 +223,22 @@ export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes):
 class IndexedWrite {
   readonly #table: PortableTable;
   readonly #indexes: readonly IndexEntries[];
-  readonly #mutations: readonly CallerMutation[];
   readonly #key: Uint8Array;
   /** The entries that earlier attempts have put. */
   readonly #abandoned: Entry[] = [];
   #added: Entry[] = [];
 
-  constructor(
-    table: PortableTable,
-    indexes: readonly IndexEntries[],
-    mutations: readonly CallerMutation[],
-  ) {
+  constructor(table: PortableTable, indexes: readonly IndexEntries[], key: Uint8Array) {
     this.#table = table;
     this.#indexes = indexes;
-    this.#mutations = mutations;
-    this.#key = mutations[0]!.row;
+    this.#key = key;
   }
 
-  async run(operation: Operation, guard: Guard): Promise<Done> {
-    for (const mutation of this.#mutations) this.#check(mutation);
-    const { value } = await this.#table.transact(this.#key, (tx) =>
-      this.#attempt(tx as GuardingTable, operation, guard),
+  async run(work: RowWork, options?: TransactOptions): Promise<Done> {
+    const { value } = await this.#table.transact(
+      this.#key,
+      (tx) => this.#attempt(tx, work),
+      options,
     );
     const deletes = [...value.old, ...this.#abandoned].map(([{ index }, row, token]) => ({
       delete: row,
@@ -232,97 +249,104 @@ class IndexedWrite {
     return value.done;
   }
 
-  /** A transaction sees only the newest versions, so it cannot tell what these writes would leave. */
-  #check(mutation: CallerMutation): void {
-    const [index] = touchedBy(this.#indexes, [mutation]);
-    const cells = cellKeysOf(mutation);
-    const hasTs =
-      (rowDeleteTs(mutation) ?? LATEST) !== LATEST || cells.some(({ ts }) => ts !== LATEST);
-    const isOfVersion = cells.some(
-      ({ code }) => ![TYPE_PUT, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY].includes(code),
-    );
-    if (index !== undefined && (hasTs || isOfVersion || (isDelta(mutation) && mutation.ttlMs > 0)))
-      throw bypass(
-        'a timestamp, a delete of one version or an increment with a ttl',
-        index,
-        'use a plain put or delete',
-      );
-  }
-
-  async #attempt(
-    tx: GuardingTable,
-    operation: Operation,
-    guard: Guard,
-  ): Promise<{ done: Done; old: Entry[] }> {
+  async #attempt(tx: PortableTransaction, work: RowWork): Promise<{ done: Done; old: Entry[] }> {
     const key = this.#key;
     const read = readOf(this.#indexes);
     this.#abandoned.push(...this.#added.splice(0));
     const before = await tx.get(key, read);
-    const done = await this.#apply(tx, operation, guard);
+    const { done, mutations } = await work(tx);
     if (done.processed === false) return { done, old: [] };
     const after = await tx.get(key, read);
     const token = realEnv().random.bytes(TOKEN_BYTES);
     this.#added = this.#indexes
       .flatMap((index) => entryOf(index, after))
       .map(([index, row]) => [index, row, token]);
-    const puts = this.#added.map((entry) => putOf(entry, key, this.#expiryOf(entry[0])));
+    const puts = this.#added.map((entry) => putOf(entry, key, expiryOf(entry[0], mutations)));
     await this.#table.batch(puts, { throwOnError: true });
     for (const [index] of this.#added)
-      tx.put(key, { [tokenColumn(index)]: token }, this.#expiryOf(index));
+      tx.put(key, { [tokenColumn(index)]: token }, expiryOf(index, mutations));
     const old = this.#indexes.flatMap((index) =>
       entryOf(index, before, before && index.storedRowOf(index.valuesOf(before), key)),
     );
     return { done, old };
   }
+}
 
-  /** An entry ends with the first of its values, so the TTL of any one is enough. */
-  #expiryOf(index: IndexEntries): { ttl?: number } {
-    const expiring = this.#expiring().find(([, column]) => index.columns.includes(column));
-    return expiring === undefined ? {} : { ttl: expiring[0].ttlMs + HBASE_TTL_MARGIN_MS };
-  }
-
-  #expiring(): [CallerMutation, IndexedColumn][] {
-    const puts = this.#mutations.filter(({ type, ttlMs }) => type === MUTATE_PUT && ttlMs > 0);
-    const columns = this.#indexes.flatMap((index) => index.columns);
-    return puts.flatMap((put) =>
-      columns
-        .filter((one) => covers(put, one))
-        .map((one) => [put, one] as [CallerMutation, IndexedColumn]),
+/** A transaction sees only the newest versions, so it cannot tell what these writes would leave. */
+function checkFollowed(indexes: readonly IndexEntries[], mutation: CallerMutation): void {
+  const [index] = touchedBy(indexes, [mutation]);
+  const cells = cellKeysOf(mutation);
+  const hasTs =
+    (rowDeleteTs(mutation) ?? LATEST) !== LATEST || cells.some(({ ts }) => ts !== LATEST);
+  const isOfVersion = cells.some(
+    ({ code }) => ![TYPE_PUT, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY].includes(code),
+  );
+  if (index !== undefined && (hasTs || isOfVersion || (isDelta(mutation) && mutation.ttlMs > 0)))
+    throw bypass(
+      'a timestamp, a delete of one version or an increment with a ttl',
+      index,
+      'use a plain put or delete',
     );
-  }
+}
 
-  async #apply(tx: GuardingTable, operation: Operation, guard: Guard): Promise<Done> {
-    const key = this.#key;
-    let list: readonly Operation[] = 'mutateRow' in operation ? operation.mutations : [operation];
-    if ('checkAndMutate' in operation) {
-      const { condition, action } = operation;
-      list = Array.isArray(action) ? action : [action as Mutation];
-      const needs = guard(key);
-      const checks = needs?.map((options) => tx.exists(key, options)) ?? [tx.check(key, condition)];
-      if ((await Promise.all(checks)).includes(false))
-        return { ok: true, tso: null, result: null, processed: false };
-    }
-    // The older value would come back, without an entry, when the new one expires.
-    const erased = this.#expiring().map(([, { name }]) => name);
-    if (erased.length > 0 && !('replace' in operation)) tx.delete(key, { columns: erased });
-    for (const one of list) {
-      if ('put' in one) tx.put(key, one.values, one.options);
-      else if ('replace' in one) tx.replace(key, one.values, one.options);
-      else if ('delete' in one) tx.delete(key, one.spec);
-      else if ('increment' in one) await tx.increment(key, one.amounts as never, one.options);
-      else if ('append' in one) await tx.append(key, one.values as never, one.options);
-      else throw new IllegalArgumentException('An action must be a mutation');
-    }
-    const changed = this.#mutations.filter(isDelta).flatMap(cellKeysOf);
-    const columns = changed.map(({ family, qualifier }): Column => [family, qualifier]);
-    const result = columns.length === 0 ? null : await tx.get(key, { columns });
-    return {
-      ok: true,
-      tso: null,
-      result,
-      ...('checkAndMutate' in operation ? { processed: true } : {}),
-    };
+/** An entry ends with the first of its values, so the TTL of any one is enough. */
+function expiryOf(index: IndexEntries, mutations: readonly CallerMutation[]): { ttl?: number } {
+  const [expiring] = expiringColumns([index], mutations);
+  return expiring === undefined ? {} : { ttl: expiring[0].ttlMs + HBASE_TTL_MARGIN_MS };
+}
+
+function expiringColumns(
+  indexes: readonly IndexEntries[],
+  mutations: readonly CallerMutation[],
+): [CallerMutation, IndexedColumn][] {
+  const puts = mutations.filter(({ type, ttlMs }) => type === MUTATE_PUT && ttlMs > 0);
+  const columns = indexes.flatMap((index) => index.columns);
+  return puts.flatMap((put) =>
+    columns
+      .filter((one) => covers(put, one))
+      .map((one) => [put, one] as [CallerMutation, IndexedColumn]),
+  );
+}
+
+async function applyOperation(
+  tx: GroupTransaction,
+  operation: Operation,
+  {
+    indexes,
+    mutations,
+    guard,
+  }: { indexes: IndexEntries[]; mutations: readonly CallerMutation[]; guard: Guard },
+): Promise<Done> {
+  const key = mutations[0]!.row;
+  let list: readonly Operation[] = 'mutateRow' in operation ? operation.mutations : [operation];
+  if ('checkAndMutate' in operation) {
+    const { condition, action } = operation;
+    list = Array.isArray(action) ? action : [action as Mutation];
+    const needs = guard(key);
+    const checks = needs?.map((options) => tx.exists(key, options)) ?? [tx.check(key, condition)];
+    if ((await Promise.all(checks)).includes(false))
+      return { ok: true, tso: null, result: null, processed: false };
   }
+  // The older value would come back, without an entry, when the new one expires.
+  const erased = expiringColumns(indexes, mutations).map(([, { name }]) => name);
+  if (erased.length > 0 && !('replace' in operation)) tx.delete(key, { columns: erased });
+  for (const one of list) {
+    if ('put' in one) tx.put(key, one.values, one.options);
+    else if ('replace' in one) tx.replace(key, one.values, one.options);
+    else if ('delete' in one) tx.delete(key, one.spec);
+    else if ('increment' in one) await tx.increment(key, one.amounts as never, one.options);
+    else if ('append' in one) await tx.append(key, one.values as never, one.options);
+    else throw new IllegalArgumentException('An action must be a mutation');
+  }
+  const changed = mutations.filter(isDelta).flatMap(cellKeysOf);
+  const columns = changed.map(({ family, qualifier }): Column => [family, qualifier]);
+  const result = columns.length === 0 ? null : await tx.get(key, { columns });
+  return {
+    ok: true,
+    tso: null,
+    result,
+    ...('checkAndMutate' in operation ? { processed: true } : {}),
+  };
 }
 
 /** As `IndexHost#fillIndex`. An entry gets its record's token, so the record's next writer deletes it. */

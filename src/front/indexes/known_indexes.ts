@@ -23,7 +23,7 @@ export class KnownIndexes {
   maintained: readonly IndexEntries[] = [];
   /** Keeps the writes that maintain them in the order of their calls, for each row. */
   readonly writeOrder: KeyedMutex = new KeyedMutex();
-  readonly #db: PortableConnection;
+  readonly db: PortableConnection;
   #saved: readonly SavedIndex[] = [];
   /** The indexes that it may read, each as it was last seen ready. */
   readonly #readable = new Map<string, IndexEntries>();
@@ -34,7 +34,7 @@ export class KnownIndexes {
     saved: readonly SavedIndex[],
     names: readonly string[],
   ) {
-    this.#db = db;
+    this.db = db;
     this.table = table;
     for (const index of saved.filter(({ name }) => names.includes(name)))
       this.#readable.set(index.name, new IndexEntries(index));
@@ -54,7 +54,7 @@ export class KnownIndexes {
 
   /** Returns the same indexes as another connection sees them. */
   on(db: PortableConnection): KnownIndexes {
-    if (db === this.#db) return this;
+    if (db === this.db) return this;
     return new KnownIndexes(db, this.table, this.#saved, [...this.#readable.keys()]);
   }
 
@@ -93,7 +93,7 @@ export class KnownIndexes {
 
   /** Reads the table's descriptor again, and returns it. */
   async reload(): Promise<IndexHolder> {
-    const table = await this.#db.admin.describeTable(this.table);
+    const table = await this.db.admin.describeTable(this.table);
     this.#take(readIndexes(table));
     return table;
   }
@@ -101,7 +101,7 @@ export class KnownIndexes {
   #take(saved: readonly SavedIndex[]): void {
     this.#saved = saved;
     if (saved.some(({ isUnique }) => isUnique))
-      (this.#db.table(this.table) as Partial<IndexHost>).noteUniqueIndex?.();
+      (this.db.table(this.table) as Partial<IndexHost>).noteUniqueIndex?.();
     for (const index of saved) {
       const known = this.#readable.get(index.name)?.index;
       if (known === undefined || index.state !== 'ready' || !isSameDefinition(known, index))
@@ -110,7 +110,7 @@ export class KnownIndexes {
         this.#readable.set(index.name, new IndexEntries(index));
     }
     const built =
-      isOnHBase(this.#db) && !isNativeToCellar(this.#db)
+      isOnHBase(this.db) && !isNativeToCellar(this.db)
         ? saved.filter(({ state }) => state !== 'unbuilt')
         : [];
     this.maintained = built.map((index) => new IndexEntries(index));

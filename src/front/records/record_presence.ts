@@ -26,6 +26,13 @@ export class RecordPresence {
     this.keeps = required.length === 0 ? null : hasAll(required);
   }
 
+  /** Tests a whole row. */
+  readonly isRecord = (row: Result): boolean =>
+    this.keeps?.(row) ??
+    this.#columns.some((column) =>
+      column.includes(':') ? row.has(column) : row.cells.some(({ family }) => family === column),
+    );
+
   /** The filters by which a server does what `keeps` does. */
   get filters(): FilterSpec[] {
     return this.#required.map((column) => presenceFilter(column, true));

@@ -140,7 +140,7 @@ export class RecordSchema {
   }
 
   /** Returns the types that the table saves. */
-  types(): Required<Omit<RecordTypes, 'isDeclared'>> {
+  types(): Required<Omit<RecordTypes, 'isDeclared' | 'owners' | 'expiry'>> {
     const singles = [...this.fields.values()].filter(({ kind }) => kind !== 'map');
     const by = <T>(fields: readonly Field[], valueOf: (field: Field) => T): Map<string, T> =>
       new Map(fields.map((field) => [savedNameOf(field), valueOf(field)]));

@@ -3,6 +3,7 @@ import { toStringBinary } from '../../cell/index.ts';
 import { isPlainObject } from '../../io/index.ts';
 import { copyArgument, hiddenMembersOf, withOption } from '../../model/argument_copy.ts';
 import {
+  EXPIRY_QUALIFIER,
   IllegalArgumentException,
   RecordNotFoundException,
   checkOptionNames,
@@ -15,9 +16,10 @@ import {
 } from '../../model/index.ts';
 import type { Bytes, DeleteSpec, Mutation } from '../../model/index.ts';
 import type { MutationOptions, ReplaceOptions } from '../../model/index.ts';
-import type { UpdateOptions, Value, Values } from '../../model/index.ts';
+import type { SavedExpiry, UpdateOptions, Value, Values } from '../../model/index.ts';
 import { encodeWithCodec, type RankedRecord } from '../../model/records/record_encoder.ts';
 import { decodeCell } from '../../model/records/row_codec.ts';
+import type { LapsedFields } from './lapsed_fields.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
@@ -30,8 +32,12 @@ const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability'
 /** Methods throw IllegalArgumentException. */
 export class RecordWrites {
   readonly #schema: RecordSchema;
+  readonly #expiry: SavedExpiry | null;
+  readonly #lapsed: LapsedFields | null;
 
-  constructor(schema: RecordSchema) {
+  constructor(schema: RecordSchema, expiry: SavedExpiry | null, lapsed: LapsedFields | null) {
+    this.#expiry = expiry;
+    this.#lapsed = lapsed;
     this.#schema = schema;
   }
 
@@ -73,6 +79,7 @@ export class RecordWrites {
         `A ${operation} must give the required field ${name}: to change only some fields, use update`,
       );
     }
+    this.#lapsed?.noteCreation();
   }
 
   #encode(record: object): Values {
@@ -120,6 +127,7 @@ export class RecordWrites {
     const needed = parts.find(({ field }) => field.kind === 'required');
     if (needed !== undefined)
       throw new IllegalArgumentException(`Cannot remove ${needed.field.name}: it is required`);
+    for (const { field } of parts) this.#lapsed?.noteRemoval(field);
     return {
       columns: parts.filter((part) => !isWholeMap(part)).map(({ column }) => column),
       families: parts.filter(isWholeMap).map(({ column }) => column),
@@ -147,13 +155,21 @@ export class RecordWrites {
     if (removed.length > 0)
       mutations.push({ delete: row, spec: { ...this.#removal(removed), ...common } });
     if (written.length > 0) mutations.push({ put: row, values, options });
+    else if (this.#expiry !== null && options.ttl !== undefined) {
+      // A put needs a cell to carry its ttl. The rewrite of the record gives this one its value.
+      mutations.push({
+        put: row,
+        values: { [`${this.#expiry.family}:${EXPIRY_QUALIFIER}`]: '' },
+        options,
+      });
+    }
     if (mutations.length > 0) return mutations;
     throw new IllegalArgumentException('An update needs a value, or a field to remove');
   }
 
   /** A required field that expired alone would end its record, or uncover its own older value. */
   #checkExpiry(record: object, options: MutationOptions | undefined): void {
-    if (options?.ttl === undefined) return;
+    if (options?.ttl === undefined || this.#expiry !== null) return;
     const given = this.#schema.required.filter(({ name }) => isGiven(record, name));
     if (given.length === 0 || given.length === this.#schema.required.length) return;
     throw new IllegalArgumentException(
@@ -179,6 +195,7 @@ export class RecordWrites {
       for (const [{ column }, amount] of entriesOf(partOf(field), value))
         amounts[column] = amount as bigint | number;
     }
+    if (this.#schema.required.length === 0) this.#lapsed?.noteCreation();
     return amounts;
   }
 

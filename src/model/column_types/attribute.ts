@@ -15,9 +15,17 @@
  *
  *     "required":{"d:owner":true},"defaults":{"d:firmware":"unknown"},"maps":{"metrics":"double"}
  *
+ * `lapsed` has the fields that were once required, each with the time since which records may lack
+ * it, or with false if none does. `owners` has the family of a map's declaration, where `fields` might
+ * not show it.
+ *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
  * when an operator chooses that type. Version 3 has `indexes` (indexes/definition.ts), and is written
- * only while there is one, so that no earlier release declares such a table.
+ * only while there is one, so that no earlier release declares such a table. Version 4 is written
+ * likewise while it has `expiry`: the family whose records expire as a whole, with their TTL in
+ * milliseconds, or 0 for none.
+ *
+ *     "lapsed":{"d:plan":1798761600000},"owners":{"cart":"d"},"expiry":{"d":3600000}
  *
  * A name is the row key, a family (the default of its columns) or `family:qualifier`, with the
  * qualifier as `toStringBinary`. Unknown members and unknown types are ignored, and survive a change.
@@ -32,8 +40,11 @@ import { isValueType, type ValueType } from './values.ts';
 /** Stored in tables: these never change. */
 export const TYPES_ATTRIBUTE = 'CELLAR_TYPES';
 export const ROW_KEY_NAME = 'HBASE_ROW_KEY';
+/** The column of a record's deadline. No field's name has a colon. */
+export const EXPIRY_QUALIFIER = ':expiry';
 const DATE_VERSION = 2;
-const VERSION = 3;
+const INDEX_VERSION = 3;
+const VERSION = 4;
 
 /**
  * A member of `alterTable`'s spec: the change fails with ConstraintException unless the attribute
@@ -56,6 +67,16 @@ export interface RecordTypes {
   readonly required?: ReadonlyMap<string, boolean>;
   /** Of a declaration: the default of each of its fields, or null. */
   readonly defaults?: ReadonlyMap<string, Uint8Array | null>;
+  /** Of a declaration: its family, by the names of its maps. */
+  readonly owners?: ReadonlyMap<string, string>;
+  readonly expiry?: SavedExpiry | null;
+}
+
+/** The family whose records expire as a whole, and the TTL of those that get none of their own. */
+export interface SavedExpiry {
+  readonly family: string;
+  /** May be Infinity. */
+  readonly ttlMs: number;
 }
 
 /** Everything that a table records. */
@@ -71,6 +92,11 @@ export interface SavedTypes {
   readonly required: ReadonlySet<string>;
   /** The encoded defaults of fields, from their latest declaration. */
   readonly defaults: ReadonlyMap<string, Uint8Array>;
+  /** The fields that were required, with the time since which records may lack them, or Infinity. */
+  readonly lapsed: ReadonlyMap<string, number>;
+  /** The families of the declarations of some maps. See `mapsOfFamily`. */
+  readonly owners: ReadonlyMap<string, string>;
+  readonly expiry: SavedExpiry | null;
   /** Null unless it has saved a key of parts. */
   readonly key: KeyText | null;
 }
@@ -85,7 +111,16 @@ export interface TypesHolder {
 }
 
 /** The members that have an entry for some columns or families. */
-const MEMBERS_BY_NAME = ['columns', 'fields', 'required', 'defaults', 'maps'] as const;
+const MEMBERS_BY_NAME = [
+  'columns',
+  'fields',
+  'required',
+  'defaults',
+  'maps',
+  'lapsed',
+  'owners',
+  'expiry',
+] as const;
 
 interface Stored extends Partial<Readonly<Record<(typeof MEMBERS_BY_NAME)[number], unknown>>> {
   readonly version: number;
@@ -118,6 +153,12 @@ export const typeOfColumn = (types: ColumnTypes, name: string): ValueType | unde
 export const fieldTypeIn = ({ fields, maps }: SavedTypes, name: string): FieldType | undefined =>
   fields.get(name) ?? maps.get(familyOfName(name));
 
+/** Returns the maps that can belong to no declaration of another family. */
+export function mapsOfFamily({ fields, maps, owners }: SavedTypes, family: string): string[] {
+  const isAlone = [...fields.keys()].every((name) => familyOfName(name) === family);
+  return [...maps.keys()].filter((map) => (owners.has(map) ? owners.get(map) === family : isAlone));
+}
+
 /** Returns whether a typed table has saved its codecs. */
 export const hasCodecs = ({ fields, maps }: SavedTypes): boolean => fields.size + maps.size > 0;
 
@@ -149,12 +190,29 @@ export function readSavedTypes(given: TypesHolder | null): SavedTypes {
   const current = saved.filter(
     ([name, type]) => isDeclared || type === 'custom' || columns.get(name) === shownTypeOf(type),
   );
+  const required = new Set(entriesOf(stored.required, table).map(([name]) => name));
+  // An earlier release checks all records when it requires a field again, but leaves this member.
+  const lapsed = entriesOf(stored.lapsed, table).filter(([name]) => !required.has(name));
+  const [expiry] = stored.version === VERSION ? entriesOf(stored.expiry, table) : [];
   return {
     columns,
     isDeclared,
     fields: new Map(current),
     maps: new Map(maps),
-    required: new Set(entriesOf(stored.required, table).map(([name]) => name)),
+    required,
+    lapsed: new Map(lapsed.map(([name, ms]) => [name, typeof ms === 'number' ? ms : Infinity])),
+    owners: new Map(
+      entriesOf(stored.owners, table).filter(
+        (one): one is [string, string] => typeof one[1] === 'string',
+      ),
+    ),
+    expiry:
+      expiry === undefined
+        ? null
+        : {
+            family: expiry[0],
+            ttlMs: typeof expiry[1] === 'number' && expiry[1] > 0 ? expiry[1] : Infinity,
+          },
     defaults: new Map(
       entriesOf(stored.defaults, table).map(([name, text]) => [name, unescapedBytes(String(text))]),
     ),
@@ -209,7 +267,9 @@ export function changedTypesText(
       const member = merge(...given);
       return Object.keys(member).length > 0 ? member : undefined;
     };
-    const { required = [], defaults = [], maps = [] } = record;
+    const { required = [], defaults = [], maps = [], owners = [], expiry } = record;
+    const before = readSavedTypes(table).required;
+    const lapses = [...required].filter(([name, is]) => is || before.has(name));
     return JSON.stringify({
       ...{ ...old, columns, fields, key: record.key, declared: true },
       required: mergeSome(
@@ -221,6 +281,15 @@ export function changedTypesText(
         Array.from(defaults, ([name, bytes]) => [name, bytes && toStringBinary(bytes)]),
       ),
       maps: mergeSome(old.maps, maps),
+      lapsed: mergeSome(
+        old.lapsed,
+        lapses.map(([name, is]) => [name, is ? null : false]),
+      ),
+      owners: mergeSome(old.owners, owners),
+      ...(expiry && {
+        version: VERSION,
+        expiry: { [expiry.family]: expiry.ttlMs === Infinity ? 0 : expiry.ttlMs },
+      }),
     });
   }
   if (record !== undefined && old.declared !== true) {
@@ -234,17 +303,42 @@ export function changedTypesText(
   return JSON.stringify({ ...old, version: Math.max(version, old.version), columns });
 }
 
+/** Returns the attribute's text once records may lack these fields, from `sinceMs` on at the latest. */
+export function lapsedTypesText(
+  table: TypesHolder,
+  names: readonly string[],
+  sinceMs: number,
+): string | null {
+  const { required, lapsed } = readSavedTypes(table);
+  const due = names.filter((name) => required.has(name) || (lapsed.get(name) ?? 0) > sinceMs);
+  if (due.length === 0) return table.attributes[TYPES_ATTRIBUTE] ?? null;
+  const old = parse(table)!;
+  const left = entriesOf(old.required, table).filter(([name]) => !due.includes(name));
+  const times = Object.fromEntries([
+    ...entriesOf(old.lapsed, table),
+    ...due.map((name) => [name, sinceMs] as const),
+  ]);
+  return JSON.stringify({
+    ...old,
+    required: left.length === 0 ? undefined : Object.fromEntries(left),
+    lapsed: Object.fromEntries(entriesOf(times, table)),
+  });
+}
+
 /** Returns the stored indexes by name. Never throws. */
 export function readIndexMember(table: TypesHolder): Readonly<Record<string, unknown>> {
   const stored = parse(table);
-  return stored?.version === VERSION && isRecord(stored.indexes) ? stored.indexes : {};
+  return isRecord(stored?.indexes) && stored.version >= INDEX_VERSION ? stored.indexes : {};
 }
 
 /** Returns the text of readable types with these stored indexes in place of their own. */
 export function withIndexMember(text: string, indexes: Readonly<Record<string, unknown>>): string {
   const { indexes: _, ...old } = JSON.parse(text) as Stored;
-  if (Object.keys(indexes).length > 0) return JSON.stringify({ ...old, version: VERSION, indexes });
-  if (old.version !== VERSION) return text;
+  const hasExpiry = old.version === VERSION && Object.keys(old.expiry ?? {}).length > 0;
+  if (Object.keys(indexes).length > 0)
+    return JSON.stringify({ ...old, version: hasExpiry ? VERSION : INDEX_VERSION, indexes });
+  if (hasExpiry) return JSON.stringify(old);
+  if (old.version < INDEX_VERSION) return text;
   const version = Object.values(old.columns).includes('date') ? DATE_VERSION : 1;
   return JSON.stringify({ ...old, version });
 }
@@ -263,13 +357,16 @@ export function withCurrentTypes(
     const family = familyOfName(name);
     return (renamed.get(family) ?? family) + name.slice(family.length);
   };
-  const move = (types: Stored['columns']): object => {
-    const moved = Object.entries(types).map(([name, type]) => [rename(name), type] as const);
+  const move = (types: Stored['columns'], hasFamilies: boolean): object => {
+    const moved = Object.entries(types).map(
+      ([name, type]) =>
+        [rename(name), hasFamilies && typeof type === 'string' ? rename(type) : type] as const,
+    );
     return Object.fromEntries(moved.filter(([name]) => isNameOf(table, name)));
   };
   const members = MEMBERS_BY_NAME.map((name): [string, unknown] => {
     const member = stored[name];
-    return [name, isRecord(member) ? move(member) : member];
+    return [name, isRecord(member) ? move(member, name === 'owners') : member];
   });
   const text = JSON.stringify({ ...stored, ...Object.fromEntries(members) });
   const indexes = Object.entries(readIndexMember(table)).flatMap(([name, index]) => {
@@ -296,7 +393,7 @@ function parse({ attributes }: TypesHolder): Stored | null {
   if (!isRecord(value) || typeof value['version'] !== 'number') return null;
   const { version, columns } = value;
   if (version > VERSION) return { version, columns: {} };
-  return [1, DATE_VERSION, VERSION].includes(version) && isRecord(columns)
+  return [1, DATE_VERSION, INDEX_VERSION, VERSION].includes(version) && isRecord(columns)
     ? { ...value, version, columns }
     : null;
 }

@@ -9,7 +9,13 @@
  * `\xNN`, so `cellar load --typed` reads every value back without a guess.
  */
 import { asText, escapeBytes, reversibleText, unescapedBytes } from '../../cell/string_binary.ts';
-import { ROW_KEY_NAME, familyOfName, fieldTypeIn, typeOfColumn } from './attribute.ts';
+import {
+  EXPIRY_QUALIFIER,
+  ROW_KEY_NAME,
+  familyOfName,
+  fieldTypeIn,
+  typeOfColumn,
+} from './attribute.ts';
 import type { FieldType, SavedTypes } from './attribute.ts';
 import { decodeValue, fitsType, isJson, jsonText, sizeOfType, valueText } from './values.ts';
 
@@ -91,8 +97,15 @@ export class TypedText {
     const row = new Map([[TYPED_KEY, this.key(key)]]);
     const maps = new Map<string, string[]>();
     for (const [column, bytes] of new Map([...cells, ...defaults, ...cells])) {
-      const value = this.value(column, bytes);
       const family = familyOfName(column);
+      // The deadline is no field, and a load sets a new one.
+      if (
+        isWhole &&
+        family === this.#saved.expiry?.family &&
+        column === `${family}:${EXPIRY_QUALIFIER}`
+      )
+        continue;
+      const value = this.value(column, bytes);
       if (!this.#plainNames.has(family)) row.set(this.#nameOf(column), value);
       else {
         if (!maps.has(family)) maps.set(family, []);

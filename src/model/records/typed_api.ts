@@ -99,6 +99,12 @@ export type PageOptions<K = Bytes> = Omit<TypedScanOptions<K>, 'limit'> & {
 /** Options whose `columns` has the type `Q`, and that may have a `select` instead. */
 type Projected<Options, S, Q> = Omit<Options, 'columns'> & Projection<S, Q>;
 
+/** The option of a scan with the columns `Q` that splits wide rows. */
+interface InParts<Q> {
+  /** The most cells in one result. It needs `columns`. */
+  readonly batch?: [NoInfer<Q>] extends [undefined] ? never : number;
+}
+
 /** The options of {@link DeclaredTable.watch}. Without `row` and bounds, it watches the whole table. */
 export type WatchOptions<C, K = Bytes, S = Selection<C>> = WithKeyBounds<
   Pick<ScanOptions, Bound | 'startInclusive' | 'stopInclusive'>,
@@ -211,7 +217,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
   ): Promise<FieldVersion<NamedValue<C, N>>[]>;
   /** Returns a scan that yields the records of a range. */
   scan<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C>,
+    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C> & InParts<Q>,
   ): TypedScan<TypedRow<C, K, Read<C, R, S, Q>>>;
   /**
    * Returns one page of a scan. No cursor leads outside the range that the options name. Throws
@@ -265,7 +271,7 @@ export interface TypedTransaction<C, K = Bytes, T = GroupTransaction, R = false>
   extends TypedReader<C, K, T, R>, TypedWriter<C, K, void, R> {
   /** Reads all rows at once. Await them, or use the result as that of any typed scan. */
   scan<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C>,
+    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C> & InParts<Q>,
   ): Promise<TypedRow<C, K, Read<C, R, S, Q>>[]> & TypedScan<TypedRow<C, K, Read<C, R, S, Q>>>;
 }
 

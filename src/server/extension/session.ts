@@ -338,7 +338,10 @@ export class ClientSession {
     const options = nonce === undefined ? given : { ...given, nonce };
     const id = this.#newId('transaction');
     const { caller } = this;
-    const transaction = new DrivenTransaction(id, () => `${this.#prefix}-${caller.catalogVersion}`);
+    const transaction = new DrivenTransaction(id, () => ({
+      shapesVersion: `${this.#prefix}-${caller.catalogVersion}`,
+      nowMs: caller.nowMs,
+    }));
     this.#keep(id, transaction);
     const step = transaction.begin(async (work) => {
       const request =

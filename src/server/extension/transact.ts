@@ -2,7 +2,12 @@
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { GroupTransaction, TransactResult, WideTransaction } from '../../model/index.ts';
 import type { RegionBounds } from '../../mutation/index.ts';
-import type { HiddenReport, QueuedWrite, TransactStep } from '../../wire/extension/index.ts';
+import type {
+  HiddenReport,
+  QueuedWrite,
+  TransactStep,
+  WorkStep,
+} from '../../wire/extension/index.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
 
@@ -21,19 +26,21 @@ interface Work {
   failure: { readonly error: unknown } | null;
 }
 
+type StoreState = Pick<WorkStep, 'shapesVersion' | 'nowMs'>;
+
 export class DrivenTransaction {
   /** The result of the last `begin` or `end`. */
   step!: Promise<TransactStep>;
   readonly #id: string;
-  readonly #shapesVersion: () => string;
+  readonly #describeStore: () => StoreState;
   readonly #hidden: HiddenReport[] = [];
   #work: Work | null = null;
   #isAbandoned = false;
   #resolve!: (step: TransactStep) => void;
   #reject!: (error: unknown) => void;
 
-  constructor(id: string, shapesVersion: () => string) {
-    this.#shapesVersion = shapesVersion;
+  constructor(id: string, describeStore: () => StoreState) {
+    this.#describeStore = describeStore;
     this.#id = id;
   }
 
@@ -52,7 +59,7 @@ export class DrivenTransaction {
           state: 'work',
           id: this.#id,
           region,
-          shapesVersion: this.#shapesVersion(),
+          ...this.#describeStore(),
         });
       });
     run(work).then(

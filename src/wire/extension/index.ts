@@ -56,6 +56,8 @@ export interface WorkStep {
   readonly id: string;
   /** Changes whenever the result of `tableShapes` may. */
   readonly shapesVersion?: string;
+  /** The store's time. Releases up to 0.5.0 do not send it. */
+  readonly nowMs?: number;
   /** That of `table.transact`. */
   readonly region?: RegionBounds | null;
 }

@@ -18,6 +18,7 @@ const PROJECTS = {
     ...API,
     'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
     'test/process/{client/declared_tables,client/queries,client/indexes,cli/typed_tables}.test.ts',
+    'test/process/client/record_expiry.test.ts',
     'test/unit/client/copying.test.ts',
     KEYS,
   ],

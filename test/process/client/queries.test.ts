@@ -59,6 +59,7 @@ const sides = (a, b) =>
 const isEqual = (a, b) => a === b || isDeepStrictEqual(a, b);
 const PLAIN = {
   eq: isEqual,
+  ne: (...pair) => !isEqual(...pair),
   in: (value, list) => list.some((one) => isEqual(value, one)),
   gt: (...pair) => sides(...pair).reduce((a, b) => a > b),
   gte: (...pair) => sides(...pair).reduce((a, b) => a >= b),
@@ -78,6 +79,7 @@ function conditionsOn(kind) {
   const value = fc.constantFrom(...KINDS[kind][1]);
   const all = {
     eq: value,
+    ne: value,
     in: fc.array(value, { maxLength: 3 }),
     exists: fc.boolean(),
     ...(ORDERED.includes(kind) ? { gt: value, gte: value, lt: value, lte: value } : {}),

@@ -199,3 +199,24 @@ test('with columns, a scan returns a map in parts', async () => {
     { metrics: { c: 3 } },
   ]);
 });
+
+test('a row that is no record has no history', async () => {
+  await using db = await open();
+  const table = await declareTable(db, { name: 't', fields });
+  await table.put('a', ADA, { ts: 1 });
+  await table.update('a', { temp: 4 });
+  const read = () =>
+    Promise.all([{}, { timeRange: { min: 2 } }].map((one) => table.history('a', 'temp', one)));
+  expect(await read()).toMatchObject([[{ value: 4 }], [{ value: 4 }]]);
+  await table.raw.delete('a', { columns: ['d:name'] });
+  expect(await read()).toEqual([[], []]);
+});
+
+test("a transaction's increment decodes its sums, and an empty put says why it fails", async () => {
+  await using db = await open();
+  const n = { ...long, decode: (bytes) => Number(long.decode(bytes)) };
+  const table = await declareTable(db, { name: 't', fields: { n, m: mapOf(n) } });
+  const sums = { n: 1, m: { k: 2 } };
+  expect((await table.transact('a', (tx) => tx.increment('a', sums))).value).toEqual(sums);
+  await expect(table.put('b', { m: {} })).rejects.toThrow('empty maps are not stored');
+});

@@ -4,7 +4,8 @@
  *     POST /api/tables/NAME/put       {"row":"r","cells":{"f:q":"v"},"ts":…}
  *     POST /api/tables/NAME/delete    {"row":"r","columns":["f","g:q"],"ts":…}
  */
-import type { CellInput, DeleteSpec, HiddenPut } from '../../../model/index.ts';
+import { openToolTable } from '../../../front/index.ts';
+import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../model/index.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, tableNameOf } from './request.ts';
@@ -12,17 +13,26 @@ import type { Parameters } from './request.ts';
 import type { Router } from '../router.ts';
 
 export function addRowWriteRoutes(router: Router, { connection }: ApiDependencies): void {
+  const open = async (name: string): Promise<Table> =>
+    // The write reports a table that does not exist.
+    openToolTable(
+      connection,
+      name,
+      await connection.admin.describeTable(name).catch(() => null),
+      'cells',
+    ) as Promise<Table>;
   router.addJson('POST /api/tables/:table/put', async (body, request) => {
     const hidden: string[] = [];
     const onHidden = ({ family, qualifier }: HiddenPut): void => {
       hidden.push(`${family}:${byteTextOf(body).write(qualifier)}`);
     };
-    const table = connection.table(tableNameOf(request));
+    const table = await open(tableNameOf(request));
     const tso = await table.put(rowOf(body), cellsOf(body), { ...timestampOf(body), onHidden });
     return { tso: String(tso), hidden };
   });
   router.addJson('POST /api/tables/:table/delete', async (body, request) => {
-    const tso = await connection.table(tableNameOf(request)).delete(rowOf(body), deleteOf(body));
+    const table = await open(tableNameOf(request));
+    const tso = await table.delete(rowOf(body), deleteOf(body));
     return { tso: String(tso) };
   });
 }

@@ -1,0 +1,120 @@
+/** The writes of a table whose records expire as a whole. Each is a transaction on its row. */
+import { mapKeyOf } from '../../cell/index.ts';
+import { overriding } from '../../io/index.ts';
+import { copyArgument } from '../../model/argument_copy.ts';
+import { batchWith, failed } from '../../model/conveniences.ts';
+import { canonicalTableName } from '../../model/index.ts';
+import type {
+  Column,
+  Operation,
+  OperationOutcome,
+  PortableTable,
+  Table,
+} from '../../model/index.ts';
+import {
+  MUTATE_DELETE,
+  MUTATE_PUT,
+  cellKeysOf,
+  isDelta,
+  isReplacement,
+} from '../../mutation/index.ts';
+import type { CallerMutation } from '../../mutation/index.ts';
+import { toRequest, writesThrough, type Done } from '../batch.ts';
+import { transactIndexed, type RowWork } from '../indexes/hbase_indexes.ts';
+import type { KnownIndexes } from '../indexes/known_indexes.ts';
+import { partsOf } from '../transaction_table.ts';
+import { writeQueueOf } from '../write_queue.ts';
+import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
+import { isOfRecord, rewrite, toChange, type RecordChange } from './rewrite.ts';
+
+/** The transactions of one batch that run at once, and so share a sync. */
+const BATCH_LANES = 64;
+/** Each conflict means that another writer has succeeded, and Apache HBase gives no turns. */
+const RETRIES = { attemptsMax: 1000 };
+
+export interface RecordWriter {
+  readonly rule: ExpiryRule;
+  readonly indexes: KnownIndexes;
+  /** Stands for the condition of every `checkAndMutate`. */
+  readonly isRecord: IsRecord;
+  /** Tells whether a put without a ttl gives its record the table's. By default each does. */
+  readonly renews?: (put: CallerMutation) => boolean;
+}
+
+/** Returns the table with such writes. Deletes go to `table`, which must maintain its indexes. */
+export function withRecordExpiry<T extends PortableTable>(table: T, writer: RecordWriter): T {
+  const queue = writeQueueOf(writer.indexes.db);
+  const run = async (operation: Operation, after?: Promise<unknown>): Promise<Done> => {
+    const { row, send } = prepare(table, writer, operation);
+    const key = `${canonicalTableName(table.name)} ${mapKeyOf(row)}`;
+    return queue.run(key, after === undefined ? send : () => after.then(send));
+  };
+  const runAll = (operations: readonly Operation[]): Promise<OperationOutcome[]> => {
+    // A batch takes unique values in the order of its operations.
+    const lanes = writer.rule.hasUniqueIndex ? 1 : BATCH_LANES;
+    const outcomes: Promise<OperationOutcome>[] = [];
+    for (const operation of operations) {
+      const before = outcomes.at(-lanes);
+      outcomes.push(
+        run(operation, before)
+          .catch(failed)
+          .finally(() => before),
+      );
+    }
+    return Promise.all(outcomes);
+  };
+  const batch: PortableTable['batch'] = (all, options = {}) =>
+    batchWith(options, () => runAll(all));
+  return overriding<PortableTable>(table, { ...writesThrough(run), batch }) as T;
+}
+
+/** Checks and copies an operation. Throws IllegalArgumentException. */
+function prepare(
+  table: PortableTable,
+  writer: RecordWriter,
+  operation: Operation,
+): { row: Uint8Array; send: () => Promise<Done> } {
+  const { rule, isRecord, renews } = writer;
+  const request = toRequest(operation);
+  const { row } = request;
+  const mutations = request.kind === 'get' ? [] : request.mutations;
+  const writesValues = (one: CallerMutation): boolean =>
+    one.type !== MUTATE_DELETE && cellKeysOf(one).some(({ family }) => isOfRecord(rule, family));
+  if (!mutations.some(isReplacement) && !mutations.some(writesValues)) {
+    const own = copyArgument(operation);
+    return { row, send: async () => (await table.batch([own], { throwOnError: true }))[0] as Done };
+  }
+  const isGuarded = 'checkAndMutate' in operation;
+  const isPut =
+    !isGuarded && mutations[0]!.type === MUTATE_PUT && renews?.(mutations[0]!) !== false;
+  const change = toChange(rule, mutations, isPut, isGuarded ? isRecord : null);
+  return { row, send: () => commit(table, writer, change) };
+}
+
+async function commit(
+  table: PortableTable,
+  { rule, indexes }: RecordWriter,
+  change: RecordChange,
+): Promise<Done> {
+  const { row, mutations } = change;
+  const columns = mutations
+    .filter(isDelta)
+    .flatMap(cellKeysOf)
+    .map(({ family, qualifier }): Column => [family, qualifier]);
+  const work: RowWork = async (tx) => {
+    const { list, backend } = partsOf(tx);
+    for (const mutation of mutations) backend.checkWrite(mutation);
+    const written = await list.add(true, () => () => rewrite(backend, rule, change));
+    const result = written !== null && columns.length > 0 ? await tx.get(row, { columns }) : null;
+    return {
+      done: { ok: true, tso: null, result, processed: written !== null },
+      mutations: written === null ? [] : [written.replacement],
+    };
+  };
+  if (indexes.maintained.length > 0) return transactIndexed(indexes, row, work, RETRIES);
+  const { tso, value } = await table.transact(row, work, RETRIES);
+  if (mutations[0]!.nonce === null || tso === null || columns.length === 0)
+    return { ...value.done, tso };
+  // A repeated increment has committed nothing, and gets the sums of the first.
+  return { ...value.done, tso, result: await (table as Table).get(row, { columns, asOf: tso }) };
+}

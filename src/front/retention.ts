@@ -1,0 +1,74 @@
+/** Turns the `versions` and `ttl` of a declaration into the settings of its column families. */
+import { isDeepStrictEqual } from 'node:util';
+import {
+  IllegalArgumentException,
+  TTL_FOREVER,
+  mapsOfFamily,
+  readSavedTypes,
+  shown,
+} from '../model/index.ts';
+import type { FamilySpec, TableSchema } from '../model/index.ts';
+
+const VERSIONS_MAX = 0x7fffffff;
+
+/** The attributes of a family that a declaration sets, as text. */
+type Retention = Partial<Record<'VERSIONS' | 'TTL', string>>;
+
+/** Throws IllegalArgumentException. */
+export function retentionOf({
+  name,
+  versions,
+  ttl,
+}: {
+  name: string;
+  versions?: number;
+  ttl?: number;
+}): Retention {
+  const text = (value: unknown, unit: number, most: number, rule: string): string => {
+    const count = typeof value === 'number' ? value / unit : NaN;
+    if (count >= 1 && (Number.isInteger(count) || count === Infinity))
+      return String(Math.min(count, most));
+    throw new IllegalArgumentException(
+      `Cannot declare table ${name}: ${rule}, not ${shown(value)}`,
+    );
+  };
+  const retention: Retention = {};
+  if (versions !== undefined)
+    retention.VERSIONS = text(versions, 1, VERSIONS_MAX, 'versions must be a positive integer');
+  // HBase counts seconds. Rounding would turn 86400, meant as a day, into the loss of most records.
+  if (ttl !== undefined)
+    retention.TTL = text(
+      ttl,
+      1000,
+      TTL_FOREVER,
+      'ttl is in milliseconds, and must be a multiple of 1000',
+    );
+  return retention;
+}
+
+/**
+ * Returns the families to add or change. The first name is that of the fields, whose settings a new
+ * map takes. A family's TTL would cut off records that expire as a whole, so for those it only grows.
+ */
+export function familyChanges(
+  table: TableSchema,
+  names: readonly string[],
+  given: Retention,
+  hasRecordExpiry: boolean,
+): FamilySpec[] {
+  const retentionIn = (name: string): Retention | null => {
+    const family = table.families.find((one) => one.name === name);
+    if (family === undefined) return null;
+    const { VERSIONS = '1', TTL = String(TTL_FOREVER) } = family.attributes;
+    return { VERSIONS, TTL };
+  };
+  const omitted = mapsOfFamily(readSavedTypes(table), names[0]!);
+  return [...new Set([...names, ...omitted])].flatMap((name) => {
+    const has = retentionIn(name);
+    const base = has ?? retentionIn(names[0]!);
+    const wanted = { ...given };
+    if (hasRecordExpiry && Number(given.TTL) < Number(base?.TTL ?? TTL_FOREVER)) delete wanted.TTL;
+    if (has === null) return [{ name, ...base, ...wanted }];
+    return isDeepStrictEqual({ ...has, ...wanted }, has) ? [] : [{ name, ...wanted }];
+  });
+}

@@ -1,0 +1,144 @@
+/** `expiry: 'record'` and changes of a declaration on every backend, by the real clock. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, test, vi } from 'vitest';
+import { codecs, connect, declareTable, mapOf, required, withDefault } from '../../../src/index.ts';
+import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
+import { TARGETS } from '../../support/cli_targets.ts';
+import { TIMEOUT } from '../../support/migration.ts';
+
+const { int, long, text } = codecs;
+const fields = {
+  user: required(text),
+  role: withDefault(text, 'guest'),
+  hits: long,
+  cart: mapOf(int),
+};
+const WHOLE = { user: 'ada', role: 'admin', hits: 1n, cart: { tea: 2 } };
+/** Long enough for a few writes on a busy machine. */
+const SHORT = { ttl: 10_000 };
+const LONG = { ttl: 3_600_000 };
+const until = (check) => vi.waitFor(check, { timeout: 60_000, interval: 200 });
+
+describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
+  async function start() {
+    const { db, close } = await backend.open();
+    const name = uniqueName();
+    return {
+      declare: (more = {}) => declareTable(db, { name, fields, expiry: 'record', ...more }),
+      [Symbol.asyncDispose]: () => dropAll(db, name).finally(close),
+    };
+  }
+  const kinds = backend.name === 'Cellar server, native' ? [] : [{ byUser: { on: ['user'] } }];
+
+  test.for([{}, ...kinds])('a record is whole, and then gone, with indexes %j', async (indexes) => {
+    await using store = await start();
+    const table = await store.declare({ indexes, ...SHORT });
+    const writes = {
+      updated: (row) => table.update(row, { user: 'bo', cart: { jam: 1 } }, { remove: ['role'] }),
+      counted: async (row) => expect(await table.increment(row, { hits: 2 })).toEqual({ hits: 3n }),
+      transacted: (row) =>
+        table.transact(row, async (tx) => {
+          await tx.update('absent', { role: 'x' }).catch(() => {});
+          await tx.update(row, { role: 'user' });
+          await tx.increment(row, { hits: 1 });
+          await sleep(300);
+        }),
+      cleared: async (row) => [await table.replace(row, {}), await table.replace(row, {})],
+      put: (row) => table.put(row, { user: 'ada' }, LONG),
+      touched: (row) => table.update(row, {}, LONG),
+    };
+    await table.put('shortened', WHOLE, LONG);
+    await Promise.all(
+      Object.entries(writes).map(([row, write]) => table.put(row, WHOLE).then(() => write(row))),
+    );
+    expect(await table.get('updated')).toEqual({
+      user: 'bo',
+      role: 'guest',
+      hits: 1n,
+      cart: { tea: 2, jam: 1 },
+    });
+    expect(await table.get('transacted')).toEqual({ ...WHOLE, role: 'user', hits: 2n });
+    await table.put('shortened', { user: 'cy' });
+    await until(async () => expect(await table.raw.count({ families: ['d', 'cart'] })).toBe(2));
+    expect(await table.getMany(['put', 'touched'])).toEqual([WHOLE, WHOLE]);
+    await table.put('counted', { user: 'eve' }, LONG);
+    expect(await table.get('counted')).toEqual({ user: 'eve', role: 'guest', cart: {} });
+    if ('byUser' in indexes) expect(await table.index('byUser').count({ prefix: ['ada'] })).toBe(2);
+  });
+
+  test('the writes of a transaction need no await', async () => {
+    await using store = await start();
+    const table = await store.declare(LONG);
+    await table.put('b', WHOLE);
+    await table.transact('a', async (tx) => {
+      tx.put('a', WHOLE);
+      tx.put('a', { user: 'bo' });
+      tx.delete('b');
+      tx.put('b', { user: 'cy' });
+    });
+    expect(await table.getMany(['a', 'b'])).toEqual([
+      { ...WHOLE, user: 'bo' },
+      { user: 'cy', role: 'guest', cart: {} },
+    ]);
+  });
+
+  test('a record of a rolled-back version stops the start that would hide it', async () => {
+    await using store = await start();
+    const later = { fields: { ...fields, plan: required(text) } };
+    await store.declare(later);
+    const old = await store.declare();
+    await old.transact('a', async (tx) => tx.put('a', WHOLE));
+    await expect(store.declare(later)).rejects.toThrow("'a' lacks the required field plan");
+    await old.delete('a');
+    await store.declare(later);
+  });
+});
+
+test.runIf(HBASE_URL)(
+  '64 connections to Apache HBase create and count one record',
+  TIMEOUT,
+  async () => {
+    const all = await Promise.all(Array.from({ length: 64 }, () => connect(HBASE_URL)));
+    const name = uniqueName();
+    try {
+      const table = await declareTable(all[0], {
+        name,
+        fields: { hits: long },
+        expiry: 'record',
+        ...LONG,
+      });
+      await Promise.all(all.map((db) => table.within(db).increment('a', { hits: 1 })));
+      expect(await table.get('a')).toEqual({ hits: 64n });
+    } finally {
+      await dropAll(all[0], name);
+      await Promise.all(all.map((db) => db.close()));
+    }
+  },
+);
+
+test.for(TARGETS)('the commands follow the rule on $name', TIMEOUT, async ({ start }) => {
+  await using target = await start();
+  await using cluster = 'store' in target ? null : await connect(HBASE_URL);
+  const table = await declareTable(cluster ?? target.store, {
+    name: target.prefix,
+    fields,
+    expiry: 'record',
+    ...LONG,
+  });
+  const deadline = async (row) => parseInt((await table.raw.get(row)).text('d::expiry'));
+  await table.put('a', WHOLE, { ttl: 600_000 });
+  const first = await deadline('a');
+  await target.ok('put @ a d:role user');
+  expect(await target.ok('incr @ a d:hits')).toBe('2\n');
+  await target.ok('append @ a d:user s');
+  expect(await deadline('a')).toBe(first);
+  await target.ok('put @ a d:user bo');
+  expect(await deadline('a')).toBeGreaterThanOrEqual(first + 3_000_000);
+  const file = await target.ok('scan @ --typed --format csv');
+  expect(file).not.toContain('expiry');
+  await target.ok('delete @ a');
+  await target.cli.writeFile('/a.csv', file);
+  await target.ok('load @ /a.csv --typed');
+  expect(await table.get('a')).toEqual({ ...WHOLE, user: 'bo', role: 'user', hits: 2n });
+  expect(await deadline('a')).toBeGreaterThanOrEqual(first + 3_000_000);
+});
