@@ -21,7 +21,7 @@ export { seeded, SeededRandom } from './sim/random.ts';
 export { SimStuckError, SimTimers } from './sim/timers.ts';
 export { PERSONALITIES, type PersonalityName } from './sim/personality.ts';
 export * from './portable.ts';
-export { isForbiddenByRuntime } from './real/errors.ts';
+export { isForbiddenByRuntime, lacksDescriptors } from './real/errors.ts';
 export { isBytes, isDate, isError, isPlainObject, toError } from './realms.ts';
 export * from './lock/holder_file.ts';
 export { removeSocketAtExit } from './lock/socket_files.ts';

@@ -8,6 +8,7 @@ import {
   type Env,
   StoreException,
   isError,
+  lacksDescriptors,
   parentOf,
 } from '../io/index.ts';
 import { FORMAT_VERSION, generationOf, KIND_CHECKPOINT, KIND_EDITS } from './format.ts';
@@ -19,6 +20,7 @@ import {
   prepareSwitch,
   RecordFile,
   removeGeneration,
+  renamePointer,
   writePointer,
 } from './record_file.ts';
 import { type AnyEdit, packEdit, unpackEdit } from './state.ts';
@@ -76,6 +78,8 @@ export class Journal {
   #hasAppended = false;
   #isParentSynced = true;
   #generationMin = 0;
+  /** The generation that CURRENT named before, until its replacement is durable. */
+  #replaced: number | null = null;
 
   constructor(
     env: Env,
@@ -121,8 +125,8 @@ export class Journal {
   }
 
   /**
-   * True after a sync or the replacement of CURRENT failed. The state on disk is then unknown, so
-   * nothing more may be written.
+   * True after a write, a sync or the replacement of CURRENT failed. The state on disk is then
+   * unknown, so nothing more may be written.
    */
   get uncertain(): boolean {
     return this.#uncertain;
@@ -137,19 +141,25 @@ export class Journal {
   }
 
   /**
-   * Writes one record of edits and syncs it. After DiskFullException, unless `uncertain` is set,
-   * the record was not stored and a retry may succeed. After any other error the outcome is
-   * unknown.
+   * Writes one record of edits and syncs it. After an IoException, unless `uncertain` is set, the
+   * record was not stored and a retry may succeed.
    */
   async append(edits: readonly unknown[], copying: { readonly mustSync: boolean }): Promise<void> {
     const payload = this.#packer.encode(edits);
-    if (!this.#isParentSynced) await this.#env.fs.syncFolder(parentOf(this.#folder));
+    if (this.#replaced !== null) await this.#finishSwitch();
+    if (!this.#isParentSynced) {
+      await this.#markUncertainOnError(
+        this.#env.fs.syncFolder(parentOf(this.#folder)),
+        (error) => error instanceof DiskFullException || lacksDescriptors(error),
+      );
+    }
     this.#isParentSynced = true;
     let record: Uint8Array;
     try {
       record = await this.#file.append(KIND_EDITS, payload);
     } catch (error) {
       if (error instanceof DiskFullException) await this.#cutTail();
+      else this.#uncertain = true;
       throw error;
     }
     await this.#markUncertainOnError(this.#file.sync());
@@ -157,11 +167,14 @@ export class Journal {
     await this.#copy.follow(this.#file, record, copying);
   }
 
-  async #markUncertainOnError(step: Promise<void>): Promise<void> {
+  async #markUncertainOnError(
+    step: Promise<void>,
+    isHarmless?: (error: unknown) => boolean,
+  ): Promise<void> {
     try {
       await step;
     } catch (error) {
-      this.#uncertain = true;
+      this.#uncertain ||= !isHarmless?.(error);
       throw error;
     }
   }
@@ -189,13 +202,13 @@ export class Journal {
 
   /**
    * Appends the batches committed since the checkpoint was captured to `file`, and makes it
-   * current. After DiskFullException, unless `uncertain` is set, the old file stays current and the
-   * new one is removed. After any other error either file may be current.
+   * current. After an IoException, unless `uncertain` is set, no edit is lost and appends may go on.
    */
   async switchTo(file: RecordFile, batches: readonly (readonly unknown[])[]): Promise<void> {
     const { fs } = this.#env;
     const checkpointEndAt = file.endAt;
     try {
+      if (this.#replaced !== null) await this.#finishSwitch();
       for (const batch of batches) await file.append(KIND_EDITS, this.#packer.encode(batch));
       if (batches.length > 0) await file.sync();
       await prepareSwitch(fs, this.#folder, file);
@@ -208,10 +221,19 @@ export class Journal {
     this.#checkpointEndAt = checkpointEndAt;
     this.#torn = false;
     this.#hasAppended = false;
-    await this.#markUncertainOnError(performSwitch(fs, this.#folder));
-    await this.#copy.follow(file, new Uint8Array(0));
-    await old.close();
-    await removeGeneration(fs, this.#folder, old.identity.generation);
+    this.#replaced = old.identity.generation;
+    await this.#markUncertainOnError(renamePointer(fs, this.#folder)).finally(() => old.close());
+    await this.#finishSwitch();
+  }
+
+  /** Makes the new CURRENT durable. If no descriptor is free for that, the next write tries again. */
+  async #finishSwitch(): Promise<void> {
+    const { fs } = this.#env;
+    const replaced = this.#replaced!;
+    await this.#markUncertainOnError(fs.syncFolder(this.#folder), lacksDescriptors);
+    this.#replaced = null;
+    await this.#copy.follow(this.#file, new Uint8Array(0));
+    await removeGeneration(fs, this.#folder, replaced);
   }
 
   /** Replaces the record file by a new one with these edits. Errors as `switchTo`. */

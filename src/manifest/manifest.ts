@@ -3,7 +3,13 @@
  * it is in memory; edits reach the disk before memory. Format: format.ts; content: records.ts.
  */
 import { equalBytes } from '../cell/index.ts';
-import { CorruptionException, DiskFullException, type Env, invariant } from '../io/index.ts';
+import {
+  CorruptionException,
+  IoException,
+  LockLostException,
+  type Env,
+  invariant,
+} from '../io/index.ts';
 import { DoNotRetryIOException, StoreClosedException } from '../model/index.ts';
 import { ManifestFailedException } from './errors.ts';
 import { KIND_CHECKPOINT, maintainsLogStart, RECORD_LENGTH_MAX } from './format.ts';
@@ -233,7 +239,8 @@ export class Manifest {
 
   /**
    * Makes the edits durable and then visible, all or none. Throws InvariantError for a value that its field cannot keep
-   * and DoNotRetryIOException for edits of more than 256 MiB, both before anything is written; DiskFullException if there was no space (nothing changed; may be repeated);
+   * and DoNotRetryIOException for edits of more than 256 MiB, both before anything is written; IoException,
+   * as for a lack of space or descriptors, if nothing has changed and the call may be repeated;
    * ManifestFailedException once a write or sync has failed; StoreClosedException after `close`.
    */
   async commit(edits: readonly Edit[], options: CommitOptions = {}): Promise<void> {
@@ -409,7 +416,8 @@ export class Manifest {
 
   #failIfPermanent(error: unknown): void {
     if (this.#failure !== null) return;
-    if (error instanceof DiskFullException && this.#journal?.uncertain !== true) return;
+    const mayPass = error instanceof IoException && !(error instanceof LockLostException);
+    if (mayPass && this.#journal?.uncertain !== true) return;
     this.#failure = new ManifestFailedException(
       `the manifest could not be written; no changes until the store is opened again: ${String(error)}`,
       { cause: error },
@@ -444,8 +452,8 @@ export class Manifest {
   }
 
   /**
-   * Never rejects. On a full disk, the checkpoint is retried once the edits have doubled in size.
-   * Any other error fails the manifest.
+   * Never rejects. After an error of the disk nothing has changed, and the checkpoint is retried
+   * once the edits have doubled in size.
    */
   async #writeCheckpoint(
     journal: Journal,

@@ -151,9 +151,13 @@ export async function writePointer(
 
 /** Makes the prepared pointer CURRENT. If this throws, either file may be the current one after a crash. */
 export async function performSwitch(fs: FileSystem, folder: string): Promise<void> {
-  await fs.rename(`${folder}/${CURRENT_NEW}`, `${folder}/${CURRENT}`);
+  await renamePointer(fs, folder);
   await fs.syncFolder(folder);
 }
+
+/** As `performSwitch`, but the caller syncs the folder. */
+export const renamePointer = (fs: FileSystem, folder: string): Promise<void> =>
+  fs.rename(`${folder}/${CURRENT_NEW}`, `${folder}/${CURRENT}`);
 
 /** A record file as read from disk, with its intact records. */
 export interface FoundFile {

@@ -31,6 +31,10 @@ export function systemCode(error: unknown): string {
 export const isDiskFull = (error: unknown): boolean =>
   ['ENOSPC', 'EDQUOT'].includes(systemCode(error));
 
+/** Returns whether an error or its cause says that no descriptor was free, so nothing was done. */
+export const lacksDescriptors = (error: unknown): boolean =>
+  ['EMFILE', 'ENFILE'].includes(systemCode(error instanceof IoException ? error.cause : error));
+
 /** Returns whether Deno's or Node's permission flags have refused an operation. */
 export const isForbiddenByRuntime = (error: unknown): boolean =>
   isError(error) && (error.name === 'NotCapable' || systemCode(error) === 'ERR_ACCESS_DENIED');

@@ -8,7 +8,7 @@ import { fstatSync } from 'node:fs';
 import path from 'node:path';
 import type { FileHandle, SizedFile } from '../env.ts';
 import { DESCRIPTOR_SHARES, descriptorLimit } from './descriptor_limit.ts';
-import { systemCode } from './errors.ts';
+import { lacksDescriptors } from './errors.ts';
 import { PooledFile } from './pooled_file.ts';
 import type { DescriptorPool } from './pooled_file.ts';
 
@@ -85,8 +85,7 @@ export class FilePool implements DescriptorPool {
   }
 
   relieve(error: unknown): boolean {
-    const code = systemCode(error);
-    if (code !== 'EMFILE' && code !== 'ENFILE') return false;
+    if (!lacksDescriptors(error)) return false;
     const before = this.#open.size;
     while (this.#open.size > before / 2 && this.#evictOne());
     return this.#open.size < before;

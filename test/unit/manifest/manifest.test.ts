@@ -1,8 +1,9 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   CorruptionException,
   DiskFullException,
   InvariantError,
+  IoException,
   memoryEnv,
   seeded,
   type SimFs,
@@ -225,6 +226,39 @@ describe('checkpoints', () => {
     expect(contents(reopened)).toEqual(before);
     await reopened.close();
   });
+
+  test.each([0, 1, 2, 3, 4])(
+    'writes go on if descriptors run out after %i opens',
+    async (opens) => {
+      const env = testEnv();
+      const manifest = await Manifest.open(env, DIR);
+      await manifest.commit([setting('a')]);
+      await env.fs.syncFolder('/');
+      const cause = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+      let left = opens;
+      for (const method of ['open', 'syncFolder']) {
+        const real = env.fs[method].bind(env.fs);
+        vi.spyOn(env.fs, method).mockImplementation((path, mode) =>
+          left-- > 0
+            ? real(path, mode)
+            : Promise.reject(new IoException('EMFILE', path, { cause })),
+        );
+      }
+      const afterCrash = async () =>
+        settings(await Manifest.open({ ...env, fs: env.fs.crash({ keepUnsynced: 0 }) }, DIR));
+      await manifest.checkpoint();
+      const during = await manifest.commit([setting('b')]).then(
+        () => ['b'],
+        () => [],
+      );
+      expect(await afterCrash()).toEqual(['a', ...during]);
+      left = Infinity;
+      await manifest.commit([setting('c')]);
+      expect(await afterCrash()).toEqual(['a', ...during, 'c']);
+      await manifest.checkpoint();
+      expect(await env.fs.list(`${DIR}/manifest`)).toHaveLength(2);
+    },
+  );
 
   test('a full disk gives one up without harm', async () => {
     const env = testEnv();
