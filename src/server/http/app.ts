@@ -4,7 +4,8 @@
  */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import type { FastifyBaseLogger, FastifyInstance } from 'fastify';
+import type { FastifyInstance } from 'fastify';
+import type { Logger } from '../../engine/index.ts';
 import type { RequestMemory } from '../../budget/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { StoreException, toError } from '../../io/index.ts';
@@ -21,6 +22,7 @@ import { logIfTlsHello } from '../net/tls.ts';
 import type { ServerTls } from '../net/tls.ts';
 import { addConsoleRoutes } from './console.ts';
 import { BodyDeadlines } from './deadlines.ts';
+import { toFastifyLogger } from './fastify_logger.ts';
 import { addOriginCheck } from './origin_check.ts';
 import { addApi, routeDependencies } from './api/index.ts';
 import type { ApiOptions } from './api/index.ts';
@@ -51,7 +53,7 @@ export interface HttpServerOptions {
   /** The listener's TLS settings, for requests that are forwarded to another server. */
   readonly tls?: ServerTls | null;
   /** Absent: nothing is logged. */
-  readonly logger?: FastifyBaseLogger;
+  readonly logger?: Logger;
 }
 
 /** A running HTTP server. It does not listen: connections are handed to it. */
@@ -205,7 +207,7 @@ export async function makeApp({
     },
     forceCloseConnections: 'idle',
     logController: new LogController({ disableRequestLogging: true }),
-    ...(logger === undefined ? { logger: false } : { loggerInstance: logger }),
+    ...(logger === undefined ? { logger: false } : { loggerInstance: toFastifyLogger(logger) }),
   });
   app.server.prependListener('clientError', (error: { rawPacket?: Buffer }, socket: Socket) => {
     if (error.rawPacket !== undefined) logIfTlsHello(error.rawPacket, socket.remoteAddress, logger);

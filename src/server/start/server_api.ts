@@ -1,5 +1,6 @@
 /** The public options and interface of a server. */
 import type { FastifyBaseLogger } from 'fastify';
+import type { Logger } from '../../engine/index.ts';
 import type { GatewayLimits } from '../../gateway/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
@@ -76,8 +77,8 @@ export interface ServerOptions {
   readonly requestMemoryBytes?: number;
   /** The address that clients are sent to. Default: the one that each client connected to. */
   readonly advertise?: HostPort;
-  /** A logger with pino's interface. Absent: nothing is logged. */
-  readonly logger?: FastifyBaseLogger;
+  /** A logger as `open` takes it, or pino's. Absent: nothing is logged. */
+  readonly logger?: Logger | FastifyBaseLogger;
 }
 
 /** Where the server listens; null for a protocol that is off. */

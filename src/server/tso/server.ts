@@ -1,6 +1,7 @@
 /** Starts and stops one process of an oracle that fails over: its table, its lease and its port. */
 import { hostname } from 'node:os';
 import type { FastifyBaseLogger } from 'fastify';
+import type { Logger } from '../../engine/index.ts';
 import { RequestMemory } from '../../budget/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableConnection, PortableTable } from '../../model/index.ts';
@@ -45,7 +46,7 @@ export interface TsoServerOptions {
   readonly api?: ApiOptions;
   /** TLS for this process's port. The processes forward requests with the same certificate. */
   readonly tls?: TlsOptions | undefined;
-  readonly logger?: FastifyBaseLogger;
+  readonly logger?: Logger | FastifyBaseLogger;
 }
 
 export interface TsoServer {
