@@ -23,7 +23,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, macos-15, windows-2025]
-        node: [20, 24]
+        node: [20, 24, 26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
@@ -55,6 +55,7 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -qq
           apt-get install -y -qq openjdk-17-jdk-headless maven python3-pip python3-venv
+      - uses: mamba-org/setup-micromamba@v2
       - if: github.event_name != 'workflow_dispatch'
         run: bash .ci/run
       - if: github.event_name == 'workflow_dispatch'
@@ -62,8 +63,6 @@ jobs:
         with:
           go-version: stable
           cache: false
-      - if: github.event_name == 'workflow_dispatch'
-        uses: mamba-org/setup-micromamba@v2
       - if: github.event_name == 'workflow_dispatch'
         env:
           NAMES: ${{ inputs.steps }}

@@ -70,7 +70,11 @@ export async function runInteractive(session: ShellSession, terminal: Terminal):
     lines = now;
   });
   let number = 1;
+  let isClosed = false;
+  readline.on('close', () => (isClosed = true));
   const prompt = (): void => {
+    // Pasted lines may outlast the end of the input, after which newer Node refuses a prompt.
+    if (isClosed) return;
     const mark = interpreter.isWaiting ? '*' : '>';
     readline.setPrompt(`cellar:${String(number).padStart(3, '0')}:0${mark} `);
     readline.prompt();

@@ -38,42 +38,45 @@ test('the history is kept, newest first in memory', async () => {
   expect(await readHistory(fs, 'history')).toEqual(['newest', 'new', 'old']);
 });
 
-test('a session at a terminal', async () => {
-  const env = memoryEnv();
-  await using store = await openEngine();
-  let text = '';
-  const write = async (more: string): Promise<boolean> => {
-    text += more;
-    return true;
-  };
-  const input = new PassThrough();
-  const output = new PassThrough();
-  const io: CliIo = {
-    env,
-    stdout: { write },
-    stderr: { write },
-    stdin: input,
-    terminal: { input, output },
-    progressStream: null,
-    variables: { CELLAR_HISTORY: 'history' },
-    openStore: async () => store,
-    serveHost: null,
-    onInterrupt: () => () => undefined,
-  };
-  const session = {
-    io,
-    store,
-    printer: new Printer(io.stdout, false),
-    isStopped: false,
-    isDone: false,
-  };
-  const running = runInteractive(session, { input, output });
-  input.write("create 't',\n'f'\nput 't', 'r', 'f:a', 'v', 5\nget 't', 'r'\nexit\nlist\n");
-  await running;
-  expect(text.replaceAll(/Took .*\n/g, '')).toBe(
-    'Created table t\nCOLUMN                CELL\n f:a                  timestamp=5, value=v\n1 row(s)\n',
-  );
-  const prompts = (output.read() as Buffer).toString('utf8');
-  expect(prompts).toContain('cellar:001:0> ');
-  expect(prompts).toContain('cellar:002:0* ');
-});
+test.each(['write', 'end'])(
+  'a session at a terminal, whose lines come in one %s',
+  async (paste) => {
+    const env = memoryEnv();
+    await using store = await openEngine();
+    let text = '';
+    const write = async (more: string): Promise<boolean> => {
+      text += more;
+      return true;
+    };
+    const input = new PassThrough();
+    let prompts = '';
+    const output = new PassThrough().on('data', (chunk) => (prompts += chunk));
+    const io: CliIo = {
+      env,
+      stdout: { write },
+      stderr: { write },
+      stdin: input,
+      terminal: { input, output },
+      progressStream: null,
+      variables: { CELLAR_HISTORY: 'history' },
+      openStore: async () => store,
+      serveHost: null,
+      onInterrupt: () => () => undefined,
+    };
+    const session = {
+      io,
+      store,
+      printer: new Printer(io.stdout, false),
+      isStopped: false,
+      isDone: false,
+    };
+    const running = runInteractive(session, { input, output });
+    input[paste]("create 't',\n'f'\nput 't', 'r', 'f:a', 'v', 5\nget 't', 'r'\nexit\nlist\n");
+    await running;
+    expect(text.replaceAll(/Took .*\n/g, '')).toBe(
+      'Created table t\nCOLUMN                CELL\n f:a                  timestamp=5, value=v\n1 row(s)\n',
+    );
+    expect(prompts).toContain('cellar:001:0> ');
+    if (paste === 'write') expect(prompts).toContain('cellar:002:0* ');
+  },
+);
