@@ -60,3 +60,4 @@ export { recordCopies } from './admin/lineage.ts';
 export type { VacuumPlan } from './admin/vacuum_plan.ts';
 export { NATIVE_TIMING, ROW_LEAD_MS_MAX, lastRowMs } from './commit/row_times.ts';
 export { asAutomatic } from './install/installer.ts';
+export type { WriteFence } from './commit/admission.ts';

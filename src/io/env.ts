@@ -213,6 +213,8 @@ export interface Env {
   readonly buckets?: OpenBucket | undefined;
   /** @internal Returns a new folder for temporary files, which the caller removes. */
   readonly newTempFolder?: () => Promise<string>;
+  /** @internal Long work awaits it between two steps, so that more urgent work goes first. */
+  readonly giveWay?: () => Promise<void>;
   /** Bytes of memory that the process may use, within its control group. Absent: not known. */
   readonly memoryBytes?: number;
   /**

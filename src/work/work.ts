@@ -81,6 +81,7 @@ export class Work {
     this.bytes += count;
     this.#paced += count;
     this.tell();
+    if (this.env.giveWay !== undefined) await this.env.giveWay();
     this.check();
     const rate = this.#options.bytesPerSecondMax ?? 0;
     if (rate === 0) return;

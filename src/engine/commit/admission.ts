@@ -31,6 +31,14 @@ export interface AdmissionClock {
   readonly isClockBehind: boolean;
 }
 
+/** Holds back changes of rows and schemas. Flushes, compactions and backups pass it. */
+export interface WriteFence {
+  /** Is called before each write. Returns whether that may be committed now. */
+  isOpen(): boolean;
+  /** Resolves when the write may ask again, or rejects with its refusal. */
+  wait(): Promise<void>;
+}
+
 export interface AdmissionDependencies {
   readonly log: AdmissionLog;
   readonly clock: AdmissionClock;
@@ -53,7 +61,11 @@ export interface AdmitOptions {
    * Set for a control record, which has no parts. A checkpoint is admitted even while the clock is
    * behind.
    */
-  readonly control?: { readonly bodyLength: number; readonly isCheckpoint: boolean };
+  readonly control?: {
+    readonly bodyLength: number;
+    readonly isCheckpoint: boolean;
+    readonly isWrite?: boolean;
+  };
 }
 
 /** Upper bounds of the WAL's framing, in bytes. A record has a header, a nonce and a label. */
@@ -62,6 +74,7 @@ const CELL_OVERHEAD = 4;
 const GROUP_OVERHEAD = 12;
 
 export class Admission {
+  fence: WriteFence | null = null;
   readonly #deps: AdmissionDependencies;
   #stopped: StoreException | null = null;
 
@@ -90,6 +103,8 @@ export class Admission {
     switch (this.#obstacle(parts, isThrottledAfter, control)) {
       case null:
         return null;
+      case 'fence':
+        return this.fence!.wait();
       case 'clock':
         return clock.waitForRoom();
       case 'memory':
@@ -138,10 +153,11 @@ export class Admission {
     parts: readonly RegionCells[],
     isThrottledAfter: boolean,
     control?: AdmitOptions['control'],
-  ): 'clock' | 'memory' | 'log' | 'pacer' | null {
+  ): 'fence' | 'clock' | 'memory' | 'log' | 'pacer' | null {
     const { clock, memory, log, pacer } = this.#deps;
     const isExempt = control?.isCheckpoint === true && clock.isClockBehind;
     if (!isExempt || this.#stopped !== null) this.checkTakesWrites();
+    if (this.fence !== null && control?.isWrite !== false && !this.fence.isOpen()) return 'fence';
     if (!clock.hasRoom()) return 'clock';
     // Flushes free memory through control records, so those must never wait for memory.
     if (control === undefined && !memory.hasRoom(parts)) return 'memory';

@@ -19,7 +19,7 @@ import { StoreException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { DataLayout, Edit } from '../../manifest/index.ts';
 import type { Region } from '../../region/index.ts';
-import { addsFiles, encodeControl } from '../../wal/index.ts';
+import { addsFiles, encodeControl, isWrite } from '../../wal/index.ts';
 import type { Control } from '../../wal/index.ts';
 import type { ControlStamp } from '../commit/commit_queue.ts';
 import type { ConfirmedClock } from '../state/confirmed_clock.ts';
@@ -237,7 +237,8 @@ export class Installer {
     const bodyLength = body.length;
     // Backups and forks are taken under a wrong clock too.
     const isCheckpoint = control?.kind === 'checkpoint' || control?.kind === 'backup';
-    return this.#deps.queue.admission.admit([], { control: { bodyLength, isCheckpoint } });
+    const record = { bodyLength, isCheckpoint, isWrite: isWrite(control!) };
+    return this.#deps.queue.admission.admit([], { control: record });
   }
 
   #record(unrecorded: Unrecorded): Promise<void> {
