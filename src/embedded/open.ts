@@ -3,6 +3,7 @@ import {
   BackupSchedule,
   hasHadSchedule,
   restoreIfMissing,
+  warnAtFirstWrite,
   warnOfNoSchedule,
 } from '../backup/index.ts';
 import type { LeaseWait } from '../backup/index.ts';
@@ -253,6 +254,7 @@ export async function openStore(
       const settings = { ...schedule, isDiskless: start !== null };
       store.backupSchedule = new BackupSchedule(engine, settings, start?.lease);
     } else if (user === 'program' && hasHadSchedule(engine.manifest)) warnOfNoSchedule(engine);
+    else if (user === 'tool' && hasHadSchedule(engine.manifest)) await warnAtFirstWrite(engine);
     if (user !== 'tool') {
       await saveProgramOptions(engine.settings, opener, engine.manifest, engine.logger);
       await engine.maintenance.start();

@@ -7,7 +7,7 @@
  * and is restorable once it has left that list. A newcomer moves the list to `fenced`, so whatever a
  * paused holder still publishes is never listed.
  */
-import { CorruptionException, IoException } from '../../io/index.ts';
+import { CorruptionException, IoException, Mutex } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { decodeSealed, encodeSealed } from '../common/sealed_json.ts';
 import { storageOf } from '../storage/index.ts';
@@ -57,15 +57,32 @@ export function decodeLease(bytes: Uint8Array | null, dest: string): LeaseState 
   }
 }
 
+interface Version {
+  readonly state: LeaseState | null;
+  readonly etag: string | null;
+}
+
 /** The lease of one target. It remembers the last state, so that a change takes one request. */
 export class LeaseNote {
   readonly dest: string;
-  #known: { readonly state: LeaseState | null; readonly etag: string | null } | null = null;
+  /** Is held while a backup is confirmed, first here and then in its store. */
+  readonly confirmations: Mutex = new Mutex();
+  #known: Version | null = null;
   /** The fenced backups of the last state, which a note that has vanished must not set free. */
   #fenced: readonly string[] = [];
 
   constructor(dest: string) {
     this.dest = dest;
+  }
+
+  /** Returns the current state, or null if there is none. Throws IoException. */
+  async read(env: Env): Promise<LeaseState | null> {
+    return (await this.#fetch(env)).state;
+  }
+
+  /** Makes the next `update` begin with a read, which finds a successor with one request. */
+  forget(): void {
+    this.#known = null;
   }
 
   /**
@@ -84,10 +101,7 @@ export class LeaseNote {
       let known = attempts === 0 ? this.#known : null;
       const isCurrent = known === null;
       this.#known = null;
-      if (known === null) {
-        const { bytes = null, etag = null } = (await storage.readCurrent(LEASE_NAME)) ?? {};
-        known = { state: decodeLease(bytes, this.dest), etag };
-      }
+      known ??= await this.#fetch(env);
       const changed = await change(known.state, known.etag);
       if (changed === null && isCurrent) return false;
       if (changed === null) continue;
@@ -104,5 +118,11 @@ export class LeaseNote {
       `failed to update the lease of ${this.dest}: every write was refused`,
       this.dest,
     );
+  }
+
+  async #fetch(env: Env): Promise<Version> {
+    const { bytes = null, etag = null } =
+      (await storageOf(env, this.dest).readCurrent(LEASE_NAME)) ?? {};
+    return { state: decodeLease(bytes, this.dest), etag };
   }
 }

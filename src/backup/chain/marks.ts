@@ -43,6 +43,12 @@ export async function readMarks(env: Env, dest: string): Promise<Map<string, str
   return marks;
 }
 
+/** Returns a timeline's mark as it is now, or null. Throws IoException. */
+export async function readMark(env: Env, dest: string, timeline: string): Promise<string | null> {
+  const found = await storageOf(env, dest).readCurrent(NAME_PREFIX + timeline);
+  return found && Buffer.from(found.bytes).toString();
+}
+
 /**
  * Returns the timeline whose current mark this data folder wrote, or null. A copy that runs before
  * its original has the same marks, so only its path gives it away.

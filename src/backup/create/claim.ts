@@ -2,8 +2,9 @@
  * A data folder's part in the lease of its target (chain/lease_note.ts). A folder with a claim is on
  * the target's line: each of its backups, also one by hand, is announced and confirmed in the lease.
  *
- *     setting            value
- *     backup.claim.KEY   `Claim` in JSON, for the target with this key
+ *     setting                value, for the target with this key
+ *     backup.claim.KEY       `Claim` in JSON
+ *     backup.overtaken.KEY   the path of the data folder when it found that it had lost the line
  */
 import { locationKey, backupDetail } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
@@ -19,6 +20,7 @@ import { storageOf } from '../storage/index.ts';
 import { newKey, readKey } from './destination.ts';
 
 const PREFIX = 'backup.claim.';
+const OVERTAKEN_PREFIX = 'backup.overtaken.';
 
 /** The data folder that took a backup. */
 export type StorePlace = Pick<Backup, 'storeDir' | 'storeInode' | 'leased'>;
@@ -39,18 +41,41 @@ export interface Claim {
 /** Another store has taken the lease. */
 export class ReplacedException extends BackupException {
   constructor(dest: string) {
-    super(`another store has taken over the backups in ${dest}${adviseToPromote(dest)}`);
+    super(describeReplaced(dest));
   }
 }
 
+/** Returns the state of a data folder that has lost the line, with both remedies. */
+export const describeReplaced = (dest: string): string =>
+  `another store has taken over the backups in ${dest}: stop this one, and either move its data folder aside and start again with restoreIfMissing, which abandons the commits that only this folder has, or ${adviseToPromote(dest)}`;
+
 export const adviseToPromote = (dest: string): string =>
-  `: give this data folder another target, or make it the line with 'cellar backup create ${dest} --data DIR --promote', which abandons the commits that only the present line has`;
+  `make it the line with 'cellar backup create ${dest} --data DIR --promote', which abandons the commits that only the present line has`;
 
 export const readClaim = (manifest: ManifestReader, key: string | null): Claim | null =>
   JSON.parse(manifest.get('setting', `${PREFIX}${key}`)?.value ?? 'null') as Claim | null;
 
 export const saveClaim = (manifest: Manifest, key: string, claim: Claim | null): Promise<void> =>
   manifest.saveSetting(PREFIX + key, claim && JSON.stringify(claim));
+
+/** Returns false for the claim of `inheritClaim`, whose folder has never held the lease. */
+export const hasHeld = ({ headTso, storeInode }: Claim): boolean =>
+  headTso !== '0' || storeInode !== undefined;
+
+/** Returns the path at which the data folder was overtaken, or null. A copy elsewhere was not. */
+export const readOvertaken = (manifest: ManifestReader, key: string): string | null =>
+  manifest.get('setting', OVERTAKEN_PREFIX + key)?.value ?? null;
+
+/** Records whether the data folder is overtaken, for the starts that cannot reach the target. */
+export async function saveOvertaken(
+  engine: BackupHost,
+  key: string,
+  isOvertaken: boolean,
+): Promise<void> {
+  const storeDir = isOvertaken ? (await locateStore(engine)).storeDir : null;
+  if (storeDir === readOvertaken(engine.manifest, key)) return;
+  await engine.manifest.saveSetting(OVERTAKEN_PREFIX + key, storeDir);
+}
 
 /** Gives a store that was restored to the end of the line the claim of an up-to-date copy. */
 export async function inheritClaim(engine: BackupHost, dest: string, last: Backup): Promise<void> {
@@ -164,7 +189,12 @@ export async function announce(
  * Makes the store's newest backup the end of the line. The announced backups that have
  * failed are fenced, because a late request may still publish one. Throws ReplacedException.
  */
-export async function confirm(engine: BackupHost, note: LeaseNote, key: string): Promise<void> {
+export function confirm(engine: BackupHost, note: LeaseNote, key: string): Promise<void> {
+  // Otherwise a late reply could set the claim back to an earlier end.
+  return note.confirmations.run(() => moveHead(engine, note, key));
+}
+
+async function moveHead(engine: BackupHost, note: LeaseNote, key: string): Promise<void> {
   const { env, manifest, archive } = engine;
   let end: Partial<Claim> = {};
   const isDone = await note.update(env, (state) => {

@@ -93,7 +93,10 @@ export function buildEdits(facts: FolderFacts, own: readonly BackupRecord[]): Ed
   );
   return [
     ...gone.map(({ id }) => remove('backup', id)),
-    ...own.filter((one) => !unchanged.has(one)).map((one) => put('backup', one)),
+    // A backup that is under way records itself, once its name is durable.
+    ...own
+      .filter((one) => !unchanged.has(one) && !facts.underWay.has(one.id))
+      .map((one) => put('backup', one)),
   ];
 }
 

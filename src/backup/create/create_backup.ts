@@ -2,7 +2,7 @@
  * Takes a backup. It is written as a draft and published last, so a backup that is listed is whole.
  * The store's manifest has a record of it, which keeps the WAL from there on.
  */
-import { packBackupDetail } from '../../engine/index.ts';
+import { locationKey, packBackupDetail } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import { invariant } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
@@ -28,13 +28,29 @@ import {
 import { chooseTimeline } from './branching.ts';
 import { recordOf } from './classify.ts';
 import { locationOf, surveyBackups } from './own_backups.ts';
-import { chooseParent, requireChain } from './parent.ts';
+import type { Survey } from './own_backups.ts';
+import { chooseParent, requireChain, requireLinks } from './parent.ts';
 import { tableNames } from './store_state.ts';
 import { fullBackup, incrementalBackup } from './take.ts';
 import type { BackupOptions, Target } from './take.ts';
 import { LeaseNote } from '../chain/lease_note.ts';
 import { readContents } from '../chain/retired.ts';
-import { announce, confirm, isClaimedAt, saveClaim } from './claim.ts';
+import {
+  announce,
+  confirm,
+  findClaim,
+  isClaimedAt,
+  locateStore,
+  saveClaim,
+  saveOvertaken,
+} from './claim.ts';
+
+/** A chain that a schedule has surveyed, and that only it has extended since. */
+export interface KnownChain {
+  readonly parent: Backup;
+  /** The present ids of the full backup and of the parent, which may have been merged. */
+  readonly ids: readonly string[];
+}
 
 /** What a schedule prescribes for its backups. */
 export interface Scheduled {
@@ -42,6 +58,8 @@ export interface Scheduled {
   readonly key: string;
   /** The backup to continue, which need not be the newest while two chains overlap. */
   readonly parentId?: string;
+  /** Replaces the surveys of the folder, whose cost grows with the number of its backups. */
+  readonly known?: KnownChain;
   readonly keepMs: number;
   readonly note: LeaseNote;
   /** Runs when the backup is written and has no name yet. */
@@ -56,6 +74,7 @@ interface Plan extends Target {
   readonly note: LeaseNote;
   /** Null for a full backup. */
   readonly parent: Backup | null;
+  readonly known: KnownChain | null;
 }
 
 /**
@@ -70,9 +89,15 @@ export async function createBackup(
   scheduled: Scheduled | null = null,
 ): Promise<Backup> {
   const plan = await planBackup(engine, dest, options, scheduled);
-  const backup = await takeBackup(engine, plan, scheduled);
-  if (backup.leased) await confirm(engine, plan.note, plan.key);
-  return backup;
+  engine.archive.underWay.add(plan.id);
+  try {
+    const backup = await takeBackup(engine, plan, scheduled);
+    if (backup.leased) await confirm(engine, plan.note, plan.key);
+    if (options.promote === true) await saveOvertaken(engine, plan.key, false);
+    return backup;
+  } finally {
+    engine.archive.underWay.delete(plan.id);
+  }
 }
 
 async function takeBackup(
@@ -80,20 +105,19 @@ async function takeBackup(
   plan: Plan,
   scheduled: Scheduled | null,
 ): Promise<Backup> {
-  const { env, archive } = engine;
-  const { id, dest, draft, parent, work } = plan;
+  const { env } = engine;
+  const { id, dest, draft, parent, known, work } = plan;
   const storage = storageOf(env, dest);
   const removeFolders = await storage.prepare();
   let published: Backup | null = null;
-  archive.underWay.add(id);
   try {
-    await removeAbandoned(engine, dest);
+    if (known === null) await removeAbandoned(engine, dest);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
     invariant(body.fromTso === (parent?.toTso ?? 0n), 'a backup begins where its parent ends', id);
     const { keepMs } = scheduled ?? {};
     const takenBy = scheduled === null ? 'hand' : 'schedule';
     await scheduled?.afterCopy?.();
-    const backup = await storage.exclusive(work, 'add', async () => {
+    const backup = await storage.exclusive(work, known === null ? 'add' : 'append', async () => {
       const { backup, record } = await publish(plan, {
         ...body,
         takenBy,
@@ -117,8 +141,6 @@ async function takeBackup(
       scheduled === null && storage.folder !== null ? [() => forget(engine, id)] : [];
     await undo(engine, [() => draft.discard(), ...unrecord, removeFolders]);
     throw error;
-  } finally {
-    archive.underWay.delete(id);
   }
 }
 
@@ -146,14 +168,9 @@ async function planBackup(
   const work = new Work(env, options);
   await storage.checkPlace(engine.layout.dir);
   const tables = options.tables === undefined ? null : tableNames(engine, options.tables);
-  const survey = await surveyBackups(engine, dest);
-  if (scheduled !== null) requireKey(dest, survey.key, scheduled.key);
-  const parent = incremental
-    ? await chooseParent(engine, survey, tables, scheduled?.parentId)
-    : null;
-  if (parent !== null) await requireChain(engine, survey, parent);
-  const id = nextId(env, survey.ids);
-  const key = survey.key ?? newKey(env);
+  const { parent, ...found } = await findStart(engine, dest, incremental, tables, scheduled);
+  const id = nextId(env, found.ids);
+  const key = found.key ?? newKey(env);
   return {
     engine,
     work,
@@ -167,10 +184,34 @@ async function planBackup(
       }),
     dest,
     key,
-    hasKey: survey.key !== null,
+    hasKey: found.key !== null,
     note: scheduled?.note ?? new LeaseNote(dest),
     parent,
+    known: scheduled?.known ?? null,
   };
+}
+
+/** Returns the new backup's parent, the folder's key, and the ids that its own must follow. */
+async function findStart(
+  engine: RegionServer,
+  dest: string,
+  incremental: boolean,
+  tables: readonly string[] | null,
+  scheduled: Scheduled | null,
+): Promise<Pick<Survey, 'key' | 'ids'> & Pick<Plan, 'parent'>> {
+  if (scheduled?.known !== undefined) {
+    const { key, known } = scheduled;
+    requireKey(dest, await readKey(engine.env, dest), key);
+    const own = [...engine.manifest.all('backup')].filter((one) => locationKey(one) === key);
+    return { key, ids: own.map(({ id }) => id).sort(), parent: known.parent };
+  }
+  const survey = await surveyBackups(engine, dest);
+  if (scheduled !== null) requireKey(dest, survey.key, scheduled.key);
+  const parent = incremental
+    ? await chooseParent(engine, survey, tables, scheduled?.parentId)
+    : null;
+  if (parent !== null) await requireChain(engine, survey, parent);
+  return { key: survey.key, ids: survey.ids, parent };
 }
 
 function recordAt(location: string, body: BackupBody, options: BackupOptions): BackupRecord {
@@ -184,7 +225,7 @@ function recordAt(location: string, body: BackupBody, options: BackupOptions): B
  * within `exclusive`, and calls `record` to bring the store's manifest up to date.
  */
 async function publish(
-  { engine, id, dest, key, hasKey, note, draft, parent, options }: Plan,
+  { engine, id, dest, key, hasKey, note, draft, parent, known, options }: Plan,
   body: BackupBody,
 ): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
   const { env, manifest } = engine;
@@ -196,11 +237,12 @@ async function publish(
     // A bucket's rule that expires old objects must not reach the key before it reaches a chain.
     if (parent === null && knownKey !== null) await refreshKey(env, dest, knownKey);
     // Backups may have been taken, merged or deleted since the plan.
-    const survey = await surveyBackups(engine, dest);
-    if (parent !== null) await requireChain(engine, survey, parent);
-    const { place } = survey;
+    const survey = known === null ? await surveyBackups(engine, dest) : null;
+    if (known !== null) await requireLinks(engine, dest, known.ids);
+    else if (parent !== null) await requireChain(engine, survey!, parent);
+    const place = survey?.place ?? (await locateStore(engine));
     const isPromoted = options.promote === true;
-    let { claim } = survey;
+    let claim = survey === null ? await findClaim(engine, key, place) : survey.claim;
     // A copy has the tokens of its original, which must find itself replaced.
     const isCopy = claim === null || !isClaimedAt(claim, place);
     if (isPromoted && isCopy && (await readContents(env, dest))?.lease) {
@@ -212,12 +254,15 @@ async function publish(
     const placed = { ...body, ...place, ...(claim && { leased: true as const }) };
     const timeline =
       parent === null
-        ? await chooseTimeline(engine, survey, placed, isPromoted)
+        ? await chooseTimeline(engine, survey!, placed, isPromoted)
         : parent.branch && { branch: parent.branch };
     const whole = { ...placed, ...timeline };
     await draft.publish(encodeBackup(whole));
     const complete = put('backup', recordAt(location, whole, options));
-    return { backup: sealedOf(whole), record: () => manifest.commit([...survey.edits, complete]) };
+    return {
+      backup: sealedOf(whole),
+      record: () => manifest.commit([...(survey?.edits ?? []), complete]),
+    };
   } catch (error) {
     if (knownKey === null) await undo(engine, [() => removeKey(env, dest)]);
     throw error;

@@ -86,9 +86,12 @@ async function readFacts(
   let ids = await backupIdsIn(env, dest);
   const key = await readKey(env, dest);
   const listed = new Set([...ids, ...underWay]);
-  if (records.some((record) => locationKey(record) === key && !listed.has(record.id))) {
+  const unlisted = records.filter((one) => locationKey(one) === key && !listed.has(one.id));
+  if (unlisted.length > 0) {
+    const storage = storageOf(env, dest);
+    const withRetired = new Set(await storage.list());
     // A schedule's listing of a bucket may be older than a backup by hand.
-    await storageOf(env, dest).list(true);
+    if (unlisted.some(({ id }) => !withRetired.has(id))) await storage.list(true);
     ids = await backupIdsIn(env, dest);
   }
   const recorded = new Set(records.map(({ id }) => id));

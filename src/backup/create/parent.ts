@@ -13,8 +13,8 @@ import { ReplacedException } from './claim.ts';
 
 /**
  * Returns the store's newest backup in the folder that has the tables `wanted`. For null that is a
- * backup of all tables, or of some if the folder has no chain of all. With `onlyId` no other backup
- * will do. Throws BackupException, which asks for a full backup.
+ * backup of all tables, or of some if the folder has no chain of all. With `onlyId` only that backup
+ * will do, or a merge that ends with it. Throws BackupException, which asks for a full backup.
  */
 export async function chooseParent(
   engine: BackupHost,
@@ -27,7 +27,9 @@ export async function chooseParent(
   const chained = own.filter((record) => backupDetail(record).standalone !== true);
   const fitting = chained.filter((record) => hasTables(backupDetail(record), wanted));
   const ofAll = wanted === null ? fitting.filter((record) => backupDetail(record).all) : [];
-  const candidates = (ofAll.length > 0 ? ofAll : fitting).filter(({ id }) => id === (onlyId ?? id));
+  const candidates = (ofAll.length > 0 ? ofAll : fitting).filter(
+    ({ id }) => closingId(id) === closingId(onlyId ?? id),
+  );
   const parent =
     candidates[0]?.id === last?.id ? last : await firstReadable(engine, dest, candidates);
   if (parent === null) {
@@ -65,20 +67,35 @@ export async function requireChain(
   const { dest, own } = survey;
   refuseRival(survey);
   const byId = new Map(own.map((record) => [closingId(record.id), record]));
-  const missing = (id: string): Error =>
-    new BackupException(
-      `the incremental backup depends on ${id}, which is missing from ${dest}: take a full backup`,
-    );
   const ids: string[] = [];
   for (let id: string | null = parent.id; id !== null;) {
     const link = byId.get(closingId(id));
-    if (link === undefined) throw missing(id);
+    if (link === undefined) throw missingLink(dest, id);
     ids.push(link.id);
     id = link.parentId;
   }
   const sizes = await storageOf(env, dest).sizes(ids.map((id) => `${id}/${BACKUP_MANIFEST}`));
-  if (sizes.includes(null)) throw missing(ids[sizes.indexOf(null)]!);
+  if (sizes.includes(null)) throw missingLink(dest, ids[sizes.indexOf(null)]!);
 }
+
+/** Throws BackupException unless these backups are there now. Each takes one request. */
+export async function requireLinks(
+  { env }: BackupHost,
+  dest: string,
+  ids: readonly string[],
+): Promise<void> {
+  const storage = storageOf(env, dest);
+  const requireOne = async (id: string): Promise<void> => {
+    const [size] = (await storage.has(id)) ? await storage.sizes([`${id}/${BACKUP_MANIFEST}`]) : [];
+    if (typeof size !== 'number') throw missingLink(dest, id);
+  };
+  await Promise.all(ids.map(requireOne));
+}
+
+const missingLink = (dest: string, id: string): BackupException =>
+  new BackupException(
+    `the incremental backup depends on ${id}, which is missing from ${dest}: take a full backup`,
+  );
 
 /** A job that backed up all tables must not go on with some, after their chain has ended. */
 async function refuseEndedChainOfAll(

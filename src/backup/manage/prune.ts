@@ -7,6 +7,7 @@ import type { BackupOwner } from '../create/own_backups.ts';
 import type { VerifyOptions } from '../common/verification.ts';
 import type { DeleteOptions } from './delete.ts';
 import { readMarks } from '../chain/marks.ts';
+import { storageOf } from '../storage/index.ts';
 import { retainByExpiry } from './expiry.ts';
 import type { Expiry } from './expiry.ts';
 import { placesOf } from './places.ts';
@@ -60,6 +61,7 @@ export async function pruneBackups(
   const draft = await prove();
   if (options.dryRun === true) return draft;
   return removingBackups(work, dest, options, async (removal) => {
+    await storageOf(env, dest).list(true);
     const plan = await prove();
     work.check();
     await removal.remove(prunedIds(plan));

@@ -1,27 +1,25 @@
-/** The steps by which a schedule changes its chains: it extends, merges, renews and prunes them. */
+/** The steps by which a schedule changes its chains: it extends, renews and prunes them. */
 import { backupDetail, warnOwner } from '../../engine/index.ts';
 import type { ArchiveHold, RegionServer } from '../../engine/index.ts';
 import { CorruptionException, Mutex, within } from '../../io/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
-import { backupIdsIn, takenIds } from '../chain/chains.ts';
+import { closingId } from '../chain/chains.ts';
 import { findMissing } from '../chain/entries.ts';
-import { readBackup, sizeOf } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
-import { timelineOf } from '../chain/timelines.ts';
 import { BackupException } from '../common/errors.ts';
 import { type Scheduled, createBackup } from '../create/create_backup.ts';
 import type { BackupOptions } from '../create/take.ts';
 import { requireKey } from '../create/destination.ts';
-import { applySurvey, reconcile, surveyBackups } from '../create/own_backups.ts';
+import { applySurvey, surveyBackups } from '../create/own_backups.ts';
 import type { Expiry } from '../manage/expiry.ts';
-import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
-import { listReaders } from '../manage/readers.ts';
-import { deleteRetired, graceOf } from '../manage/removal.ts';
+import { graceOf } from '../manage/removal.ts';
 import { BACKUP_WARNING, type JobContext, forAutomaticBackup } from './job.ts';
 import type { Lineage } from './lineage.ts';
-import { findForks, needsNewChain, chooseMerged } from './policy.ts';
-import type { RecordedChain, Increment } from './policy.ts';
+import { Merger } from './merger.ts';
+import { needsNewChain } from './policy.ts';
+import type { RecordedChain } from './policy.ts';
+import type { Precedence } from './precedence.ts';
 import type { ScheduleSettings } from './settings.ts';
 import type { Target } from './target.ts';
 import { resumedOf } from '../chain/origin.ts';
@@ -39,16 +37,20 @@ const RETRY_INTERVALS_MAX = 3;
 const STOP_POLL_MS = 100;
 const PRUNE_BYTES_PER_SECOND_MAX: number = 64 << 20;
 
-type KnownIncrement = Increment & Pick<Backup, 'replaces'> & { readonly isVacuumed: boolean };
+type Step = Pick<Scheduled, 'parentId' | 'known' | 'afterCopy'>;
 
 export class ChainKeeper {
+  readonly merger: Merger;
   readonly #engine: RegionServer;
   readonly #target: Target;
   readonly #settings: ScheduleSettings;
-  /** Held by each step that changes the end of a chain, or the ids in it. */
+  /** Held by each backup. Housekeeping never holds it while it copies or reads backups. */
   readonly #mutex = new Mutex();
   readonly #lineage: Lineage;
   readonly #lease: Lease;
+  readonly #precedence: Precedence;
+  /** The backup that `append` may continue. Null after a failure, whose outcome needs a survey. */
+  #last: Backup | null = null;
   #hasWarnedOfNoLease = false;
   /** The full backup of the chain whose files this process has seen. */
   #seenChainId: string | null = null;
@@ -67,8 +69,11 @@ export class ChainKeeper {
     target: Target,
     lineage: Lineage,
     lease: Lease,
+    precedence: Precedence,
     settings: ScheduleSettings,
   ) {
+    this.merger = new Merger(target, lineage, this.#mutex, graceOf(settings));
+    this.#precedence = precedence;
     this.#lease = lease;
     this.#engine = engine;
     this.#target = target;
@@ -96,40 +101,17 @@ export class ChainKeeper {
 
   /** Backs up what has changed, in a new chain if the last cannot go on. Throws as a backup does. */
   backUp(context: JobContext): Promise<void> {
-    return this.#mutex.run(async () => {
-      const { engine } = context;
-      const key = await this.#target.identify(engine);
-      await engine.archive.limitChains(key, this.#settings.logBytesMax);
-      await this.#look(context);
-      const end = await this.#findEnd(context);
-      // The last backup may have been published, and its confirmation have failed.
-      const claim = readClaim(engine.manifest, key);
-      if (
-        claim !== null &&
-        end !== null &&
-        (claim.headTso !== `${end.toTso}` || this.#lease.lacksHead)
-      ) {
-        await confirm(engine, this.#lease.note, key);
-      }
-      const hasAll = end !== null && end.toTso >= engine.readPoint.appliedTso;
-      if (hasAll && !this.#lineage.lacksSettings(engine, end.id)) return;
-      if (end !== null && (await this.#tryToExtend(context, end.id))) return;
-      const full = await this.#takeFull(context);
-      await this.#look(context);
-      // The commits during the copy, of which its own flush is one, need not wait for an interval.
-      await this.#tryToExtend(context, full.id);
-    });
+    return this.#mutex.run(() => this.#precedence.run(() => this.#backUp(context)));
+  }
+
+  /** As `backUp`, with a fixed number of requests. Returns false if `backUp` must follow. */
+  append(context: JobContext): Promise<boolean> {
+    return this.#mutex.run(() => this.#precedence.run(() => this.#append(context)));
   }
 
   /** Leaves a mark between two backups. Throws IoException and BackupException. */
   mark(context: JobContext): Promise<void> {
     return this.#mutex.run(() => this.#look(context));
-  }
-
-  /** Merges as `chooseMerged` says, and lets backups in between. Throws as a merge does. */
-  async merge(context: JobContext): Promise<void> {
-    await deleteRetired(context.engine.env, this.#target.path, graceOf(this.#settings));
-    while (await this.#mutex.run(() => this.#mergeOnce(context)));
   }
 
   /**
@@ -138,14 +120,21 @@ export class ChainKeeper {
    * commits has aged up to `nowMs`, so that deleted data leaves the backups of a quiet store too.
    */
   async renew(context: JobContext, nowMs: number): Promise<void> {
-    if (!(await this.#mutex.run(() => this.#needsRenewal(context, nowMs)))) return;
+    if (!(await this.#needsRenewal(context, nowMs))) return;
     await this.#compactRestored(context);
     const { archive, readPoint, log } = this.#engine;
     const hold = archive.hold(readPoint.appliedTso, `a new chain in ${this.#target.path}`);
     this.#renewal = { hold, fromBytes: log!.metrics.bytes };
     try {
-      const full = await this.#takeFull(context, () => this.backUp(context));
-      await this.#mutex.run(() => this.#extend(context, full.id));
+      const catchUp = (): Promise<void> => this.#mutex.run(() => this.#backUp(context));
+      const full = await this.#takeFull(context, catchUp);
+      this.#lineage.add(full);
+      // The WAL of the copy's time may be large, so the old chain goes on beside this backup too.
+      const next = await this.#create(context, { incremental: true }, { parentId: full.id });
+      await this.#mutex.run(async () => {
+        if (this.#target.growingChain()?.[0]?.id !== full.id) await this.#extend(context, next.id);
+        else if (next.toTso > (this.#last ?? next).toTso) this.#last = next;
+      });
     } finally {
       this.#renewal = null;
       hold.release();
@@ -153,7 +142,8 @@ export class ChainKeeper {
   }
 
   /** Prunes the store's own line. Throws as a prune does, and BackupException at damage. */
-  async prune({ engine, isStopped }: JobContext, rule: Expiry): Promise<void> {
+  async prune(context: JobContext, rule: Expiry): Promise<void> {
+    const { engine, isStopped } = context;
     const { path } = this.#target;
     const { damaged } = await pruneBackups(engine.env, path, rule, {
       quick: true,
@@ -161,9 +151,51 @@ export class ChainKeeper {
       bytesPerSecondMax: PRUNE_BYTES_PER_SECOND_MAX,
       isStopped,
     });
-    await this.#mutex.run(() => reconcile(engine, path));
+    await this.merger.recordRemovals(context);
     const [first] = damaged;
     if (first !== undefined) throw new BackupException(`${first.id} is damaged: ${first.what}`);
+  }
+
+  async #backUp(context: JobContext): Promise<void> {
+    const { engine } = context;
+    this.#last = null;
+    const key = await this.#target.identify(engine);
+    await engine.archive.limitChains(key, this.#settings.logBytesMax);
+    await this.#look(context);
+    const end = await this.#findEnd(context);
+    // The last backup may have been published, and its confirmation have failed.
+    const claim = readClaim(engine.manifest, key);
+    if (
+      claim !== null &&
+      end !== null &&
+      (claim.headTso !== `${end.toTso}` || this.#lease.lacksHead)
+    ) {
+      await confirm(engine, this.#lease.note, key);
+    }
+    const hasAll = end !== null && end.toTso >= engine.readPoint.appliedTso;
+    if (hasAll && !this.#lineage.lacksSettings(engine, end.id)) {
+      const last = this.#lineage.find(end.id);
+      // `chooseParent` has further checks for the backups of earlier releases.
+      if (last?.takenBy !== undefined) this.#last = last;
+      return;
+    }
+    if (end !== null && (await this.#tryToExtend(context, end.id))) return;
+    const full = await this.#takeFull(context);
+    await this.#look(context);
+    // The commits during the copy, of which its own flush is one, need not wait for an interval.
+    await this.#tryToExtend(context, full.id);
+  }
+
+  async #append(context: JobContext): Promise<boolean> {
+    const [parent, chain] = [this.#last, this.#target.growingChain()];
+    if (parent === null || chain === null) return false;
+    const [fullId, endId] = [chain[0]!.id, chain.at(-1)!.id];
+    if (closingId(endId) !== closingId(parent.id)) return false;
+    this.#last = null;
+    // A holder learns of a rival when it announces the backup.
+    const { isHeld, note } = this.#lease;
+    if (!isHeld && !(await this.#lineage.isUncontested(context.engine, note))) return false;
+    return this.#tryToExtend(context, endId, { known: { parent, ids: [fullId, endId] } });
   }
 
   /** Runs in an idle store too, which must notice a copy of itself, and deleted backups. */
@@ -199,7 +231,7 @@ export class ChainKeeper {
   /** Returns the backup to continue, or null. It looks once for the files of each chain. */
   async #findEnd({ engine }: JobContext): Promise<RecordedChain[number] | null> {
     const chain = this.#target.growingChain();
-    if (chain === null || !this.#isOnTimeline(chain)) return null;
+    if (chain === null || !this.#lineage.includes(chain[0]!.id)) return null;
     for (const { id } of chain[0]!.id === this.#seenChainId ? [] : chain) {
       const backup = this.#lineage.find(id);
       const fault = backup && (await findMissing(engine.env, this.#target.path, backup));
@@ -213,43 +245,30 @@ export class ChainKeeper {
     return chain.at(-1)!;
   }
 
-  /** A copy of a data folder also has records of the chains that its original goes on with. */
-  #isOnTimeline([full]: RecordedChain): boolean {
-    const backup = this.#lineage.find(full!.id);
-    const { timeline, set } = this.#lineage;
-    if (backup !== undefined) return timelineOf(backup) === timeline;
-    // A renewal, or a backup by hand, may have ended since the last look.
-    return timeline !== null && !set.broken.some(({ id }) => id === full!.id);
-  }
-
   /** Returns false if the chain cannot go on. */
-  async #tryToExtend(context: JobContext, parentId: string): Promise<boolean> {
+  async #tryToExtend(context: JobContext, parentId: string, step: Step = {}): Promise<boolean> {
     try {
-      await this.#extend(context, parentId);
+      await this.#extend(context, parentId, step);
       return true;
     } catch (error) {
       if (error instanceof ReplacedException) throw error;
       if (!(error instanceof BackupException || error instanceof CorruptionException)) throw error;
-      this.#engine.logger.info({ reason: error.message }, 'beginning a new chain of backups');
+      this.#engine.logger.info({ reason: error.message }, 'failed to extend the chain of backups');
       return false;
     }
   }
 
-  #create(
-    { engine, isStopped }: JobContext,
-    options: BackupOptions,
-    step: Pick<Scheduled, 'parentId' | 'afterCopy'>,
-  ): Promise<Backup> {
+  #create({ engine, isStopped }: JobContext, options: BackupOptions, step: Step): Promise<Backup> {
     const { path, remembered } = this.#target;
     const { keepMs } = this.#settings;
     const scheduled = { ...step, key: remembered!.key, keepMs, note: this.#lease.note };
     return createBackup(forAutomaticBackup(engine), path, { ...options, isStopped }, scheduled);
   }
 
-  async #extend(context: JobContext, parentId: string): Promise<void> {
+  async #extend(context: JobContext, parentId: string, step: Step = {}): Promise<void> {
     this.#parentId = parentId;
     try {
-      await this.#create(context, { incremental: true }, { parentId });
+      this.#last = await this.#create(context, { incremental: true }, { ...step, parentId });
     } finally {
       this.#parentId = null;
     }
@@ -279,7 +298,7 @@ export class ChainKeeper {
     const { archive } = this.#engine;
     const chain = this.#target.growingChain();
     if (chain === null) return false;
-    const increments = await this.#readIncrements(context, chain);
+    const increments = await this.merger.readIncrements(context, chain);
     // Otherwise the next start would bring the erased data back.
     if (this.#lease.isHeld && increments.some(({ isVacuumed }) => isVacuumed)) return true;
     const { toTso, createdMs } = chain[0]!;
@@ -292,63 +311,5 @@ export class ChainKeeper {
       keepMs: this.#settings.keepMs,
       chainCount: this.#target.intactChains().length,
     });
-  }
-
-  /** Returns false if nothing is to be merged. */
-  async #mergeOnce(context: JobContext): Promise<boolean> {
-    const { engine, isStopped } = context;
-    const { path } = this.#target;
-    const growingId = this.#target.growingChain()?.[0]?.id;
-    const present = new Set(await backupIdsIn(engine.env, path));
-    for (const chain of this.#target.intactChains().reverse()) {
-      if (!this.#isOnTimeline(chain)) continue;
-      // The end of the line must not be merged with a backup that the lease may yet fence.
-      const endTso = this.#target.restorable()?.toTso ?? 0n;
-      const increments = await this.#readIncrements(
-        context,
-        chain.filter(({ toTso }) => toTso <= endTso),
-      );
-      // A merge removes its first source last. Repeating it removes what an interruption has left.
-      const interrupted = increments.find(({ replaces }) => present.has(replaces[0] ?? ''));
-      const forkIds = findForks(chain, this.#target.records());
-      const ids =
-        interrupted?.replaces ?? chooseMerged(increments, chain[0]!.id === growingId, forkIds);
-      const isRead = async (): Promise<boolean> => {
-        const readers = await listReaders(engine.env, path);
-        return ids.some((id) => readers.has(id));
-      };
-      if (ids.length === 0 || (await isRead())) continue;
-      try {
-        await mergeBackups(engine.env, path, ids, {
-          isStopped,
-          quick: true,
-          graceMs: graceOf(this.#settings),
-        });
-      } catch (error) {
-        // A restore that has begun meanwhile is no failure.
-        if (error instanceof BackupException && (await isRead())) continue;
-        throw error;
-      }
-      await reconcile(engine, path);
-      return true;
-    }
-    return false;
-  }
-
-  async #readIncrements({ engine }: JobContext, chain: RecordedChain): Promise<KnownIncrement[]> {
-    const increments: KnownIncrement[] = [];
-    for (const { id } of chain.slice(1)) {
-      const backup =
-        this.#lineage.find(id) ?? (await readBackup(engine.env, this.#target.path, id));
-      increments.push({
-        id,
-        bytes: sizeOf(backup),
-        taken: takenIds(backup).length,
-        isByHand: backup.takenBy === 'hand',
-        isVacuumed: backup.vacuumed === true,
-        replaces: backup.replaces,
-      });
-    }
-    return increments;
   }
 }

@@ -2,7 +2,7 @@
 import { asAutomatic, warnOwner } from '../../engine/index.ts';
 import type { RegionServer } from '../../engine/index.ts';
 import { overriding, toError } from '../../io/index.ts';
-import type { TargetAccess, TargetIo } from './target_io.ts';
+import type { TargetAccess } from './target_io.ts';
 
 /** The context of one run. */
 export interface JobContext {
@@ -31,7 +31,7 @@ export class Job {
   /** Why the last run failed; null if it did not. */
   warning: string | null = null;
   readonly #engine: RegionServer;
-  readonly #io: TargetIo;
+  readonly #newAccess: () => TargetAccess;
   readonly #action: string;
   #running: Promise<void> | null = null;
   #access: TargetAccess | null = null;
@@ -39,9 +39,9 @@ export class Job {
   #ending: { readonly reason: string | null } | null = null;
 
   /** `action` completes "failed to". */
-  constructor(engine: RegionServer, io: TargetIo, action: string) {
+  constructor(engine: RegionServer, newAccess: () => TargetAccess, action: string) {
     this.#engine = engine;
-    this.#io = io;
+    this.#newAccess = newAccess;
     this.#action = action;
   }
 
@@ -66,7 +66,7 @@ export class Job {
   }
 
   async #run(work: (context: JobContext) => Promise<void>): Promise<void> {
-    const { env, isStopped } = (this.#access = this.#io.access());
+    const { env, isStopped } = (this.#access = this.#newAccess());
     this.#ending = null;
     const engine = overriding(this.#engine, {
       env,

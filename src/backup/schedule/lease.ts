@@ -1,12 +1,16 @@
 /**
  * Takes, renews and releases the lease of a target (chain/lease_note.ts). A lease has ended if it
  * has not changed for its duration while this process watched it, so no common clock is needed.
+ *
+ * A lease is `taking` while a write of this run's token may have arrived. It is renewed only while it
+ * is `held`, and is never taken again once it was replaced or released. A store that takes it records
+ * the token before the target does, so that its next run recognizes the lease as its own.
  */
-import { DoNotRetryIOException } from '../../model/index.ts';
+import { isDeepStrictEqual } from 'node:util';
 import type { BackupHost, Logger } from '../../engine/index.ts';
-import { within } from '../../io/index.ts';
+import { invariant, within } from '../../io/index.ts';
 import type { Env, FolderLock, Timer } from '../../io/index.ts';
-import { resolvePlace } from '../../manifest/index.ts';
+import { type ManifestReader, resolvePlace } from '../../manifest/index.ts';
 import { LEASE_NAME, LeaseNote, handOver } from '../chain/lease_note.ts';
 import type { LeaseState, Terms } from '../chain/lease_note.ts';
 import { BackupException } from '../common/errors.ts';
@@ -14,15 +18,19 @@ import {
   ReplacedException,
   findClaim,
   hasHead,
+  hasHeld,
   isClaimedAt,
   isRecorded,
   locateStore,
   readClaim,
+  readOvertaken,
   saveClaim,
+  saveOvertaken,
 } from '../create/claim.ts';
 import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
 import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
+import { Fence } from './fence.ts';
 import { LEASE_MS_DEFAULT } from './settings.ts';
 import type { ScheduleSettings } from './settings.ts';
 import type { TargetIo } from './target_io.ts';
@@ -31,7 +39,19 @@ const RENEWALS_PER_LEASE = 3;
 /** A start waits for so many durations of the lease. */
 const WAIT_LEASES = 10;
 const POLL_MS_MAX = 500;
-const RELEASE_WAIT_MS = 2000;
+/** Long enough to send a lost request again. */
+const RELEASE_WAIT_MS = 3000;
+
+type State = 'free' | 'taking' | 'held' | 'replaced' | 'released';
+
+/** A holder takes a lease again if an operator has given it a new folder of backups. */
+const NEXT_STATES: Readonly<Record<State, readonly State[]>> = {
+  free: ['taking', 'replaced', 'released'],
+  taking: ['taking', 'held', 'replaced', 'released'],
+  held: ['taking', 'replaced', 'released'],
+  replaced: [],
+  released: ['released'],
+};
 
 /** Returns whether the target can have a lease. If not, removes one that was copied there. */
 export async function canLease(env: Env, dest: string): Promise<boolean> {
@@ -43,6 +63,9 @@ export async function canLease(env: Env, dest: string): Promise<boolean> {
 
 export class Lease {
   readonly note: LeaseNote;
+  readonly fence: Fence;
+  /** The time between two renewals. */
+  readonly renewMs: number;
   /** The key of the target, once the lease has been taken. */
   key = '';
   /** The end of the line when the lease was taken. */
@@ -55,7 +78,15 @@ export class Lease {
   readonly #token: string;
   readonly #durationMs: number;
   readonly #abandons = new Set<(message: string) => void>();
-  #state: 'free' | 'taking' | 'held' | 'replaced' = 'free';
+  #state: State = 'free';
+  /** Set for an earlier holder's data folder, which takes writes only while it has the line. */
+  #guarded: { readonly manifest: ManifestReader; readonly key: string } | null = null;
+  /** Another holder has been seen, and the data folder has no record of that yet. */
+  #hasSeenRival = false;
+  /** Ends the wait of writes after a start. */
+  #endStartWait: (() => void) | null = null;
+  /** When the last renewal began. Only the wall clock runs while a machine is suspended. */
+  #renewed = { monotonicMs: 0, wallMs: 0 };
   /** The version of another holder's note, and since when it has been seen. */
   #seen: { readonly etag: string | null; readonly sinceMs: number } | null = null;
   #lock: FolderLock | null = null;
@@ -63,6 +94,11 @@ export class Lease {
 
   constructor(env: Env, { to, leaseMs = LEASE_MS_DEFAULT }: ScheduleSettings) {
     this.note = new LeaseNote(to);
+    this.fence = new Fence(env.timers, to, () => {
+      this.#renewAfterPause();
+      return this.#hasRival;
+    });
+    this.renewMs = leaseMs / RENEWALS_PER_LEASE;
     this.#env = env;
     this.#token = newKey(env);
     this.#durationMs = leaseMs;
@@ -76,8 +112,56 @@ export class Lease {
     return this.#state === 'replaced';
   }
 
+  /** Whether the store takes neither writes nor backups, because another one has the line. */
+  get isOvertaken(): boolean {
+    return this.isReplaced || this.#hasRival;
+  }
+
+  /** It reads the manifest, in which a promotion ends this state. */
+  get #hasRival(): boolean {
+    if (this.#hasSeenRival || this.#guarded === null) return this.#hasSeenRival;
+    return readOvertaken(this.#guarded.manifest, this.#guarded.key) !== null;
+  }
+
+  /** Whether the store has held the lease in an earlier run, and may yet get it back. */
+  get isWanted(): boolean {
+    return this.#guarded !== null && readClaim(this.#guarded.manifest, this.#guarded.key) !== null;
+  }
+
+  /** Makes the writes of an earlier holder's folder wait for `resume`. It does not ask the target. */
+  async guard(engine: BackupHost, key: string): Promise<void> {
+    const here = await locateStore(engine);
+    const claim = await findClaim(engine, key, here);
+    const wasOvertaken = readOvertaken(engine.manifest, key) === here.storeDir;
+    if (!wasOvertaken && (claim === null || !hasHeld(claim))) return;
+    this.#guarded = { manifest: engine.manifest, key };
+    if (claim !== null) this.#endStartWait = this.fence.doubt();
+  }
+
+  /**
+   * Runs a backup, which calls `resume`. That takes several requests, so after a start a single one
+   * first looks for another holder. Throws what the backup throws.
+   */
+  async lookBefore(
+    engine: BackupHost,
+    key: string | null,
+    backup: () => Promise<void>,
+  ): Promise<void> {
+    if (this.#endStartWait === null) return backup();
+    try {
+      const [state, claim] = [await this.note.read(engine.env), readClaim(engine.manifest, key)];
+      if (state !== null && claim?.tokens.includes(state.holder) === false) {
+        this.#hasSeenRival = state.durationMs > 0 || state.head !== claim.head;
+      }
+      await backup();
+    } finally {
+      this.#stopWaiting();
+    }
+  }
+
   /** Waits for the lease, or until it is not needed. Throws BackupException if its holder stays. */
   async acquire(logger: Logger, isNeedless: () => Promise<boolean>): Promise<void> {
+    invariant(this.#state === 'free', 'a start acquires its lease once');
     const env = this.#env;
     const { dest } = this.note;
     const storage = storageOf(env, dest);
@@ -109,7 +193,7 @@ export class Lease {
    * has gone on without it. Throws ReplacedException, and BackupException until it can tell.
    */
   async resume(engine: BackupHost, key: string): Promise<void> {
-    const { env, manifest, layout } = engine;
+    const { manifest, layout } = engine;
     const { dest } = this.note;
     if (this.isReplaced) throw new ReplacedException(dest);
     if (this.isHeld && key === this.key) {
@@ -117,20 +201,45 @@ export class Lease {
       if (readClaim(manifest, key) === null) await this.saveClaim(engine, layout.dir);
       return;
     }
-    if (readClaim(manifest, key) === null) return;
+    const isDecided = readClaim(manifest, key) === null || (await this.#retake(engine, key));
+    this.#hasSeenRival = false;
+    if (key !== this.#guarded?.key) this.#guarded = null;
+    this.#stopWaiting();
+    if (this.isOvertaken) throw new ReplacedException(dest);
+    if (!isDecided) throw new BackupException(`another store may still hold the lease of ${dest}`);
+  }
+
+  /** Takes the lease or gives up the claim. Returns false if it cannot tell yet which is right. */
+  async #retake(engine: BackupHost, key: string): Promise<boolean> {
+    const { env, manifest, archive } = engine;
+    const { dest } = this.note;
+    const before = readClaim(manifest, key);
     const here = await locateStore(engine);
     const claim = await findClaim(engine, key, here);
     let isUndecided = false;
+    let holder = null as string | null;
     const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> => {
+      holder = state.holder;
       if (claim === null || !(await hasHead(engine, dest, state, claim))) return false;
       if (claim.tokens.includes(state.holder) && isClaimedAt(claim, here)) return true;
-      isUndecided = this.#seen === null || this.#seen.etag === etag;
       // A copy that has seen its original alive must not take over when that stops for a deploy.
+      // A holder's own folder waits on, because a newcomer may fail before its first backup.
+      const mayWait = isClaimedAt(claim, here) && this.#guarded !== null;
+      isUndecided = mayWait || this.#seen === null || this.#seen.etag === etag;
       return (isUndecided || isClaimedAt(claim, here)) && this.#hasEnded(env, state, etag);
     };
-    if ((await canLease(env, dest)) && (await this.#take(env, key, mayTake, engine, false))) return;
-    if (isUndecided) throw new BackupException(`another store may still hold the lease of ${dest}`);
+    if ((await canLease(env, dest)) && (await this.#take(env, key, mayTake, engine, false))) {
+      return true;
+    }
+    // A promotion in this store writes a claim before the line is its own, and again afterwards.
+    if (!isDeepStrictEqual(before, readClaim(manifest, key))) return false;
+    if (claim !== null && holder !== null && hasHeld(claim)) {
+      // A volume that was copied after a kill waits for its own last run, and is not overtaken.
+      if (!isUndecided || !claim.tokens.includes(holder)) await saveOvertaken(engine, key, true);
+    }
+    if (isUndecided || archive.underWay.size > 0) return false;
     await saveClaim(manifest, key, null);
+    return true;
   }
 
   /** Takes a lease that has no line yet, for a store whose backups are the only ones. */
@@ -143,23 +252,20 @@ export class Lease {
 
   /** Records this run in the store, whose data folder is or will be `dir`. */
   async saveClaim(engine: BackupHost, dir: string, headTso?: bigint): Promise<void> {
+    invariant(this.isHeld, 'only a holder gives a store its token');
     await this.#saveClaim(engine, this.key, dir, [], headTso);
   }
 
-  /** Takes notice of a successor. Returns the error that writes get from then on. */
-  markReplaced(): DoNotRetryIOException {
-    this.#state = 'replaced';
-    this.#timer?.cancel();
-    return new DoNotRetryIOException(
-      `this store takes no more writes, because another has taken over its backups in ${this.note.dest}`,
-    );
+  /** Takes notice of a successor. */
+  markReplaced(): void {
+    this.#enter('replaced');
   }
 
   /** Ends the lease after `lingerMs`. It never throws: a lease that is not released expires. */
   async release(lingerMs = 0): Promise<void> {
     const mayHold = this.isHeld || this.#state === 'taking';
-    if (mayHold) this.#state = 'free';
-    this.#timer?.cancel();
+    if (!this.isReplaced) this.#enter('released');
+    this.#stopWaiting();
     const durationMs = Math.min(lingerMs, this.#durationMs);
     const release = async (env: Env): Promise<void> => {
       const end = (state: LeaseState | null): LeaseState | null =>
@@ -186,11 +292,14 @@ export class Lease {
       const isOwn = state?.holder === this.#token;
       if (state === null ? !mayCreate : !isOwn && !(await mayTake(state, etag))) return null;
       if (!isOwn) former = state?.holder;
-      this.#state = 'taking';
+      this.#enter('taking');
+      this.#noteRenewal();
       this.head = state?.head ?? null;
       if (engine !== null) {
         const known = readClaim(engine.manifest, key)?.tokens.filter((one) => one === former);
         await this.#saveClaim(engine, key, engine.layout.dir, known ?? []);
+        const isKnown = readClaim(engine.manifest, key)?.tokens.includes(this.#token) === true;
+        invariant(isKnown, 'a store has its token before the target does');
       }
       const own = this.#lockOf(env, this.#token);
       if (own !== null && this.#lock === null) {
@@ -201,7 +310,9 @@ export class Lease {
       return handOver(state, this.#terms(), keeps);
     });
     if (!isTaken) return false;
-    this.#state = 'held';
+    if (engine !== null) await saveOvertaken(engine, key, false);
+    this.#enter('held');
+    this.#guarded = null;
     this.key = key;
     this.#renewLater();
     const left = former === undefined ? null : this.#lockOf(env, former);
@@ -248,13 +359,51 @@ export class Lease {
     await lock?.release().then(() => env.fs.remove(this.#lockOf(env, this.#token)!));
   }
 
-  #renewLater(): void {
+  #enter(state: State): void {
+    invariant(
+      NEXT_STATES[this.#state].includes(state),
+      `a lease never goes from ${this.#state} to ${state}`,
+    );
+    this.#state = state;
     this.#timer?.cancel();
-    this.#timer = this.#env.timers.after(this.#durationMs / RENEWALS_PER_LEASE, () => {
+  }
+
+  #stopWaiting(): void {
+    this.#endStartWait?.();
+    this.#endStartWait = null;
+  }
+
+  #noteRenewal(): void {
+    const { clock } = this.#env;
+    this.#renewed = { monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() };
+  }
+
+  #renewLater(): void {
+    invariant(this.isHeld, 'only a held lease is renewed');
+    this.#timer = this.#env.timers.after(this.renewMs, () => {
+      if (!this.isHeld) return;
       // A renewal that hangs must not hold up the next.
       this.#renewLater();
+      if (this.#renewAfterPause()) return;
+      this.#noteRenewal();
       if (this.#abandons.size < 2) void this.#attempt((env) => this.#renew(env));
     });
+  }
+
+  /**
+   * Returns whether the process has been paused, and then holds writes back during a renewal. The
+   * pause may have caught the last renewal on its way, so the lease counts from the one before.
+   */
+  #renewAfterPause(): boolean {
+    if (!this.isHeld) return false;
+    const { clock } = this.#env;
+    const { monotonicMs, wallMs } = this.#renewed;
+    const sinceMs = Math.max(clock.monotonicMs() - monotonicMs, clock.nowMs() - wallMs);
+    if (sinceMs < this.#durationMs - this.renewMs) return false;
+    this.#noteRenewal();
+    this.note.forget();
+    void this.#attempt((env) => this.#renew(env)).then(this.fence.doubt());
+    return true;
   }
 
   async #renew(env: Env): Promise<void> {
@@ -265,7 +414,10 @@ export class Lease {
       this.lacksHead = (state?.head ?? null) === null;
       return handOver(state, this.#terms(), () => true);
     });
-    if (!isOwn && this.isHeld) this.user?.onReplaced();
+    if (isOwn || !this.isHeld) return;
+    // During the restore of a start there is no schedule yet.
+    if (this.user === null) this.#hasSeenRival = true;
+    else this.user.onReplaced();
   }
 
   /** A holder that cannot reach the target goes on. Its backups report the failure. */

@@ -5,7 +5,7 @@ import { byEnd, readBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import type { LeaseNote } from '../chain/lease_note.ts';
-import { readMarks, removeMark, writeMark } from '../chain/marks.ts';
+import { readMark, readMarks, removeMark, writeMark } from '../chain/marks.ts';
 import { findLostStore } from '../chain/origin.ts';
 import { describeStore } from '../chain/store_wide.ts';
 import { Timelines, branchText, storeText, timelineOf } from '../chain/timelines.ts';
@@ -30,6 +30,7 @@ export class Lineage {
   isBehind = false;
   /** The target has no backups but those of this store's line. */
   isAlone = false;
+  lookCount = 0;
   readonly #restoresAtOpen: boolean;
   #markedAtMs = -Infinity;
 
@@ -47,6 +48,28 @@ export class Lineage {
     return this.set.backups.find((backup) => backup.id === id);
   }
 
+  /** Adds a backup that the store has taken since the last `look`. */
+  add(backup: Backup): void {
+    if (this.find(backup.id) !== undefined) return;
+    this.set = { ...this.set, backups: [...this.set.backups, backup].sort(byEnd) };
+  }
+
+  /** Returns whether a recorded backup is on the timeline. A copy has its original's records too. */
+  includes(id: string): boolean {
+    const backup = this.find(id);
+    if (backup !== undefined) return timelineOf(backup) === this.timeline;
+    // A renewal, or a backup by hand, may have ended since the last look.
+    return this.timeline !== null && !this.set.broken.some((one) => one.id === id);
+  }
+
+  /** Returns false if the target has a lease, or a copy has marked the timeline. Throws IoException. */
+  async isUncontested({ env }: BackupHost, note: LeaseNote): Promise<boolean> {
+    const { timeline } = this;
+    if (timeline === null) return false;
+    const [lease, mark] = await Promise.all([note.read(env), readMark(env, note.dest, timeline)]);
+    return lease === null && mark === this.marks.get(timeline);
+  }
+
   /** Returns whether a kept setting has changed since a backup. Such a change is no commit. */
   lacksSettings({ manifest }: BackupHost, id: string): boolean {
     const { settings = {} } = this.find(id)?.parts.at(-1)?.catalog ?? {};
@@ -56,6 +79,7 @@ export class Lineage {
   /** Reads the marks and new backups, and leaves a due mark. Throws IoException, ReplacedException. */
   async look(engine: BackupHost, survey: Survey, note: LeaseNote): Promise<void> {
     const { dest, last } = survey;
+    this.lookCount++;
     this.marks = await readMarks(engine.env, dest);
     this.storeDir = survey.place.storeDir;
     const isDisplaced = mustBranch(engine, survey, this.marks);
@@ -122,7 +146,7 @@ const describeDisplaced = (dest: string): string =>
   `this data folder was copied, moved, repaired or set back, so a restore from ${dest} may not give its rows until it has taken a new full backup`;
 
 export const describeBehind = (dest: string): string =>
-  `a start from ${dest} restores another line of backups, without the new commits of this store${adviseToPromote(dest)}`;
+  `a start from ${dest} restores another line of backups, without the new commits of this store: give this data folder another target, or ${adviseToPromote(dest)}`;
 
 const describeAmbiguous = (dest: string): string =>
   `restoreIfMissing will fail, because ${dest} holds the backups of several stores or copies: give each its own target`;

@@ -5,6 +5,9 @@ import { closingId } from '../chain/chains.ts';
 
 /** So many backups of one tier are merged into one of the next. */
 const MERGE_WIDTH = 16;
+/** Syncs do not wait for merges, so one merge must be able to take a backlog of small backups. */
+const BACKLOG_MAX: number = 15 * MERGE_WIDTH;
+const BACKLOG_BYTES_MAX: number = 4 << 20;
 /** A larger backup is mostly whole WAL segments, so a merge would read much to save few files. */
 const MERGED_BYTES_MAX: number = 64 << 20;
 /** A shorter WAL replays in seconds, which is not worth a new chain however small the store. */
@@ -86,7 +89,24 @@ export function chooseMerged(
   }
   const growing = isGrowing ? stretches.pop()! : [];
   const chosen = stretches.find(({ length }) => length > 1)?.slice(-MERGE_WIDTH);
-  return (chosen ?? findFullTier(growing)).map(({ id }) => id);
+  return (findBacklog([...stretches, growing]) ?? chosen ?? findFullTier(growing)).map(
+    ({ id }) => id,
+  );
+}
+
+/** Returns the oldest consecutive small backups that were never merged, if they fill two merges. */
+function findBacklog(stretches: readonly Increment[][]): Increment[] | null {
+  for (const stretch of stretches) {
+    const backlog: Increment[] = [];
+    let bytes = 0;
+    for (const one of stretch.slice(stretch.findIndex(({ taken }) => taken === 1))) {
+      bytes += one.bytes;
+      if (one.taken > 1 || bytes > BACKLOG_BYTES_MAX || backlog.length === BACKLOG_MAX) break;
+      backlog.push(one);
+    }
+    if (backlog.length >= 2 * MERGE_WIDTH) return backlog;
+  }
+  return null;
 }
 
 /** Returns the oldest consecutive backups that fill a tier, the lowest tier first; or none. */

@@ -1,6 +1,6 @@
 /**
  * Keeps an open store backed up. Its jobs run beside each other, so that a long or failing one
- * stops no backup; only a merge takes turns with them. Writers wait for none of them.
+ * stops no backup, and housekeeping gives way to backups (precedence.ts).
  */
 import { type RegionServer, warnOwner } from '../../engine/index.ts';
 import {
@@ -20,26 +20,28 @@ import type { Expiry } from '../manage/expiry.ts';
 import { planPrune, prunedIds } from '../manage/prune_plan.ts';
 import { deleteRetired } from '../manage/removal.ts';
 import { ChainKeeper } from './chain_keeper.ts';
-import { findDamage } from './find_damage.ts';
+import { Checker } from './checker.ts';
 import { BACKUP_WARNING, Job } from './job.ts';
 import type { JobContext } from './job.ts';
 import { Lag } from './lag.ts';
 import { Lineage, describeBehind } from './lineage.ts';
-import { CHECK_EVERY_MS, planAfterBackup, planPoll } from './plan.ts';
+import { planAfterBackup, planPoll } from './plan.ts';
 import type { JobName, ScheduleState } from './plan.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
-import { TargetIo } from './target_io.ts';
+import { type Role, TargetIo } from './target_io.ts';
 import { BucketLockedException } from '../storage/bucket_lock.ts';
 import { resumedOf } from '../chain/origin.ts';
-import { ReplacedException } from '../create/claim.ts';
+import { ReplacedException, describeReplaced, saveOvertaken } from '../create/claim.ts';
 import { Lease } from './lease.ts';
 
 const OPEN_WAIT_MS = 2000;
 const CLOSE_RETRY_MS = 250;
 /** The time in which the next process of a shared folder takes the lease on. */
 const HAND_OVER_MS = 5000;
+/** Half of the ten seconds that platforms commonly leave between a stop and the kill. */
+const HOLDER_CLOSE_MS = 5000;
 const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
 export class BackupSchedule {
@@ -58,10 +60,11 @@ export class BackupSchedule {
   readonly #target: Target;
   readonly #lineage: Lineage;
   readonly #keeper: ChainKeeper;
+  readonly #checker: Checker;
   readonly #jobs: Readonly<Record<JobName, Job>>;
   readonly #lag: Lag;
   #timer: Timer | null = null;
-  /** The monotonic time at which each job last began. */
+  /** The monotonic time at which each job last began. A backup counts if it lists the target. */
   readonly #beganMs = { backup: -Infinity, mark: -Infinity, prune: -Infinity, check: -Infinity };
   /** The WAL's byte count at the start of the last backup. */
   #logBytes = 0;
@@ -69,8 +72,8 @@ export class BackupSchedule {
   #expired: readonly string[] = [];
   #pruned = new Set<string>();
   #spared: readonly string[] = [];
-  /** Damage is suspected, or may have been repaired since it was found. */
-  #isCheckWanted: boolean;
+  /** Settles when the data folder has recorded that it was overtaken. */
+  #steppedDown: Promise<void> | null = null;
   /** The findings that have been logged and still hold. */
   #logged: readonly string[] = [];
   /** The last commit, once the store closes. */
@@ -91,7 +94,7 @@ export class BackupSchedule {
 
   /** `lease` is the one that the start has taken, if any. */
   constructor(engine: RegionServer, settings: ScheduleSettings, lease: Lease | null = null) {
-    const { to } = settings;
+    const { to, restoreIfMissing = false } = settings;
     const io = new TargetIo(engine.env, engine.layout.dir);
     this.settings = settings;
     this.#engine = engine;
@@ -101,27 +104,41 @@ export class BackupSchedule {
     this.#lease = lease ?? new Lease(engine.env, settings);
     this.#lease.user = { io, onReplaced: () => this.#stepDown() };
     this.#resumed = resumedOf(engine.manifest);
-    this.#keeper = new ChainKeeper(engine, this.#target, this.#lineage, this.#lease, settings);
+    this.#keeper = new ChainKeeper(
+      engine,
+      this.#target,
+      this.#lineage,
+      this.#lease,
+      io.precedence,
+      settings,
+    );
+    this.#checker = new Checker(engine, this.#target, this.#lineage, restoreIfMissing);
+    const job = (role: Role, action: string): Job => new Job(engine, () => io.access(role), action);
     this.#jobs = {
-      backup: new Job(engine, io, `back up to ${to}`),
-      mark: new Job(engine, io, `leave a mark in ${to}`),
-      merge: new Job(engine, io, `merge the backups in ${to}`),
-      renew: new Job(engine, io, `begin a new chain of backups in ${to}`),
-      prune: new Job(engine, io, `prune the backups in ${to}`),
-      check: new Job(engine, io, `check the store and its backups in ${to}`),
+      backup: job('backup', `back up to ${to}`),
+      mark: job('backup', `leave a mark in ${to}`),
+      merge: job('chore', `merge the backups in ${to}`),
+      renew: job('renewal', `begin a new chain of backups in ${to}`),
+      prune: job('chore', `prune the backups in ${to}`),
+      check: job('chore', `check the store and its backups in ${to}`),
     };
     this.#lag = new Lag(engine);
     this.#measureLag();
-    this.#isCheckWanted = this.#target.describeDamage().length > 0;
   }
 
   /** Starts the schedule, which ends when the store closes. Warns of what earlier runs have left. */
   async start(): Promise<void> {
     const engine = this.#engine;
+    const { restoreIfMissing = false } = this.settings;
     if (this.#lease.isHeld) {
       await this.#target.remember(this.#lease.key, engine.oracle.nowMs());
       await this.#lease.resume(engine, this.#lease.key);
+      // The store was restored just now, so the lag does not count from its predecessor's backup.
+      this.#lag.measure(this.#target.restorable(), 0n);
+    } else if (restoreIfMissing && this.#target.remembered !== null) {
+      await this.#lease.guard(engine, this.#target.remembered.key);
     }
+    if (restoreIfMissing) engine.queue.admission.fence = this.#lease.fence;
     for (const warning of this.#describeLag()) warnOwner(engine.logger, BACKUP_WARNING, warning);
     this.#logFindings();
     this.#timer = engine.env.timers.after(0, () => this.#poll());
@@ -161,12 +178,14 @@ export class BackupSchedule {
     // A backup that is under way may end before `tso`. All who wait for it share the next.
     while (!this.#has(tso) && this.#closing === null) {
       const isLast = !this.#jobs.backup.isRunning || this.#backupCount > count;
-      await this.#run('backup');
+      await this.#run('backup', true);
       if (isLast) break;
     }
     if (!this.#has(tso)) await Promise.allSettled([this.#closing]);
     keepAlive.cancel();
-    if (this.#lineage.isBehind || !this.#has(tso))
+    // A replaced holder's successor has restored what the lease had confirmed.
+    const isOldVolume = this.#lease.isOvertaken && !this.#lease.isReplaced;
+    if (isOldVolume || this.#lineage.isBehind || !this.#has(tso))
       throw new BackupException(this.#describeFailure());
   }
 
@@ -181,6 +200,7 @@ export class BackupSchedule {
 
   #describeFailure(): string {
     const { to } = this.settings;
+    if (this.#lease.isOvertaken) return `failed to back up to ${to}: ${describeReplaced(to)}`;
     if (this.#lineage.isBehind) return describeBehind(to);
     return this.#jobs.backup.warning ?? `failed to back up to ${to} in time`;
   }
@@ -189,11 +209,15 @@ export class BackupSchedule {
   #stepDown(): void {
     const { queue, logger } = this.#engine;
     if (this.#lease.isReplaced) return;
-    const refusal = this.#lease.markReplaced();
+    this.#lease.markReplaced();
+    const refusal = this.#lease.fence.refusal();
     if (this.settings.restoreIfMissing === true) queue.admission.stop(refusal);
-    const { message } = new ReplacedException(this.settings.to);
-    this.#jobs.backup.warning = `failed to back up to ${this.settings.to}: ${message}`;
+    this.#jobs.backup.warning = this.#describeFailure();
     warnOwner(logger, BACKUP_WARNING, this.#jobs.backup.warning);
+    const key = this.#target.remembered?.key ?? this.#lease.key;
+    this.#steppedDown = saveOvertaken(this.#engine, key, true).catch((err: unknown) =>
+      logger.warn({ err }, 'failed to record the loss of the lease'),
+    );
   }
 
   /** Does what the clock says is due without waiting for the timer, and resolves at its end. */
@@ -220,7 +244,12 @@ export class BackupSchedule {
       logShare,
       hasTimeline: this.#lineage.timeline !== null,
     };
-    const { job, waitMs } = planPoll(state, this.settings);
+    // Whether the store may take writes must not stay open for a long interval.
+    const everyMs = Math.min(
+      this.settings.everyMs,
+      this.#lease.isWanted ? this.#lease.renewMs : Infinity,
+    );
+    const { job, waitMs } = planPoll(state, { ...this.settings, everyMs });
     if (job !== null) void this.#run(job);
     this.#timer?.cancel();
     this.#timer = env.timers.after(waitMs, () => this.#poll());
@@ -238,36 +267,39 @@ export class BackupSchedule {
   }
 
   /** Starts a job unless it is under way. If it meets damage, a check follows. */
-  #run(name: JobName): Promise<void> {
+  #run(name: JobName, isForSync = false): Promise<void> {
     return this.#jobs[name].run((context) =>
-      this.#work(name, context).catch((error: unknown) => {
+      this.#work(name, context, isForSync).catch((error: unknown) => {
         if (error instanceof ReplacedException && this.#lease.isHeld) this.#stepDown();
         if (name !== 'merge' && name !== 'renew' && name !== 'prune') throw error;
         // The lock of a bucket outlasts a killed holder for a while. The job runs again later.
         if (error instanceof BucketLockedException) return;
-        if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
+        if (DAMAGE.some((kind) => error instanceof kind)) this.#checker.isWanted = true;
         throw error;
       }),
     );
   }
 
-  async #work(name: JobName, context: JobContext): Promise<void> {
-    if (name === 'backup') this.#backupCount++;
+  async #work(name: JobName, context: JobContext, isForSync: boolean): Promise<void> {
+    if (name === 'backup') return this.#backUp(context, isForSync);
     if (name === 'renew') return this.#keeper.renew(context, this.#confirmedMs());
     if (name === 'merge') {
       // A prune would have to verify the merged backups again, and then under the folder's lock.
       await this.#jobs.prune.settled();
-      return this.#keeper.merge(context);
+      return this.#keeper.merger.merge(context);
     }
     if (name === 'prune' || name === 'check') await this.#target.identify(context.engine);
     else this.#io.refresh();
     this.#beganMs[name] = this.#engine.env.clock.monotonicMs();
-    if (name === 'backup') return this.#backUp(context);
-    if (name === 'check') return this.#check(context);
+    if (name === 'check') {
+      await this.#checker.run(context, () => this.#closedTso !== null);
+      return this.#logFindings();
+    }
     if (name === 'prune') {
       this.#pruned = new Set(this.#expired);
       const rule = this.#expiry();
-      return rule === null ? undefined : this.#keeper.prune(context, rule);
+      if (rule === null) return;
+      return this.#keeper.merger.turns.run(() => this.#keeper.prune(context, rule));
     }
     this.#lineage.markSoon();
     await this.#keeper.mark(context);
@@ -286,14 +318,12 @@ export class BackupSchedule {
   }
 
   #describeFindings(): string[] {
-    const warnings = [...this.#target.describeDamage(), ...this.#lineage.warnings, ...this.#spared];
-    const { sinceMs = Infinity } = this.#target.remembered?.unfinished ?? {};
-    if (this.#engine.oracle.nowMs() - sinceMs >= CHECK_EVERY_MS) {
-      warnings.push(
-        `the check of the store and its backups in ${this.settings.to} is overdue since ${new Date(sinceMs).toISOString()}: keep the store open for longer, or raise backup.closeTimeout`,
-      );
-    }
-    return warnings;
+    return [
+      ...this.#target.describeDamage(),
+      ...this.#lineage.warnings,
+      ...this.#spared,
+      ...this.#checker.describeOverdue(),
+    ];
   }
 
   #logFindings(): void {
@@ -304,21 +334,25 @@ export class BackupSchedule {
     this.#logged = findings;
   }
 
-  async #backUp(context: JobContext): Promise<void> {
+  async #backUp(context: JobContext, isForSync: boolean): Promise<void> {
     const { log, background } = this.#engine;
+    this.#backupCount++;
     this.#logBytes = log!.metrics.bytes;
     let hasFailed = true;
     try {
-      await this.#keeper.backUp(context);
-      this.#jobs.mark.warning = null;
+      // In a store that syncs all the time, one sync in each interval is the scheduled backup.
+      const mayAppend = isForSync && this.#sinceMs().backup < this.settings.everyMs;
+      if (!mayAppend || !(await this.#keeper.append(context))) await this.#listAndBackUp(context);
       // A newcomer has come between two holders of the shared folder.
       if (this.settings.isDiskless === true && this.#lineage.isBehind) this.#stepDown();
       hasFailed = false;
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();
-      if (error instanceof DiskFullException)
-        await deleteRetired(context.engine.env, this.settings.to, 0);
+      const { merge } = this.#jobs;
+      if (error instanceof DiskFullException && !merge.isRunning) {
+        await merge.run(({ engine }) => deleteRetired(engine.env, this.settings.to, 0));
+      }
       throw error;
     } finally {
       if (!context.isStopped()) await this.#followBackup(context, hasFailed);
@@ -326,16 +360,23 @@ export class BackupSchedule {
     }
   }
 
+  async #listAndBackUp(context: JobContext): Promise<void> {
+    const { engine } = context;
+    this.#io.refresh();
+    this.#beganMs.backup = engine.env.clock.monotonicMs();
+    const key = this.#target.remembered?.key ?? null;
+    await this.#lease.lookBefore(engine, key, () => this.#keeper.backUp(context));
+    this.#jobs.mark.warning = null;
+    await this.#checker.inherit(context);
+  }
+
   async #followBackup({ isStopped }: JobContext, hasFailed: boolean): Promise<void> {
-    const { confirmedClock, oracle } = this.#engine;
-    const { remembered } = this.#target;
+    const { confirmedClock } = this.#engine;
     const expired = await this.#findExpired();
-    const mayCheck = remembered !== null && (this.#closedTso === null || this.#mayWaitForCheck());
-    const ageMs = Math.abs(oracle.nowMs() - (remembered?.check?.endMs ?? remembered?.sinceMs ?? 0));
-    const checkAgeMs = !mayCheck ? null : this.#isCheckWanted ? Infinity : ageMs;
+    const checkAgeMs = this.#checker.ageMs(this.#closedTso !== null);
     const { isInDoubt } = confirmedClock;
     const state = { sinceMs: this.#sinceMs(), isInDoubt, expired, checkAgeMs };
-    if (isStopped() || this.#lease.isReplaced) return;
+    if (isStopped() || this.#lease.isOvertaken) return;
     for (const job of planAfterBackup(state, this.settings, hasFailed)) void this.#run(job);
   }
 
@@ -368,81 +409,100 @@ export class BackupSchedule {
     return this.#expired.every((id) => this.#pruned.has(id)) ? 'known' : 'new';
   }
 
-  async #check(context: JobContext): Promise<void> {
-    const { oracle } = this.#engine;
-    if (this.#target.remembered!.unfinished === undefined) {
-      await this.#target.saveUnfinished({ sinceMs: oracle.nowMs(), waitedMs: 0 });
-    }
-    const findings = await findDamage(context, this.#target, () => this.#closedTso !== null);
-    // A disk that went away meanwhile would make every backup look damaged.
-    await this.#target.identify(context.engine);
-    await this.#target.saveCheck(findings, oracle.nowMs());
-    this.#isCheckWanted = false;
-    this.#logFindings();
-  }
-
-  /** A check that is too long for `closeTimeout` may delay one close a day. */
-  #mayWaitForCheck(): boolean {
-    const { waitedMs = 0 } = this.#target.remembered?.unfinished ?? {};
-    return Math.abs(this.#engine.oracle.nowMs() - waitedMs) >= CHECK_EVERY_MS;
-  }
-
-  /** Cancels the check for which a close has waited in vain. */
-  async #giveUpCheck(): Promise<void> {
-    const { oracle, logger } = this.#engine;
-    const { check } = this.#jobs;
-    if (!check.isRunning) return;
-    check.end(null);
-    await check.settled();
-    const { unfinished } = this.#target.remembered!;
-    if (unfinished === undefined) return;
-    await this.#target
-      .saveUnfinished({ ...unfinished, waitedMs: oracle.nowMs() })
-      .catch((err: unknown) => logger.warn({ err }, 'failed to record an unfinished check'));
-  }
-
   async #settled(): Promise<void> {
     // In order, because the backup starts the others.
     for (const job of Object.values(this.#jobs)) await job.settled();
   }
 
-  /** The other jobs get the time too, or a short-lived program would never do them. */
   async #close(): Promise<void> {
     const { env, readPoint, confirmedClock } = this.#engine;
-    const { closeTimeoutMs, restoreIfMissing = false, isDiskless = false } = this.settings;
-    const { backup, check } = this.#jobs;
+    const { closeTimeoutMs, isDiskless = false } = this.settings;
+    const { hasWritten } = confirmedClock;
     this.#closedTso = readPoint.appliedTso;
-    const mayLose = isDiskless && (confirmedClock.hasWritten || this.#isInherited);
     this.#timer?.cancel();
-    if (!this.#mayWaitForCheck()) check.end(null);
-    let isOver = false;
-    const finish = async (): Promise<void> => {
-      await backup.settled();
-      while (!isOver) {
-        this.#keeper.retryNow();
-        this.#lineage.markSoon();
-        await this.#run('backup');
-        if (!restoreIfMissing || this.#has(this.#lastTso()) || this.#lease.isReplaced) break;
-        await env.timers.sleep(CLOSE_RETRY_MS);
-      }
-      await this.#settled();
-    };
-    await within(env.timers, closeTimeoutMs, finish(), undefined);
-    isOver = true;
-    const reason = `the store closed after waiting ${closeTimeoutMs} ms`;
-    for (const job of Object.values(this.#jobs)) if (job !== check) job.end(reason);
+    this.#io.precedence.isStrict = true;
+    if (!this.#checker.mayDelayClose) this.#jobs.check.end(null);
     // A job that is asleep ends when it wakes, and its sleep does not keep the process alive.
     const keepAlive = env.timers.after(Infinity, () => undefined, true);
-    await this.#giveUpCheck();
-    await this.#settled();
+    const startMs = env.clock.monotonicMs();
+    const isBackedUp = await this.#takeLastBackup();
+    await this.#endJobs(isBackedUp ? await this.#awaitHousekeeping(startMs) : closeTimeoutMs);
     keepAlive.cancel();
-    await this.#lease.release(this.hasSuccessor ? HAND_OVER_MS : 0);
+    await this.#steppedDown;
     this.#measureLag();
     await this.#lag.save();
+    const { isOvertaken, fence } = this.#lease;
+    const mayLose = isDiskless ? hasWritten || this.#isInherited : isOvertaken && fence.hasAdmitted;
     if (mayLose && (this.#lineage.isBehind || !this.#has(this.#lastTso()))) {
       throw new BackupException(
         `the last commits are only in ${this.#engine.layout.dir}: ${this.#describeFailure()}`,
       );
     }
+  }
+
+  /** Returns false if `closeTimeout` ran out first. */
+  async #takeLastBackup(): Promise<boolean> {
+    const { timers } = this.#engine.env;
+    const { closeTimeoutMs, restoreIfMissing = false } = this.settings;
+    let isOver = false;
+    const repeat = async (): Promise<boolean> => {
+      await this.#jobs.backup.settled();
+      while (!isOver) {
+        this.#keeper.retryNow();
+        this.#lineage.markSoon();
+        await this.#run('backup');
+        if (!restoreIfMissing || this.#has(this.#lastTso()) || this.#lease.isOvertaken) break;
+        await timers.sleep(CLOSE_RETRY_MS);
+      }
+      return true;
+    };
+    return within(timers, closeTimeoutMs, repeat(), false).finally(() => (isOver = true));
+  }
+
+  /**
+   * Gives the other jobs time, or a short-lived program would never do them. Returns their limit,
+   * which counts from `startMs`. A holder ends sooner, because a kill may follow, and its successor
+   * waits only for a new chain, which cannot be published without the lease.
+   */
+  async #awaitHousekeeping(startMs: number): Promise<number> {
+    const { timers, clock } = this.#engine.env;
+    const until = (ms: number, work: Promise<void>): Promise<boolean> =>
+      within(
+        timers,
+        Math.max(0, startMs + ms - clock.monotonicMs()),
+        work.then(() => true),
+        false,
+      );
+    const isAwaited = this.#lease.isHeld && !this.hasSuccessor;
+    const { closeTimeoutMs } = this.settings;
+    const holderMs = Math.min(
+      closeTimeoutMs,
+      Math.max(HOLDER_CLOSE_MS, closeTimeoutMs - HOLDER_CLOSE_MS),
+    );
+    const limitMs = isAwaited ? holderMs : closeTimeoutMs;
+    if (isAwaited && limitMs > HOLDER_CLOSE_MS) {
+      await until(HOLDER_CLOSE_MS, this.#settled());
+      if (await until(limitMs, this.#leaseUsersSettled())) await this.#lease.release();
+    }
+    await until(limitMs, this.#settled());
+    return limitMs;
+  }
+
+  async #leaseUsersSettled(): Promise<void> {
+    for (const name of ['backup', 'mark', 'renew'] as const) await this.#jobs[name].settled();
+  }
+
+  /** Cancels the jobs for which the close has waited in vain, and releases the lease. */
+  async #endJobs(waitedMs: number): Promise<void> {
+    const { check, merge } = this.#jobs;
+    const wasChecking = check.isRunning;
+    // A later run repeats both, and an overdue check has its own warning.
+    for (const job of [check, merge]) job.end(null);
+    const reason = `the store closed after waiting ${waitedMs} ms`;
+    for (const job of Object.values(this.#jobs)) job.end(reason);
+    await this.#leaseUsersSettled();
+    await this.#lease.release(this.hasSuccessor ? HAND_OVER_MS : 0);
+    await this.#settled();
+    if (wasChecking) await this.#checker.recordWait();
   }
 }

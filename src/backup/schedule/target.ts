@@ -6,7 +6,7 @@
  *     backup.target.<path>   `Remembered`
  */
 import { backupDetail, backupFolder, locationKey, warnOwner } from '../../engine/index.ts';
-import type { BackupHost } from '../../engine/index.ts';
+import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import { settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, Manifest } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -17,7 +17,13 @@ import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts'
 import { findRestorable, linkChains } from './policy.ts';
 import type { RecordedChain } from './policy.ts';
 import { TARGET_PREFIX } from './settings.ts';
-import { readClaim } from '../create/claim.ts';
+import {
+  describeReplaced,
+  findClaim,
+  locateStore,
+  readClaim,
+  readOvertaken,
+} from '../create/claim.ts';
 
 /** What a check found. */
 export interface Findings {
@@ -25,6 +31,12 @@ export interface Findings {
   readonly store: string | null;
   /** The first damage in each damaged backup, by its id. */
   readonly backups: Readonly<Record<string, string>>;
+}
+
+/** When the last check ended, and when one began that has not ended. Null: there is none. */
+export interface CheckTimes {
+  readonly endMs: number | null;
+  readonly begunMs: number | null;
 }
 
 interface Remembered {
@@ -60,6 +72,29 @@ export function warnOfNoSchedule({ manifest, logger, layout }: BackupHost): void
   const to = backupFolder(last);
   const warning = `${layout.dir} was opened without the option 'backup', so its backups in ${to} end at ${new Date(last.createdMs).toISOString()}`;
   warnOwner(logger, BACKUP_WARNING, warning);
+}
+
+/** Makes a command warn at its first write, if containers restore this store from its backups. */
+export async function warnAtFirstWrite(engine: RegionServer): Promise<void> {
+  const { manifest, logger, layout, queue } = engine;
+  const here = await locateStore(engine);
+  const warnings: string[] = [];
+  for (const to of settingsUnder(manifest, TARGET_PREFIX).keys()) {
+    const { key } = new Target(manifest, to).remembered!;
+    if (readOvertaken(manifest, key) === here.storeDir) {
+      warnings.push(`no start restores this change, because ${describeReplaced(to)}`);
+    } else if ((await findClaim(engine, key, here)) !== null) {
+      warnings.push(
+        `a backup must follow this change, or a start from ${to} will lack it: run 'cellar backup create ${to} --incremental --data ${layout.dir}'`,
+      );
+    }
+  }
+  const isOpen = (): boolean => {
+    queue.admission.fence = null;
+    for (const warning of warnings) warnOwner(logger, BACKUP_WARNING, warning);
+    return true;
+  };
+  queue.admission.fence = { isOpen, wait: () => Promise.resolve() };
 }
 
 export class Target {
@@ -150,6 +185,17 @@ export class Target {
       ...this.#remembered!,
       check: { ...findings, endMs },
       unfinished: undefined,
+    });
+  }
+
+  /** Records the checks of the stores that have had this line since `firstMs`. */
+  inheritCheck(firstMs: number, { endMs, begunMs }: CheckTimes): Promise<void> {
+    const { key, sinceMs } = this.#remembered!;
+    return this.#save({
+      key,
+      sinceMs: Math.min(sinceMs, firstMs),
+      check: endMs === null ? null : { store: null, backups: {}, endMs },
+      unfinished: begunMs === null ? undefined : { sinceMs: begunMs, waitedMs: 0 },
     });
   }
 

@@ -5,13 +5,22 @@
  */
 import { setMaxListeners } from 'node:events';
 import { BucketException, IoException, overriding } from '../../io/index.ts';
-import type { Env, FileHandle, FileSystem, FolderLock } from '../../io/index.ts';
+import type { Bucket, Env, FileHandle, FileSystem, FolderLock } from '../../io/index.ts';
 import { withTempInStore } from '../common/temp_folders.ts';
 import { BucketCache } from '../storage/bucket_cache.ts';
+import { isLockKey } from '../storage/bucket_lock.ts';
+import { Precedence } from './precedence.ts';
 
 /** Node has four threads for all files. Calls that hang must leave some to the WAL and to reads. */
 const CALLS_MAX = 2;
 const CALL_TIMEOUT_MS: number = 5 * 60_000;
+const UNLOCK_WAIT_MS = 1000;
+
+/**
+ * All but a `backup` give way to backups. A `chore` adds no backup of its own: it merges, prunes or
+ * checks. Chores make one system call at a time, and share a folder's lock with the other roles.
+ */
+export type Role = 'backup' | 'renewal' | 'chore';
 
 /** Runs a call on `path`. `discard` releases a result that arrives after it was abandoned. */
 type Guard = <T>(
@@ -30,15 +39,20 @@ export interface TargetAccess {
 }
 
 export class TargetIo {
+  readonly precedence: Precedence;
   readonly #env: Env;
   readonly #storeDir: string;
-  readonly #waiting = new Set<() => Promise<void>>();
+  readonly #waiting = new Map<() => Promise<void>, Role>();
+  /** The folder locks by path, each with at most one chore and one other job as its holders. */
+  readonly #locks = new Map<string, { readonly lock: FolderLock; readonly holders: Set<string> }>();
   /** By URL. */
   readonly #caches = new Map<string, BucketCache>();
   #running = 0;
+  #isChoreRunning = false;
 
   /** Every path outside `storeDir` counts as the target's, because its parents may hang with it. */
   constructor(env: Env, storeDir: string) {
+    this.precedence = new Precedence(env);
     this.#env = env;
     this.#storeDir = storeDir;
   }
@@ -49,7 +63,7 @@ export class TargetIo {
   }
 
   /** Returns a new access. All of them share the limit on concurrent calls. */
-  access(): TargetAccess {
+  access(role: Role = 'backup'): TargetAccess {
     const { fs, timers, buckets } = this.#env;
     const requests = new AbortController();
     setMaxListeners(0, requests.signal);
@@ -80,13 +94,14 @@ export class TargetIo {
             .catch(reject)
             .finally(leave);
         pending.add(fail);
-        this.#enqueue(start);
+        this.#enqueue(start, role);
       });
     };
     const env: Env = {
       ...withTempInStore(this.#env, this.#storeDir),
-      buckets: buckets && ((url) => this.#cacheOf(url).wrap(buckets(url, requests.signal))),
-      fs: this.#guardFs(fs, guard),
+      ...(role !== 'backup' && { giveWay: () => this.precedence.giveWay() }),
+      buckets: buckets && ((url) => this.#openBucket(url, requests.signal)),
+      fs: this.#guardFs(fs, guard, role),
       timers: {
         after: (ms, task, keepsAlive) => timers.after(ms, task, keepsAlive),
         soon: (task) => timers.soon(task),
@@ -94,6 +109,22 @@ export class TargetIo {
       },
     };
     return { env, isStopped: () => reason !== null, abandon };
+  }
+
+  /** An abandoned job still deletes its lock, which would keep out the chores of the next run. */
+  #openBucket(url: string, signal: AbortSignal): Bucket {
+    const { buckets, timers } = this.#env;
+    const bucket = this.#cacheOf(url).wrap(buckets!(url, signal));
+    const remove = (key: string): Promise<void> =>
+      bucket.delete(key).catch((error: unknown) => {
+        if (!signal.aborted || !isLockKey(key)) throw error;
+        const last = new AbortController();
+        const timer = timers.after(UNLOCK_WAIT_MS, () => last.abort(error));
+        return buckets!(url, last.signal)
+          .delete(key)
+          .finally(() => timer.cancel());
+      });
+    return { ...bucket, delete: remove };
   }
 
   #cacheOf(url: string): BucketCache {
@@ -106,18 +137,26 @@ export class TargetIo {
     return `${path}/`.startsWith(`${this.#storeDir}/`);
   }
 
-  #enqueue(start: () => Promise<void>): void {
-    this.#waiting.add(start);
-    if (this.#running < CALLS_MAX) void this.#drain();
+  #enqueue(start: () => Promise<void>, role: Role = 'backup'): void {
+    this.#waiting.set(start, role);
+    this.#startCalls();
   }
 
-  async #drain(): Promise<void> {
-    this.#running++;
-    for (const start of this.#waiting) {
-      this.#waiting.delete(start);
-      await start();
+  #startCalls(): void {
+    for (const [start, role] of this.#waiting) {
+      if (this.#running === CALLS_MAX) return;
+      if (role !== 'chore' || !this.#isChoreRunning) void this.#call(start, role === 'chore');
     }
+  }
+
+  async #call(start: () => Promise<void>, isChore: boolean): Promise<void> {
+    this.#waiting.delete(start);
+    this.#running++;
+    if (isChore) this.#isChoreRunning = true;
+    await start();
+    if (isChore) this.#isChoreRunning = false;
     this.#running--;
+    this.#startCalls();
   }
 
   /** As `guard`, for a call that frees a resource: if it is abandoned, it still runs in its turn. */
@@ -134,7 +173,7 @@ export class TargetIo {
     }
   }
 
-  #guardFs(fs: FileSystem, guard: Guard): FileSystem {
+  #guardFs(fs: FileSystem, guard: Guard, role: Role): FileSystem {
     const close = (handle: FileHandle): Promise<void> => handle.close();
     const release = (lock: FolderLock): Promise<void> => lock.release();
     return overriding(fs, {
@@ -143,10 +182,20 @@ export class TargetIo {
         return this.#isOfStore(path) ? handle : this.#guardHandle(handle, guard);
       },
       lockFolder: async (path, note) => {
-        const lock = await guard(path, () => fs.lockFolder(path, note), release);
+        const holder = role === 'chore' ? role : 'backup';
+        const held = this.#locks.get(path);
+        const { lock, holders = new Set<string>() } =
+          held?.holders.has(holder) === false
+            ? held
+            : { lock: await guard(path, () => fs.lockFolder(path, note), release) };
+        this.#locks.set(path, { lock, holders: holders.add(holder) });
         return {
           setAddress: (address) => guard(path, () => lock.setAddress(address)),
-          release: () => this.#free(guard, path, () => lock.release()),
+          release: async () => {
+            if (!holders.delete(holder) || holders.size > 0) return;
+            this.#locks.delete(path);
+            await this.#free(guard, path, () => lock.release());
+          },
         };
       },
       lockHolder: (path) => guard(path, () => fs.lockHolder(path)),

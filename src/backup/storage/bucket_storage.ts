@@ -134,12 +134,12 @@ export class BucketStorage implements BackupStorage {
   }
 
   async exclusive<T>(work: Work, intent: Intent, change: Change<T>): Promise<T> {
-    if (intent !== 'add') {
+    if (intent === 'remove' || intent === 'tidy') {
       const waitMs = intent === 'tidy' ? 0 : LOCK_WAIT_MS;
       return withBucketLock(work, { bucket: this.#bucket, url: this.#url, waitMs }, change);
     }
     // With a lock, a killed process would hold up the backups of its successor.
-    await this.#bucket.list('', true);
+    if (intent === 'add') await this.#bucket.list('', true);
     return change(() => undefined);
   }
 

@@ -57,14 +57,17 @@ export interface BackupStorage {
   /** Removes backups in this order, each atomically for a listing. */
   removeBackups(ids: readonly string[]): Promise<void>;
   /**
-   * Runs `change` on the current state, while no other caller removes backups. In a bucket, a
+   * Runs `change` while no other caller removes backups. In a bucket, a
    * caller that only adds takes no lock. Throws FolderLockedException.
    */
   exclusive<T>(work: Work, intent: Intent, change: Change<T>): Promise<T>;
 }
 
-/** `tidy` removes too, but does not wait for a lock whose holder may be dead. */
-export type Intent = 'add' | 'remove' | 'tidy';
+/**
+ * `append` adds too, but gets no fresh listing. `tidy` removes too, but does not wait for a lock
+ * whose holder may be dead.
+ */
+export type Intent = 'add' | 'append' | 'remove' | 'tidy';
 
 /** Calls `confirm`, which throws if the lock has expired, before each step that cannot be undone. */
 export type Change<T> = (confirm: () => void) => Promise<T>;

@@ -90,7 +90,9 @@ test.each([repair, restoreByHand])('a folder that is behind stays so after %o', 
   await next.table('t').put('line', { 'f:q': 'v' });
   await next.close();
   await site.open({ to: BUCKET, ...OPTION });
-  await site.put('b');
+  // The repaired folder has held the lease, and the restored one has not.
+  const outcome = await site.put('b').then(() => 'done', String);
+  expect(outcome).toContain(mend === repair ? 'takes no more writes' : 'done');
   await expect(site.db.backups.sync()).rejects.toThrow('--promote');
   expect(await redeploy(site)).toEqual(['a', 'line']);
 });
@@ -258,7 +260,7 @@ async function runOldVolume() {
   await next.table('t').put('line', { 'f:q': 'v' });
   await next.close();
   site.machine.clock.advance(MINUTE);
-  await site.open({ to: BUCKET, ...OPTION });
+  await site.open({ to: BUCKET });
   await site.put('old');
   await site.pass();
   await removeStore(site);

@@ -1,0 +1,63 @@
+/** Keeps a store from acknowledging writes that no start would restore. Its lease operates it. */
+import type { WriteFence } from '../../engine/index.ts';
+import { within } from '../../io/index.ts';
+import type { Timers } from '../../io/index.ts';
+import { DoNotRetryIOException } from '../../model/index.ts';
+import { describeReplaced } from '../create/claim.ts';
+
+/** An outage of the target must not become one of the store. */
+const ANSWER_WAIT_MS = 3000;
+
+export class Fence implements WriteFence {
+  /** Whether any write has passed. */
+  hasAdmitted = false;
+  readonly #timers: Timers;
+  readonly #dest: string;
+  readonly #isOvertaken: () => boolean;
+  /** The open question to the target, and the wait for it, which the first write begins. */
+  #doubt: { readonly answered: Promise<void>; waited?: Promise<void> } | null = null;
+
+  /** `isOvertaken` runs before each write. It may call `doubt`, which then holds that write too. */
+  constructor(timers: Timers, dest: string, isOvertaken: () => boolean) {
+    this.#timers = timers;
+    this.#dest = dest;
+    this.#isOvertaken = isOvertaken;
+  }
+
+  /** Makes writes wait for the target. Returns the function that ends this wait, and no later one. */
+  doubt(): () => void {
+    let answer!: () => void;
+    const doubt = { answered: new Promise<void>((resolve) => (answer = resolve)) };
+    this.#doubt = doubt;
+    return () => {
+      this.#end(doubt);
+      answer();
+    };
+  }
+
+  isOpen(): boolean {
+    if (this.#isOvertaken() || this.#doubt !== null) return false;
+    this.hasAdmitted = true;
+    return true;
+  }
+
+  wait(): Promise<void> {
+    const doubt = this.#doubt;
+    if (doubt === null) return Promise.reject(this.refusal());
+    doubt.waited ??= within(this.#timers, ANSWER_WAIT_MS, doubt.answered, undefined).then(() =>
+      this.#end(doubt),
+    );
+    return doubt.waited;
+  }
+
+  /** Returns the error that the writes of an overtaken store get. */
+  refusal(): DoNotRetryIOException {
+    return new DoNotRetryIOException(
+      `this store takes no more writes, because ${describeReplaced(this.#dest)}`,
+    );
+  }
+
+  #end(doubt: object): void {
+    if (this.#doubt === doubt) this.#doubt = null;
+  }
+}
