@@ -1,13 +1,14 @@
 /**
  * The theme `deploys`: containers without a lasting disk take turns on one bucket. Every start
  * succeeds once the others have ended, and has every commit that was reported restorable or followed
- * by a successful close.
+ * by a successful close. With a healthy bucket, a stop loses no acknowledged row.
  */
 import { listBackups, restoreBackup, verifyBackups } from '../../../../src/backup/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { Journal } from '../../sim/journal.ts';
 import { OPTIONS } from '../weeks/site.ts';
 import { check } from '../world.ts';
+import { MEGABYTE } from './link.ts';
 import { Container, LEASE_MS, Platform, TO, attempt, rowsOf } from './platform.ts';
 
 type Event = (platform: Platform, current: Container) => Promise<void>;
@@ -41,8 +42,39 @@ const warningsOf = ({ db }: Container) => db!.status().backup!.warnings.join('; 
 
 const stop: Event = async (platform, current) => {
   await platform.write(current);
-  check(await platform.stop(current), `a close rejects: ${warningsOf(current)}`);
+  platform.link.trouble();
+  const isClosed = await platform.stop(current);
+  check(current.db!.status().backup!.lagMs === 0, `a stop loses rows: ${warningsOf(current)}`);
+  check(isClosed, `a close rejects or is killed: ${warningsOf(current)}`);
+  for (const row of current.rows) platform.promised.add(row);
 };
+
+/** Writes a megabyte a second, so that the stop meets large merges, new chains, prunes or checks. */
+const stopUnderLoad: Event = async (platform, current) => {
+  const { random } = platform;
+  const seconds = 2 + random.int(8);
+  for (let left = 4 + random.int(20); left > 0; left--) {
+    await platform.sleep(1000 * seconds);
+    await platform.write(current, seconds * MEGABYTE);
+    check(await platform.sync(current), `a backup fails: ${warningsOf(current)}`);
+    await platform.sleep(200);
+    const isMerging = [...platform.buckets.objects.keys()].some((url) => url.includes('/.lock'));
+    if (isMerging && random.chance(0.5)) break;
+  }
+  await platform.sleep(random.int(1000));
+  await platform.write(current, MEGABYTE);
+  await stop(platform, current);
+};
+
+/** The write of an overtaken store may succeed only if the bucket was silent for three seconds. */
+async function expectRefusal(platform: Platform, one: Container, what: string) {
+  const fromMs = one.env.clock.monotonicMs();
+  const isTaken = await platform.write(one);
+  const ms = one.env.clock.monotonicMs() - fromMs;
+  check(!isTaken || ms >= 3000, `${what} takes a write`);
+  check(ms < 4000, `a write of ${what} waits for ${ms} ms`);
+  if (isTaken) check(!(await platform.sync(one)), `${what} reports a backup`);
+}
 
 /** Pauses the container somewhere in a backup, or after it. Returns that backup's outcome. */
 async function pauseInBackup(platform: Platform, one: Container) {
@@ -89,13 +121,19 @@ const pauseBeyondLease: Event = async (platform, old) => {
   const next = (platform.current = await startNew(platform));
   if (platform.random.chance(0.5)) await work(platform, next);
   old.resume();
-  if (platform.random.chance(0.5) && (await platform.write(old))) {
-    check(!(await platform.sync(old)), 'a replaced holder reports a backup');
-  }
+  if (platform.random.chance(0.5)) await expectRefusal(platform, old, 'a thawed holder');
   await synced;
   await platform.sleep(LEASE_MS / 2);
   check(!(await platform.write(old)), 'a replaced holder takes a write');
   await platform.stop(old);
+  if (platform.random.chance(0.3)) {
+    platform.failing = platform.random.int(2);
+    const again = await platform.start(new Container(platform, old.fs.kill(), old.inode));
+    check(!(await platform.write(again)), 'a replaced holder takes a write after a restart');
+    platform.failing = 0;
+    await platform.stop(again);
+    await platform.sleep(LEASE_MS);
+  }
   const { backups } = await listBackups(next.env, TO);
   const taken = backups.filter(
     ({ takenBy, replaces }) => takenBy !== 'hand' && replaces.length === 0,
@@ -126,6 +164,7 @@ const outage: Event = async (platform, current) => {
 
 const outageAtClose: Event = async (platform, current) => {
   await platform.sync(current);
+  platform.link.calm();
   platform.failing = 1;
   void platform.sleep(platform.random.int(7000)).then(() => (platform.failing = 0));
   await stop(platform, current);
@@ -158,11 +197,12 @@ async function openCopy(platform: Platform, current: Container) {
   const earlier = fs.kill();
   await work(platform, current);
   const disk = platform.random.chance(0.3) ? current.fs.kill() : earlier;
-  const copy = await platform.start(new Container(platform, disk));
+  const isGuarded = platform.random.chance(0.5);
+  const copy = await platform.start(new Container(platform, disk), isGuarded);
   // A copy that has the last backup needs an interval to see that the holder is alive.
   await platform.sleep(LEASE_MS);
   platform.mayAsk = true;
-  check(await platform.write(copy), 'a copy refuses a write');
+  check((await platform.write(copy)) || isGuarded, 'a copy refuses a write');
   check(!(await platform.sync(copy)), 'a copy reports a backup of the line');
   check(/--promote/.test(warningsOf(copy)), `a copy does not warn: ${warningsOf(copy)}`);
   return copy;
@@ -181,8 +221,7 @@ const startOldVolume: Event = async (platform, current) => {
   await work(platform, current);
   await stop(platform, current);
   const old = await platform.start(new Container(platform, earlier, current.inode));
-  platform.mayAsk = true;
-  check(await platform.write(old), 'an old volume refuses a write');
+  await expectRefusal(platform, old, 'an old volume');
   check(!(await platform.sync(old)), 'an old volume reports a backup of the line');
   await platform.stop(old);
 };
@@ -195,7 +234,11 @@ const promoteCopy: Event = async (platform, current) => {
   await platform.sleep(LEASE_MS);
   check(!(await platform.write(current)), 'a holder goes on after a promotion');
   await platform.stop(current);
+  check(await platform.write(copy), 'a promoted store refuses a write');
   platform.current = copy;
+  // Only a run with `restoreIfMissing` promises what the other events expect.
+  if (copy.db!.backupSchedule!.settings.restoreIfMissing !== true)
+    await restartOnDisk(platform, copy);
 };
 
 const rollBack: Event = async (platform, current) => {
@@ -254,6 +297,7 @@ const EVENTS = [
   ...[work, stop, kill, overlap, overlap, failDeploy, crashAtStart, outage, outageAtClose],
   ...[pauseBeyondLease, pauseBeyondLease, pauseBeyondLease, restartOnDisk, backUpByHand],
   ...[runCopy, startOldVolume, promoteCopy, rollBack, restoreByHand, loseLease],
+  ...[stopUnderLoad, stopUnderLoad],
 ];
 
 async function giveEvents(platform: Platform, steps: number) {
@@ -264,6 +308,7 @@ async function giveEvents(platform: Platform, steps: number) {
     const event = pick(platform, EVENTS);
     journal.nextStep();
     journal.note(() => `${new Date(platform.machine.clock.nowMs()).toISOString()} ${event.name}`);
+    platform.link.trouble();
     await event(platform, current);
     if (event === pauseBeyondLease) await expectRestorable(platform);
   }
@@ -276,7 +321,7 @@ async function giveEvents(platform: Platform, steps: number) {
   );
   await stop(platform, last);
   await expectRestorable(platform);
-  const { faults } = await verifyBackups(last.env, TO, null, { quick: true });
+  const { faults } = await verifyBackups(new Container(platform).env, TO, null, { quick: true });
   check(faults.length === 0, `the backups are damaged: ${JSON.stringify(faults)}`);
 }
 

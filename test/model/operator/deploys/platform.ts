@@ -1,14 +1,17 @@
 /** The platform of the theme `deploys`: containers with a disk each, one bucket, and their model. */
 import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
 import { InlineExecutor, MemoryBuckets, SeededRandom, SimFs } from '../../../../src/io/index.ts';
-import { StoreException, overriding, simEnv } from '../../../../src/io/index.ts';
+import { StoreException, overriding, simEnv, within } from '../../../../src/io/index.ts';
 import type { Bucket, Env, SimEnv } from '../../../../src/io/index.ts';
 import type { Journal } from '../../sim/journal.ts';
 import { OPTIONS } from '../weeks/site.ts';
 import { check } from '../world.ts';
+import { Link } from './link.ts';
 
 export const TO = 's3://bucket/line';
 export const LEASE_MS = 30_000;
+/** The time from a container's stop to its kill. */
+const GRACE_MS = 10_000;
 export const TABLES = ['b', 'a'];
 
 /** Returns null if `work` fails as a store may. */
@@ -45,7 +48,11 @@ export class Container {
   onPause: () => void = () => undefined;
   #gate: { readonly opened: Promise<void>; readonly open: () => void } | null = null;
 
-  constructor({ machine, buckets, random }: Platform, fs?: SimFs, inode = `${random.int(1e9)}`) {
+  constructor(
+    { machine, buckets, link, random }: Platform,
+    fs?: SimFs,
+    inode = `${random.int(1e9)}`,
+  ) {
     const { timers, clock } = machine;
     this.fs = fs ?? new SimFs({ random: random.fork(), timers, clock });
     this.inode = inode;
@@ -79,7 +86,7 @@ export class Container {
         sleep: (ms) => new Promise((resolve) => timers.after(ms, held(resolve))),
       },
       executor: new InlineExecutor(() => this.env),
-      buckets: (url, signal) => gated(buckets.open(url, signal)),
+      buckets: (url, signal) => gated(link.connect(this.env, buckets.open(url, signal), signal)),
     };
   }
 
@@ -114,6 +121,7 @@ export class Platform {
   readonly journal: Journal;
   readonly machine: SimEnv;
   readonly buckets: MemoryBuckets;
+  readonly link: Link;
   readonly keepMs: number;
   /** The container that serves, if any. */
   current: Container | null = null;
@@ -134,6 +142,7 @@ export class Platform {
     this.journal = journal;
     this.machine = simEnv({ seed });
     this.keepMs = random.chance(0.5) ? 200_000 : 7 * 86_400_000;
+    this.link = new Link(this.machine, random.fork());
     this.buckets = new MemoryBuckets(this.machine.clock);
     this.buckets.before = async () => {
       await this.machine.timers.sleep(random.int(20));
@@ -147,8 +156,8 @@ export class Platform {
   }
 
   /** Opens the container's store. One that began without a store must have the line's rows. */
-  async start(one: Container) {
-    const backup = { to: TO, restoreIfMissing: true, every: 20_000, keep: this.keepMs };
+  async start(one: Container, restoreIfMissing = true) {
+    const backup = { to: TO, restoreIfMissing, every: 20_000, keep: this.keepMs };
     one.isDiskless = (await one.fs.stat('/data/manifest/CURRENT')) === null;
     const db = await open('/data', { ...OPTIONS, env: one.env, backup });
     one.era = this.era;
@@ -175,10 +184,12 @@ export class Platform {
   }
 
   /** Returns false if the store refuses the write. */
-  async write(one: Container) {
+  async write(one: Container, bytes = 1) {
     const [table, family] = [TABLES[this.random.int(2)]!, this.random.chance(0.5) ? 'f' : 'g'];
     const row = `${++this.#rows}`.padStart(4, '0');
-    const tso = await attempt(one.db!.table(table).put(row, { [`${family}:q`]: 'v' }));
+    const tso = await attempt(
+      one.db!.table(table).put(row, { [`${family}:q`]: 'v'.repeat(bytes) }),
+    );
     if (tso !== null) one.rows.push(`${row} ${table} ${family}`);
     return tso !== null;
   }
@@ -195,12 +206,17 @@ export class Platform {
     return this.promise(one, one.db!.backups.sync());
   }
 
-  /** Returns false if the close rejects. Only that of a run without a disk promises anything. */
+  /**
+   * Closes the store, and kills the container ten seconds later. Returns false unless the close has
+   * succeeded by then. Only that of a run without a disk promises anything.
+   */
   async stop(one: Container) {
     if (this.current === one) this.current = null;
-    if (one.isDiskless) return this.promise(one, one.db!.close());
-    await one.db!.close();
-    return true;
+    const closing = one.db!.close();
+    const closed = one.isDiskless
+      ? this.promise(one, closing)
+      : attempt(closing).then((result) => result !== null);
+    return within(this.machine.timers, GRACE_MS, closed, false).finally(() => one.pause());
   }
 
   kill(one: Container) {
