@@ -1,4 +1,4 @@
-/** Deploys of containers on real object stores. Needs a build and micromamba. */
+/** Deploys of containers on real object stores. Needs a build, micromamba and Ceph. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { listBackups, open, realEnv, restoreBackup, verifyBackups } from '../../
 import { LeaseNote, handOver } from '../../../src/backup/chain/lease_note.ts';
 import { kill } from '../../support/processes.ts';
 import { BUCKET } from './minio.ts';
-import { startGarage, startSeaweed } from './servers.ts';
+import { startCeph, startGarage, startSeaweed } from './servers.ts';
 
 const TO = `s3://${BUCKET}/shop`;
 const DEPLOYS = Number(process.env['CELLAR_KILLS'] ?? 25) * 2;
@@ -61,45 +61,51 @@ function startContainer(backup: object = { lease: '2s' }, checkout = '.') {
   return { seen, until, stop, serving: () => until(() => seen.acked.length > 0) };
 }
 
-test('SeaweedFS: overlapping deploys, half of them with kill -9, lose no acknowledged row', async () => {
-  await startSeaweed(`${root}/seaweed`);
-  const env = realEnv({ workersMax: 0 });
-  // Of the writers that have read one state, only one may win.
-  for (let round = 0; round < 20; round++) {
-    const wins = await Promise.all(
-      [...'abcd'].map((holder) =>
-        new LeaseNote(`${TO}-race`).update(env, (state) =>
-          state?.durationMs === round
-            ? null
-            : handOver(state, { holder, durationMs: round, isLocked: false }),
+test.each([
+  ['SeaweedFS', startSeaweed],
+  ['Ceph', startCeph],
+])(
+  '%s: overlapping deploys, half of them with kill -9, lose no acknowledged row',
+  async (name, startServer) => {
+    await startServer(`${root}/${name}`);
+    const env = realEnv({ workersMax: 0 });
+    // Of the writers that have read one state, only one may win.
+    for (let round = 0; round < 20; round++) {
+      const wins = await Promise.all(
+        [...'abcd'].map((holder) =>
+          new LeaseNote(`${TO}-race`).update(env, (state) =>
+            state?.durationMs === round
+              ? null
+              : handOver(state, { holder, durationMs: round, isLocked: false }),
+          ),
         ),
-      ),
+      );
+      expect(wins.filter(Boolean)).toHaveLength(1);
+    }
+    const acked: string[] = [];
+    let old = startContainer();
+    await old.serving();
+    for (let deploy = 0; deploy < DEPLOYS; deploy++) {
+      const next = startContainer();
+      await next.until(() => next.seen.isLoaded);
+      await sleep(300 + Math.random() * 500);
+      expect(next.seen.found).toBeNull();
+      const status = await old.stop(deploy % 2 === 0 ? 'SIGKILL' : 'SIGTERM');
+      expect(status, old.seen.log).toBe(deploy % 2 === 0 ? null : 0);
+      acked.push(...old.seen.acked);
+      await next.serving();
+      const found = new Set(next.seen.found);
+      expect(acked.filter((row) => !found.has(row))).toEqual([]);
+      old = next;
+    }
+    await old.stop('SIGTERM');
+    console.log(`${DEPLOYS} deploys, ${acked.length} acknowledged rows`);
+    expect((await listBackups(env, TO)).backups.filter(({ kind }) => kind === 'full')).toHaveLength(
+      1,
     );
-    expect(wins.filter(Boolean)).toHaveLength(1);
-  }
-  const acked: string[] = [];
-  let old = startContainer();
-  await old.serving();
-  for (let deploy = 0; deploy < DEPLOYS; deploy++) {
-    const next = startContainer();
-    await next.until(() => next.seen.isLoaded);
-    await sleep(300 + Math.random() * 500);
-    expect(next.seen.found).toBeNull();
-    const status = await old.stop(deploy % 2 === 0 ? 'SIGKILL' : 'SIGTERM');
-    expect(status, old.seen.log).toBe(deploy % 2 === 0 ? null : 0);
-    acked.push(...old.seen.acked);
-    await next.serving();
-    const found = new Set(next.seen.found);
-    expect(acked.filter((row) => !found.has(row))).toEqual([]);
-    old = next;
-  }
-  await old.stop('SIGTERM');
-  console.log(`${DEPLOYS} deploys, ${acked.length} acknowledged rows`);
-  expect((await listBackups(env, TO)).backups.filter(({ kind }) => kind === 'full')).toHaveLength(
-    1,
-  );
-  expect((await verifyBackups(env, TO, null)).faults).toEqual([]);
-});
+    expect((await verifyBackups(env, TO, null)).faults).toEqual([]);
+  },
+);
 
 test('Garage takes and restores backups, and has no lease', async () => {
   await startGarage(`${root}/garage`);

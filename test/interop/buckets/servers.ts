@@ -1,5 +1,6 @@
-/** SeaweedFS and Garage from conda-forge, on loopback, with made-up keys and one bucket. */
+/** SeaweedFS and Garage from conda-forge, and Debian's Ceph, on loopback, with made-up keys and one bucket. */
 import { execFileSync, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { S3 } from '@aws-sdk/client-s3';
 import { expect, onTestFinished, vi } from 'vitest';
@@ -14,7 +15,7 @@ function run(program: string, args: string[], dir: string) {
   onTestFinished(() => kill(server));
 }
 
-/** Starts a server until the end of the test, and makes it the endpoint. It honors conditions. */
+/** Starts a server until the end of the test, makes it the endpoint, and returns its port. */
 export async function startSeaweed(dir: string) {
   mkdirSync(dir);
   const credentials = [{ accessKey: KEYS.accessKeyId, secretKey: KEYS.secretAccessKey }];
@@ -29,7 +30,7 @@ export async function startSeaweed(dir: string) {
     '-s3.ip.bind=127.0.0.1',
     '-master.telemetry=false',
   ];
-  args.push('-master.volumeSizeLimitMB=64', '-volume.max=50', '-volume.minFreeSpace=0');
+  args.push('-master.volumeSizeLimitMB=64', '-volume.max=200', '-volume.minFreeSpace=0');
   args.push('-s3', `-s3.config=${dir}/s3.json`, `-s3.port=${port}`, '-s3.port.iceberg=0');
   for (const name of ['master', 'volume', 'filer', 's3']) {
     if (name !== 's3') args.push(`-${name}.port=${await freePort()}`);
@@ -37,10 +38,16 @@ export async function startSeaweed(dir: string) {
   }
   useEndpoint(port);
   run(condaProgram('seaweedfs=4.18', 'weed'), args, dir);
+  await createBucket(port);
+  return port;
+}
+
+async function createBucket(port: number) {
   const s3 = new S3({
     endpoint: `http://127.0.0.1:${port}`,
     region: 'us-east-1',
     credentials: { ...KEYS },
+    requestChecksumCalculation: 'WHEN_REQUIRED',
   });
   await vi.waitFor(() => s3.createBucket({ Bucket: BUCKET }), PATIENT);
   await vi.waitFor(
@@ -82,4 +89,51 @@ api_bind_addr = "127.0.0.1:${port}"
   garage(`bucket create ${BUCKET}`);
   expect(garage(`bucket allow --read --write ${BUCKET} --key ${id}`)).toContain(id);
   Object.assign(process.env, { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret });
+}
+
+/** As `startSeaweed`: a monitor, one OSD in memory, and the gateway. It wants ETags without quotes. */
+export async function startCeph(dir: string) {
+  for (const name of ['mon', 'osd']) mkdirSync(`${dir}/${name}`, { recursive: true });
+  const [port, monitor] = [await freePort(), `[v2:127.0.0.1:${await freePort()}]`];
+  const [cluster, osd] = [randomUUID(), randomUUID()];
+  const config = `[global]
+fsid = ${cluster}
+mon host = ${monitor}
+ms bind msgr1 = false
+ms mon client mode = crc
+auth cluster required = none
+auth service required = none
+auth client required = none
+run dir = ${dir}
+crash dir = ${dir}
+log file = ${dir}/$name.log
+mon cluster log file = ${dir}/cluster.log
+mon data = ${dir}/mon
+mon data avail crit = 0
+osd pool default size = 1
+osd pool default pg num = 4
+osd crush chooseleaf type = 0
+rgw data = ${dir}
+rgw frontends = beast endpoint=127.0.0.1:${port}
+[osd]
+public addr = 127.0.0.1
+cluster addr = 127.0.0.1
+osd data = ${dir}/osd
+osd objectstore = memstore
+`;
+  writeFileSync(`${dir}/ceph.conf`, config);
+  const argsOf = (line: string) => ['-c', `${dir}/ceph.conf`, ...line.split(' ')];
+  const call = (program: string, line: string) =>
+    execFileSync(program, argsOf(line), { stdio: 'pipe', timeout: PATIENT.timeout });
+  useEndpoint(port);
+  call('monmaptool', `--create --fsid ${cluster} --addv a ${monitor} ${dir}/monmap`);
+  call('ceph-mon', `-i a --mkfs --monmap ${dir}/monmap`);
+  run('ceph-mon', argsOf('-i a -f'), dir);
+  call('ceph', `osd new ${osd}`);
+  call('ceph-osd', `-i 0 --mkfs --osd-uuid ${osd}`);
+  run('ceph-osd', argsOf('-i 0 -f'), dir);
+  const keys = `--access-key ${KEYS.accessKeyId} --secret ${KEYS.secretAccessKey}`;
+  call('radosgw-admin', `user create --uid test --display-name test ${keys}`);
+  run('radosgw', argsOf('-f'), dir);
+  await createBucket(port);
 }
