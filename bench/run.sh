@@ -14,7 +14,7 @@ case $name in
   peers) exec bash bench/peers/install.sh "$@" ;;
   main) compile --noCheck && exec node $compiled/main.js "$@" ;;
   memory) compile --noCheck && exec node $compiled/main.js --part memory "$@" ;;
-  backup | bucket | check | client | flink | indexes | micro | service | shared | txn) compile && exec node "$compiled/$name/main.js" "$@" ;;
+  backup | bucket | check | client | flink | indexes | micro | service | sessions | shared | txn) compile && exec node "$compiled/$name/main.js" "$@" ;;
   gateway) build && exec sh bench/gateway/run.sh "$@" ;;
   order) build && exec node bench/order/main.mjs "$@" ;;
   kit) exec bash bench/kit/run.sh "$@" ;;
