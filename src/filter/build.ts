@@ -261,8 +261,10 @@ class Builder {
   }
 
   #list(spec: FilterListSpec, depth: number): CellFilter {
-    const filters = listOf(spec.filters, 'filters').map((filter) => this.build(filter, depth + 1));
-    this.#meter.addBuilt(filters.length);
+    const built = listOf(spec.filters, 'filters').map((filter) => this.build(filter, depth + 1));
+    const filters =
+      spec.operator === 'MUST_PASS_ONE' ? SingleColumnValueFilter.unite(built) : built;
+    this.#meter.addBuilt(built.length);
     this.#meter.addFilters(filters.length);
     const { reversed } = this.#context;
     switch (spec.operator) {

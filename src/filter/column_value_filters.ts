@@ -2,9 +2,9 @@
 import { equalBytes, u32 } from '../cell/index.ts';
 import type { CellView } from '../cell/index.ts';
 import { FILTER_INCLUDE, FILTER_NEXT_COL, FILTER_NEXT_ROW, FILTER_SKIP } from '../model/index.ts';
-import type { FilterCode, RowCells } from '../model/index.ts';
+import type { CellFilter, FilterCode, RowCells } from '../model/index.ts';
 import { isColumn } from './cells.ts';
-import type { Comparison } from './comparators.ts';
+import { Comparison, SetComparator } from './comparators.ts';
 import { BaseFilter } from './filter.ts';
 
 export interface ColumnTest {
@@ -32,6 +32,32 @@ export class SingleColumnValueFilter extends BaseFilter {
     this.#filterIfMissing = options.filterIfMissing;
     this.#latestVersionOnly = options.latestVersionOnly;
     this.#excludes = options.excludes;
+  }
+
+  /**
+   * Returns one filter that looks a value up, if the members of a MUST_PASS_ONE list differ only in
+   * the value that the column must equal. Otherwise it returns the members.
+   */
+  static unite(members: CellFilter[]): CellFilter[] {
+    const [first] = members;
+    if (!(first instanceof SingleColumnValueFilter)) return members;
+    const { family, qualifier } = first.#test;
+    const [filterIfMissing, latestVersionOnly] = [first.#filterIfMissing, first.#latestVersionOnly];
+    const values: Uint8Array[] = [];
+    for (const member of members) {
+      if (!(member instanceof SingleColumnValueFilter) || member.#excludes) return members;
+      const test = member.#test;
+      const isAlike =
+        member.#filterIfMissing === filterIfMissing &&
+        member.#latestVersionOnly === latestVersionOnly &&
+        equalBytes(test.family, family) &&
+        equalBytes(test.qualifier, qualifier);
+      if (!isAlike || test.comparison.soleValue === null) return members;
+      values.push(test.comparison.soleValue);
+    }
+    const comparison = new Comparison('EQUAL', new SetComparator(values));
+    const options = { filterIfMissing, latestVersionOnly, excludes: false };
+    return [new SingleColumnValueFilter({ family, qualifier, comparison }, options)];
   }
 
   override reset(): void {

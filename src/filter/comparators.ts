@@ -1,7 +1,7 @@
 /**
  * Comparators: each orders a value of its own against a part of a cell. HBase: ByteArrayComparable and its subclasses.
  */
-import { compareRanges, u32 } from '../cell/index.ts';
+import { compareBytes, compareRanges, u32 } from '../cell/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { CompareOperator } from '../model/index.ts';
 import type { Meter } from './meter.ts';
@@ -40,6 +40,14 @@ export class Comparison {
     this.#comparator = comparator;
   }
 
+  /** The only bytes for which it holds, or null if it is not a test of binary equality. */
+  get soleValue(): Uint8Array | null {
+    const comparator = this.#comparator;
+    return this.#operator === EQUAL && comparator instanceof BinaryComparator
+      ? comparator.value
+      : null;
+  }
+
   /** Whether "part OP value" holds; NO_OP never does. */
   holds(buf: Uint8Array, at: number, length: number): boolean {
     if (this.#operator === NO_OP) return false;
@@ -61,15 +69,36 @@ export class Comparison {
   }
 }
 
-export class BinaryComparator implements Comparator {
-  readonly #value: Uint8Array;
+/** Compares as equal to each of its values. */
+export class SetComparator implements Comparator {
+  readonly #sorted: readonly Uint8Array[];
 
-  constructor(value: Uint8Array) {
-    this.#value = value;
+  constructor(values: readonly Uint8Array[]) {
+    this.#sorted = values.toSorted(compareBytes);
   }
 
   compare(buf: Uint8Array, at: number, length: number): number {
-    return compareRanges(this.#value, 0, this.#value.length, buf, at, length);
+    for (let from = 0, to = this.#sorted.length; from < to;) {
+      const middle = (from + to) >>> 1;
+      const value = this.#sorted[middle]!;
+      const order = compareRanges(value, 0, value.length, buf, at, length);
+      if (order === 0) return 0;
+      if (order < 0) from = middle + 1;
+      else to = middle;
+    }
+    return 1;
+  }
+}
+
+export class BinaryComparator implements Comparator {
+  readonly value: Uint8Array;
+
+  constructor(value: Uint8Array) {
+    this.value = value;
+  }
+
+  compare(buf: Uint8Array, at: number, length: number): number {
+    return compareRanges(this.value, 0, this.value.length, buf, at, length);
   }
 }
 
