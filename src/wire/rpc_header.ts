@@ -23,6 +23,9 @@ export const AUTH_DIGEST = 82;
 /** Call id of answers to no call: -1 as uint32. */
 export const CALL_ID_NONE = 0xffffffff;
 
+/** On the wire: the `url` in the VersionInfo of Cellar's client. */
+export const CLIENT_URL = 'cellardb';
+
 export interface ConnectionHeader {
   readonly user: string;
   readonly serviceName: string;
@@ -30,6 +33,7 @@ export interface ConnectionHeader {
   readonly codecClass: string;
   readonly compressorClass: string;
   readonly clientVersion: string;
+  readonly isCellar: boolean;
 }
 
 /** Throws MalformedMessageException. */
@@ -40,12 +44,13 @@ export function readConnectionHeader(buf: Uint8Array): ConnectionHeader {
     codecClass: '',
     compressorClass: '',
     clientVersion: '',
+    isCellar: false,
   };
   const reader = new ProtoReader(buf);
   while (reader.next()) {
     switch (reader.field) {
       case 1:
-        header.user = firstString(reader.message());
+        header.user = firstStrings(reader.message())[0];
         break;
       case 2:
         header.serviceName = reader.string();
@@ -56,9 +61,12 @@ export function readConnectionHeader(buf: Uint8Array): ConnectionHeader {
       case 4:
         header.compressorClass = reader.string();
         break;
-      case 5:
-        header.clientVersion = firstString(reader.message());
+      case 5: {
+        const [version, url] = firstStrings(reader.message());
+        header.clientVersion = version;
+        header.isCellar = url === CLIENT_URL;
         break;
+      }
       default:
         reader.skip();
     }
@@ -66,14 +74,14 @@ export function readConnectionHeader(buf: Uint8Array): ConnectionHeader {
   return header;
 }
 
-/** Field 1, a string, of a message; empty if absent. */
-function firstString(reader: ProtoReader): string {
-  let text = '';
+/** Returns fields 1 and 2 of a message, which are strings; each is empty if absent. */
+function firstStrings(reader: ProtoReader): [string, string] {
+  const texts: [string, string] = ['', ''];
   while (reader.next()) {
-    if (reader.field === 1) text = reader.string();
+    if (reader.field === 1 || reader.field === 2) texts[reader.field - 1] = reader.string();
     else reader.skip();
   }
-  return text;
+  return texts;
 }
 
 /** So many methods are known by their bytes, and names so long; a client calls but a few. */

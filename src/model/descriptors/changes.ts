@@ -1,4 +1,6 @@
 /** Converts whole descriptors, as HBase's protocols carry them, to the specs that `Admin` takes. */
+import { TYPES_ATTRIBUTE, isNameOf } from '../column_types/attribute.ts';
+import { readIndexes } from '../indexes/definition.ts';
 import { FAMILY_ATTRIBUTES } from './attributes.ts';
 import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';
 
@@ -20,8 +22,38 @@ export function familySpecOf({ name, attributes, configuration }: FamilySchema):
   return { name, METADATA: attributes, CONFIGURATION: configuration };
 }
 
-/** Returns the `alterTable` spec that turns `old` into `next`, removals included. */
-export function changeOf(old: TableSchema, next: TableSchema): TableSpec {
+/**
+ * Returns `next` with the indexes that it omits, as the schema of a client does that knows nothing of
+ * them. They need the saved types too. An index goes only with the family of its fields.
+ */
+function withOmittedIndexes(old: TableSchema, next: TableSchema): TableSchema {
+  const kept = readIndexes(old).filter(({ parts }) =>
+    parts.every(({ column }) => isNameOf(next, column)),
+  );
+  const named = new Set(readIndexes(next).map(({ id }) => id));
+  const types = kept.some(({ id }) => !named.has(id)) && {
+    [TYPES_ATTRIBUTE]: old.attributes[TYPES_ATTRIBUTE]!,
+  };
+  const omitted = old.families.filter(
+    ({ name }) => !isNameOf(next, name) && kept.some(({ family }) => family === name),
+  );
+  return {
+    ...next,
+    attributes: { ...next.attributes, ...types },
+    families: [...next.families, ...omitted],
+  };
+}
+
+/**
+ * Returns the `alterTable` spec that turns `old` into the schema that a client has sent, removals
+ * included. Only Cellar's own client removes an index in this way, as `push --replace` does.
+ */
+export function changeOf(
+  old: TableSchema,
+  sent: TableSchema,
+  isFromCellar: boolean = false,
+): TableSpec {
+  const next = isFromCellar ? sent : withOmittedIndexes(old, sent);
   const before = new Map(old.families.map((family) => [family.name, family]));
   const kept = new Set(next.families.map(({ name }) => name));
   return {

@@ -137,7 +137,11 @@ function changers(master: Master): AdminHandlers {
           checked(
             master,
             old,
-            alterSchema(old, changeOf(old, next), master.engine.settings.tableDefaults),
+            alterSchema(
+              old,
+              changeOf(old, next, call.peer.isCellar),
+              master.engine.settings.tableDefaults,
+            ),
           ),
         );
         warnOfCoprocessors(master, next);

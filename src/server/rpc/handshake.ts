@@ -146,6 +146,7 @@ export class Handshake {
       remotePort: remotePort ?? 0,
       user: header.user,
       clientVersion: header.clientVersion,
+      isCellar: header.isCellar,
       cellBlocks: hasCells,
       cellBlocksForGets: hasCells && readsCellsOfGets(header.clientVersion),
       cellTags: codec?.hasTags ?? false,

@@ -32,6 +32,8 @@ export interface RpcPeer {
   readonly user: string;
   /** `version` of the client's VersionInfo, e.g. `2.6.4`; empty if it sent none. */
   readonly clientVersion: string;
+  /** The client is Cellar's own, of any release. */
+  readonly isCellar?: boolean;
   /** The client reads cell blocks; otherwise cells go into the messages. */
   readonly cellBlocks: boolean;
   /** The client also reads the results of gets from cell blocks. Those before 1.3 do not. */

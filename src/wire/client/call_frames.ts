@@ -2,7 +2,7 @@
 import { putU32 } from '../../cell/index.ts';
 import type { ProtoReader } from '../proto_reader.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import { MAGIC, RPC_VERSION } from '../rpc_header.ts';
+import { CLIENT_URL, MAGIC, RPC_VERSION } from '../rpc_header.ts';
 
 /** Carries tags, so that cells keep their own TTL. Cells without tags are as in KeyValueCodec. */
 const CODEC = 'org.apache.hadoop.hbase.codec.KeyValueCodecWithTags';
@@ -34,7 +34,7 @@ export function encodeConnectionHeader(service: string, user: string | null): Ui
   writer.string(CONNECTION_HEADER.codecClass, CODEC);
   const version = writer.begin(CONNECTION_HEADER.versionInfo);
   writer.string(VERSION_INFO.version, PROTOCOL_VERSION);
-  writer.string(VERSION_INFO.url, 'cellardb');
+  writer.string(VERSION_INFO.url, CLIENT_URL);
   const { revision, user: builder, date, srcChecksum } = VERSION_INFO;
   for (const required of [revision, builder, date, srcChecksum]) writer.string(required, '');
   writer.end(version);
