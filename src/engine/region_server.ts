@@ -168,15 +168,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       memstoreBytes: this.settings.memstoreBytes,
       mayBlock: this.settings.blockingReads,
     });
-    this.rows = new RowWriter({
-      env: this.env,
-      catalog: this.catalog,
-      queue: this.queue,
-      reads: this.reads,
-      readPoint: this.readPoint,
-      turns: this.turns,
-      publish: this.isInMemory ? null : (tso) => this.oracle.publish(tso),
-    });
+    this.rows = this.#newRowWriter();
     this.archive = new LogArchive(this);
     this.followers = new Followers(this.env.timers);
     this.readPoint.onDurable = this.followers.wake;
@@ -218,7 +210,21 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
         await this.background.compactor.endTable(table);
         await this.background.history.forget(table);
       },
+      compactMajor: (table) => this.maintenance.compact(table, true),
       freeLogIfFull: () => this.background.freeLogIfFull(),
+    });
+  }
+
+  #newRowWriter(): RowWriter {
+    return new RowWriter({
+      env: this.env,
+      catalog: this.catalog,
+      queue: this.queue,
+      reads: this.reads,
+      readPoint: this.readPoint,
+      turns: this.turns,
+      liftHorizons: (table) => this.schema.liftHorizons(table),
+      publish: this.isInMemory ? null : (tso) => this.oracle.publish(tso),
     });
   }
 

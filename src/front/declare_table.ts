@@ -39,7 +39,9 @@ import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
 import {
   dropIndex,
+  expireEntries,
   finishBuilds,
+  planIndexes,
   requireIndexSupport,
   type OnProgress,
 } from './indexes/index_admin.ts';
@@ -175,9 +177,10 @@ export async function declareTable(
       ...types,
       expiry: await planExpiry(db, table, request),
     });
-    return withIndexes(table, { METADATA, families }, { declared, isHBase });
+    return planIndexes(db, table, { METADATA, families }, declared);
   });
   const described = await db.admin.describeTable(name);
+  if (ttl !== undefined) await expireEntries(db, described, onProgress);
   const rule = readExpiryRule(described);
   const records = recordsOf(schema, {
     isOnHBase: isHBase,

@@ -9,6 +9,7 @@ export * from './declare_table.ts';
 export * from './delete_range.ts';
 export { maintaining } from './indexes/hbase_indexes.ts';
 export * from './indexes/index_admin.ts';
+export * from './indexes/index_verify.ts';
 export { checkedRecords, steadyReadsOf } from './indexes/index_walk.ts';
 export { KnownIndexes } from './indexes/known_indexes.ts';
 export * from './indexes/untyped_index.ts';

@@ -2,7 +2,7 @@
 import { InterruptedIOException } from '../work/index.ts';
 import type { Work } from '../work/index.ts';
 import { connect } from '../client/index.ts';
-import type { ClusterConnection, ConnectOptions } from '../client/index.ts';
+import type { ClusterConnection, ConnectOptions, RemoteConnection } from '../client/index.ts';
 import { MigrationException } from './errors.ts';
 import type { LocalStore } from './local_store.ts';
 
@@ -13,15 +13,15 @@ const STOP_CHECK_MS = 100;
 const CLEANUP_TIMEOUT_MS = 30_000;
 
 /**
- * Runs `use` with a connection to the cluster. Stopping `work` also ends the calls that wait for a
- * server. Throws MigrationException if the URL leads to the store itself, InterruptedIOException,
- * and what `connect` and `use` throw.
+ * Runs `use` with a connection to the cluster: through HBase's protocol alone, and as `connect`
+ * returns it. Stopping `work` also ends the calls that wait for a server. Throws MigrationException if
+ * the URL leads to the store itself, InterruptedIOException, and what `connect` and `use` throw.
  */
 export async function withCluster<T>(
   { engine }: LocalStore,
   { url, options }: { readonly url: string; readonly options: ClusterOptions | undefined },
   work: Work,
-  use: (cluster: ClusterConnection) => Promise<T>,
+  use: (cluster: ClusterConnection, db: RemoteConnection) => Promise<T>,
 ): Promise<T> {
   const stop = new AbortController();
   const { signal } = stop;
@@ -39,7 +39,7 @@ export async function withCluster<T>(
     if (db.kind === 'cellar' && db.transactions.serverId === engine.manifest.store.serverId) {
       throw new MigrationException(`${url} serves this very store: give the URL of the cluster`);
     }
-    return await use((db.kind === 'cellar' ? db.native : db).withOptions({ signal }));
+    return await use((db.kind === 'cellar' ? db.native : db).withOptions({ signal }), db);
   } catch (error) {
     // An aborted write reports an unknown outcome, which is harmless here: copies are repeatable.
     throw signal.aborted ? new InterruptedIOException('interrupted') : error;

@@ -1,6 +1,7 @@
 /** Copies tables of a cluster into a store, and makes the store a replication peer for them. */
 import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
+import { buildUnready, type CopiedIndexes } from '../front/index.ts';
 import { isError } from '../io/index.ts';
 import {
   TableNotFoundException,
@@ -35,7 +36,7 @@ export interface PullOptions extends WorkOptions {
   readonly connection?: ClusterOptions;
 }
 
-export interface PulledTable {
+export interface PulledTable extends CopiedIndexes {
   readonly table: string;
   /** The cells of this run. */
   readonly cells: number;
@@ -43,8 +44,6 @@ export interface PulledTable {
   readonly isResumed?: true;
   /** The local snapshot of the cells that the table held before this run emptied it. */
   readonly snapshot?: string;
-  /** The table's indexes, if it has any. A pull copies only the records. */
-  readonly unbuiltIndexes?: readonly string[];
 }
 
 export interface PullReport {
@@ -61,7 +60,7 @@ export interface PullReport {
  * Copies the tables with their versions and delete markers, or resumes the same pull. A pull that
  * fails keeps what it has copied if a repeat can resume it. Otherwise it puts back what it found,
  * and removes its peer. Throws MigrationException, IllegalArgumentException, InterruptedIOException
- * and the client's errors.
+ * and the client's errors, and after the copy DuplicateValueException for a unique index.
  */
 export async function pullTables(
   store: LocalStore,
@@ -97,9 +96,26 @@ export async function pullTables(
       throw error;
     }
   };
-  if (follow === undefined) return pull();
+  if (follow === undefined) return withBuiltIndexes(store, await pull(), work);
   checkFollow(store, follow, range);
   return exclusively(store.engine, 'pull --follow', pull);
+}
+
+/** A failed build undoes nothing, so that the records can be corrected. */
+async function withBuiltIndexes(
+  store: LocalStore,
+  report: PullReport,
+  work: Work,
+): Promise<PullReport> {
+  const names = report.tables.map(({ table }) => table);
+  const kept = [
+    ...report.tables.flatMap(({ snapshot }) => snapshot ?? []),
+    ...(report.localWrites ?? []),
+  ];
+  const note =
+    kept.length === 0 ? '' : `, and the replaced ones are in snapshot ${kept.join(', ')}`;
+  const indexes = await buildUnready(store, names, work, `All records are pulled${note}`);
+  return { ...report, tables: report.tables.map((one) => ({ ...one, ...indexes.get(one.table) })) };
 }
 
 async function pullFrom(
@@ -130,7 +146,8 @@ async function pullFrom(
       const snapshot = run.targets.snapshotOf(pull.name);
       const kept = snapshot !== null && { snapshot };
       const unbuiltIndexes = unreadyIndexesOf(engine.catalog.get(pull.name).schema);
-      const unbuilt = unbuiltIndexes.length > 0 && { unbuiltIndexes };
+      // An index would stall a follower at the first shipped edit that it refuses.
+      const unbuilt = following !== null && unbuiltIndexes.length > 0 && { unbuiltIndexes };
       pulled.push({
         table: pull.name,
         cells: work.cells - before,

@@ -2,6 +2,8 @@
 import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import { parseClusterUrl } from '../client/index.ts';
+import { buildUnready } from '../front/index.ts';
+import type { PortableConnection } from '../model/index.ts';
 import { TableNotEnabledException, TableNotFoundException } from '../model/index.ts';
 import { canonicalTableName } from '../model/index.ts';
 import { withCluster } from './cluster_link.ts';
@@ -83,7 +85,7 @@ export async function pushStore(
     const state = stateFor(store, url);
     const hasWork = checkLocalTables({ store, state, wanted });
     const work = new Work(store.engine.env, options);
-    return withCluster(store, { url, options: options.connection }, work, async (cluster) => {
+    return withCluster(store, { url, options: options.connection }, work, async (cluster, db) => {
       const run = { store, cluster, state, work, wanted, replace: options.replace === true };
       const targets = await PushTargets.of(run);
       using mirror = new Mirror(run, targets);
@@ -95,6 +97,7 @@ export async function pushStore(
       if (options.dryRun === true) return { ...report(), plan: await previewPush(run, targets) };
       if (hasWork) await move(run, mirror, options);
       for (const table of wantedTables(run)) await targets.handOver(table);
+      if (db.kind === 'cellar') await buildIndexes(run, db);
       // Every table may have been dropped meanwhile.
       const isEmpty = wantedTables(run).length === 0;
       return isEmpty
@@ -102,6 +105,18 @@ export async function pushStore(
         : report();
     });
   });
+}
+
+/** Builds the indexes of the tables that are cut over. Before that, one could refuse the feed's cells. */
+async function buildIndexes(run: PushRun, db: PortableConnection): Promise<void> {
+  const existing = await db.admin.listTables();
+  const { cutOver: names } = statusOf(run.state, wantedTables(run));
+  await buildUnready(
+    db,
+    names.filter((name) => existing.includes(name)),
+    run.work,
+    'All records are pushed, and the tables are cut over',
+  );
 }
 
 /** Returns the saved position of the push; null if none was begun. */

@@ -138,7 +138,7 @@ function findSources({ store, state, wanted }: Request, tso: bigint): Map<string
     .filter(({ createdTso, droppedTso }) => createdTso <= tso && (droppedTso ?? tso + 1n) > tso)
     .map(({ id, name, schemas }) => {
       const { schema, familyIds } = schemas.findLast((version) => version.tso <= tso)!;
-      // `declareTable` builds the indexes on the cluster, where entries have another form.
+      // The indexes are built anew on the other side. On Apache HBase, entries have another form.
       return [name, { id, schema: withoutEntries(schema), familyIds }] as const;
     });
   return new Map(sources);

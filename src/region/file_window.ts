@@ -33,7 +33,7 @@ export class FileWindow {
     this.#range = settings.newVersionBehavior ? ALL_TIME : timeRange;
     this.#oldestHigh = -1;
     if (raw || settings.minVersions > 0) return;
-    const oldest = oldestUnexpired(settings.ttlSeconds, nowMs);
+    const oldest = oldestUnexpired(settings, nowMs);
     this.#oldestHigh = oldest.high;
     this.#oldestLow = oldest.low;
   }

@@ -42,7 +42,10 @@ export function dropSuperseded(plan: RepairPlan): void {
   }
 }
 
-/** A repair that changes rows may have lost the entries of records that it keeps. */
+/**
+ * A repair that changes rows may have lost the entries of records that it keeps. The command builds
+ * the indexes again once the store is open.
+ */
 export function unbuildIndexes(plan: RepairPlan): void {
   for (const table of liveTables(plan.state)) {
     const last = table.schemas.at(-1)!;
@@ -52,7 +55,7 @@ export function unbuildIndexes(plan: RepairPlan): void {
       schema: withUnbuiltIndexes(one.schema),
     }));
     plan.apply(put('table', { ...table, schemas }));
-    plan.actions.push(`leave the indexes of table ${table.name} for declareTable to build again`);
+    plan.actions.push(`build the indexes of table ${table.name} again`);
   }
 }
 

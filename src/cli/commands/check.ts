@@ -7,6 +7,7 @@ import { checkFolder, repairFolder } from '../../check/index.ts';
 import type { CheckContext, Loss, RepairReport } from '../../check/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import type { OpenOptions } from '../../engine/index.ts';
+import { buildUnready } from '../../front/index.ts';
 import { FileNotFoundException, FolderLockedException, ReadOnlyException } from '../../io/index.ts';
 import { type FolderLock, isDamage } from '../../io/index.ts';
 import { DataLayout, readManifest } from '../../manifest/index.ts';
@@ -16,6 +17,7 @@ import { addTargetOptions, type TargetOptions } from '../targets/target.ts';
 import { parseInteger } from '../options/arguments.ts';
 import { type CliContext, EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
+import { indexLines } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { guarded, type WorkProgress, workProgress } from '../runtime/work_progress.ts';
 import { addBandwidth } from './export.ts';
@@ -114,8 +116,27 @@ async function repair(context: CliContext, flags: CheckFlags, printer: Printer):
     report.remaining.length > 0 ? [{ part: 'store files' as const, summary: '' }] : [];
   printLines(context, printer, checkLines({ checked, findings: report.remaining }));
   const tsoFloor = flags.tsoFloor ?? 0n;
-  if (!dryRun) await checkOpened(context, context.dataFolder(flags), { tsoFloor }, printer);
+  if (!dryRun)
+    await checkOpened(context, context.dataFolder(flags), { tsoFloor }, printer, (store) =>
+      buildIndexes(context, store, printer),
+    );
   else if (report.actions.length > 0) context.exitStatus = EXIT_FAILED;
+}
+
+/** Builds the indexes that this repair, or an interrupted one, has left unbuilt. */
+async function buildIndexes(
+  context: CliContext,
+  store: StoreConnection,
+  printer: Printer,
+): Promise<void> {
+  const progress = workProgress(context, 'building');
+  const work = new Work(context.io.env, progress.options);
+  const tables = await store.admin.listTables();
+  const built = await guarded(context, progress, () =>
+    buildUnready(store, tables, work, 'The files are repaired'),
+  );
+  for (const [table, indexes] of built ?? [])
+    printer.either({ table, ...indexes }, indexLines(table, indexes));
 }
 
 /** A real repair mends the oracle by opening the store, which a dry run must not do. */
@@ -175,12 +196,14 @@ async function checkOpened(
   dir: string,
   options: OpenOptions,
   printer: Printer,
+  finish?: (store: StoreConnection) => Promise<void>,
 ): Promise<void> {
   const store = await context.io.openStore(dir, { ...options, mustExist: true });
   try {
     if (!(store instanceof StoreConnection))
       throw new UsageError('this command needs a local store');
     printLines(context, printer, await engineLines(store.engine, store.transactions));
+    await finish?.(store);
   } finally {
     await store.close();
   }

@@ -16,7 +16,7 @@ import { parseAsOf, parseColumn, parseCount, parseVersions } from '../options/ar
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
-import { unbuiltWarnings } from '../targets/table_types.ts';
+import { indexLines } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 
 const EXPORT_HELP = `
@@ -286,8 +286,7 @@ function printImport(done: ImportedTable, printer: Printer): void {
   ].filter((text) => text !== '');
   printer.either({ ...done }, [
     `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
-    ...(done.builtIndexes ?? []).map((name) => `Built index ${name}`),
+    ...indexLines(table, done),
     ...(done.warnings ?? []).map((text) => `warning: ${text}`),
-    ...unbuiltWarnings(table, done.unbuiltIndexes).map((text) => `note: ${text}`),
   ]);
 }

@@ -1,4 +1,5 @@
 /** The types that a command's table has saved, and the rows and values that are given in them. */
+import type { CopiedIndexes } from '../../front/index.ts';
 import { fromStringBinary } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { openToolTable } from '../../front/index.ts';
@@ -186,6 +187,15 @@ export const unbuiltWarnings = (table: string, indexes: readonly string[] = []):
     (name) =>
       `index ${name} has no effect until you run declareTable or cellar index ${table} --rebuild`,
   );
+
+/** Returns the lines that report a table's indexes at the end of a copy or a repair. */
+export const indexLines = (
+  table: string,
+  { builtIndexes = [], unbuiltIndexes }: CopiedIndexes,
+): string[] => [
+  ...builtIndexes.map((name) => `Built index ${name}`),
+  ...unbuiltWarnings(table, unbuiltIndexes).map((text) => `note: ${text}`),
+];
 
 /** Returns a table's descriptor from any target. Throws as `describeTable` does. */
 export async function describe(

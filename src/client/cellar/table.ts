@@ -107,6 +107,7 @@ export function serverTable(
     ...reads,
     noteUniqueIndex: () => void invoker.conditions.uniqueTables.add(name),
     fillIndex: (family) => invoker.read(target, 'fillIndex', family),
+    refreshIndex: (family, from) => invoker.read(target, 'refreshIndex', family, from),
     async atReadPoint() {
       const { id, tso } = await invoker.read<{ id: string; tso: bigint }>(['session'], 'pin');
       return steadyReadsOf(reads, tso, () => void invoker.release(id));

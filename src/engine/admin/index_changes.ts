@@ -48,8 +48,7 @@ function faultOf(
     if (family === null) return `it needs family ${name}`;
     if (family.minVersions > 0 || family.newVersionBehavior)
       return `family ${name} can have neither MIN_VERSIONS nor NEW_VERSION_BEHAVIOR`;
-    const hasGrown = !isNew && family.ttlSeconds > (settingsOf(old, name)?.ttlSeconds ?? 0);
-    if (hasGrown || family.ttlSeconds > settingsOf(next, index.family)!.ttlSeconds)
+    if (family.ttlSeconds > settingsOf(next, index.family)!.ttlSeconds)
       return `values would outlive their entries, unless declareTable raises the ttl of family ${name}`;
   }
   return null;

@@ -10,7 +10,8 @@ import { Mutex } from '../../io/index.ts';
 import { put } from '../../manifest/index.ts';
 import type { Edit } from '../../manifest/index.ts';
 import {
-  INDEX_ATTRIBUTE,
+  AS_READY,
+  DoNotRetryIOException,
   TableExistsException,
   TableNotDisabledException,
   TableNotEnabledException,
@@ -33,6 +34,7 @@ import type {
   TableSchema,
   TableSpec,
 } from '../../model/index.ts';
+import { physicalMsOf } from '../../tso/index.ts';
 import type { Control } from '../../wal/index.ts';
 import type { Installer } from '../install/installer.ts';
 import type { Logger } from '../logger.ts';
@@ -47,6 +49,12 @@ import {
   removeNamespace,
 } from './namespaces.ts';
 import { buildAlterEdits, buildCreateEdits, buildDropEdits, tableRecordOf } from './table_edits.ts';
+import {
+  filesBeforeHorizon,
+  hasHorizon,
+  withHorizons,
+  withoutHorizons,
+} from './expiry_horizons.ts';
 import { checkIndexChange } from './index_changes.ts';
 import { refuseNewFaults } from './schema_faults.ts';
 import type { NewTable, TableEditSources } from './table_edits.ts';
@@ -60,6 +68,7 @@ export interface SchemaDependencies extends TableEditSources {
   readonly settings: Pick<Settings, 'tableDefaults' | 'acceptCoprocessors'>;
   readonly isDiskFull: () => Promise<boolean>;
   readonly flush: (table: TableState) => Promise<void>;
+  readonly compactMajor: (table: TableState) => Promise<void>;
   readonly freeLogIfFull: () => Promise<void>;
 }
 
@@ -81,6 +90,13 @@ interface TruncateOptions extends DropOptions {
   readonly preserveSplits?: boolean;
   /** HBase's rule; default false. */
   readonly mustBeDisabled?: boolean;
+}
+
+interface AlterOptions {
+  readonly force?: boolean;
+  /** The families that get a new index, which a prepared transaction's cells would bypass. */
+  readonly indexed?: readonly FamilyState[];
+  readonly liftsHorizons?: boolean;
 }
 
 /** Tables that are dropped and created in one commit. */
@@ -152,7 +168,7 @@ export class SchemaChanges {
   }
 
   async createTable(spec: TableSpec): Promise<void> {
-    const schema = parseTable(spec, this.#defaults);
+    const schema = withoutHorizons(parseTable(spec, this.#defaults));
     this.#checkChange(null, schema);
     checkIndexChange(null, schema);
     const startKeys = ['', ...splitKeysOf(spec)].map(toKey);
@@ -296,8 +312,36 @@ export class SchemaChanges {
       const indexed = table.families.filter(({ settings }) =>
         begun.some(({ column }) => familyOfName(column) === settings.name),
       );
-      await this.#alter(table, schema, force, indexed);
+      await this.#alter(table, schema, { force, indexed });
+      // Without an index, no write is checked against the horizons, and HBase's rule applies again.
+      if (table.current.indexes !== null || !hasHorizon(table.schema)) return;
+      await this.#purgeExpired(table).catch((err: unknown) =>
+        this.#deps.logger.warn({ err, table: name }, 'failed to remove expired cells'),
+      );
+      await this.#alter(table, table.schema, { liftsHorizons: true });
     });
+  }
+
+  /**
+   * Removes the table's expiry horizons and the cells that they hide, so that it can take older
+   * timestamps. Throws DoNotRetryIOException if the table cannot be compacted.
+   */
+  liftHorizons(table: TableState): Promise<void> {
+    return this.inOrder(async () => {
+      if (table.current.droppedTso !== null || !hasHorizon(table.schema)) return;
+      await this.#purgeExpired(table);
+      await this.#alter(table, table.schema, { liftsHorizons: true });
+    });
+  }
+
+  async #purgeExpired(table: TableState): Promise<void> {
+    await this.#deps.flush(table);
+    const files = new Set(filesBeforeHorizon(table));
+    if (files.size > 0) await this.#deps.compactMajor(table);
+    if (!filesBeforeHorizon(table).some((file) => files.has(file))) return;
+    throw new DoNotRetryIOException(
+      `Table ${table.name} needs a major compaction before it takes timestamps that had expired when its ttl was raised: set COMPACTION_ENABLED`,
+    );
   }
 
   /** Ends the build of the index in this family. Does nothing if that was dropped or has ended. */
@@ -305,8 +349,8 @@ export class SchemaChanges {
     return this.inOrder(async () => {
       const state = table.families[table.knownFamilyIndex(family)]?.settings.index;
       if (table.current.droppedTso !== null || state !== 'building') return;
-      const ready = { name: family, METADATA: { [INDEX_ATTRIBUTE]: 'ready' } };
-      await this.#alter(table, withModifiedFamily(table.schema, ready, this.#defaults), false, []);
+      const ready = { name: family, METADATA: AS_READY };
+      await this.#alter(table, withModifiedFamily(table.schema, ready, this.#defaults));
     });
   }
 
@@ -333,12 +377,10 @@ export class SchemaChanges {
     if (!this.#deps.settings.acceptCoprocessors) refuseNewCoprocessors(old, next);
   }
 
-  /** The families `indexed` get a new index, which a prepared transaction's cells would bypass. */
   async #alter(
     table: TableState,
     schema: TableSchema,
-    force: boolean,
-    indexed: readonly FamilyState[],
+    { force = false, indexed = [], liftsHorizons = false }: AlterOptions = {},
   ): Promise<void> {
     const { manifest, past, installer } = this.#deps;
     this.#checkChange(table.schema, schema);
@@ -359,7 +401,10 @@ export class SchemaChanges {
       plan: (takeTso) => {
         if (!keepsHistory) past.floors.checkNotPinned(table);
         const tso = takeTso();
-        const edits = buildAlterEdits(manifest, table, schema, tso);
+        const next = liftsHorizons
+          ? withoutHorizons(schema)
+          : withHorizons(table.schema, schema, physicalMsOf(tso));
+        const edits = buildAlterEdits(manifest, table, next, tso);
         return { edits: keepsHistory ? edits : [...edits, past.floors.raise(table.id, tso)] };
       },
     });

@@ -2,7 +2,7 @@
  * Batches: operations that succeed or fail one by one, in order for each row. Blind writes that
  * nothing holds up are committed at once and share one wait for the read point, instead of a promise
  * each. Everything else runs as it would alone. All operations begin before the call returns, so no
- * later call overtakes one.
+ * later call overtakes one. With a unique index they keep their order across rows too (`BatchOrder`).
  */
 import { failed, toRequest } from '../../front/index.ts';
 import type { GetRequest, WriteRequest } from '../../front/index.ts';

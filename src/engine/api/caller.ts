@@ -2,7 +2,7 @@
 import type { ReadRequest, ScanRequest, TransactRequest } from '../../front/index.ts';
 import { joinHalves } from '../../cell/index.ts';
 import { toError } from '../../io/index.ts';
-import type { Result, Table, TransactResult } from '../../model/index.ts';
+import type { Result, TransactResult } from '../../model/index.ts';
 import type { TableShape } from '../../mutation/index.ts';
 import type { TransactClient } from '../commit/turns.ts';
 import type { RegionServer } from '../region_server.ts';
@@ -17,7 +17,7 @@ const TABLES_KEPT = 16;
 export class Caller {
   readonly #engine: RegionServer;
   readonly #durability: number;
-  readonly #tables = new Map<string, Table>();
+  readonly #tables = new Map<string, EmbeddedTable>();
 
   /** A `durability` of 0 stands for the store's. */
   constructor({ engine }: { readonly engine: RegionServer }, durability: number) {
@@ -26,7 +26,7 @@ export class Caller {
   }
 
   /** Returns the table. A few are kept, since each has buffers of its own. */
-  table(name: string): Table {
+  table(name: string): EmbeddedTable {
     let table = this.#tables.get(name);
     if (table !== undefined) return table;
     table = new EmbeddedTable(this.#engine, checkUserTable(name), this.#durability);

@@ -25,7 +25,14 @@ import { batchWith } from '../../model/conveniences.ts';
 import { preparedSpecOf } from '../../model/read_spec.ts';
 import { RECORD_READERS } from '../../model/records/in_place.ts';
 import { RECORD_WRITERS, RankedRecord } from '../../model/records/record_encoder.ts';
-import type { BatchOptions, FillStep, IndexHost, SteadyReads } from '../../model/index.ts';
+import type {
+  BatchOptions,
+  FillStep,
+  IndexHost,
+  RefreshPosition,
+  RefreshStep,
+  SteadyReads,
+} from '../../model/index.ts';
 import type {
   Amounts,
   Bytes,
@@ -73,11 +80,13 @@ import { transact } from '../transact/transact.ts';
 import { CellEncoder, RowScratch } from '../write/encode_values.ts';
 import { FastIncrement } from '../write/fast_increment.ts';
 import { reportHidden } from '../write/hidden_puts.ts';
+import type { BatchOrder } from '../write/row_writer.ts';
 import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
 import type { BatchTarget } from './batch.ts';
 import { explainRead } from './explain.ts';
-import { ReadPointReads, fillIndex } from './index_host.ts';
+import { fillIndex, refreshIndex } from './index_builds.ts';
+import { ReadPointReads } from './index_host.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
 export class EmbeddedTable implements Table, IndexHost {
@@ -170,7 +179,7 @@ export class EmbeddedTable implements Table, IndexHost {
   ): CommitOptions | null {
     const isPut = kind === 'put';
     const isThrottledAfter = call === 'in a batch';
-    const { catalog, rows, queue } = this.#engine;
+    const { catalog, rows } = this.#engine;
     const buffer = rows.take();
     try {
       const row = this.#rows.of(given);
@@ -184,11 +193,9 @@ export class EmbeddedTable implements Table, IndexHost {
       else this.#encoder.delete(buffer, table, row, spec);
       const requested = toDurability(spec?.durability);
       const options = this.#byteRows.optionsOf(table, buffer, requested, this.#timing);
-      if (queue.admission.tryAdmit(region, buffer, this.#timing, isThrottledAfter))
-        queue.commit(table, region, buffer, options, distinct);
-      else if (!rows.commitIndexed({ table, region, mutation: buffer }, options, isThrottledAfter))
-        return null;
-      return options;
+      return rows.tryCommit(table, region, buffer, options, distinct, isThrottledAfter)
+        ? options
+        : null;
     } catch (error) {
       // As on every other path, a wrong argument is reported before an unknown table or family.
       const cells = values instanceof RankedRecord ? values.toValues() : values!;
@@ -308,16 +315,24 @@ export class EmbeddedTable implements Table, IndexHost {
     });
   }
 
-  batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]> {
-    if (options === undefined) return this.#batch(operations);
-    return batchWith(options, () => this.#batch(operations));
+  /** The calls that share an `order` are the parts of one batch. */
+  batch(
+    operations: readonly Operation[],
+    options?: BatchOptions,
+    order?: BatchOrder,
+  ): Promise<OperationOutcome[]> {
+    if (options === undefined) return this.#batch(operations, order);
+    return batchWith(options, () => this.#batch(operations, order));
   }
 
-  #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
+  #batch(operations: readonly Operation[], order: BatchOrder = {}): Promise<OperationOutcome[]> {
     try {
       this.#engine.checkOpen();
       requireArray(operations, 'operations');
-      return this.#paced(runBatch(operations, (this.#batchTarget ??= this.#newBatchTarget())));
+      const target = (this.#batchTarget ??= this.#newBatchTarget());
+      return this.#paced(
+        this.#engine.rows.inOrder(this.name, order, () => runBatch(operations, target)),
+      );
     } catch (error) {
       return rejected(error);
     }
@@ -412,6 +427,13 @@ export class EmbeddedTable implements Table, IndexHost {
   /** @internal */
   fillIndex(family: string): Promise<FillStep | null> {
     return this.#paced(this.#engine.track(() => fillIndex(this.#engine, this.name, family)));
+  }
+
+  /** @internal */
+  refreshIndex(family: string, from: RefreshPosition | null): Promise<RefreshStep | null> {
+    return this.#paced(
+      this.#engine.track(() => refreshIndex(this.#engine, this.name, family, from)),
+    );
   }
 
   async explain(target: ExplainTarget): Promise<ReadExplanation> {

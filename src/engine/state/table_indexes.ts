@@ -1,8 +1,9 @@
 /** The indexes that the writes of a table maintain, as of one descriptor. */
 import { ROW_AT, TYPE_DELETE_FAMILY, TYPE_DELETE_FAMILY_VERSION } from '../../cell/index.ts';
-import { compareRanges, equalBytes, rowLengthAt } from '../../cell/index.ts';
+import { TYPE_PUT, compareRanges, equalBytes, rowLengthAt } from '../../cell/index.ts';
 import { DoNotRetryIOException, ENTRY_PREFIX_LENGTH, ENTRY_ROW_MARK } from '../../model/index.ts';
 import { IndexEntries, normalizeRead, readIndexes, recordFamiliesOf } from '../../model/index.ts';
+import { horizonOf } from '../../model/index.ts';
 import type { ReadSpec, TableSchema } from '../../model/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 
@@ -32,7 +33,10 @@ export class TableIndexes {
   readonly spec: ReadSpec;
   /** Selects every family that holds no entries. */
   readonly recordFamilies: ReadSpec['families'];
+  readonly hasUnique: boolean;
   readonly #table: string;
+  /** The expiry horizon of each family; null if none has one. */
+  readonly #horizonsMs: readonly number[] | null;
 
   /** Returns null if no index of the table is building or ready. */
   static of(schema: TableSchema): TableIndexes | null {
@@ -61,6 +65,9 @@ export class TableIndexes {
     const families = recordFamiliesOf(schema).map(({ name }) => name);
     this.recordFamilies = normalizeRead({ families }).families;
     this.#table = schema.name;
+    this.hasUnique = indexes.some(({ index }) => index.isUnique);
+    const horizonsMs = schema.families.map((family) => horizonOf(family) ?? 0);
+    this.#horizonsMs = horizonsMs.some((ms) => ms > 0) ? horizonsMs : null;
   }
 
   /** Returns whether a commit of these cells must go through `IndexWriter`. */
@@ -68,6 +75,17 @@ export class TableIndexes {
     for (let edit = 0; edit < buffer.count; edit++) {
       if (this.entriesAt(buffer, edit) !== null) return true;
       for (const column of this.columns) if (covers(buffer, edit, column)) return true;
+    }
+    return this.precedesHorizon(buffer);
+  }
+
+  /** Returns whether a put has a timestamp before the expiry horizon of its family. */
+  precedesHorizon(buffer: MutationBuffer): boolean {
+    const horizonsMs = this.#horizonsMs;
+    if (horizonsMs === null) return false;
+    for (let edit = 0; edit < buffer.count; edit++) {
+      if (buffer.isLatest(edit) || buffer.typeOf(edit) !== TYPE_PUT) continue;
+      if (buffer.timestampOf(edit) < horizonsMs[buffer.family[edit]!]!) return true;
     }
     return false;
   }

@@ -19,7 +19,6 @@ import { hasSameVersion, seeTable } from './locked_commit.ts';
 import type { SeenTable } from './locked_commit.ts';
 import type { RowWriter } from './row_writer.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
-import { NATIVE_TIMING } from '../commit/row_times.ts';
 
 /** Small, because a result that the caller retains keeps its whole chunk alive. */
 const RESULTS_CHUNK_SIZE = 8 * 1024;
@@ -81,9 +80,8 @@ export class FastIncrement {
     try {
       const delta = this.#delta.setAmount(amount, this.#amount);
       const sumAt = delta.apply(mutation, table, row, column, old);
-      if (!this.#queue.admission.tryAdmit(region, mutation, NATIVE_TIMING)) return null;
       const options = optionsOf(table, mutation);
-      this.#queue.commit(table, region, mutation, options, true);
+      if (!this.#rows.tryCommit(table, region, mutation, options, true)) return null;
       if (mayCache) this.#last.note(table, region, column, row, sumAt, mutation);
       const tso = this.#readPoint.appliedTso;
       const result = this.#resultOf(mutation);

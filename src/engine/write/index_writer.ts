@@ -6,9 +6,10 @@
  * entry may outlive its values, as when they expire, so whoever uses one checks it against its record.
  */
 import { NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, TYPE_PUT } from '../../cell/index.ts';
-import { equalBytes, mapKeyOf, rowIn } from '../../cell/index.ts';
+import { NEWEST, equalBytes, mapKeyOf, rowIn } from '../../cell/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
-import { ttlOfTags } from '../../mutation/index.ts';
+import type { Duplicate } from '../../model/index.ts';
+import { markerScan, ttlOfTags } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
 import type { RowTimes, Timing } from '../commit/row_times.ts';
@@ -18,6 +19,7 @@ import { covers } from '../state/table_indexes.ts';
 import type { MaintainedIndex, TableIndexes } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
 import { newCellFields } from './encode_cells.ts';
+import { scanRow } from './scan_row.ts';
 import { AT_COMMIT, addErasure, changeOf } from './index_values.ts';
 import type { Version } from './index_values.ts';
 
@@ -27,7 +29,7 @@ const AHEAD_MS_MAX = 1000;
 const TTL_MARGIN_MS = 100;
 
 export interface IndexDependencies {
-  readonly reads: Pick<Reads, 'appliedRow' | 'clock'>;
+  readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock'>;
   readonly rowTimes: RowTimes;
   /** The pool of buffers. */
   readonly take: () => MutationBuffer;
@@ -41,13 +43,20 @@ export interface Claim {
   readonly row: Uint8Array;
   readonly index: MaintainedIndex;
   readonly key: Uint8Array;
+  /** Those of the index's columns. */
+  readonly versions: readonly Version[];
 }
 
-/** One step of a build: the records that get their entries, and the position after them. */
+/** One step of a build or a refresh. */
 export interface Fill {
   readonly table: TableState;
   readonly index: MaintainedIndex;
+  /** The records that get their entries. */
   readonly keys: readonly Uint8Array[];
+  /** If given, the entry of each key in these rows is deleted if it is stale, and none is added. */
+  readonly entryRows?: readonly Uint8Array[];
+  /** A refresh collects its duplicates here. A build stops at the first, and saves its position. */
+  readonly duplicates?: Duplicate[];
 }
 
 /** Serves one commit. Its methods run while the rows of the records are locked. */
@@ -94,8 +103,9 @@ export class IndexWriter {
     }
   }
 
-  /** Adds the entries of a build's step, and its position. Throws as `IndexEntries#rowOf` does. */
-  *fill({ table, index, keys }: Fill): Steps<void> {
+  /** Adds the cells of a build's or a refresh's step. Throws as `IndexEntries#rowOf` does. */
+  *fill({ table, index, keys, entryRows, duplicates }: Fill): Steps<void> {
+    if (entryRows !== undefined) return yield* this.#deleteStale(table, index, keys, entryRows);
     const { columns } = table.current.indexes!;
     for (const key of keys) {
       const all = yield* this.#read(table, table.regionOf(key), key);
@@ -116,28 +126,87 @@ export class IndexWriter {
           versions.filter((one) => one !== null),
         );
     }
-    this.#add(table, index, index.entries.positionRow, NO_BYTES, keys.at(-1)!, 0);
+    if (duplicates === undefined)
+      this.#add(table, index, index.entries.positionRow, NO_BYTES, keys.at(-1)!, 0);
   }
 
-  /** Throws DuplicateValueException. Call it while the rows of `claims` are locked. */
-  *checkClaims(): Steps<void> {
-    const claimed = new Map<string, Uint8Array>();
+  *#deleteStale(
+    table: TableState,
+    index: MaintainedIndex,
+    keys: readonly Uint8Array[],
+    rows: readonly Uint8Array[],
+  ): Steps<void> {
+    for (const [i, key] of keys.entries())
+      if (!(yield* this.#holds(table, index, rows[i]!, key)))
+        this.#delete(table, index, rows[i]!, key);
+  }
+
+  /**
+   * Throws DuplicateValueException, unless `duplicates` is there to collect them. Call it while the
+   * rows of `claims` are locked.
+   */
+  *checkClaims(duplicates?: Duplicate[]): Steps<void> {
+    const claimed = this.claims.length > 1 ? new Map<string, Claim>() : null;
     for (const claim of this.claims) {
-      const { table, region, row, index, key } = claim;
-      if (this.claims.length > 1) {
-        const name = `${table.id} ${mapKeyOf(row)}`;
-        if (claimed.has(name)) throw duplicate(claim, claimed.get(name)!);
-        claimed.set(name, key);
-      }
-      const found = yield* this.#deps.reads.appliedRow(table, region, row, index.spec);
-      for (const { value: other } of found?.cells ?? []) {
-        if (equalBytes(other, key) || this.#released?.has(entryName(table, row, other))) continue;
-        const all = yield* this.#read(table, table.regionOf(other), other);
-        const values = valuesOf(index.columns.map((at) => all[at]!));
-        const held = index.entries.storedRowOf(values, other);
-        if (held !== null && equalBytes(held, row)) throw duplicate(claim, other);
-      }
+      const { table, row, index, key } = claim;
+      const name = claimed === null ? '' : `${table.id} ${mapKeyOf(row)}`;
+      const rival = claimed?.get(name);
+      const hasRival = rival !== undefined && !(yield* this.#isVoid(rival));
+      const other = hasRival ? rival.key : yield* this.#findHolder(claim);
+      if (other === null) claimed?.set(name, claim);
+      else if (yield* this.#isVoid(claim)) continue;
+      else if (duplicates === undefined) throw index.entries.duplicate(table.schema, key, other);
+      else duplicates.push([key, other]);
     }
+  }
+
+  /** Returns the key of another record that has the claimed values and keeps them, or null. */
+  *#findHolder({ table, region, row, index, key }: Claim): Steps<Uint8Array | null> {
+    const found = yield* this.#deps.reads.appliedRow(table, region, row, index.spec);
+    for (const { value: other } of found?.cells ?? []) {
+      if (equalBytes(other, key) || this.#released?.has(entryName(table, row, other))) continue;
+      if (yield* this.#holds(table, index, row, other)) return other;
+    }
+    return null;
+  }
+
+  /** Returns whether the record of this key has the values of the entry in `row`. */
+  *#holds(
+    table: TableState,
+    index: MaintainedIndex,
+    row: Uint8Array,
+    key: Uint8Array,
+  ): Steps<boolean> {
+    const all = yield* this.#read(table, table.regionOf(key), key);
+    const held = index.entries.storedRowOf(valuesOf(index.columns.map((at) => all[at]!)), key);
+    return held !== null && equalBytes(held, row);
+  }
+
+  /**
+   * Returns whether a claimed value has expired or lies beneath a stored marker, as an imported one may.
+   * The commit then deletes it itself, since a compaction may drop that marker before it meets the put.
+   */
+  *#isVoid({ table, index, key, versions }: Claim): Steps<boolean> {
+    const moment = { high: NEWEST, low: NEWEST, nowMs: this.#deps.reads.clock.followedMs() };
+    for (const [i, { ts, ttlMs }] of versions.entries()) {
+      if (ts >= AT_COMMIT) continue;
+      const column = table.current.indexes!.columns[index.columns[i]!]!;
+      const { ttlSeconds } = table.families[column.familyIndex]!.settings;
+      if (ttlSeconds < TTL_FOREVER && ts + ttlSeconds * 1000 < moment.nowMs) return true;
+      if (ttlMs > 0 && ts + ttlMs < moment.nowMs) return true;
+      const scan = markerScan(key, ts);
+      const qualifiers = [NO_BYTES, column.qualifier];
+      const families = [{ family: column.family, qualifiers, timeRange: scan.timeRange }];
+      const cells = yield* scanRow({ engine: this.#deps, table, moment }, { ...scan, families });
+      const isHidden = cells.some(
+        ({ type, qualifier }) =>
+          type === 'DeleteFamily' || (type === 'DeleteColumn' && qualifier.length > 0),
+      );
+      if (!isHidden) continue;
+      addErasure(this.#bufferOf(table, key), table, key, column, ts);
+      return true;
+    }
+    return false;
   }
 
   /** Returns all parts of the commit, given the caller's own. */
@@ -176,21 +245,24 @@ export class IndexWriter {
     before: readonly (Version | null)[],
     after: readonly (Version | null)[],
   ): void {
-    const { entries, familyIndex } = index;
+    const { entries } = index;
     const from = entries.storedRowOf(valuesOf(before), key);
     const to = entries.rowOf(valuesOf(after), key);
     const stays = from !== null && to !== null && equalBytes(from, to);
-    if (from !== null && !stays) {
-      const { isUnique } = entries.index;
-      this.#add(table, index, from, isUnique ? key : NO_BYTES, null, 0);
-      if (isUnique) (this.#released ??= new Set()).add(entryName(table, from, key));
-    }
+    if (from !== null && !stays) this.#delete(table, index, from, key);
     if (to === null) return;
+    const { familyIndex } = table.current.indexes!.columns[index.columns[0]!]!;
     const expires = (): boolean =>
       table.families[familyIndex]!.settings.ttlSeconds !== TTL_FOREVER ||
       before.some((version) => version!.ttlMs > 0) ||
       after.some((version) => version!.ttlMs > 0);
     if (!stays || expires()) this.#put(table, index, to, key, after as Version[]);
+  }
+
+  #delete(table: TableState, index: MaintainedIndex, row: Uint8Array, key: Uint8Array): void {
+    const { isUnique } = index.entries.index;
+    this.#add(table, index, row, isUnique ? key : NO_BYTES, null, 0);
+    if (isUnique) (this.#released ??= new Set()).add(entryName(table, row, key));
   }
 
   /** An entry is no older than its values and has the shortest of their TTLs, so it outlives one. */
@@ -215,7 +287,8 @@ export class IndexWriter {
     }
     const { isUnique } = index.entries.index;
     this.#add(table, index, row, isUnique ? key : NO_BYTES, key, ttlMs < Infinity ? ttlMs : 0);
-    if (isUnique) this.claims.push({ table, region: table.regionOf(row), row, index, key });
+    if (isUnique)
+      this.claims.push({ table, region: table.regionOf(row), row, index, key, versions });
   }
 
   #waitFor(
@@ -290,6 +363,3 @@ const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] 
 
 const entryName = (table: TableState, row: Uint8Array, key: Uint8Array): string =>
   `${table.id} ${key.length} ${mapKeyOf(key)}${mapKeyOf(row)}`;
-
-const duplicate = ({ table, index, key }: Claim, other: Uint8Array): Error =>
-  index.entries.duplicate(table.schema, key, other);

@@ -45,6 +45,8 @@ export interface CommitDependencies {
   readonly queue: CommitQueue;
   readonly reads: Pick<Reads, 'readers'>;
   readonly indexing: IndexDependencies;
+  /** `SchemaChanges#liftHorizons`. */
+  readonly liftHorizons: (table: TableState) => Promise<void>;
 }
 
 /** A row to lock, in the region that held it when the write was planned. */
@@ -98,7 +100,10 @@ export async function lockedCommit<T>(
 ): Promise<T> {
   const { queue } = deps;
   const { admission, pacer, recentPuts } = queue;
+  let backfilled: TableState | undefined;
   for (;;) {
+    if (backfilled !== undefined) await deps.liftHorizons(backfilled);
+    backfilled = undefined;
     const plan = makePlan();
     const gate = barrierOf(plan);
     const barrier = gate ?? intentOf(plan);
@@ -115,6 +120,8 @@ export async function lockedCommit<T>(
       for (const wait of waits) await wait;
       if (!plan.tables.every(hasSameVersion)) continue;
       let parts = await prepareParts(deps, plan, rows);
+      backfilled = parts?.find(precedesHorizon)?.table;
+      if (backfilled !== undefined) continue;
       if (parts !== null && (plan.fill !== undefined || parts.some(changesIndex))) {
         indexing = {
           writer: new IndexWriter(deps.indexing, plan.timing ?? NATIVE_TIMING),
@@ -154,7 +161,12 @@ interface Indexing {
   rows: readonly LockedRow[];
 }
 
-const changesIndex = ({ table, mutation }: CommitPart): boolean =>
+/** Returns whether an expiry horizon of the table would hide one of the part's puts. */
+export const precedesHorizon = ({ table, mutation }: CommitPart): boolean =>
+  table.current.indexes?.precedesHorizon(mutation) === true;
+
+/** Returns whether the part must go through `IndexWriter`. */
+export const changesIndex = ({ table, mutation }: CommitPart): boolean =>
   table.current.indexes?.isTouchedBy(mutation) === true;
 
 /** Returns the parts and their entries, or null if a table has changed. Throws as `IndexWriter` does. */
@@ -170,7 +182,7 @@ async function addEntries(
     if (plan.fill !== undefined) await drive(writer.fill(plan.fill));
     if (!isCurrent()) return null;
     for (const wait of requestLocks((indexing.rows = distinctRows(writer.claims)))) await wait;
-    await drive(writer.checkClaims());
+    await drive(writer.checkClaims(plan.fill?.duplicates));
     return writer.withParts(parts);
   } catch (error) {
     if (isCurrent()) throw error;

@@ -11,7 +11,6 @@ import type { ByteMutation } from '../../mutation/index.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
 import type { WriteDependencies } from './dependencies.ts';
 import type { TableState } from '../state/table_state.ts';
-import type { Timing } from '../commit/row_times.ts';
 
 /** A commit that has reached one of these takes no further put. */
 const GROUP_BYTES = 64 * 1024;
@@ -24,7 +23,6 @@ export class PutGroup {
   readonly #engine: WriteDependencies;
   readonly #table: TableState;
   readonly #region: Region;
-  readonly #timing: Timing;
   readonly #optionsOf: (buffer: MutationBuffer, durability: number) => CommitOptions;
   readonly #buffer: MutationBuffer;
   /** Hashes of the rows. A collision only costs an extra commit. */
@@ -36,13 +34,11 @@ export class PutGroup {
     readonly engine: WriteDependencies;
     readonly table: TableState;
     readonly region: Region;
-    readonly timing: Timing;
     readonly optionsOf: (buffer: MutationBuffer, durability: number) => CommitOptions;
   }) {
     this.#engine = deps.engine;
     this.#table = deps.table;
     this.#region = deps.region;
-    this.#timing = deps.timing;
     this.#optionsOf = deps.optionsOf;
     this.#buffer = deps.engine.rows.take();
   }
@@ -82,9 +78,13 @@ export class PutGroup {
   commit(): boolean {
     const buffer = this.#buffer;
     try {
-      if (!this.#engine.queue.admission.tryAdmit(this.#region, buffer, this.#timing)) return false;
+      // In one commit, a put could take a unique value that only a later one frees.
+      if (this.#table.current.indexes?.isTouchedBy(buffer) === true) return false;
       const options = this.#optionsOf(buffer, this.#durability);
-      this.#engine.queue.commit(this.#table, this.#region, buffer, options, this.#isDistinct);
+      if (
+        !this.#engine.rows.tryCommit(this.#table, this.#region, buffer, options, this.#isDistinct)
+      )
+        return false;
       this.#region.writeRequests += this.count - 1;
       return true;
     } finally {

@@ -1,17 +1,16 @@
 /** The engine's part of `replace`, alone or in a transaction. The rules are in `mutation`. */
-import { END, NO_BYTES, WAIT } from '../../cell/index.ts';
+import { NO_BYTES } from '../../cell/index.ts';
 import { ALL_TIME, normalizeRead } from '../../model/index.ts';
-import type { Cell, Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
+import type { Cell, Column, ReadSpec, Result } from '../../model/index.ts';
 import { cellKeysOf, hasTtl, markerScan, selects } from '../../mutation/index.ts';
 import { joinPlans, planReplace } from '../../mutation/index.ts';
 import type { ReplacePlan, Replacement, RowSurvey } from '../../mutation/index.ts';
 import type { ReadMoment } from '../../region/index.ts';
-import { CellBatch } from '../../region/index.ts';
 import { ROW_LEAD_MS_MAX } from '../commit/row_times.ts';
-import { COUNT_STEP } from '../read/count.ts';
 import type { Steps } from '../read/steps.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { WriteDependencies } from './dependencies.ts';
+import { scanRow } from './scan_row.ts';
 
 type Families = NonNullable<ReadSpec['families']>;
 
@@ -140,20 +139,4 @@ function columnsToSurvey(replacement: Replacement): Families {
     [family, qualifier],
   ]);
   return normalizeRead({ columns }).families ?? [];
-}
-
-function* scanRow({ engine, table, moment }: RowAt, spec: ScanSpec): Steps<readonly Cell[]> {
-  if (spec.families?.length === 0) return [];
-  const scanner = engine.reads.openRegion(table, table.regionOf(spec.from), spec, moment)!;
-  const batch = new CellBatch();
-  try {
-    for (;;) {
-      const state = scanner.next(batch, COUNT_STEP);
-      if (batch.size > 0) return batch.result(0).cells;
-      if (state === END) return [];
-      if (state === WAIT) yield scanner.load();
-    }
-  } finally {
-    scanner.close();
-  }
 }

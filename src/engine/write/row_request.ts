@@ -16,7 +16,7 @@ import type { FastChange } from './fast_change.ts';
 import { newCellsOf, resultOf } from './new_cells.ts';
 import type { NewCell } from './new_cells.ts';
 import { prepareMutations } from './read_modify_write.ts';
-import type { Prepared, RowOperation } from './row_writer.ts';
+import type { Prepared, RowOperation, SizeCheck } from './row_writer.ts';
 import type { Timing } from '../commit/row_times.ts';
 
 /** The state that all requests of one table handle or RPC service share. */
@@ -37,8 +37,8 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
   readonly conditions: readonly ByteCondition[];
   rows: readonly Uint8Array[] | null = null;
   nonce: Uint8Array | null = null;
-  /** Called with the size of the cells just before their commit. Throws to refuse it. */
-  admit: ((bytes: number) => void) | null = null;
+  checkSize: SizeCheck | null = null;
+  orderRow: Uint8Array | undefined = undefined;
   timing: Timing;
   readonly #context: RequestContext;
 
@@ -69,7 +69,7 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
 
   runFast(table: TableState, region: Region): Promise<CheckAndMutateResult> | null {
     const { engine, fast, defaultDurability } = this.#context;
-    const { rows, queue, readPoint } = engine;
+    const { rows, readPoint } = engine;
     const { mutations, row } = this;
     const holds = fast.holds(table, region, this.conditions[0] ?? null);
     if (holds === null) return null;
@@ -89,9 +89,10 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
         const own = chooseDurability(table, buffer, from, mutation.durability, defaultDurability);
         durability = Math.max(durability, own);
       }
-      if (!queue.admission.tryAdmit(region, buffer, this.timing)) return null;
-      const options = this.#options(buffer, durability);
-      queue.commit(table, region, buffer, options, distinct && mutations.length === 1);
+      const options = this.#options(durability);
+      distinct &&= mutations.length === 1;
+      if (!rows.tryCommit(table, region, buffer, options, distinct, false, this.checkSize))
+        return null;
       const { appliedHigh: high, appliedLow: low } = readPoint;
       const answer = this.#processed(resultOf(buffer, returned, high, low));
       return this.omitsTso ? rows.whenReadsVisible(answer) : rows.whenCommitted(options, answer);
@@ -116,13 +117,13 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
     return {
       writes: true,
       distinct,
-      options: () => this.#options(buffer, durability),
+      options: this.#options(durability),
+      checkSize: this.checkSize,
       answer: (high, low) => this.#processed(resultOf(buffer, returned, high, low)),
     };
   }
 
-  #options(buffer: MutationBuffer, durability: number): CommitOptions {
-    this.admit?.(buffer.size);
+  #options(durability: number): CommitOptions {
     return this.#context.engine.rows.sharedOptions.of(durability, this.timing, this.nonce);
   }
 

@@ -25,7 +25,13 @@ import { FSYNC_WAL } from '../../mutation/index.ts';
 import { drive } from '../read/steps.ts';
 import type { Steps } from '../read/steps.ts';
 import type { TableState } from '../state/table_state.ts';
-import { isIntended, lockedCommit, seeTable } from './locked_commit.ts';
+import {
+  changesIndex,
+  isIntended,
+  lockedCommit,
+  precedesHorizon,
+  seeTable,
+} from './locked_commit.ts';
 import type { CommitDependencies, WritePlan } from './locked_commit.ts';
 import type { ParkedWrites } from './parked_writes.ts';
 import { RowQueues, queueKey } from './row_queues.ts';
@@ -34,6 +40,9 @@ import type { TableRows } from '../state/row_set.ts';
 import { WriteLine } from './write_line.ts';
 import type { Timing } from '../commit/row_times.ts';
 
+/** Called with the size of a commit's cells just before that commit. Throws to refuse it. */
+export type SizeCheck = (bytes: number) => void;
+
 /** The outcome of an operation's reads: a commit to make, or a result without one. */
 export type Prepared<T> =
   | { readonly writes: false; readonly answer: T }
@@ -41,8 +50,8 @@ export type Prepared<T> =
       readonly writes: true;
       /** No two cells have the same key (see MutationBuffer.settle). */
       readonly distinct: boolean;
-      /** Called right before the commit. Throws to refuse it. */
-      readonly options: () => CommitOptions;
+      readonly options: CommitOptions;
+      readonly checkSize: SizeCheck | null;
       /** Called right after the commit, with its TSO in halves. */
       readonly answer: (high: number, low: number) => T;
     };
@@ -61,6 +70,16 @@ export interface RowOperation<T> {
   prepare(table: TableState, region: Region, mutation: MutationBuffer): Steps<Prepared<T>>;
   /** The result does not contain the TSO, so it need not wait until the oracle has made that durable. */
   readonly omitsTso: boolean;
+  /** Set by `RowWriter`: the `BatchOrder#row` in whose queue it waits too. */
+  orderRow?: Uint8Array | undefined;
+}
+
+/**
+ * Keeps the writes of a batch in order across rows, so that one can take a unique value that an earlier
+ * one has freed. From the first that has to wait, they all queue for one made-up row besides their own.
+ */
+export interface BatchOrder {
+  row?: Uint8Array;
 }
 
 /** An operation whose `prepare` has begun and waits for a block. */
@@ -94,6 +113,9 @@ export class RowWriter {
   readonly #queues: RowQueues;
   readonly #pool: MutationBuffer[] = [];
   readonly #lines = new WeakMap<TableState, Line>();
+  /** The batch that is beginning its writes, if their order matters. */
+  #batch: BatchOrder | null = null;
+  #orderedBatches = 0;
   readonly sharedOptions: SharedOptions = new SharedOptions();
 
   /**
@@ -107,6 +129,7 @@ export class RowWriter {
     readonly reads: Reads;
     readonly readPoint: ReadPoint;
     readonly turns: Turns;
+    readonly liftHorizons: CommitDependencies['liftHorizons'];
     readonly publish: ((tso: bigint) => Promise<void>) | null;
   }) {
     this.#env = deps.env;
@@ -118,7 +141,12 @@ export class RowWriter {
       take: () => this.take(),
       release: (buffer: MutationBuffer) => this.release(buffer),
     };
-    this.#commitDeps = { queue: deps.queue, reads: deps.reads, indexing };
+    this.#commitDeps = {
+      queue: deps.queue,
+      reads: deps.reads,
+      indexing,
+      liftHorizons: deps.liftHorizons,
+    };
     this.#readPoint = deps.readPoint;
     this.#held = new HeldWrites(deps.turns);
     this.#queues = new RowQueues(deps.env);
@@ -147,16 +175,68 @@ export class RowWriter {
     if (table.gate !== null || table.settings.changeBefore) return null;
     if (this.#lines.get(table)?.isOpen === false || !this.#held.isFree(table, row)) return null;
     if (!this.#queues.isFree(table.name, row)) return null;
+    if (this.#batch !== null && this.#isBatchWaiting(table, this.#batch.row)) return null;
     const region = table.regionOf(row);
     return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
   }
 
+  /** Calls `begin`, which starts the writes of a batch synchronously, and returns its result. */
+  inOrder<T>(tableName: string, order: BatchOrder, begin: () => T): T {
+    const outer = this.#batch;
+    this.#batch = this.#catalog.find(tableName)?.current.indexes?.hasUnique === true ? order : null;
+    try {
+      return begin();
+    } finally {
+      this.#batch = outer;
+    }
+  }
+
+  #isBatchWaiting(table: TableState, orderRow: Uint8Array | undefined): boolean {
+    if (orderRow === undefined) return false;
+    return !this.#queues.isFree(table.name, orderRow) || !this.#held.isFree(table, orderRow);
+  }
+
+  /** Returns the rows in whose queues an operation waits. It joins the batch that is beginning. */
+  #queuedRows(operation: RowOperation<unknown>): readonly Uint8Array[] {
+    const rows = operation.rows ?? [operation.row];
+    if (this.#batch !== null)
+      operation.orderRow = this.#batch.row ??= Buffer.from(`\0batch ${this.#orderedBatches++}`);
+    return operation.orderRow === undefined ? rows : [...rows, operation.orderRow];
+  }
+
   /**
-   * Commits the cells of a free row with the entries of their indexes, synchronously. Returns false,
-   * with nothing written, if they change no index or must take the slow path; `part` is spoilt then.
+   * Admits and commits the cells of free rows synchronously, with the entries of their indexes. Every
+   * fast path ends here. Returns false, with nothing written, if the write must take the slow path and
+   * encode its cells again. Throws as `Admission#tryAdmit` and `checkSize` do.
    */
-  commitIndexed(part: CommitPart, options: CommitOptions, isThrottledAfter: boolean): boolean {
-    if (part.table.current.indexes?.isTouchedBy(part.mutation) !== true) return false;
+  tryCommit(
+    table: TableState,
+    region: Region,
+    mutation: MutationBuffer,
+    options: CommitOptions,
+    distinct: boolean,
+    isThrottledAfter: boolean = false,
+    checkSize: SizeCheck | null = null,
+  ): boolean {
+    if (!this.#queue.admission.tryAdmit(region, mutation, options.timing, isThrottledAfter))
+      return this.#tryCommitIndexed(
+        { table, region, mutation },
+        options,
+        isThrottledAfter,
+        checkSize,
+      );
+    checkSize?.(mutation.size);
+    this.#queue.commit(table, region, mutation, options, distinct);
+    return true;
+  }
+
+  #tryCommitIndexed(
+    part: CommitPart,
+    options: CommitOptions,
+    isThrottledAfter: boolean,
+    checkSize: SizeCheck | null,
+  ): boolean {
+    if (!changesIndex(part) || precedesHorizon(part)) return false;
     const writer = new IndexWriter(this.#commitDeps.indexing, options.timing);
     const isFree = ({ region, row }: Claim): boolean => region.locks.isFree(row);
     try {
@@ -165,6 +245,7 @@ export class RowWriter {
       const parts = writer.withParts([part]);
       if (!this.#queue.admission.tryAdmitIndexed(parts, options.timing, isThrottledAfter))
         return false;
+      checkSize?.(part.mutation.size);
       this.#queue.commitParts(parts, options);
       return true;
     } finally {
@@ -186,7 +267,8 @@ export class RowWriter {
   run<T>(operation: RowOperation<T>, sinceMs?: number): Promise<T> {
     const table = this.#catalog.writable(operation.tableName);
     const region = operation.rows === null ? this.freeRegionOf(table, operation.row) : null;
-    if (region === null) return this.runLocked(operation, sinceMs);
+    if (region === null || this.#isBatchWaiting(table, operation.orderRow))
+      return this.runLocked(operation, sinceMs);
     const answer = operation.runFast(table, region);
     if (answer !== null) return answer;
     const mutation = this.take();
@@ -195,11 +277,11 @@ export class RowWriter {
       const steps = operation.prepare(table, region, mutation);
       const step = steps.next();
       if (step.done !== true) begun = { mutation, steps, wait: step.value };
-      else if (
-        !step.value.writes ||
-        this.#queue.admission.tryAdmit(region, mutation, operation.timing)
-      ) {
-        return this.#finish(table, region, mutation, operation, step.value);
+      else if (!step.value.writes) return this.whenReadsVisible(step.value.answer);
+      else {
+        const { options, distinct, checkSize } = step.value;
+        if (this.tryCommit(table, region, mutation, options, distinct, false, checkSize))
+          return this.#acknowledge(mutation, operation, step.value);
       }
     } catch (error) {
       return this.#rethrowWhenVisible(error);
@@ -217,7 +299,7 @@ export class RowWriter {
     const table = this.#catalog.writable(operation.tableName);
     if (sinceMs === undefined) {
       const start = (): Promise<T> => this.run(operation, this.#nowMs());
-      const held = this.#held.hold(table, operation.rows ?? [operation.row], start);
+      const held = this.#held.hold(table, this.#queuedRows(operation), start);
       if (held !== null) return held;
     }
     const line = this.#lineOf(table);
@@ -309,9 +391,7 @@ export class RowWriter {
     begun: PendingPrepare<T> | null,
     sinceMs: number = this.#nowMs(),
   ): Promise<T> {
-    const keys = (operation.rows ?? [operation.row]).map((row) =>
-      queueKey(operation.tableName, row),
-    );
+    const keys = this.#queuedRows(operation).map((row) => queueKey(operation.tableName, row));
     const recentMs = this.#queue.recentPuts.ms;
     return this.#queues.run(keys, operation.bytes, (place) =>
       this.#locked(operation, begun, { line, place, sinceMs, recentMs }),
@@ -388,15 +468,23 @@ export class RowWriter {
     mutation: MutationBuffer,
     operation: RowOperation<T>,
     prepared: Prepared<T>,
-    parts?: readonly CommitPart[],
+    parts: readonly CommitPart[],
   ): Promise<T> {
     if (!prepared.writes) return this.whenReadsVisible(prepared.answer);
-    const options = prepared.options();
-    const { leastMs } = mutation;
-    if (parts?.[0]!.needsLog === true) this.#queue.commitParts(parts, options);
-    else this.#queue.commit(table, region, mutation, options, prepared.distinct);
+    prepared.checkSize?.(mutation.size);
+    if (parts[0]!.needsLog === true) this.#queue.commitParts(parts, prepared.options);
+    else this.#queue.commit(table, region, mutation, prepared.options, prepared.distinct);
+    return this.#acknowledge(mutation, operation, prepared);
+  }
+
+  /** Resolves to the result of the operation that has just been committed. */
+  #acknowledge<T>(
+    { leastMs }: MutationBuffer,
+    { omitsTso }: RowOperation<T>,
+    prepared: Extract<Prepared<T>, { writes: true }>,
+  ): Promise<T> {
+    const { options } = prepared;
     const answer = prepared.answer(this.#readPoint.appliedHigh, this.#readPoint.appliedLow);
-    const { omitsTso } = operation;
     const done = omitsTso ? this.whenReadsVisible(answer) : this.whenCommitted(options, answer);
     return this.afterClock(leastMs, done);
   }

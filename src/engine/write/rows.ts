@@ -82,7 +82,7 @@ export class ByteRows {
     mutation: ByteMutation,
     timing: Timing = this.#context.timing,
   ): boolean {
-    const { catalog, rows, queue } = this.#engine;
+    const { catalog, rows } = this.#engine;
     this.#engine.checkOpen();
     const table = catalog.writable(tableName);
     const region = rows.freeRegionOf(table, mutation.row);
@@ -90,10 +90,8 @@ export class ByteRows {
     const buffer = rows.take();
     try {
       const distinct = encodeCells(buffer, table, mutation, NO_FLOOR);
-      if (!queue.admission.tryAdmit(region, buffer, timing)) return false;
       const options = this.optionsOf(table, buffer, mutation.durability, timing);
-      queue.commit(table, region, buffer, options, distinct);
-      return true;
+      return rows.tryCommit(table, region, buffer, options, distinct);
     } finally {
       rows.release(buffer);
     }
@@ -136,7 +134,7 @@ export class ByteRows {
     const table = engine.catalog.writable(tableName);
     const optionsOf = (buffer: MutationBuffer, durability: number): CommitOptions =>
       this.optionsOf(table, buffer, durability, timing);
-    return new PutGroup({ engine, table, region, timing, optionsOf });
+    return new PutGroup({ engine, table, region, optionsOf });
   }
 
   /** Commits mutations of one row, all or none, if the condition on that row holds. */
@@ -151,7 +149,8 @@ export class ByteRows {
     const conditions = condition === null ? NO_CONDITIONS : [condition];
     const request = new RowRequest(this.#context, tableName, mutations, conditions);
     request.nonce = nonceOf(mutations);
-    request.admit = budget !== null && mutations.some(mayReturnLargeResult) ? budget.admit : null;
+    request.checkSize =
+      budget !== null && mutations.some(mayReturnLargeResult) ? budget.admit : null;
     request.timing = timing;
     return this.#once(request, mutations, budget);
   }

@@ -12,11 +12,7 @@ import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, equalBytes, mapKeyOf } from '../.
 import { overriding, realEnv } from '../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith, failed } from '../../model/conveniences.ts';
-import {
-  DoNotRetryIOException,
-  INDEX_ATTRIBUTE,
-  IllegalArgumentException,
-} from '../../model/index.ts';
+import { DoNotRetryIOException, AS_READY, IllegalArgumentException } from '../../model/index.ts';
 import { alterTypes, readIndexes, scanOfRecords } from '../../model/index.ts';
 import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
 import type {
@@ -375,7 +371,7 @@ export async function fillOnHBase(
       const isBuilding = readIndexes(described).some(
         ({ id, state }) => id === index.id && state === 'building',
       );
-      const ready = { name: index.family, METADATA: { [INDEX_ATTRIBUTE]: 'ready' } };
+      const ready = { name: index.family, METADATA: AS_READY };
       return { METADATA: {}, families: isBuilding ? [ready] : [] };
     });
     return { rows: records.length, isDone: true };

@@ -1,20 +1,17 @@
-/** Builds, rebuilds, drops and verifies the indexes of a table, on every kind of connection. */
-import { equalBytes } from '../../cell/index.ts';
-import {
-  DuplicateValueException,
-  IllegalArgumentException,
-  IndexEntries,
-  IndexNotReadyException,
-} from '../../model/index.ts';
-import { alterTypes, isOnHBase, readIndexes, withRemedy } from '../../model/index.ts';
+/** Builds, rebuilds and drops the indexes of a table, on every kind of connection. */
+import { mapKeyOf } from '../../cell/index.ts';
+import { DuplicateValueException, IllegalArgumentException } from '../../model/index.ts';
+import { IndexEntries, TTL_FOREVER, isFirstBuild } from '../../model/index.ts';
+import { alterTypes, isOnHBase, readIndexes, shownKey, withRemedy } from '../../model/index.ts';
 import type { FillStep, IndexHost, IndexProgress, PortableConnection } from '../../model/index.ts';
-import type { Result, SavedIndex, SteadyReads, Table } from '../../model/index.ts';
+import type { Duplicate, IndexDefinition, RefreshPosition } from '../../model/index.ts';
+import type { SavedIndex, TableSchema, TypesChange } from '../../model/index.ts';
 import { fillOnHBase } from './hbase_indexes.ts';
-import { refuseUnique, withIndexes } from './index_declaration.ts';
-import { openReads } from './index_view.ts';
+import { recordTtlOf, refuseUnique, ttlOf, withIndexes } from './index_declaration.ts';
 import { KnownIndexes, isNativeToCellar } from './known_indexes.ts';
 
-const VERIFY_ROWS = 1000;
+/** The pairs of records that an error names. */
+const DUPLICATES_SHOWN_MAX = 100;
 
 /** Called after each step. It may throw to stop the work; a build can be resumed then. */
 export type OnProgress = ((progress: IndexProgress) => void) | undefined;
@@ -29,50 +26,119 @@ export async function requireIndexSupport(db: PortableConnection, table: string)
       `Cannot give table ${table} an index through HBase's protocol: connect to Cellar without the option native`,
     );
   }
-  if (isOnHBase(db) || (await knowsIndexes(db, table))) return;
+  if (isOnHBase(db) || (await hostHas(db, 'fillIndex'))) return;
   throw new IllegalArgumentException(
     `Cannot give table ${table} an index: its server, or the holder of its folder, is of an earlier release. Upgrade that first`,
   );
 }
 
-/** Returns whether the Cellar store of a connection is of a release that has indexes. */
-export async function knowsIndexes(db: PortableConnection, table: string): Promise<boolean> {
+/**
+ * Returns whether the store is a Cellar with this method: 0.4.0 has neither, and 0.5.0 only the first.
+ * Those releases announce no features, so this makes a call in which only the method can be invalid.
+ */
+async function hostHas(
+  db: PortableConnection,
+  method: 'fillIndex' | 'refreshIndex',
+): Promise<boolean> {
+  if (isOnHBase(db)) return false;
   try {
-    await hostOf(db, table).fillIndex('');
+    await hostOf(db, 'any')[method]('', null);
     return true;
   } catch (error) {
-    if (error instanceof IllegalArgumentException && error.message.includes('fillIndex'))
-      return false;
+    if (error instanceof IllegalArgumentException) return false;
     throw error;
   }
 }
 
 /**
- * Fills the indexes that are being built, from their saved positions. Throws DuplicateValueException
- * or IllegalArgumentException if the records do not fit one. A declaration then drops it, since it
- * can declare it again. A command has no declaration, so it leaves the build to be resumed.
+ * Returns a declaration's `change` with its indexes. On Apache HBase and on 0.5.0 a longer TTL may
+ * revive records, so there it builds the indexes from the start. Throws as `withIndexes` does.
  */
-export async function finishBuilds(
+export async function planIndexes(
+  db: PortableConnection,
+  table: TableSchema,
+  change: TypesChange,
+  declared: readonly IndexDefinition[],
+): Promise<TypesChange> {
+  const grown = readIndexes(table).filter(
+    (one) =>
+      one.state !== 'unbuilt' && recordTtlOf(table, one, change.families) > recordTtlOf(table, one),
+  );
+  const mayRevive = grown.length > 0 && !(await hostHas(db, 'refreshIndex'));
+  const rebuilt = mayRevive ? grown.map(({ name }) => name) : [];
+  return withIndexes(table, change, { declared, rebuilt, isHBase: isOnHBase(db) });
+}
+
+/**
+ * Gives the entries a TTL once their records have one. Until then, a put of the same value did not
+ * renew its entry, which would now expire before its record. So all entries are written again first.
+ */
+export async function expireEntries(
+  db: PortableConnection,
+  described: TableSchema,
+  onProgress: OnProgress,
+): Promise<void> {
+  const { name } = described;
+  const laggingIn = (table: TableSchema): SavedIndex[] =>
+    readIndexes(table).filter(
+      (one) =>
+        one.state === 'ready' &&
+        ttlOf(table, one.family) === TTL_FOREVER &&
+        recordTtlOf(table, one) < TTL_FOREVER,
+    );
+  const lagging = laggingIn(described);
+  if (lagging.length === 0 || !(await hostHas(db, 'refreshIndex'))) return;
+  for (const index of lagging) await refresh(db, name, index, onProgress);
+  await alterTypes(db.admin, name, async (table) => ({
+    METADATA: {},
+    families: laggingIn(table)
+      .filter(({ id }) => lagging.some((one) => one.id === id))
+      .map((one) => ({ name: one.family, TTL: recordTtlOf(table, one) })),
+  }));
+}
+
+type Misfit = DuplicateValueException | IllegalArgumentException;
+
+/** Returns whether a build has failed because the records do not fit its index. */
+const isMisfit = (error: unknown): error is Misfit =>
+  error instanceof DuplicateValueException || error instanceof IllegalArgumentException;
+
+/** Runs every build, even if the records do not fit an earlier one. The error then names all. */
+async function buildEach<T>(all: readonly T[], build: (one: T) => Promise<void>): Promise<void> {
+  const misfits: Misfit[] = [];
+  for (const one of all) {
+    await build(one).catch((error: unknown) => {
+      if (!isMisfit(error)) throw error;
+      misfits.push(error);
+    });
+  }
+  if (misfits.length > 0) throw misfits.reduce((first, { message }) => withRemedy(first, message));
+}
+
+/**
+ * Fills the indexes that are being built, from their saved positions. Throws DuplicateValueException
+ * or IllegalArgumentException if the records do not fit one. A declaration then drops it if it has
+ * never been ready. Otherwise its build can be resumed.
+ */
+export function finishBuilds(
   db: PortableConnection,
   table: string,
   indexes: readonly SavedIndex[],
   onProgress: OnProgress,
   caller: 'declaration' | 'command',
 ): Promise<void> {
-  for (const index of indexes.filter(({ state }) => state === 'building')) {
+  return buildEach(indexes, async (index) => {
     const fill = isOnHBase(db)
       ? (): Promise<FillStep | null> => fillOnHBase(db, table, new IndexEntries(index))
       : (): Promise<FillStep | null> => hostOf(db, table).fillIndex(index.family);
     const giveUp = async (error: unknown): Promise<never> => {
-      const isDuplicate = error instanceof DuplicateValueException;
-      if (!isDuplicate && !(error instanceof IllegalArgumentException)) throw error;
-      if (caller === 'declaration') await dropIndex(db, table, index.name, index.id);
-      const remedy =
-        caller === 'declaration'
-          ? 'The index was dropped: correct the records, and declare it again'
-          : `Correct the records, and run cellar index ${table} --rebuild`;
-      if (isDuplicate) throw withRemedy(error, remedy);
-      throw new IllegalArgumentException(`${error.message}. ${remedy}`, { cause: error });
+      if (!isMisfit(error)) throw error;
+      if (caller === 'declaration' && (await dropIndex(db, table, index.name, index.family)))
+        throw withRemedy(error, 'The index was dropped: correct the records, and declare it again');
+      // This finds the other duplicates, and makes the index refuse new ones of every record.
+      if (error instanceof DuplicateValueException && (await hostHas(db, 'refreshIndex')))
+        await refresh(db, table, index, onProgress);
+      throw withRemedy(error, remedyFor(table));
     };
     for (let records = 0, isDone = false; !isDone;) {
       const step = await fill().catch(giveUp);
@@ -80,128 +146,125 @@ export async function finishBuilds(
       ({ isDone } = step);
       onProgress?.({ index: index.name, records: (records += step.rows), isDone });
     }
-  }
+  });
 }
 
-/** Drops an index, if it has this id or none is given. Returns false if there was none. */
+const remedyFor = (table: string): string =>
+  `Correct or delete the records, and run cellar index ${table} --rebuild`;
+
+/** Rebuilds an index in place. Throws DuplicateValueException at its end if it has met any. */
+async function refresh(
+  db: PortableConnection,
+  name: string,
+  index: SavedIndex,
+  onProgress: OnProgress,
+): Promise<void> {
+  const found = new Map<string, Duplicate>();
+  let from: RefreshPosition | null = null;
+  let records = 0;
+  do {
+    const step = await hostOf(db, name).refreshIndex(index.family, from);
+    if (step === null) return;
+    // Each record of a pair may report the other.
+    for (const pair of found.size > DUPLICATES_SHOWN_MAX ? [] : step.duplicates)
+      found.set(JSON.stringify(pair.map((key) => mapKeyOf(key)).sort()), pair);
+    from = step.next;
+    const isDone = from === null && index.state === 'ready';
+    onProgress?.({ index: index.name, records: (records += step.rows), isDone });
+  } while (from !== null);
+  const [first, ...others] = [...found.values()].slice(0, DUPLICATES_SHOWN_MAX);
+  if (first === undefined) return;
+  const table = await db.admin.describeTable(name);
+  const pairs = others.map((pair) => pair.map((key) => shownKey(table, key)).join(' and '));
+  if (found.size > DUPLICATES_SHOWN_MAX) pairs.push('and more');
+  const list = pairs.length === 0 ? '' : `Further duplicates are ${pairs.join('; ')}. `;
+  throw withRemedy(new IndexEntries(index).duplicate(table, ...first), list + remedyFor(name));
+}
+
+/**
+ * Drops an index, and returns false if there was none. With `firstBuildIn`, it does so only if that
+ * family holds the index's first, unfinished build.
+ */
 export function dropIndex(
   db: PortableConnection,
   name: string,
   index: string,
-  id?: string,
+  firstBuildIn?: string,
 ): Promise<boolean> {
   return alterTypes(db.admin, name, async (table) => {
-    const found = readIndexes(table).find((one) => one.name === index && one.id === (id ?? one.id));
-    if (found === undefined) return { METADATA: {} };
+    const found = readIndexes(table).find((one) => one.name === index);
+    const isMeant = (one: SavedIndex): boolean =>
+      firstBuildIn === undefined || (one.family === firstBuildIn && isFirstBuild(table, one));
+    if (found === undefined || !isMeant(found)) return { METADATA: {} };
     return withIndexes(table, { METADATA: {} }, { dropped: [index], isHBase: isOnHBase(db) });
   });
 }
 
-/** Resumes the builds of these indexes, and builds the others from the start. Throws as `finishBuilds` does. */
+/**
+ * Builds these indexes, or resumes their builds. A ready one is rebuilt in place, except on Apache
+ * HBase and on 0.5.0. Throws as `finishBuilds` does.
+ */
 export async function resumeOrRebuild(
   db: PortableConnection,
   name: string,
   wanted: readonly SavedIndex[],
   onProgress?: OnProgress,
 ): Promise<void> {
-  await finishBuilds(db, name, wanted, onProgress, 'command');
-  const rebuilt = wanted.filter(({ state }) => state !== 'building').map((one) => one.name);
-  if (rebuilt.length === 0) return;
-  await requireIndexSupport(db, name);
-  const isHBase = isOnHBase(db);
-  await alterTypes(db.admin, name, async (table) => {
+  const [isHBase, canRefresh] = [isOnHBase(db), await hostHas(db, 'refreshIndex')];
+  const wantedIn = (table: TableSchema): SavedIndex[] => {
     const known = KnownIndexes.of(db, name, table);
-    const indexes = rebuilt.map((one) => known.entriesOf(one).index);
-    if (isHBase) refuseUnique(name, indexes);
-    return withIndexes(table, { METADATA: {} }, { rebuilt, isHBase });
-  });
-  const saved = readIndexes(await db.admin.describeTable(name));
-  await finishBuilds(
-    db,
-    name,
-    saved.filter((one) => rebuilt.includes(one.name)),
-    onProgress,
-    'command',
-  );
-}
-
-export interface IndexReport {
-  /** The rows that have all fields of the index. */
-  readonly records: number;
-  /** Those among them that lack their entry. Reads through the index would miss them. */
-  readonly missing: number;
-  /** The entries that no record needs. Reads ignore them. */
-  readonly stale: number;
-}
-
-/** Compares an index with its records, at one read point if the store has one. */
-export async function verifyIndex(
-  db: PortableConnection,
-  table: string,
-  name: string,
-  onProgress?: OnProgress,
-): Promise<IndexReport> {
-  const entries = KnownIndexes.of(db, table, await db.admin.describeTable(table)).entriesOf(name);
-  if (entries.index.state !== 'ready')
-    throw new IndexNotReadyException(
-      `Cannot verify index ${name} of table ${table}: it is ${entries.index.state}`,
+    return wanted.map((one) => known.entriesOf(one.name).index);
+  };
+  await alterTypes(db.admin, name, async (table) => {
+    const begun = wantedIn(table).filter(
+      ({ state }) => state === 'unbuilt' || (state === 'ready' && !canRefresh),
     );
-  const reads = await openReads(db.table(table) as Table, undefined);
-  try {
-    let [records, missing, found] = [0, 0, 0];
-    const columns = entries.columns.map((column) => column.name);
-    for await (const page of pagesOf(reads, { columns })) {
-      const whole = page.filter((record) => entries.rowOfRecord(record) !== null);
-      let lacking = await withoutEntry(reads, entries, whole);
-      // On Apache HBase, a writer may have moved an entry since the scan.
-      if (lacking.length > 0) {
-        const again = await reads.getMany(
-          lacking.map(({ row }) => row),
-          { columns },
-        );
-        lacking = await withoutEntry(
-          reads,
-          entries,
-          again.filter((record) => record !== null),
-        );
-      }
-      records += whole.length;
-      missing += lacking.length;
-      onProgress?.({ index: name, records, isDone: false });
-    }
-    const all = { ...entries.read, prefix: entries.startOf([]) };
-    for await (const page of pagesOf(reads, all)) for (const entry of page) found += entry.size;
-    return { records, missing, stale: Math.max(0, found - records + missing) };
-  } finally {
-    reads.release();
-  }
+    if (begun.length === 0) return { METADATA: {} };
+    await requireIndexSupport(db, name);
+    if (isHBase) refuseUnique(name, begun);
+    return withIndexes(table, { METADATA: {} }, { rebuilt: begun.map((one) => one.name), isHBase });
+  });
+  await buildEach(wantedIn(await db.admin.describeTable(name)), (index) =>
+    index.state === 'ready' && canRefresh
+      ? refresh(db, name, index, onProgress)
+      : finishBuilds(db, name, [index], onProgress, 'command'),
+  );
 }
 
-async function* pagesOf(reads: SteadyReads, options: object): AsyncGenerator<Result[]> {
-  for (let start: Uint8Array | string = ''; ;) {
-    const page: Result[] = await reads.scan({
-      ...options,
-      start,
-      startInclusive: false,
-      limit: VERIFY_ROWS,
+/** The indexes of a table that were not ready at the end of a copy. */
+export interface CopiedIndexes {
+  /** The table's indexes that were then built, if any. */
+  readonly builtIndexes?: readonly string[];
+  /** Those that were left unbuilt, if any. */
+  readonly unbuiltIndexes?: readonly string[];
+}
+
+/**
+ * Builds the indexes that are not ready, at the end of a command that has copied or repaired these
+ * tables, and returns them by table. They stay unbuilt on 0.4.0, and on Apache HBase, where a built one
+ * refuses further imports. Throws as `finishBuilds` does, with the sentence `outcome` added.
+ */
+export async function buildUnready(
+  db: PortableConnection,
+  tables: readonly string[],
+  work: { begin(what: string): void; check(): void },
+  outcome: string,
+): Promise<Map<string, CopiedIndexes>> {
+  const done = new Map<string, CopiedIndexes>();
+  await buildEach(tables, async (table) => {
+    const described = await db.admin.describeTable(table);
+    const indexes = readIndexes(described).filter(({ state }) => state !== 'ready');
+    const names = indexes.map(({ name }) => name);
+    if (names.length === 0) return;
+    const canBuild = described.enabled && (await hostHas(db, 'fillIndex'));
+    done.set(table, canBuild ? { builtIndexes: names } : { unbuiltIndexes: names });
+    if (!canBuild) return;
+    await resumeOrRebuild(db, table, indexes, ({ index }) => {
+      work.begin(`index ${index} of ${table}`);
+      work.check();
     });
-    yield page;
-    if (page.length < VERIFY_ROWS) return;
-    start = page.at(-1)!.row;
-  }
-}
-
-async function withoutEntry(
-  reads: SteadyReads,
-  entries: IndexEntries,
-  all: readonly Result[],
-): Promise<Result[]> {
-  const records = all.filter((record) => entries.rowOfRecord(record) !== null);
-  const found = await reads.getMany(
-    records.map((record) => entries.rowOfRecord(record)!),
-    entries.read,
-  );
-  return records.filter(
-    ({ row }, i) => found[i]?.cells.some(({ value }) => equalBytes(value, row)) !== true,
-  );
+  }).catch((error: unknown) => {
+    throw isMisfit(error) ? withRemedy(error, outcome) : error;
+  });
+  return done;
 }

@@ -2,6 +2,7 @@
 import { realEnv } from '../../io/index.ts';
 import { INDEXED_TYPES, INDEX_ATTRIBUTE, IllegalArgumentException } from '../../model/index.ts';
 import {
+  FIRST_BUILD_ATTRIBUTE,
   TTL_FOREVER,
   TYPES_ATTRIBUTE,
   builtInTypeOf,
@@ -68,8 +69,9 @@ function parsePart(
 }
 
 /** What a table's indexes should become. Saved ones that it does not name stay. */
-export interface IndexWishes {
+export interface IndexChanges {
   readonly declared?: readonly IndexDefinition[];
+  /** These get a new, empty family. */
   readonly rebuilt?: readonly string[];
   readonly dropped?: readonly string[];
   readonly isHBase: boolean;
@@ -78,15 +80,15 @@ export interface IndexWishes {
 }
 
 /**
- * Returns `change` with the indexes and their families. An index whose values get a longer TTL is
- * built again. Throws IllegalArgumentException if a declared index differs from the saved one.
+ * Returns `change` with the indexes and their families, whose TTL follows that of the records. Throws
+ * IllegalArgumentException if a declared index differs from the saved one.
  */
 export function withIndexes(
   table: TableSchema,
   change: TypesChange,
-  wishes: IndexWishes,
+  changes: IndexChanges,
 ): Required<TypesChange> {
-  const { declared = [], rebuilt = [], dropped = [], isHBase, isNew = false } = wishes;
+  const { declared = [], rebuilt = [], dropped = [], isHBase, isNew = false } = changes;
   const saved = readIndexes(table);
   const families = [...(change.families ?? [])];
   const text = change.METADATA[TYPES_ATTRIBUTE] ?? table.attributes[TYPES_ATTRIBUTE];
@@ -111,21 +113,26 @@ export function withIndexes(
         name,
         'one of its fields would have a default. Call dropIndex first',
       );
-    const family = familyOfName(index.parts[0]!.column);
-    const ttl = ttlOf(table, family, families);
+    const ttl = recordTtlOf(table, index, families);
     const isBuilt = old !== undefined && old.state !== 'unbuilt';
-    const isRenewed =
-      rebuilt.includes(name) || (isBuilt ? ttl > ttlOf(table, family) : wanted !== undefined);
+    const isRenewed = rebuilt.includes(name) || (!isBuilt && wanted !== undefined);
     const TTL = Math.min(TTL_FOREVER, ttl + (isHBase ? HBASE_TTL_MARGIN_MS / 1000 : 0));
     if (isRenewed || dropped.includes(name)) {
       delete stored[name];
       if (table.families.some((one) => one.name === old?.family))
         families.push({ name: old!.family, METHOD: 'delete' });
-    } else if (isBuilt && TTL < ttlOf(table, old.family)) families.push({ name: old.family, TTL });
+    } else if (isBuilt && TTL !== ttlOf(table, old.family)) {
+      // On Cellar, entries get their first TTL from `expireEntries`.
+      if (isHBase || ttlOf(table, old.family) < TTL_FOREVER)
+        families.push({ name: old.family, TTL });
+    }
     if (!isRenewed) continue;
     const id = Buffer.from(realEnv().random.bytes(4)).toString('hex');
     stored[name] = storedIndex(index, id);
-    const METADATA = { [INDEX_ATTRIBUTE]: isNew ? 'ready' : 'building' };
+    const METADATA = {
+      [INDEX_ATTRIBUTE]: isNew ? 'ready' : 'building',
+      ...(!isNew && old === undefined && { [FIRST_BUILD_ATTRIBUTE]: 'true' }),
+    };
     families.push({ name: entryFamilyOf(id), TTL, METADATA });
   }
   const METADATA = { ...change.METADATA, [TYPES_ATTRIBUTE]: withIndexMember(text, stored) };
@@ -133,11 +140,22 @@ export function withIndexes(
 }
 
 /** Returns a family's TTL in seconds, after the changes. */
-function ttlOf(table: TableSchema, name: string, changes: readonly FamilySpec[] = []): number {
+export function ttlOf(
+  table: TableSchema,
+  name: string,
+  changes: readonly FamilySpec[] = [],
+): number {
   const changed = changes.find((one) => one.name === name)?.['TTL'];
   const own = table.families.find((one) => one.name === name)?.attributes['TTL'];
   return Number(changed ?? own ?? TTL_FOREVER);
 }
+
+/** As `ttlOf`, for the family of an index's fields. */
+export const recordTtlOf = (
+  table: TableSchema,
+  { parts }: IndexDefinition,
+  changes?: readonly FamilySpec[],
+): number => ttlOf(table, familyOfName(parts[0]!.column), changes);
 
 /** Throws IllegalArgumentException for a unique index, which Apache HBase cannot keep. */
 export function refuseUnique(table: string, indexes: readonly IndexDefinition[]): void {

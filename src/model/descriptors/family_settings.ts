@@ -1,5 +1,5 @@
 /** What the engine acts on: a descriptor's attributes as numbers and words, with HBase's defaults filled in. */
-import { indexStateOf } from '../indexes/definition.ts';
+import { horizonOf, indexStateOf } from '../indexes/definition.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from './attributes.ts';
 import { BLOCK_SIZE_MAX, PREFIX_LENGTH } from './sanity.ts';
 import {
@@ -25,6 +25,7 @@ export function familySettings(schema: FamilySchema): FamilySettings {
     versions: Math.max(1, Number(text('VERSIONS'))),
     minVersions: Number(text('MIN_VERSIONS')),
     ttlSeconds: Math.min(TTL_FOREVER, Number(text('TTL'))),
+    expiredBeforeMs: horizonOf(schema),
     keepDeletedCells: word('KEEP_DELETED_CELLS') as KeepDeletedCells,
     newVersionBehavior: isTrue('NEW_VERSION_BEHAVIOR'),
     index: indexStateOf(schema) ?? undefined,

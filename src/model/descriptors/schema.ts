@@ -58,6 +58,8 @@ export interface FamilySettings {
   readonly minVersions: number;
   /** Seconds; TTL_FOREVER for none. */
   readonly ttlSeconds: number;
+  /** Cells with an earlier timestamp have expired under a shorter TTL. Only in indexed tables. */
+  readonly expiredBeforeMs?: number | undefined;
   readonly keepDeletedCells: KeepDeletedCells;
   readonly newVersionBehavior: boolean;
   /** The state of the index whose entries it holds. */

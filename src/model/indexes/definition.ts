@@ -9,12 +9,18 @@
  * The entries of an index are the column family `_x<id>`, whose attribute CELLAR_INDEX says
  * `building` or `ready`. An index without that family, or with another word there, is *unbuilt*: no
  * write maintains it. A copy of a table that leaves those families out is therefore consistent.
- * Each build has a new random id, so that no reader takes the entries of one for those of another.
+ * Each such family has a new random id, so that no reader takes its entries for those of another.
+ * It has the attribute CELLAR_FIRST_BUILD while the index has never been ready.
+ *
+ * A family of records whose TTL was raised has an *expiry horizon*: the cells with a timestamp before
+ * the milliseconds in its attribute CELLAR_EXPIRED_BEFORE had expired by then, and stay expired.
  */
 import { readIndexMember, type TypesHolder } from '../column_types/attribute.ts';
 
 /** Stored in tables: these never change. */
 export const INDEX_ATTRIBUTE = 'CELLAR_INDEX';
+export const FIRST_BUILD_ATTRIBUTE = 'CELLAR_FIRST_BUILD';
+export const HORIZON_ATTRIBUTE = 'CELLAR_EXPIRED_BEFORE';
 export const INDEXED_TYPES = [
   'text',
   'binary',
@@ -72,6 +78,35 @@ export function indexStateOf({ name, attributes }: Family): IndexState | null {
   return word === 'building' || word === 'ready' ? word : 'unbuilt';
 }
 
+/** The change of a family's attributes that ends its build. */
+export const AS_READY: Readonly<Record<string, string | null>> = {
+  [INDEX_ATTRIBUTE]: 'ready',
+  [FIRST_BUILD_ATTRIBUTE]: null,
+};
+
+/** Returns whether an index is being built, and has never been ready. */
+export const isFirstBuild = ({ families }: IndexHolder, { family, state }: SavedIndex): boolean =>
+  state === 'building' &&
+  families.some(
+    (one) => one.name === family && one.attributes?.[FIRST_BUILD_ATTRIBUTE] !== undefined,
+  );
+
+/** Returns a family's expiry horizon, or undefined. */
+export function horizonOf({ attributes }: Family): number | undefined {
+  const ms = Number(attributes?.[HORIZON_ATTRIBUTE]);
+  return Number.isSafeInteger(ms) && ms > 0 ? ms : undefined;
+}
+
+/** Returns the family with this expiry horizon, or for undefined without one. */
+export function withHorizon<F extends Family>(family: F, ms: number | undefined): F {
+  if (horizonOf(family) === ms) return family;
+  const { [HORIZON_ATTRIBUTE]: _, ...attributes } = family.attributes ?? {};
+  return {
+    ...family,
+    attributes: ms === undefined ? attributes : { ...attributes, [HORIZON_ATTRIBUTE]: String(ms) },
+  };
+}
+
 /** Returns the families that hold no entries. */
 export const recordFamiliesOf = <F extends Family>(table: { families: readonly F[] }): F[] =>
   table.families.filter((family) => indexStateOf(family) === null);
@@ -89,9 +124,14 @@ export const scanOfRecords = <T extends { columns?: unknown; families?: unknown 
 export const hasEntries = (table: IndexHolder): boolean =>
   table.families.some((family) => indexStateOf(family) !== null);
 
-/** Returns the descriptor of a copy that gets only the records. Its indexes are unbuilt. */
+/**
+ * Returns the descriptor of a copy that gets only the records. Its indexes are unbuilt. It needs no
+ * expiry horizon, since not even a raw scan returns a cell from before one.
+ */
 export const withoutEntries = <T extends IndexHolder>(table: T): T =>
-  hasEntries(table) ? { ...table, families: recordFamiliesOf(table) } : table;
+  hasEntries(table)
+    ? { ...table, families: recordFamiliesOf(table).map((one) => withHorizon(one, undefined)) }
+    : table;
 
 /** Returns the descriptor of a table whose entries may be incomplete. */
 export function withUnbuiltIndexes<T extends IndexHolder>(table: T): T {

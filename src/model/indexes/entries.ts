@@ -55,15 +55,19 @@ export const isEntryRow = (family: string, row: Uint8Array): boolean =>
 
 /** Returns the same error, with a further sentence in its message. */
 export function withRemedy(
-  cause: DuplicateValueException,
+  cause: DuplicateValueException | IllegalArgumentException,
   remedy: string,
-): DuplicateValueException {
-  const { message, index, key } = cause;
-  return Object.assign(new DuplicateValueException(`${message}. ${remedy}`, { cause }), {
-    index,
-    key,
-  });
+): DuplicateValueException | IllegalArgumentException {
+  const text = `${cause.message}. ${remedy}`;
+  if (!(cause instanceof DuplicateValueException))
+    return new IllegalArgumentException(text, { cause });
+  const { index, key } = cause;
+  return Object.assign(new DuplicateValueException(text, { cause }), { index, key });
 }
+
+/** Returns a record's key for a message. */
+export const shownKey = (table: TypesHolder, key: Uint8Array): string =>
+  readSavedTypes(table).key?.show(key) ?? `'${toStringBinary(key)}'`;
 
 export class IndexEntries {
   readonly index: SavedIndex;
@@ -172,8 +176,7 @@ export class IndexEntries {
     other: Uint8Array,
   ): DuplicateValueException {
     const { name } = this.index;
-    const form = readSavedTypes(table).key;
-    const [own, holder] = [key, other].map((row) => form?.show(row) ?? `'${toStringBinary(row)}'`);
+    const [own, holder] = [shownKey(table, key), shownKey(table, other)];
     const text = `Record ${own} has the same values as record ${holder} in the unique index ${name} of table ${table.name}`;
     return Object.assign(new DuplicateValueException(text), {
       index: name,

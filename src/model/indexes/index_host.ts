@@ -20,8 +20,28 @@ export interface FillStep {
   readonly isDone: boolean;
 }
 
+/** The keys of two records that have the same values in a unique index. */
+export type Duplicate = readonly [key: Uint8Array, other: Uint8Array];
+
+/** A refresh walks the records, and then the entries. */
+export interface RefreshPosition {
+  readonly among: 'records' | 'entries';
+  readonly after: Uint8Array;
+}
+
+export interface RefreshStep {
+  /** The records that it has read. */
+  readonly rows: number;
+  readonly duplicates: readonly Duplicate[];
+  /** Null after the last step. */
+  readonly next: RefreshPosition | null;
+}
+
 export interface IndexHost {
-  /** Tells a connection that repeats writes that even a put of this table may be refused. */
+  /**
+   * Marks the table as having a unique index. Even a plain put can then fail as a duplicate, so a
+   * connection that resends lost writes must treat it as a conditional write.
+   */
   noteUniqueIndex?(): void;
   /** Returns reads at the current read point, which is pinned until their release. */
   atReadPoint(): SteadyReads | Promise<SteadyReads>;
@@ -31,4 +51,10 @@ export interface IndexHost {
    * DuplicateValueException, and as `IndexEntries#rowOf` does.
    */
   fillIndex(family: string): Promise<FillStep | null>;
+  /**
+   * Takes one step of a rebuild in place, which writes the entry of every record and deletes stale
+   * ones. The index keeps its state. `from` is null for the first step. Returns null as `fillIndex`
+   * does, and throws as `IndexEntries#rowOf` does.
+   */
+  refreshIndex(family: string, from: RefreshPosition | null): Promise<RefreshStep | null>;
 }

@@ -67,7 +67,7 @@ export class CompactionMatcher {
     this.#spec = spec;
     this.#versions = settings.versions;
     this.#minVersions = settings.minVersions;
-    const oldest = oldestUnexpired(settings.ttlSeconds, spec.nowMs);
+    const oldest = oldestUnexpired(settings, spec.nowMs);
     this.#oldestHigh = oldest.high;
     this.#oldestLow = oldest.low;
     this.#newVersions = settings.newVersionBehavior

@@ -36,7 +36,7 @@ export class PlainRows {
   begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     const { settings, timeRange: range } = spec;
     if (spec !== this.#spec) this.#select(spec);
-    const oldest = oldestUnexpired(settings.ttlSeconds, nowMs);
+    const oldest = oldestUnexpired(settings, nowMs);
     this.#timeMin = oldest.high < 0 ? 0 : oldest.high * 2 ** 32 + oldest.low;
     this.#readHigh = readHigh;
     this.#readLow = readLow;

@@ -69,7 +69,7 @@ export class RunMerge {
 
   /** Sets what to read, by a spec that `readsNewest`. */
   begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
-    const oldest = oldestUnexpired(spec.settings.ttlSeconds, nowMs);
+    const oldest = oldestUnexpired(spec.settings, nowMs);
     this.#qualifiers = spec.qualifiers;
     this.#wantsFirstOnly = spec.storeLimit === 1;
     this.plain.begin(spec, readHigh, readLow, nowMs);

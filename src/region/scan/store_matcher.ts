@@ -157,7 +157,7 @@ export class StoreMatcher {
   #setNow(spec: MatchSpec, nowMs: number): void {
     this.#nowMs = nowMs;
     // The TTL of the family does not bind a raw read.
-    const oldest = oldestUnexpired(spec.raw ? UNLIMITED : spec.settings.ttlSeconds, nowMs);
+    const oldest = oldestUnexpired(spec.settings, nowMs, spec.raw);
     this.#oldestHigh = oldest.high;
     this.#oldestLow = oldest.low;
   }

@@ -1,7 +1,7 @@
 /** Checks of family TTL, cell TTL and time ranges. Timestamps are two unsigned halves. */
 import type { CellView } from '../../cell/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
-import type { TimeRangeSpec } from '../../model/index.ts';
+import type { FamilySettings, TimeRangeSpec } from '../../model/index.ts';
 import { findTtl } from '../../mutation/index.ts';
 
 const TWO_TO_32 = 0x100000000;
@@ -14,9 +14,15 @@ export interface OldestUnexpired {
 
 const NEVER: OldestUnexpired = { high: -1, low: 0 };
 
-export function oldestUnexpired(ttlSeconds: number, nowMs: number): OldestUnexpired {
-  const oldest = nowMs - ttlSeconds * 1000;
-  if (ttlSeconds >= TTL_FOREVER || oldest <= 0) return NEVER;
+/** A raw scan ignores the TTL, but not the expiry horizon: its copy would have the cells back. */
+export function oldestUnexpired(
+  { ttlSeconds, expiredBeforeMs = 0 }: FamilySettings,
+  nowMs: number,
+  isRaw: boolean = false,
+): OldestUnexpired {
+  const hasTtl = !isRaw && ttlSeconds < TTL_FOREVER;
+  const oldest = hasTtl ? Math.max(nowMs - ttlSeconds * 1000, expiredBeforeMs) : expiredBeforeMs;
+  if (oldest <= 0) return NEVER;
   return { high: Math.floor(oldest / TWO_TO_32), low: oldest % TWO_TO_32 };
 }
 

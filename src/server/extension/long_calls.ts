@@ -12,7 +12,6 @@ import type {
   OperationOutcome,
   ReadOptions,
   Result,
-  Table,
 } from '../../model/index.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
@@ -56,11 +55,12 @@ export function callTable(
 
 async function runBatch(
   { timers, order, batches, parked }: LongCallContext,
-  table: Table,
+  table: ReturnType<Caller['table']>,
   operations: readonly Operation[],
 ): Promise<OperationOutcome[]> {
+  const ofAllParts = {};
   const runAdmitted = (part: readonly Operation[]): Promise<OperationOutcome[]> =>
-    table.batch(part).finally(() => batches.release(part.length));
+    table.batch(part, undefined, ofAllParts).finally(() => batches.release(part.length));
   if (operations.length <= ACTIONS_PER_TURN) {
     const turn = batches.admit(operations.length);
     if (turn === null) return runAdmitted(operations);

@@ -4,7 +4,8 @@ import { IllegalArgumentException, shown } from '../../model/index.ts';
 export const methodNames = (names: string): ReadonlySet<unknown> => new Set(names.split(/\s+/));
 
 export const TABLE: ReadonlySet<unknown> = methodNames(`put get getMany exists delete count explain
-  replace batch mutateRow mutateRows increment append checkAndMutate checkAndMutateAll fillIndex`);
+  replace batch mutateRow mutateRows increment append checkAndMutate checkAndMutateAll fillIndex
+  refreshIndex`);
 
 /** Returns the method's result. Throws IllegalArgumentException if `allowed` does not list it. */
 export function callMethod(

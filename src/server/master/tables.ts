@@ -133,17 +133,14 @@ function changers(master: Master): AdminHandlers {
         const next = decodeTable(nested(request.schema));
         // Check first: as a list of changes, this would fail with InvalidFamilyOperationException.
         checkHasFamily(next);
-        await schema.redescribe(name, (old) =>
-          checked(
+        await schema.redescribe(name, (old) => {
+          const change = changeOf(old, next, call.peer.isCellar);
+          return checked(
             master,
             old,
-            alterSchema(
-              old,
-              changeOf(old, next, call.peer.isCellar),
-              master.engine.settings.tableDefaults,
-            ),
-          ),
-        );
+            alterSchema(old, change, master.engine.settings.tableDefaults),
+          );
+        });
         warnOfCoprocessors(master, next);
       }),
     FlushTable: (request, call) =>

@@ -1,7 +1,7 @@
 /** Judges a store's health. `/health`, `/api/status` and the metrics all report this one judgement. */
 import { StoreConnection } from '../../embedded/index.ts';
 import { listStalls } from '../../migration/index.ts';
-import { FOR_SPACE } from '../../model/index.ts';
+import { FOR_SPACE, readIndexes } from '../../model/index.ts';
 import type { Chore, Connection, StoreStatus } from '../../model/index.ts';
 
 export interface Health {
@@ -32,11 +32,23 @@ export function judgeHealth(connection: Connection, status: StoreStatus): Health
     ...(store === null ? [] : listStalls(store).map(({ message }) => message)),
     ...damagedFiles.slice(0, DAMAGED_FILES_SHOWN_MAX).map((text) => `damaged store file: ${text}`),
     hidden > 0 ? `${hidden} more store files are damaged` : null,
+    ...(store === null ? [] : describeUnenforced(store)),
     ...(store?.service.feed.warnings() ?? []),
     ...(status.backup?.warnings ?? []),
   ].filter((problem) => typeof problem === 'string');
   if (stopped !== null) return { status: 'read-only', problems };
   return { status: problems.length === 0 ? 'ok' : 'degraded', problems };
+}
+
+function describeUnenforced({ engine }: StoreConnection): string[] {
+  return [...engine.catalog.tables()].flatMap(({ name, schema }) =>
+    readIndexes(schema)
+      .filter((index) => index.isUnique && index.state !== 'ready')
+      .map(
+        (index) =>
+          `the unique index ${index.name} of table ${name} is ${index.state}, and may accept duplicates: unless its build is running, run cellar index ${name} --rebuild`,
+      ),
+  );
 }
 
 function describeShortage(chores: readonly Chore[]): string | null {

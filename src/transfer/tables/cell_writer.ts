@@ -16,6 +16,7 @@ import type {
 import { hasMobReference } from '../../mutation/index.ts';
 import { PackedCell } from '../../region/index.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
+import { byRow, type DeferredRows } from './deferred_rows.ts';
 
 const ATTEMPTS_MAX = 5;
 
@@ -29,6 +30,7 @@ export class CellWriter {
   readonly #table: PortableTable;
   readonly #durability: Durability | undefined;
   readonly #renameFamilies: ReadonlyMap<string, string>;
+  readonly #deferred: DeferredRows | null;
   readonly #view = new PackedCell();
   puts = 0;
   deletes = 0;
@@ -41,7 +43,9 @@ export class CellWriter {
       readonly durability?: Durability | undefined;
       readonly renameFamilies?: Readonly<Record<string, string>> | undefined;
     } = {},
+    deferred: DeferredRows | null = null,
   ) {
+    this.#deferred = deferred;
     this.#table = table;
     this.#durability = options.durability;
     this.#renameFamilies = new Map(Object.entries(options.renameFamilies ?? {}));
@@ -81,10 +85,15 @@ export class CellWriter {
 
   /** Every cell has its timestamp, so a batch whose server died can be repeated, in its order. */
   async #send(mutations: readonly Mutation[]): Promise<void> {
+    const rows = this.#deferred && byRow(mutations);
     for (let attempt = 1; ; attempt++) {
       try {
-        const outcomes = await this.#table.batch(mutations);
-        for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+        const outcomes = await this.#table.batch(rows ?? mutations);
+        for (const [i, outcome] of outcomes.entries()) {
+          if (outcome.ok) continue;
+          if (rows === null) throw outcome.error;
+          this.#deferred!.add(rows[i]!, outcome.error);
+        }
         return;
       } catch (error) {
         if (!(error instanceof OutcomeUnknownException) || attempt === ATTEMPTS_MAX) throw error;

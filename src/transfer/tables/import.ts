@@ -12,8 +12,8 @@
  */
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
-import { TIMESTAMP_SIZE, TYPE_PUT } from '../../cell/index.ts';
-import { KnownIndexes, knowsIndexes, resumeOrRebuild } from '../../front/index.ts';
+import { TIMESTAMP_SIZE, TYPE_PUT, equalBytes, rowIn } from '../../cell/index.ts';
+import { KnownIndexes, buildUnready } from '../../front/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection, withoutFaults } from '../../engine/index.ts';
 import { filterMaker, isIncluded } from '../../filter/index.ts';
@@ -23,7 +23,6 @@ import type { Env } from '../../io/index.ts';
 import { familySpecOf } from '../../model/descriptors/changes.ts';
 import {
   DoNotRetryIOException,
-  DuplicateValueException,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
   withCurrentTypes,
@@ -34,7 +33,6 @@ import {
   parseTable,
   parseTableName,
   readIndexes,
-  withRemedy,
   isOnHBase,
 } from '../../model/index.ts';
 import type {
@@ -49,6 +47,7 @@ import type {
 import { PackedCell } from '../../region/index.ts';
 import { SKIP_WAL } from '../../mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
+import { DeferredRows } from './deferred_rows.ts';
 import { LeftOutMarkers } from './markers.ts';
 import { entryFault } from '../../backup/common/checked_file.ts';
 import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
@@ -124,10 +123,14 @@ export async function importTables(
     specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
   );
   for (const spec of specs) parseTable(spec);
-  const context = { store, work, source, options };
+  const context: ImportContext = { store, work, source, options, deferred: new Map() };
   for (const one of chosen)
     if (!missing.has(one.target)) await new TableImport(context, one).check();
   for (const spec of specs) await createTable(store, spec);
+  for (const { target } of chosen) {
+    const rows = await DeferredRows.of(store, target);
+    if (rows !== null) context.deferred.set(target, rows);
+  }
   const parts = chosen.flatMap((one) => {
     const { table } = one;
     const isSplit = 'kind' in store && isSeparable(source, table, options);
@@ -140,36 +143,15 @@ export async function importTables(
     const counts = await new TableImport(context, { ...of, table }).run();
     done.set(of, sumOf(done.get(of)!, counts));
   });
-  const imported: ImportedTable[] = [];
-  for (const one of chosen) {
-    const indexes = await buildIndexes(store, one.target, work);
-    imported.push({ table: one.target, ...done.get(one)!, ...indexes });
-  }
-  return warnings.length === 0 ? imported : imported.map((one) => ({ ...one, warnings }));
-}
-
-/**
- * Builds the table's indexes that are not ready. On Apache HBase they stay unbuilt, since a built one
- * refuses further imports there, and so they do on a server of an earlier release.
- */
-async function buildIndexes(
-  store: Connection | RemoteConnection,
-  table: string,
-  work: Work,
-): Promise<Pick<ImportedTable, 'builtIndexes' | 'unbuiltIndexes'>> {
-  const saved = readIndexes(await store.admin.describeTable(table));
-  const indexes = saved.filter(({ state }) => state !== 'ready');
-  const names = indexes.map(({ name }) => name);
-  if (names.length === 0) return {};
-  if (isOnHBase(store) || !(await knowsIndexes(store, table))) return { unbuiltIndexes: names };
-  await resumeOrRebuild(store, table, indexes, ({ index }) => {
-    work.begin(`index ${index} of ${table}`);
-    work.check();
-  }).catch((error: unknown) => {
-    if (!(error instanceof DuplicateValueException)) throw error;
-    throw withRemedy(error, 'All records are imported');
-  });
-  return { builtIndexes: names };
+  for (const rows of context.deferred.values()) await rows.commit(work);
+  const targets = chosen.map(({ target }) => target);
+  const indexes = await buildUnready(store, targets, work, 'All records are imported');
+  return chosen.map((one) => ({
+    table: one.target,
+    ...done.get(one)!,
+    ...indexes.get(one.target),
+    ...(warnings.length > 0 && { warnings }),
+  }));
 }
 
 /**
@@ -197,6 +179,8 @@ interface ImportContext {
   readonly work: Work;
   readonly source: ImportSource;
   readonly options: ImportOptions;
+  /** For each target that has a unique index. */
+  readonly deferred: Map<string, DeferredRows>;
 }
 
 interface Chosen {
@@ -287,15 +271,6 @@ async function checkFiles(work: Work, dir: string, source: ImportSource): Promis
   }
 }
 
-/** Rows arrive in key order, so a unique value may collide with the record that it is leaving. */
-function explainDuplicate(error: unknown): never {
-  if (!(error instanceof DuplicateValueException)) throw error;
-  throw withRemedy(
-    error,
-    'The import is incomplete: drop the index, import again, and then declare the index',
-  );
-}
-
 class TableImport {
   readonly #store: Connection | RemoteConnection;
   readonly #work: Work;
@@ -304,6 +279,7 @@ class TableImport {
   readonly #target: string;
   readonly #options: ImportOptions;
   readonly #writer: CellWriter;
+  readonly #deferred: DeferredRows | null;
   readonly #filter: CellFilter | null;
   readonly #view = new PackedCell();
   /** The table's id at the start. A truncation removes the imported cells, and changes the id. */
@@ -318,14 +294,18 @@ class TableImport {
   #row: Uint8Array = new Uint8Array(0);
   #isRowFiltered = false;
 
-  constructor({ store, work, source, options }: ImportContext, { table, target }: Chosen) {
+  constructor(
+    { store, work, source, options, deferred }: ImportContext,
+    { table, target }: Chosen,
+  ) {
     this.#store = store;
     this.#work = work;
     this.#source = source;
     this.#from = table;
     this.#target = target;
     this.#options = options;
-    this.#writer = new CellWriter(store.table(target), options);
+    this.#deferred = deferred.get(target) ?? null;
+    this.#writer = new CellWriter(store.table(target), options, this.#deferred);
     this.#tableId =
       store instanceof EmbeddedConnection ? store.engine.catalog.get(target).id : null;
     const { filter } = options;
@@ -391,7 +371,7 @@ class TableImport {
     await this.#describeTarget();
     const store = this.#loadingStore();
     if (store !== null) await this.#bulkLoad(store);
-    else await this.#writeAll().catch(explainDuplicate);
+    else await this.#writeAll();
     const { puts, deletes, tagsLost } = this.#writer;
     return { puts, deletes, filtered: this.#filtered, resumed: this.#resumed, tagsLost };
   }
@@ -432,25 +412,26 @@ class TableImport {
     let pending: Uint8Array[] = [];
     for await (const cells of readCells(this.#work.env, this.#from.format, file)) {
       for (const cell of cells) {
-        seen++;
-        if (seen <= skip) {
-          this.#resumed++;
-          continue;
+        if (pending.length >= batch && !this.#continuesRecord(pending, cell, batch)) {
+          await this.#write(pending).catch(async (error: unknown) => {
+            // A cancellation is noticed only after the write, so that progress is saved.
+            if (error instanceof InterruptedIOException) await this.#note(index, seen, true);
+            throw error;
+          });
+          pending = [];
+          if (seen - noted >= NOTE_EVERY) await this.#note(index, (noted = seen));
         }
-        pending.push(cell);
-        if (pending.length < batch) continue;
-        await this.#write(pending).catch(async (error: unknown) => {
-          // A cancellation is noticed only after the write, so that progress is saved.
-          if (error instanceof InterruptedIOException) await this.#note(index, seen, true);
-          throw error;
-        });
-        pending = [];
-        if (seen - noted < NOTE_EVERY) continue;
-        await this.#note(index, seen);
-        noted = seen;
+        if (++seen <= skip) this.#resumed++;
+        else pending.push(cell);
       }
     }
     await this.#write(pending);
+  }
+
+  /** Returns whether a full batch must take the cell too, so that a duplicate leaves no half record. */
+  #continuesRecord(pending: readonly Uint8Array[], cell: Uint8Array, batch: number): boolean {
+    if (this.#deferred === null || pending.length >= batch + BATCH_CELLS) return false;
+    return equalBytes(rowIn(pending.at(-1)!, 0), rowIn(cell, 0));
   }
 
   get #setting(): string {
@@ -493,6 +474,8 @@ class TableImport {
 
   async #note(file: number, cells: number, isLast: boolean = false): Promise<void> {
     if (!(this.#store instanceof EmbeddedConnection)) return;
+    // A resumed import must read the deferred rows again.
+    if (this.#deferred?.isEmpty === false) return;
     // The saved progress must be on disk. With SKIP_WAL that takes a flush, which would cost more
     // than it gains, so only the last progress is saved.
     if (this.#skipsLog(this.#store)) {

@@ -165,3 +165,74 @@ test.each(RELEASES.slice(0, 2))(
     expect([await table.deleteRange({ all: true }), await table.count()]).toEqual([1, 0]);
   },
 );
+
+const users = ({ codecs }, index: string, more = {}) => ({
+  name: 'users',
+  fields: { email: codecs.text },
+  indexes: { [index]: { on: ['email'], unique: true } },
+  ...more,
+});
+
+async function serve(release: string) {
+  const connection = closing(await builds[release].open());
+  const server = closing(await builds[release].startServer({ connection, port: 0 }));
+  return { connection, url: `hbase+rpc://${server.addresses.rpc}` };
+}
+
+/** Returns a module that the package of a release does not export. */
+const internal = (release: string, folder: string) =>
+  require(
+    path.join(release === 'current' ? ROOT : path.join(home, release), 'dist', folder, 'index.js'),
+  );
+
+test.each([
+  ['0.5.0', 'untyped', []],
+  ['0.5.0', 'typed', []],
+  ['0.5.0', 'indexed', ['pushed unbuilt']],
+  ['current', 'untyped', []],
+  ['current', 'typed', []],
+  ['current', 'indexed', ['pushed ready']],
+])(
+  'push --replace of %s replaces the indexes by those of its %s table',
+  async (release, kind, want) => {
+    const [{ current }, pusher] = [builds, internal(release, '.')];
+    const { connection: target, url } = await serve('current');
+    await (await current.declareTable(target, users(current, 'own'))).put('old', { email: 'x' });
+    const source = closing(await pusher.open(scratchFolder()));
+    if (kind === 'untyped') await source.admin.createTable({ name: 'users', families: ['d'] });
+    else
+      await pusher.declareTable(
+        source,
+        users(pusher, 'pushed', kind === 'typed' && { indexes: {} }),
+      );
+    await source.table('users').put('a', { 'd:email': 'x' });
+    await source.table('users').put('b', { 'd:email': kind === 'indexed' ? 'y' : 'x' });
+    const report = await internal(release, 'migration').pushStore(source, url, { replace: true });
+    expect(report.isCutOver).toBe(true);
+    const saved = internal('current', 'model').readIndexes(
+      await target.admin.describeTable('users'),
+    );
+    expect(saved.map(({ name, state }) => `${name} ${state}`)).toEqual(want);
+    const rows = await target.table('users').scan().toArray();
+    expect(rows.map(({ rowText }) => rowText)).toEqual(['a', 'b']);
+  },
+);
+
+test.each(bothWays('0.5.0'))(
+  '%s changes the ttl of an indexed table on %s',
+  async (client, host) => {
+    const library = builds[client];
+    const db = closing(await library.connect((await serve(host)).url));
+    await (await library.declareTable(db, users(library, 'one'))).put('a', { email: 'x' });
+    for (const ttl of [3_600_000, 7_200_000, Infinity]) {
+      const table = await library.declareTable(db, users(library, 'one', { ttl }));
+      await expect(table.put('b', { email: 'x' })).rejects.toThrow("as record 'a'");
+    }
+  },
+);
+
+test('a server of 0.4.0 is not given an index', async () => {
+  const { current } = builds;
+  const db = closing(await current.connect((await serve('0.4.0')).url));
+  await expect(current.declareTable(db, users(current, 'one'))).rejects.toThrow('earlier release');
+});

@@ -169,19 +169,33 @@ test('writers are warned of an unbuilt index, and an import reports the duplicat
   expect((await run('put copy c d:serial s2')).stderr).toContain('has the same values');
 });
 
-test('an import that stops at a duplicate names a way that works', async () => {
+test('an import moves values, and stops at a duplicate with the index ready', async () => {
   const { run, rows } = await store();
   await run('export t old');
   await run('import old --create --table copy');
   await run('put t c d:serial s9');
   await run('put t a d:serial s3');
   await run('export t new');
-  expect((await run('import new --table copy --batch 1')).stderr).toContain(
-    'incomplete: drop the index',
+  await run('put copy own d:serial s9');
+  expect((await run('import new --table copy --batch 1')).stderr).toMatch(
+    /'c' has the same values as record 'own'.*incomplete: correct or delete/,
   );
-  await run('index copy bySerial --drop');
-  expect((await run('import new --table copy')).stderr).toBe('');
-  expect(await rows('copy --where', 'serial = s3')).toEqual(['a']);
+  expect(await rows('copy --index bySerial')).toEqual(['a', 'b', 'c', 'own']);
+  await run('delete copy own');
+  expect((await run('import new --table copy --batch 1')).stderr).toBe('');
+  expect(await rows('copy --index bySerial')).toEqual(['b', 'a', 'c']);
+});
+
+test('a repair that loses entries builds the indexes again', async () => {
+  const { cli, run, rows } = await store();
+  const db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+  await db.admin.flush('t');
+  const lost = (await db.files('t')).find(({ family }) => family !== 'd');
+  await db.close();
+  await cli.env.fs.remove(`store/${lost.path}`);
+  expect((await run('check --repair')).stdout).toContain('Built index bySerial');
+  expect(await rows('t --index byOwner')).toEqual(['b', 'a', 'c']);
+  expect((await run('put t d d:serial s1')).stderr).toContain("same values as record 'a'");
 });
 
 test('a replay of the WAL leaves out entries, and no ordinary family of such a name', async () => {

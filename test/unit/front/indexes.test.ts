@@ -12,7 +12,7 @@ import {
   withDefault,
 } from '../../../src/index.ts';
 import { repairFolder } from '../../../src/check/index.ts';
-import { verifyIndex } from '../../../src/front/index.ts';
+import { resumeOrRebuild, verifyIndex } from '../../../src/front/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { COLLECTIONS } from '../../../src/manifest/index.ts';
 import { readIndexes } from '../../../src/model/index.ts';
@@ -245,7 +245,7 @@ describe('expiry', () => {
     expect(await verifyIndex(s.db, 't', 'bySerial')).toEqual({ records: 1, missing: 0, stale: 0 });
   });
 
-  test("entries follow the table's ttl, and a longer one rebuilds them", async () => {
+  test("entries follow the table's ttl, also a longer one", async () => {
     const { options, pass } = withClock();
     await using s = await setUp({ ttl: 4000 }, options);
     pass(3000);
@@ -260,7 +260,72 @@ describe('expiry', () => {
   });
 });
 
+describe('another ttl', () => {
+  /** Record a has expired in a store file, and c has taken its serial. */
+  async function withExpired() {
+    const { options, pass } = withClock();
+    const s = await setUp({ ttl: 4000 }, options);
+    pass(3000);
+    await s.table.put('b', { serial: 's2' });
+    await s.db.admin.flush('t');
+    await s.db.backups.create('/b');
+    pass(2000);
+    await s.table.put('c', { serial: 's1' });
+    return s;
+  }
+
+  test.each([60_000, Infinity])('of %d revives nothing, not even in a restore', async (ttl) => {
+    await using s = await withExpired();
+    await s.declare({ ttl });
+    expect(await s.table.get('a')).toBeNull();
+    expect(await s.table.get('b')).toEqual({ serial: 's2' });
+    await expect(s.table.update('a', { n: 1 })).rejects.toThrow('does not exist');
+    expect(await s.table.raw.count({ raw: true })).toBe(2);
+    await s.db.admin.compact('t', { major: true });
+    await s.db.backups.create('/b', { incremental: true });
+    await s.db.backups.restore('/b', { overwrite: true });
+    expect(await rowsOf(s.table.scan())).toEqual(['b', 'c']);
+  });
+
+  test.each(['kept', 'dropped'])('admits old timestamps, with the indexes %s', async (how) => {
+    await using s = await withExpired();
+    await s.declare({ ttl: Infinity });
+    for (const name of how === 'dropped' ? Object.keys(indexes) : []) await s.table.dropIndex(name);
+    await Promise.all(['d', 'e'].map((row) => s.table.put(row, { note: 'old' }, { ts: 5 })));
+    expect(await rowsOf(s.table.scan())).toEqual(['b', 'c', 'd', 'e']);
+  });
+
+  test('refuses an old timestamp that it would hide, if compactions are off', async () => {
+    await using s = await withExpired();
+    await s.db.admin.alterTable({ name: 't', COMPACTION_ENABLED: false });
+    await s.declare({ ttl: Infinity });
+    await expect(s.table.put('d', { n: 1 }, { ts: 5 })).rejects.toThrow('COMPACTION_ENABLED');
+    expect(await rowsOf(s.table.scan())).toEqual(['b', 'c']);
+  });
+
+  test('that is the first keeps the entry of a value that was put again', async () => {
+    const { options, pass } = withClock();
+    await using s = await setUp({}, options);
+    pass(10_000);
+    await s.table.put('a', { serial: 's1' });
+    await s.declare({ ttl: 4000 });
+    await expect(s.table.put('c', { serial: 's1' })).rejects.toThrow(DuplicateValueException);
+    pass(5000);
+    expect(await verifyIndex(s.db, 't', 'bySerial')).toEqual({ records: 0, missing: 0, stale: 0 });
+  });
+});
+
 describe('a build', () => {
+  test('in place removes stale entries', async () => {
+    await using s = await setUp();
+    await s.table.delete('c');
+    await s.table.put('c', { serial: 'hidden', owner: 'bo', n: 1 }, { ts: 5 });
+    expect((await verifyIndex(s.db, 't', 'bySerial')).stale).toBe(1);
+    await resumeOrRebuild(s.db, 't', await savedIn(s.db));
+    for (const name of Object.keys(indexes))
+      expect(await verifyIndex(s.db, 't', name)).toEqual({ records: 2, missing: 0, stale: 0 });
+  });
+
   test('that meets a duplicate names both records, and leaves the types as they were', async () => {
     await using s = await setUp({ indexes: {} });
     const before = await s.db.admin.describeTable('t');

@@ -12,8 +12,8 @@ import { guarded, rowProgress } from '../../runtime/work_progress.ts';
 import { targetCommand, withStore, type TargetOptions } from '../../targets/target.ts';
 
 const HELP = `
-Without a NAME, the options other than --drop apply to all indexes of the table. An index cannot be
-read while it is rebuilt. To read through one:
+Without a NAME, the options other than --drop apply to all indexes of the table. On Cellar, a ready
+index stays in use while it is rebuilt. To read through one:
   cellar scan devices --index byOwner --prefix '[ada]'`;
 
 interface IndexFlags extends TargetOptions {

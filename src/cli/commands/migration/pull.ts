@@ -15,7 +15,7 @@ import { copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
 import type { Printer } from '../../runtime/output.ts';
 import { withNewStore } from '../../targets/new_store.ts';
-import { unbuiltWarnings } from '../../targets/table_types.ts';
+import { indexLines } from '../../targets/table_types.ts';
 import { runOrAsk } from '../../targets/task.ts';
 
 const PULL_HELP = `
@@ -119,8 +119,7 @@ function reportText(report: PullReport, follow: string | undefined): string {
       `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}` +
       (snapshot === undefined ? '' : `\nSnapshot ${snapshot} has the table as it was`),
   );
-  for (const { table, unbuiltIndexes } of report.tables)
-    lines.push(...unbuiltWarnings(table, unbuiltIndexes).map((text) => `note: ${text}`));
+  for (const one of report.tables) lines.push(...indexLines(one.table, one));
   if (localWrites !== undefined) {
     lines.push(`Local cells that the pull replaced are kept in snapshot ${localWrites.join(', ')}`);
   }

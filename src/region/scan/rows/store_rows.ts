@@ -317,7 +317,7 @@ function newCount(
   { settings, qualifiers, timeRange }: StoreScanSpec,
   moment: ReadMoment,
 ): RowCount {
-  const oldest = oldestUnexpired(settings.ttlSeconds, moment.nowMs);
+  const oldest = oldestUnexpired(settings, moment.nowMs);
   return {
     rowsLeft: 0,
     readHigh: moment.high,
