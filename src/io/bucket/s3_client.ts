@@ -122,12 +122,15 @@ export const statusOf = (error: unknown): number | undefined =>
 
 /** Returns whether a retry can help after an error of the SDK. */
 export function classifyFailure(error: unknown): FailureKind {
-  const { name, $metadata } = error as Error & { $metadata?: { clockSkewCorrected?: boolean } };
+  const { name, code, $metadata } = error as NodeJS.ErrnoException & {
+    $metadata?: { clockSkewCorrected?: boolean };
+  };
   if (error instanceof BucketException || name === 'CredentialsProviderError') return 'final';
   const status = statusOf(error) ?? 0;
   if (BUSY_STATUSES.includes(status) || /SlowDown|Throttl/.test(name)) return 'busy';
   // A reply can break off after its status, and the SDK signs the next request with the right time.
-  const isBroken = status < 300 || status === 408 || name === 'RequestTimeout';
+  const isBroken =
+    status < 300 || code === 'ECONNRESET' || status === 408 || name === 'RequestTimeout';
   return isBroken || $metadata?.clockSkewCorrected === true ? 'broken' : 'final';
 }
 

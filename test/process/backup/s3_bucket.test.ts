@@ -77,6 +77,16 @@ describe.each([false, true])("with the program's own client: %s", (isOwn) => {
     expect(bytes.equals(await site.bucket.get('key'))).toBe(true);
   });
 
+  test('a refusal that breaks off is asked for again', async () => {
+    const site = await startBucket({ isOwn });
+    site.intercept = (_, response) => {
+      if (site.requests > 1) return false;
+      response.writeHead(404).write('<Error>', () => response.socket.end());
+      return true;
+    };
+    expect(await site.bucket.get('key')).toBeNull();
+  });
+
   test.each(['stalls', 'breaks'])('a download that %s goes on', async (fault) => {
     const site = await startBucket({ isOwn });
     const body = randomBytes(1000);
