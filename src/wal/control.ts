@@ -88,9 +88,22 @@ export function controlOf(record: LogRecord): Control | null {
   return record.kind === KIND_CONTROL ? decodeControl(record.body) : null;
 }
 
-/** Returns whether the record changes rows or schemas, and does not only move or mark them. */
-export const isWrite = ({ kind }: Control): boolean =>
-  !/^(?:flush|compact|backup|checkpoint|snapshot|push|mark)/.test(kind);
+/** The kinds that only move, copy or mark cells. */
+const NO_WRITES: readonly ControlKind[] = [
+  'flush',
+  'flushAtClose',
+  'flushRegions',
+  'flushForMerge',
+  'compact',
+  'backup',
+  'checkpoint',
+  'snapshot',
+  'push',
+  'mark',
+];
+
+/** Returns whether the record changes rows or schemas. */
+export const isWrite = ({ kind }: Control): boolean => !NO_WRITES.includes(kind);
 
 /** Returns whether the change gave tables cells that are in files and not in the log. */
 export function addsFiles({ kind }: Control): boolean {

@@ -2,8 +2,6 @@
 import type { WriteFence } from '../../engine/index.ts';
 import { within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
-import { DoNotRetryIOException } from '../../model/index.ts';
-import { describeReplaced } from '../create/claim.ts';
 
 /** An outage of the target must not become one of the store. */
 const ANSWER_WAIT_MS = 3000;
@@ -12,15 +10,15 @@ export class Fence implements WriteFence {
   /** Whether any write has passed. */
   hasAdmitted = false;
   readonly #timers: Timers;
-  readonly #dest: string;
+  readonly #refusal: () => Error;
   readonly #isOvertaken: () => boolean;
   /** The open question to the target, and the wait for it, which the first write begins. */
   #doubt: { readonly answered: Promise<void>; waited?: Promise<void> } | null = null;
 
   /** `isOvertaken` runs before each write. It may call `doubt`, which then holds that write too. */
-  constructor(timers: Timers, dest: string, isOvertaken: () => boolean) {
+  constructor(timers: Timers, isOvertaken: () => boolean, refusal: () => Error) {
     this.#timers = timers;
-    this.#dest = dest;
+    this.#refusal = refusal;
     this.#isOvertaken = isOvertaken;
   }
 
@@ -35,7 +33,7 @@ export class Fence implements WriteFence {
     };
   }
 
-  isOpen(): boolean {
+  tryPass(): boolean {
     if (this.#isOvertaken() || this.#doubt !== null) return false;
     this.hasAdmitted = true;
     return true;
@@ -43,18 +41,11 @@ export class Fence implements WriteFence {
 
   wait(): Promise<void> {
     const doubt = this.#doubt;
-    if (doubt === null) return Promise.reject(this.refusal());
+    if (doubt === null) return Promise.reject(this.#refusal());
     doubt.waited ??= within(this.#timers, ANSWER_WAIT_MS, doubt.answered, undefined).then(() =>
       this.#end(doubt),
     );
     return doubt.waited;
-  }
-
-  /** Returns the error that the writes of an overtaken store get. */
-  refusal(): DoNotRetryIOException {
-    return new DoNotRetryIOException(
-      `this store takes no more writes, because ${describeReplaced(this.#dest)}`,
-    );
   }
 
   #end(doubt: object): void {

@@ -11,11 +11,13 @@ import type { BackupHost, Logger } from '../../engine/index.ts';
 import { invariant, within } from '../../io/index.ts';
 import type { Env, FolderLock, Timer } from '../../io/index.ts';
 import { type ManifestReader, resolvePlace } from '../../manifest/index.ts';
+import { DoNotRetryIOException } from '../../model/index.ts';
 import { LEASE_NAME, LeaseNote, handOver } from '../chain/lease_note.ts';
 import type { LeaseState, Terms } from '../chain/lease_note.ts';
 import { BackupException } from '../common/errors.ts';
 import {
   ReplacedException,
+  describeReplaced,
   findClaim,
   hasHead,
   hasHeld,
@@ -94,10 +96,11 @@ export class Lease {
 
   constructor(env: Env, { to, leaseMs = LEASE_MS_DEFAULT }: ScheduleSettings) {
     this.note = new LeaseNote(to);
-    this.fence = new Fence(env.timers, to, () => {
+    const isOvertaken = (): boolean => {
       this.#renewAfterPause();
       return this.#hasRival;
-    });
+    };
+    this.fence = new Fence(env.timers, isOvertaken, () => this.refusal());
     this.renewMs = leaseMs / RENEWALS_PER_LEASE;
     this.#env = env;
     this.#token = newKey(env);
@@ -126,6 +129,16 @@ export class Lease {
   /** Whether the store has held the lease in an earlier run, and may yet get it back. */
   get isWanted(): boolean {
     return this.#guarded !== null && readClaim(this.#guarded.manifest, this.#guarded.key) !== null;
+  }
+
+  /** Returns the error that the writes of an overtaken store get. */
+  refusal(): DoNotRetryIOException {
+    const hope = this.isWanted
+      ? '; if the other store ends before its first backup, writes resume once its lease has expired'
+      : '';
+    return new DoNotRetryIOException(
+      `this store takes no more writes, because ${describeReplaced(this.note.dest)}${hope}`,
+    );
   }
 
   /** Makes the writes of an earlier holder's folder wait for `resume`. It does not ask the target. */
@@ -231,12 +244,13 @@ export class Lease {
     if ((await canLease(env, dest)) && (await this.#take(env, key, mayTake, engine, false))) {
       return true;
     }
-    // A promotion in this store writes a claim before the line is its own, and again afterwards.
-    if (!isDeepStrictEqual(before, readClaim(manifest, key))) return false;
+    // The claim changes when a race for the lease is lost, and during a promotion in this store.
+    if (!isDeepStrictEqual(before, readClaim(manifest, key))) return this.#retake(engine, key);
     if (claim !== null && holder !== null && hasHeld(claim)) {
       // A volume that was copied after a kill waits for its own last run, and is not overtaken.
       if (!isUndecided || !claim.tokens.includes(holder)) await saveOvertaken(engine, key, true);
     }
+    // A backup that is under way may be such a promotion, which needs the claim.
     if (isUndecided || archive.underWay.size > 0) return false;
     await saveClaim(manifest, key, null);
     return true;

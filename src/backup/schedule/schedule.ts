@@ -21,6 +21,7 @@ import { planPrune, prunedIds } from '../manage/prune_plan.ts';
 import { deleteRetired } from '../manage/removal.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { Checker } from './checker.ts';
+import { Closing, settle } from './closing.ts';
 import { BACKUP_WARNING, Job } from './job.ts';
 import type { JobContext } from './job.ts';
 import { Lag } from './lag.ts';
@@ -38,10 +39,6 @@ import { Lease } from './lease.ts';
 
 const OPEN_WAIT_MS = 2000;
 const CLOSE_RETRY_MS = 250;
-/** The time in which the next process of a shared folder takes the lease on. */
-const HAND_OVER_MS = 5000;
-/** Half of the ten seconds that platforms commonly leave between a stop and the kill. */
-const HOLDER_CLOSE_MS = 5000;
 const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
 export class BackupSchedule {
@@ -163,6 +160,12 @@ export class BackupSchedule {
     };
   }
 
+  /** Why the store takes no writes, if that is for the loss of its lease; otherwise null. */
+  get refusal(): string | null {
+    const isFenced = this.settings.restoreIfMissing === true && this.#lease.isOvertaken;
+    return isFenced ? this.#lease.refusal().message : null;
+  }
+
   /** Continues a run that an earlier holder of the shared folder began without a store. */
   inheritDiskless(): void {
     this.settings = { ...this.settings, isDiskless: true };
@@ -210,7 +213,7 @@ export class BackupSchedule {
     const { queue, logger } = this.#engine;
     if (this.#lease.isReplaced) return;
     this.#lease.markReplaced();
-    const refusal = this.#lease.fence.refusal();
+    const refusal = this.#lease.refusal();
     if (this.settings.restoreIfMissing === true) queue.admission.stop(refusal);
     this.#jobs.backup.warning = this.#describeFailure();
     warnOwner(logger, BACKUP_WARNING, this.#jobs.backup.warning);
@@ -222,9 +225,9 @@ export class BackupSchedule {
 
   /** Does what the clock says is due without waiting for the timer, and resolves at its end. */
   async runDue(): Promise<void> {
-    await this.#settled();
+    await settle(Object.values(this.#jobs));
     this.#poll();
-    await this.#settled();
+    await settle(Object.values(this.#jobs));
   }
 
   #poll(): void {
@@ -409,11 +412,6 @@ export class BackupSchedule {
     return this.#expired.every((id) => this.#pruned.has(id)) ? 'known' : 'new';
   }
 
-  async #settled(): Promise<void> {
-    // In order, because the backup starts the others.
-    for (const job of Object.values(this.#jobs)) await job.settled();
-  }
-
   async #close(): Promise<void> {
     const { env, readPoint, confirmedClock } = this.#engine;
     const { closeTimeoutMs, isDiskless = false } = this.settings;
@@ -424,9 +422,12 @@ export class BackupSchedule {
     if (!this.#checker.mayDelayClose) this.#jobs.check.end(null);
     // A job that is asleep ends when it wakes, and its sleep does not keep the process alive.
     const keepAlive = env.timers.after(Infinity, () => undefined, true);
-    const startMs = env.clock.monotonicMs();
-    const isBackedUp = await this.#takeLastBackup();
-    await this.#endJobs(isBackedUp ? await this.#awaitHousekeeping(startMs) : closeTimeoutMs);
+    const deps = { env, jobs: this.#jobs, lease: this.#lease, hasSuccessor: this.hasSuccessor };
+    const closing = new Closing(deps, closeTimeoutMs);
+    if (await this.#takeLastBackup()) await closing.awaitHousekeeping();
+    const wasChecking = this.#jobs.check.isRunning;
+    await closing.end();
+    if (wasChecking) await this.#checker.recordWait();
     keepAlive.cancel();
     await this.#steppedDown;
     this.#measureLag();
@@ -457,52 +458,5 @@ export class BackupSchedule {
       return true;
     };
     return within(timers, closeTimeoutMs, repeat(), false).finally(() => (isOver = true));
-  }
-
-  /**
-   * Gives the other jobs time, or a short-lived program would never do them. Returns their limit,
-   * which counts from `startMs`. A holder ends sooner, because a kill may follow, and its successor
-   * waits only for a new chain, which cannot be published without the lease.
-   */
-  async #awaitHousekeeping(startMs: number): Promise<number> {
-    const { timers, clock } = this.#engine.env;
-    const until = (ms: number, work: Promise<void>): Promise<boolean> =>
-      within(
-        timers,
-        Math.max(0, startMs + ms - clock.monotonicMs()),
-        work.then(() => true),
-        false,
-      );
-    const isAwaited = this.#lease.isHeld && !this.hasSuccessor;
-    const { closeTimeoutMs } = this.settings;
-    const holderMs = Math.min(
-      closeTimeoutMs,
-      Math.max(HOLDER_CLOSE_MS, closeTimeoutMs - HOLDER_CLOSE_MS),
-    );
-    const limitMs = isAwaited ? holderMs : closeTimeoutMs;
-    if (isAwaited && limitMs > HOLDER_CLOSE_MS) {
-      await until(HOLDER_CLOSE_MS, this.#settled());
-      if (await until(limitMs, this.#leaseUsersSettled())) await this.#lease.release();
-    }
-    await until(limitMs, this.#settled());
-    return limitMs;
-  }
-
-  async #leaseUsersSettled(): Promise<void> {
-    for (const name of ['backup', 'mark', 'renew'] as const) await this.#jobs[name].settled();
-  }
-
-  /** Cancels the jobs for which the close has waited in vain, and releases the lease. */
-  async #endJobs(waitedMs: number): Promise<void> {
-    const { check, merge } = this.#jobs;
-    const wasChecking = check.isRunning;
-    // A later run repeats both, and an overdue check has its own warning.
-    for (const job of [check, merge]) job.end(null);
-    const reason = `the store closed after waiting ${waitedMs} ms`;
-    for (const job of Object.values(this.#jobs)) job.end(reason);
-    await this.#leaseUsersSettled();
-    await this.#lease.release(this.hasSuccessor ? HAND_OVER_MS : 0);
-    await this.#settled();
-    if (wasChecking) await this.#checker.recordWait();
   }
 }

@@ -89,12 +89,12 @@ export async function warnAtFirstWrite(engine: RegionServer): Promise<void> {
       );
     }
   }
-  const isOpen = (): boolean => {
+  const tryPass = (): boolean => {
     queue.admission.fence = null;
     for (const warning of warnings) warnOwner(logger, BACKUP_WARNING, warning);
     return true;
   };
-  queue.admission.fence = { isOpen, wait: () => Promise.resolve() };
+  queue.admission.fence = { tryPass, wait: () => Promise.resolve() };
 }
 
 export class Target {

@@ -33,8 +33,8 @@ export interface AdmissionClock {
 
 /** Holds back changes of rows and schemas. Flushes, compactions and backups pass it. */
 export interface WriteFence {
-  /** Is called before each write. Returns whether that may be committed now. */
-  isOpen(): boolean;
+  /** Notifies the fence of a write, and returns whether that may be committed now. */
+  tryPass(): boolean;
   /** Resolves when the write may ask again, or rejects with its refusal. */
   wait(): Promise<void>;
 }
@@ -157,7 +157,7 @@ export class Admission {
     const { clock, memory, log, pacer } = this.#deps;
     const isExempt = control?.isCheckpoint === true && clock.isClockBehind;
     if (!isExempt || this.#stopped !== null) this.checkTakesWrites();
-    if (this.fence !== null && control?.isWrite !== false && !this.fence.isOpen()) return 'fence';
+    if (this.fence !== null && control?.isWrite !== false && !this.fence.tryPass()) return 'fence';
     if (!clock.hasRoom()) return 'clock';
     // Flushes free memory through control records, so those must never wait for memory.
     if (control === undefined && !memory.hasRoom(parts)) return 'memory';

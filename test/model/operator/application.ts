@@ -289,6 +289,13 @@ export const createStore: Draw = (world) => {
   const run = async () => {
     if (world.stores.has(dir)) return;
     const create = async (process: Process) => (await process.open(dir, false)).close();
+    for (const building of [`${dir}/.restoring`, `${dir}.restoring`]) {
+      const marker = `${building}/.cellar-unfinished`;
+      if ((await world.machine.inspect(({ env }) => env.fs.stat(marker))) === null) continue;
+      const { kind } = await world.attempt(create, false);
+      check(kind !== 'done', 'an empty store takes the place of an interrupted restore');
+      await world.machine.remove(building);
+    }
     if ((await world.attempt(create, true)).kind !== 'done') {
       check((await world.attempt(create, true)).kind === 'done', 'a store was not created');
     }

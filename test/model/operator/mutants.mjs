@@ -268,6 +268,27 @@ export const OPERATOR_MUTANTS = [
     to: 'void refusal;',
   },
   {
+    name: 'a thawed holder of the lease writes before it asks',
+    theme: 'deploys',
+    file: 'src/backup/schedule/lease.ts',
+    from: '.then(this.fence.doubt())',
+    to: '',
+  },
+  {
+    name: 'a restart lets a folder write that has lost the lease',
+    theme: 'deploys',
+    file: 'src/backup/schedule/schedule.ts',
+    from: 'await this.#lease.guard(engine, this.#target.remembered.key);',
+    to: '',
+  },
+  {
+    name: 'the last backup under the lease waits for a merge',
+    theme: 'deploys',
+    file: 'src/backup/schedule/schedule.ts',
+    from: 'await this.#jobs.backup.settled();',
+    to: 'await settle(Object.values(this.#jobs));',
+  },
+  {
     name: 'a replaced holder confirms a backup in the lease',
     theme: 'deploys',
     file: 'src/backup/create/claim.ts',

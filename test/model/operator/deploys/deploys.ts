@@ -61,6 +61,12 @@ const stopUnderLoad: Event = async (platform, current) => {
     const isMerging = [...platform.buckets.objects.keys()].some((url) => url.includes('/.lock'));
     if (isMerging && random.chance(0.5)) break;
   }
+  if (random.chance(0.3)) {
+    // The stop meets the backup of a whole minute, which leaves no time for a trouble.
+    platform.link.calm();
+    await platform.write(current, 60 * MEGABYTE);
+    void platform.sync(current);
+  }
   await platform.sleep(random.int(1000));
   await platform.write(current, MEGABYTE);
   await stop(platform, current);

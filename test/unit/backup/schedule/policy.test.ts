@@ -36,6 +36,18 @@ test('a growing chain has as many backups as the hex digits of their count add u
 });
 
 test.each([
+  { count: 100, bytes: 1, want: 100 },
+  { count: 1000, bytes: 1, want: 240 },
+  { count: 100, bytes: MIB, want: 16 },
+])(
+  'one merge takes $want of a backlog of $count backups of $bytes bytes',
+  ({ count, bytes, want }) => {
+    const chain = Array.from({ length: count }, (_, i) => ({ id: `${i}`, bytes, taken: 1 }));
+    expect(chooseMerged(chain, true)).toEqual(chain.slice(0, want).map(({ id }) => id));
+  },
+);
+
+test.each([
   { sizes: [1, 1], isGrowing: true, want: [] },
   { sizes: [1, 1], isGrowing: false, want: ['0', '1'] },
   { sizes: [1, 1, 64, 1], isGrowing: true, want: ['0', '1'] },
