@@ -3,7 +3,7 @@ import { DiskFullException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { BACKUP_ID } from '../../manifest/index.ts';
 import { Work } from '../../work/index.ts';
-import { readContents, saveRetired } from '../chain/retired.ts';
+import { noticeRemovals, readContents, saveRetired } from '../chain/retired.ts';
 import type { RetiredBatch } from '../chain/retired.ts';
 import { storageOf } from '../storage/index.ts';
 import { listReaders, sweepLeases } from './readers.ts';
@@ -47,7 +47,8 @@ export function removingBackups<T>(
     await sweepLeases(env, dest);
     await storage.removeDrafts(({ label, isStale }) => isStale || label.startsWith(MERGE_TAG));
   };
-  return storage.exclusive(work, graceMs === undefined ? 'remove' : 'tidy', (confirm) => {
+  return storage.exclusive(work, graceMs === undefined ? 'remove' : 'tidy', async (confirm) => {
+    if (graceMs !== undefined) await noticeRemovals(env, dest);
     const remove = async (ids: readonly string[]): Promise<void> => {
       await sweep();
       confirm();

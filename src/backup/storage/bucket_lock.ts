@@ -1,6 +1,6 @@
 /**
  * The lock of a bucket's merges and deletions. A caller writes `.lock-<16 hex digits>` and then
- * lists the notes, so of two callers at least one sees the other, and steps back. The holder
+ * lists the claims, so of two callers at least one sees the other, and steps back. The holder
  * rewrites its object while it works. Ages are differences of the server's times.
  */
 import { BucketException, FolderLockedException } from '../../io/index.ts';
@@ -71,15 +71,14 @@ class Claim {
   async take(): Promise<boolean> {
     await this.#bucket.put(this.#key, CONTENT);
     this.#renewLater();
-    // All notes, because a schedule's cache learns from them that another process has removed backups.
-    const objects = await this.#bucket.list('.', true);
+    const objects = await this.#bucket.list(PREFIX, true);
     const nowMs = objects.get(this.#key)?.modifiedMs;
     if (nowMs === undefined) {
       const message = `cannot lock ${this.#url}: its listing lacks an object that was just written`;
       throw new BucketException(message, this.#url);
     }
     for (const [key, { modifiedMs }] of objects) {
-      if (!isLockKey(key) || key === this.#key) continue;
+      if (key === this.#key) continue;
       if (Math.abs(nowMs - modifiedMs) < EXPIRY_MS) return false;
       await this.#bucket.delete(key);
     }

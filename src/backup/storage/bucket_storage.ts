@@ -40,6 +40,10 @@ export class BucketStorage implements BackupStorage {
     return keys.filter(isListed).map(nameOf).sort();
   }
 
+  async revalidate(prefix: string): Promise<void> {
+    await this.#bucket.list(prefix, true);
+  }
+
   async has(id: string): Promise<boolean> {
     return (await this.#bucket.list(manifestKey(id), true)).has(manifestKey(id));
   }

@@ -55,6 +55,10 @@ export class FolderStorage implements BackupStorage {
     return (await fs.stat(this.folder))?.isDirectory === true ? fs.list(this.folder) : null;
   }
 
+  revalidate(): Promise<void> {
+    return Promise.resolve();
+  }
+
   async has(id: string): Promise<boolean> {
     return (await this.#env.fs.stat(`${this.folder}/${id}`))?.isDirectory === true;
   }

@@ -20,6 +20,8 @@ export interface BackupStorage {
    * listing that is up to one interval old, unless `isFresh` is set.
    */
   list(isFresh?: boolean): Promise<string[] | null>;
+  /** Ends a schedule's old listing if another process has added or removed a note with this prefix. */
+  revalidate(prefix: string): Promise<void>;
   /** Returns whether a backup is there, intact or not. */
   has(id: string): Promise<boolean>;
   /** Returns the size of each file, or null for an absent one. */

@@ -83,6 +83,8 @@ export class MemoryBuckets {
   }
 
   #list(root: string, prefix: string): Map<string, StoredObject> {
+    // MinIO refuses such a prefix.
+    if (/\/\.\.?(?:\/|$)/.test(prefix)) throw new BucketException(`cannot list ${prefix}`, prefix);
     const urls = [...this.objects.keys()].filter((url) => url.startsWith(prefix)).sort();
     this.requests += Math.floor(urls.length / PAGE_KEYS);
     return new Map(urls.map((url) => [url.slice(root.length + 1), this.objects.get(url)!]));
