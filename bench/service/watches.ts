@@ -101,10 +101,10 @@ async function beside(
   };
   await allReceived();
   await sleep(TURN_MS);
-  const result = await work(allReceived);
-  stop.abort();
-  await Promise.all(readers);
-  return result;
+  return work(allReceived).finally(() => {
+    stop.abort();
+    return Promise.all(readers);
+  });
 }
 
 async function longestStall(work: () => Promise<void>): Promise<number> {
