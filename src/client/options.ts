@@ -8,6 +8,7 @@ import {
   requireObject,
   requireText,
   shown,
+  checkSignal,
 } from '../model/index.ts';
 import type { Durability } from '../model/index.ts';
 import { toDurability } from '../mutation/index.ts';
@@ -205,9 +206,10 @@ function optionalPart<T extends object>(given: boolean | T | undefined, name: st
   return given;
 }
 
-function checkSignal(signal: unknown): void {
-  if (signal === undefined || signal instanceof AbortSignal) return;
-  throw new IllegalArgumentException(`signal must be an AbortSignal, not ${shown(signal)}`);
+/** Returns the limits of a call that has a signal of its own. */
+export function withSignal(limits: Limits, signal: AbortSignal | undefined): Limits {
+  if (signal === undefined) return limits;
+  return { ...limits, signal: limits.signal ? AbortSignal.any([signal, limits.signal]) : signal };
 }
 
 function duration(value: number | undefined, name: string, absent: number): number {

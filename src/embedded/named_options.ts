@@ -7,7 +7,10 @@ import type { OpenOptions, Settings } from '../engine/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';
 
 /** `oracle` holds knobs, a server sets `address` itself, and the other two are objects. */
-export type NamedOption = Exclude<keyof OpenOptions, 'oracle' | 'address' | 'logger' | 'env'>;
+export type NamedOption = Exclude<
+  keyof OpenOptions,
+  'oracle' | 'address' | 'logger' | 'slowRequestMs' | 'env'
+>;
 
 export interface OptionDescription {
   readonly name: string;

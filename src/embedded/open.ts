@@ -100,9 +100,9 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   ): Promise<TransactResult<T>> {
     const engine = this.engine;
     const caller = { durability: engine.durability, client: null };
-    return engine.track(() =>
-      transact(engine, toTransact(work, options), caller, (tx) => work(tx)),
-    );
+    const run = (): Promise<TransactResult<T>> =>
+      transact(engine, toTransact(work, options), caller, (tx) => work(tx));
+    return engine.track(() => engine.slowCalls?.time(null, 'transact', run) ?? run());
   }
 
   /** @internal Returns the TSO of the commit that had this nonce; null if there was none. */

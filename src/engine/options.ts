@@ -1,5 +1,6 @@
 /** Options of `open`, checked and with their defaults. */
 import type { Logger } from './logger.ts';
+import { checkSlowRequestMs } from '../front/index.ts';
 import type { Env } from '../io/index.ts';
 import {
   IllegalArgumentException,
@@ -110,6 +111,8 @@ export interface OpenOptions {
   readonly address?: string;
   /** Receives log messages. Without a logger, the store logs nothing. */
   readonly logger?: Logger;
+  /** Writes each call of a table that takes this long to `logger`, as a warning. Default: none. */
+  readonly slowRequestMs?: number;
   /** File system, clock and timers. Default: the real ones. */
   readonly env?: Env;
 }
@@ -141,6 +144,7 @@ const OPTION_NAMES: ReadonlySet<string> = new Set([
   'oracle',
   'address',
   'logger',
+  'slowRequestMs',
   'env',
 ]);
 const HOURS_NAMES: ReadonlySet<string> = new Set(['start', 'end']);
@@ -199,6 +203,7 @@ export interface Settings {
   readonly mustExist: boolean;
   readonly oracle: Partial<TsoKnobs>;
   readonly address: string | null;
+  readonly slowRequestMs: number | null;
 }
 
 /** `memoryBytes` is `Env#memoryBytes`. Throws IllegalArgumentException, naming the option. */
@@ -210,6 +215,7 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
       `durability must be one of ${[...DURABILITIES].join(', ')}, not '${String(durability)}'`,
     );
   }
+  checkSlowRequestMs(options.slowRequestMs);
   const memstoreBytes = bytesOf('memstoreBytes', options.memstoreBytes, MEMSTORE_BYTES);
   const hasDefaultCache = options.blockCacheBytes === undefined;
   const blockingReads = flagOf('blockingReads', options.blockingReads, hasDefaultCache);
@@ -263,6 +269,7 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     mustExist: flagOf('mustExist', options.mustExist, false),
     oracle: knobsOf(options.oracle),
     address: addressOf(options.address),
+    slowRequestMs: options.slowRequestMs ?? null,
   };
 }
 

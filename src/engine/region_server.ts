@@ -43,6 +43,7 @@ import { collectStatus } from './admin/store_status.ts';
 import { Splitter } from './admin/splitter.ts';
 import type { StoreFiles } from './state/store_files.ts';
 import { TableSnapshots } from './admin/table_snapshots.ts';
+import { SlowCalls } from './state/slow_calls.ts';
 import { Followers } from './state/followers.ts';
 import { Vacuum } from './admin/vacuum.ts';
 import { WatchMemory } from './watch/watch_memory.ts';
@@ -109,6 +110,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly archive: LogArchive;
   readonly followers: Followers;
   readonly watches: Watches;
+  /** Null without the option `slowRequestMs`. */
+  readonly slowCalls: SlowCalls | null;
   readonly lateSyncs: LateSyncs;
   readonly installer: Installer;
   readonly recovery: RecoverySummary;
@@ -147,6 +150,9 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.#claim = deps.claim;
     this.confirmedClock = new ConfirmedClock(this);
     const { env, logger, readPoint } = deps;
+    const { slowRequestMs } = this.settings;
+    this.slowCalls =
+      slowRequestMs === null ? null : new SlowCalls(env.clock, logger, slowRequestMs);
     const shared = processMemoryOf(env);
     const memory = shared?.watches ?? new WatchMemory();
     this.watches = new Watches({ env, logger, readPoint, memory });

@@ -25,6 +25,8 @@ import { allOf, presenceFilter } from './value_filters.ts';
 /** The rows, and the keys of each map, that must decode before an existing table gets new types. */
 const SAMPLE_SIZE = 100;
 
+type Reader = Pick<PortableTable, 'name' | 'scan' | 'getMany'>;
+
 const refusal = (table: string, reason: string, cause?: unknown): Error =>
   new IllegalArgumentException(`Cannot declare table ${table}: ${reason}`, cause ? { cause } : {});
 
@@ -33,11 +35,17 @@ const refusal = (table: string, reason: string, cause?: unknown): Error =>
  * IllegalArgumentException and NoSuchColumnFamilyException as `declareTable` does.
  */
 export async function checkDeclaration(
-  table: PortableTable,
+  source: PortableTable,
   described: TableSchema,
   family: string,
   schema: RecordSchema,
+  signal?: AbortSignal,
 ): Promise<RecordTypes> {
+  const table: Reader = {
+    name: source.name,
+    scan: (options) => source.scan({ ...options, signal }),
+    getMany: (rows, options) => source.getMany(rows, options),
+  };
   checkFamily(described, family);
   const saved = readSavedTypes(described);
   const types = schema.types();
@@ -100,11 +108,7 @@ function otherType(table: string, { name, kind, codec }: Field, stored: string):
 }
 
 /** A type for display says what a column holds only if the column has cells of that type. */
-async function checkShownType(
-  table: PortableTable,
-  saved: SavedTypes,
-  field: Field,
-): Promise<void> {
+async function checkShownType(table: Reader, saved: SavedTypes, field: Field): Promise<void> {
   const hint = typeOfColumn(saved.columns, savedNameOf(field));
   if (hint === undefined || mayHold(hint, fieldTypeOf(field.codec))) return;
   const cells = (await sample(table, field.column)).flatMap((result) => result.cells);
@@ -119,12 +123,12 @@ function mayHold(hint: ValueType, type: FieldType): boolean {
   return hint === type || (hint === 'long' && type === 'date');
 }
 
-const sample = (table: PortableTable, column: string): Promise<Result[]> =>
+const sample = (table: Reader, column: string): Promise<Result[]> =>
   table.scan({ columns: [column], limit: SAMPLE_SIZE, storeLimit: SAMPLE_SIZE }).toArray();
 
 /** Wrong types must not be saved, because they would refuse the corrected declaration. */
 async function checkRows(
-  table: PortableTable,
+  table: Reader,
   schema: RecordSchema,
   family: string,
   maps: readonly string[],
@@ -148,7 +152,7 @@ async function checkRows(
  * one that has lapsed the rows that were written since.
  */
 async function checkRequired(
-  table: PortableTable,
+  table: Reader,
   saved: SavedTypes,
   { required }: RecordSchema,
   families: readonly string[],
@@ -188,7 +192,7 @@ interface LackSearch {
 
 /** Returns the key of a record that was written since then and lacks the column; null if none does. */
 async function findLacking(
-  table: PortableTable,
+  table: Reader,
   { families, column, everywhere, sinceMs }: LackSearch,
 ): Promise<Uint8Array | null> {
   const lacks = presenceFilter(column, false);

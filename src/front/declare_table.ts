@@ -11,6 +11,7 @@ import {
   changedTypesText,
   checkFamilyName,
   checkOptionNames,
+  checkSignal,
   coprocessorsOf,
   readIndexes,
   recordFamiliesOf,
@@ -80,6 +81,8 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
   readonly indexes?: I;
   /** Called after each step while an index is built. If it throws, the next call resumes the build. */
   readonly onProgress?: (progress: IndexProgress) => void;
+  /** Stops the check of the records or a build, with the signal's reason. The next call resumes. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const MEMBERS: ReadonlySet<string> = new Set([
@@ -92,6 +95,7 @@ const MEMBERS: ReadonlySet<string> = new Set([
   'expiry',
   'indexes',
   'onProgress',
+  'signal',
 ]);
 const POLICIES = 'org.apache.hadoop.hbase.regionserver';
 const ENDPOINT = 'org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint';
@@ -142,7 +146,7 @@ export async function declareTable(
     );
   }
   checkOptionNames(declaration, MEMBERS, 'declareTable');
-  const { name, key, fields, family = 'd', versions, ttl, expiry, onProgress } = declaration;
+  const { name, key, fields, family = 'd', versions, ttl, expiry } = declaration;
   checkFamilyName(family);
   checkFieldNames(fields, name);
   const schema = new RecordSchema(fields, key, family);
@@ -150,8 +154,9 @@ export async function declareTable(
   const retention = retentionOf(declaration);
   const isHBase = isOnHBase(db);
   const declared = parseIndexes(name, schema, declaration.indexes);
-  if (onProgress !== undefined && typeof onProgress !== 'function')
-    throw new IllegalArgumentException(`onProgress must be a function, not ${shown(onProgress)}`);
+  const signal = checkSignal(declaration.signal);
+  const onProgress = progressUntil(signal, declaration.onProgress);
+  signal?.throwIfAborted();
   if (isHBase) refuseUnique(name, declared);
   if (declared.length > 0) await requireIndexSupport(db, name);
   const maps = schema.maps.map(({ column }) => column);
@@ -172,7 +177,8 @@ export async function declareTable(
   }
   const indexNames = declared.map((index) => index.name);
   const saved = await settle(db, { name, indexNames, onProgress }, async (table) => {
-    const types = await checkDeclaration(db.table(name), table, family, schema);
+    const types = await checkDeclaration(db.table(name), table, family, schema, signal);
+    signal?.throwIfAborted();
     const { METADATA, families } = plan(table, {
       ...types,
       expiry: await planExpiry(db, table, request),
@@ -232,6 +238,16 @@ async function settle(
   throw new IndexNotReadyException(
     `Cannot declare table ${name}: others keep dropping its indexes`,
   );
+}
+
+/** Returns the callback of a build, which throws once the signal is aborted. */
+function progressUntil(signal: AbortSignal | undefined, onProgress: OnProgress): OnProgress {
+  if (onProgress !== undefined && typeof onProgress !== 'function')
+    throw new IllegalArgumentException(`onProgress must be a function, not ${shown(onProgress)}`);
+  return (progress) => {
+    onProgress?.(progress);
+    signal?.throwIfAborted();
+  };
 }
 
 /** The tables of a connection. Those of a connection of unknown type, such as `any`, are portable. */

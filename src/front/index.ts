@@ -26,3 +26,4 @@ export * from './watch_rows.ts';
 export * from './write_queue.ts';
 export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';
+export * from './slow_log.ts';

@@ -2,6 +2,7 @@
  * The `Scanner` of every connection: one buffer over "the next page". The iterator is written by
  * hand, because an async generator would cost several times as much for each row.
  */
+import { onAbort } from '../io/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';
 import type { Result, ScanSpec, Scanner } from '../model/index.ts';
 import type { BufferedIterator } from '../model/records/typed_scan.ts';
@@ -30,10 +31,17 @@ export class PagedScanner implements Scanner {
   #isClosed = false;
   /** Thrown by every later call, because an empty batch would look like the end of the scan. */
   #failure: { readonly error: unknown } | null = null;
+  readonly #forgetSignal: (() => void) | undefined;
 
   constructor(source: PageSource, spec: ScanSpec) {
     this.#source = source;
     this.#bytesMax = spec.maxResultSizeBytes;
+    const { signal } = spec;
+    if (signal === undefined) return;
+    this.#forgetSignal = onAbort(signal, () => {
+      this.#failure = { error: signal.reason };
+      this.#close();
+    });
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Result> {
@@ -82,6 +90,7 @@ export class PagedScanner implements Scanner {
   async #next(): Promise<IteratorResult<Result>> {
     if (!(await this.#fill(BATCH_ROWS))) return { done: true, value: undefined };
     const value = this.#page[this.#at++];
+    if (value === undefined && this.#failure !== null) throw this.#failure.error;
     return value === undefined ? { done: true, value } : { done: false, value };
   }
 
@@ -122,6 +131,7 @@ export class PagedScanner implements Scanner {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#page = NO_RESULTS;
+    this.#forgetSignal?.();
     this.#source.close();
   }
 

@@ -175,9 +175,9 @@ class Pass<T> {
   async #pageAfter(last: Uint8Array | null): Promise<Result[]> {
     const { start, stop } = this.#rows;
     const range = { start: last ?? start, startInclusive: last === null, stop };
-    const limits = { limit: PAGE_ROWS, maxResultSizeBytes: PAGE_BYTES };
+    const limits = { limit: PAGE_ROWS, maxResultSizeBytes: PAGE_BYTES, signal: this.#signal };
     await using scanner = this.#table.scan({ ...this.#watch.read, ...range, ...limits });
-    return await untilAborted(this.#signal, () => scanner.nextBatch(PAGE_ROWS));
+    return await scanner.nextBatch(PAGE_ROWS);
   }
 
   async *#changesOf(touched: readonly Uint8Array[]): AsyncGenerator<RowEvent<T>[]> {

@@ -7,7 +7,7 @@ export * from './collection.ts';
 export * from './env.ts';
 export * from './errors.ts';
 export { InlineExecutor } from './inline_executor.ts';
-export { interruptible } from './interruptible.ts';
+export { interruptible, onAbort } from './interruptible.ts';
 export { measureSync, type SyncMeasure } from './measure_sync.ts';
 export { folderlessEnv, memoryEnv } from './memory_env.ts';
 export { blockingExchange } from './real/blocking_stdio.ts';

@@ -1,7 +1,7 @@
 /** Lets a consumer close an async generator while the generator waits. */
 
-/** One listener serves all generators of a signal, because Node warns of more than ten. */
-const stopsBySignal = new WeakMap<AbortSignal, Set<AbortController>>();
+/** One listener serves all users of a signal, because Node warns of more than ten. */
+const stopsBySignal = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
  * Returns the generator that `start` makes. Its signal is aborted with `signal`, and by `return`
@@ -13,12 +13,11 @@ export function interruptible<T>(
 ): AsyncGenerator<T, void, void> {
   const stop = new AbortController();
   async function* run(): AsyncGenerator<T, void, void> {
-    if (signal?.aborted === true) stop.abort(signal.reason);
-    const stops = signal ? stopsOf(signal).add(stop) : null;
+    const forget = signal ? onAbort(signal, () => stop.abort(signal.reason)) : null;
     try {
       yield* start(stop.signal);
     } finally {
-      stops?.delete(stop);
+      forget?.();
     }
   }
   const generator = run();
@@ -32,11 +31,19 @@ export function interruptible<T>(
   return generator;
 }
 
-function stopsOf(signal: AbortSignal): Set<AbortController> {
+/** Calls `stop` at the abort, or now if that has happened. Returns the function that cancels this. */
+export function onAbort(signal: AbortSignal, stop: () => void): () => void {
+  const stops = stopsOf(signal);
+  if (signal.aborted) stop();
+  else stops.add(stop);
+  return () => void stops.delete(stop);
+}
+
+function stopsOf(signal: AbortSignal): Set<() => void> {
   const known = stopsBySignal.get(signal);
   if (known !== undefined) return known;
-  const stops = new Set<AbortController>();
+  const stops = new Set<() => void>();
   stopsBySignal.set(signal, stops);
-  signal.addEventListener('abort', () => stops.forEach((stop) => stop.abort(signal.reason)));
+  signal.addEventListener('abort', () => stops.forEach((stop) => stop()));
   return stops;
 }

@@ -68,6 +68,7 @@ export interface ScanSpec extends ReadSpec {
   readonly batch: number;
   readonly maxResultSizeBytes: number;
   readonly raw: boolean;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export const STORE_LIMIT_NONE = 0x7fffffff;
@@ -129,6 +130,7 @@ const SCAN_NAMES: ReadonlySet<string> = new Set([
   'batch',
   'maxResultSizeBytes',
   'raw',
+  'signal',
 ]);
 
 /** By a list of `prepareColumns`, the spec that reads just those columns. */
@@ -183,7 +185,14 @@ export function normalizeScan(options: ScanOptions | undefined): ScanSpec {
       MAX_RESULT_SIZE_DEFAULT,
     ),
     raw,
+    signal: checkSignal(given.signal),
   });
+}
+
+/** Returns the option `signal`. Throws IllegalArgumentException if it is something else. */
+export function checkSignal(signal: unknown): AbortSignal | undefined {
+  if (signal === undefined || signal instanceof AbortSignal) return signal;
+  throw new IllegalArgumentException(`signal must be an AbortSignal, not ${shown(signal)}`);
 }
 
 /**
@@ -210,6 +219,7 @@ export function scanSpecOf(read: ReadSpec, rows: Omit<ScanSpec, keyof ReadSpec>)
     batch: rows.batch,
     maxResultSizeBytes: rows.maxResultSizeBytes,
     raw: rows.raw,
+    signal: rows.signal,
   };
 }
 

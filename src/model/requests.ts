@@ -194,6 +194,8 @@ export interface ScanOptions extends ReadOptions {
   readonly maxResultSizeBytes?: number;
   /** Also returns delete markers and the cells that they hide. Columns cannot be named. */
   readonly raw?: boolean;
+  /** Stops the read, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The rows of `deleteRange`, which are those that a scan with these options returns. */

@@ -89,8 +89,8 @@ async function* poll<T>(
   signal: AbortSignal,
 ): AsyncGenerator<T, void, void> {
   const { limits, folder, feedWaits } = base;
-  const stopped = limits.signal === undefined ? signal : AbortSignal.any([signal, limits.signal]);
-  const invoker = base.withLimits({ ...limits, signal: stopped });
+  const invoker = base.withSignal(signal);
+  const stopped = invoker.limits.signal!;
   const wake = (): void => feedWaits.wake(id);
   stopped.addEventListener('abort', wake);
   try {

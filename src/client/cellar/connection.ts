@@ -190,8 +190,12 @@ export class ExtensionConnection {
         read({
           get: (row, options) =>
             invoker.read(['transactions'], 'get', name, table, row, readOptions(toRead(options))),
-          scan: (options) =>
-            invoker.read(['transactions'], 'scan', name, table, scanOptions(toScan(options))),
+          scan: (options) => {
+            const sent = scanOptions(toScan(options));
+            return invoker
+              .withSignal(options?.signal)
+              .read(['transactions'], 'scan', name, table, sent);
+          },
         }),
     };
   }

@@ -2,8 +2,10 @@
 import { resolve } from 'node:path';
 import { toError } from '../../io/index.ts';
 import type { ExtensionTarget } from '../../wire/extension/index.ts';
+import { withSignal } from '../options.ts';
 import type { Limits } from '../options.ts';
 import type { Operation, Session } from '../rpc/session.ts';
+import { NOTICE_LIMITS, noticeOf } from './link.ts';
 import type { Call, Link, SharedFolder } from './link.ts';
 import { isBucketUrl } from '../../io/index.ts';
 
@@ -29,6 +31,11 @@ export class Invoker {
 
   withLimits(limits: Limits): Invoker {
     return new Invoker(this.#link, limits, this.#isPart);
+  }
+
+  /** Returns the invoker whose calls this signal stops too. */
+  withSignal(signal: AbortSignal | undefined): Invoker {
+    return signal === undefined ? this : this.withLimits(withSignal(this.limits, signal));
   }
 
   /** Returns the invoker for the calls of an operation that has begun, which `close` lets finish. */
@@ -65,9 +72,9 @@ export class Invoker {
 
   /** Releases a scanner, pin, feed or transaction. The server also does so when the socket closes. */
   async release(id: string): Promise<void> {
-    const invoker = this.withLimits({ timeoutMs: 1000, signal: undefined });
-    const call: Call = { target: ['session'], method: 'release', args: [id], isRepeatable: false };
-    await invoker.invoke({ ...call, endsWithSocket: true }).catch(() => undefined);
+    await this.withLimits(NOTICE_LIMITS)
+      .invoke(noticeOf('release', id))
+      .catch(() => undefined);
   }
 
   /** Makes a call after those made before it. The caller may reuse the arguments at once. */

@@ -8,8 +8,10 @@ import { durabilityNumber, durabilityWord } from '../../mutation/index.ts';
 import {
   EXTENSION_METHOD,
   EXTENSION_SERVICE,
+  attachSignal,
   decodeValues,
   encodeCall,
+  isLongRead,
   refusesGetters,
   setFollows,
   withoutGetters,
@@ -23,7 +25,7 @@ import {
   UnsupportedOperationException,
   reviveError,
 } from '../errors.ts';
-import type { Address } from '../options.ts';
+import type { Address, Limits } from '../options.ts';
 import { Unanswered } from '../rpc/channel.ts';
 import type { Channel } from '../rpc/channel.ts';
 import type { Operation, Repeatable, Session } from '../rpc/session.ts';
@@ -68,6 +70,17 @@ export interface Call {
   /** It is pointless once the socket is lost, so it does not wait for the server to return. */
   readonly endsWithSocket?: boolean;
 }
+
+export const NOTICE_LIMITS: Limits = { timeoutMs: 1000, signal: undefined };
+
+/** Returns a call that ends something in the server, as the loss of the socket does too. */
+export const noticeOf = (method: 'release' | 'cancel', id: string | number): Call => ({
+  target: ['session'],
+  method,
+  args: [id],
+  isRepeatable: false,
+  endsWithSocket: true,
+});
 
 export interface LinkOptions {
   readonly address: Address;
@@ -132,6 +145,7 @@ export class Link {
       return this.#sendRemote(op, place, call, setFollows(message, follows));
     };
     let response: Response | null = null;
+    let mayBeRunning = false;
     try {
       while (response === null) {
         try {
@@ -144,6 +158,8 @@ export class Link {
           }
         } catch (failure) {
           if (call.endsWithSocket === true && failure instanceof Unanswered) throw failure.reason;
+          if (failure instanceof Unanswered && failure.isSent)
+            mayBeRunning = !(failure.reason instanceof ConnectionException);
           op.judge(failure, isRepeatable);
           needsRevision = op.isInDoubt && call.revise !== undefined;
           line.takeBack(place);
@@ -154,14 +170,21 @@ export class Link {
       }
     } finally {
       line.leave(place);
+      if (response === null && mayBeRunning && isLongRead(method)) this.#cancel(place);
     }
     if (response[0] !== true) throw response[1];
     return response[1];
   }
 
+  #cancel({ number }: Place): void {
+    const send = (op: Operation): Promise<unknown> => this.send(op, noticeOf('cancel', number));
+    this.session.run('cancel', NOTICE_LIMITS, send).catch(() => undefined);
+  }
+
   #runLocal(op: Operation, place: Place, message: Uint8Array, scope: WorkScope): Promise<Response> {
     this.#line.leave(place);
     const [, ...call] = decodeValues(sharedBytes(Buffer.from(message)), reviveError);
+    if (op.signal !== undefined) attachSignal(call[1], call[2] as unknown[], op.signal);
     const run = (): Promise<unknown> => this.#local!(...(call as Parameters<LocalCall>));
     const answer = runInScope(scope, this.session.env.timers, run);
     return (op.signal === undefined ? answer : op.within(answer)).then(

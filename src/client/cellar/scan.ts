@@ -29,7 +29,7 @@ class ServerScan implements PageSource {
 
   constructor(invoker: Invoker, table: string, request: ScanRequest) {
     const filter = toScanFilter(request.spec);
-    this.#invoker = invoker;
+    this.#invoker = invoker.withSignal(request.spec.signal);
     this.#table = table;
     this.#request = request;
     this.#position = new ScanPosition(request.spec);

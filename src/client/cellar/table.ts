@@ -23,6 +23,7 @@ import { toError } from '../../io/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import type { IndexHost } from '../../model/index.ts';
 import type { Bytes, Operation, OperationOutcome, ReadOptions, Table } from '../../model/index.ts';
+import type { ScanOptions } from '../../model/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import { cellKeysOf, ownRow } from '../../mutation/index.ts';
 import type { HiddenReport } from '../../wire/extension/index.ts';
@@ -56,21 +57,28 @@ export function serverReads(
   const ofRead = (options?: ReadOptions): unknown => readOptions(toRead(adapt(options)));
   const ofScan = (options?: ReadOptions): unknown => scanOptions(toScan(adapt(options)));
   const ofRow = (row: Bytes): Bytes => (invoker.isDirect ? row : ownRow(row));
-  const read = <T>(method: string, args: () => unknown[]): Promise<T> =>
-    whileOpen(invoker, () => invoker.invoke({ target, method, args: args(), isRepeatable: true }));
+  const read = <T>(method: string, args: () => unknown[], scan?: ScanOptions): Promise<T> =>
+    whileOpen(invoker, () => {
+      const call = { target, method, args: args(), isRepeatable: true };
+      return invoker.withSignal(scan?.signal).invoke(call);
+    });
   return {
     name,
     get: (row, options) => read('get', () => [ofRow(row), ofRead(options)]),
     getMany: (rows, options) => read('getMany', () => [toRows(rows), ofRead(options)]),
     exists: (row, options) => read('exists', () => [ofRow(row), ofRead(options)]),
-    count: (options) => read('count', () => [ofScan(options)]),
+    count: (options) => read('count', () => [ofScan(options)], options),
     scan: (options) => scanRemotely(invoker, name, toScan(adapt(options))),
     explain: (given) =>
-      read('explain', () => {
-        const wanted = checkExplainTarget(given);
-        if ('scan' in wanted) return [{ scan: ofScan(wanted.scan) }];
-        return [{ get: ownRow(wanted.get), options: ofRead(wanted.options) }];
-      }),
+      read(
+        'explain',
+        () => {
+          const wanted = checkExplainTarget(given);
+          if ('scan' in wanted) return [{ scan: ofScan(wanted.scan) }];
+          return [{ get: ownRow(wanted.get), options: ofRead(wanted.options) }];
+        },
+        (given as { scan?: ScanOptions } | undefined)?.scan,
+      ),
   };
 }
 

@@ -5,7 +5,7 @@
 import { mapKeyOf } from '../../cell/index.ts';
 import { LACKS_STORE_TIME, OperationList, transactionTable } from '../../front/index.ts';
 import type { TransactRequest, TransactionBackend, WorkOutcome } from '../../front/index.ts';
-import { isError } from '../../io/index.ts';
+import { isError, untilAborted } from '../../io/index.ts';
 import {
   TableNotFoundException,
   TransactionConflictException,
@@ -95,7 +95,10 @@ export class RemoteAttempt {
       get: (row, spec) => this.#call(table, ['get', row, readOptions({ spec, asOf: undefined })]),
       exists: (row, spec) =>
         this.#call(table, ['exists', row, readOptions({ spec, asOf: undefined })]),
-      scan: (spec) => this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })]),
+      scan: (spec) =>
+        untilAborted(spec.signal, () =>
+          this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })]),
+        ),
       checkWrite: (mutation) => {
         if (shapesVersion === undefined && isReplacement(mutation)) throw lacksReplace();
         if (region) checkRow(mutation.row, { name }, region, 'transact');

@@ -60,6 +60,7 @@ import {
 import type { RowResponse } from '../../wire/client/index.ts';
 import { ProtoWriter } from '../../wire/index.ts';
 import { notOnHBase } from '../errors.ts';
+import { withSignal } from '../options.ts';
 import type { Limits } from '../options.ts';
 import { toScanFilter } from '../portable_filter.ts';
 import { remoteScanner } from '../scanner.ts';
@@ -321,7 +322,8 @@ export class HBaseTable implements PortableTable {
   #scan(spec: ScanSpec, otherwise: FilterSpec | null, isPart = false): Scanner {
     checkRead(spec);
     const options = encodeScanOptions(spec, toScanFilter(spec) ?? otherwise);
-    const source = new RegionScan(this.#cluster, this.#table, this.#limits, spec, options);
+    const limits = withSignal(this.#limits, spec.signal);
+    const source = new RegionScan(this.#cluster, this.#table, limits, spec, options);
     source.isPart = isPart;
     return remoteScanner(source, spec);
   }

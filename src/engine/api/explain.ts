@@ -202,6 +202,7 @@ class Explainer {
     const batch = new CellBatch();
     try {
       for (;;) {
+        spec.signal?.throwIfAborted();
         const state = scanner.next(batch, COUNT_STEP);
         for (let i = 0; i < batch.size; i++) tally.take(batch.result(i));
         batch.clear();

@@ -7,6 +7,7 @@ import { CellBatch } from '../../region/index.ts';
 import type { ResumableScan } from '../read/resumable_scan.ts';
 import type { ReadableTable } from '../state/past_tables.ts';
 import type { PastHold } from '../state/pins.ts';
+import type { CallTimer } from '../state/slow_calls.ts';
 import { prepareScan } from '../read/read_filter.ts';
 import type { ReadMoment, ResultForm } from '../../region/index.ts';
 import type { RegionServer } from '../region_server.ts';
@@ -30,6 +31,7 @@ export class EmbeddedScanner implements PageSource {
   #walk: RegionWalk | null = null;
   #current: ResumableScan | null = null;
   #hasFoundInRegion = false;
+  readonly #timer: CallTimer | undefined;
   #rowsLeft: number;
   #isClosed = false;
 
@@ -46,6 +48,7 @@ export class EmbeddedScanner implements PageSource {
     this.#check = check;
     this.#spec = prepareScan(spec);
     this.#rowsLeft = spec.limit;
+    this.#timer = engine.slowCalls?.begin(tableName, 'scan');
   }
 
   /** Sets the form of the results, which is `packed` otherwise. Returns the scanner. */
@@ -70,7 +73,11 @@ export class EmbeddedScanner implements PageSource {
   }
 
   /** Returns at most `count` results. After it has thrown, the caller closes the scan. */
-  async fetch(count: number): Promise<Result[] | null> {
+  fetch(count: number): Promise<Result[] | null> {
+    return this.#timer?.step(() => this.#fetch(count)) ?? this.#fetch(count);
+  }
+
+  async #fetch(count: number): Promise<Result[] | null> {
     if (this.#isClosed) return null;
     const batch = this.#batch;
     const bytesMax = this.#spec.maxResultSizeBytes;
@@ -81,6 +88,7 @@ export class EmbeddedScanner implements PageSource {
     batch.takeFreeSpaceOf(this.#engine.reads.spareRoom);
     while (!this.#isClosed) {
       this.#check();
+      this.#spec.signal?.throwIfAborted();
       const scanner = this.#current ?? this.#nextRegion(this.#moment!);
       if (scanner === null) break;
       const sizeBefore = batch.size;
@@ -150,5 +158,6 @@ export class EmbeddedScanner implements PageSource {
     this.#current?.close();
     this.#current = null;
     this.#hold?.release();
+    this.#timer?.end();
   }
 }

@@ -107,6 +107,7 @@ export class EmbeddedTable implements Table, IndexHost {
     this.name = name;
     this.#fastIncrement = new FastIncrement(engine);
     this.#byteRows = new ByteRows(engine, { isHBase: false, durability });
+    engine.slowCalls?.instrument(this);
     RECORD_WRITERS.set(this, (row, record) => {
       // A program that has replaced a method, as a spy or a tracer does, expects every call there.
       if (this.put !== BUILT_IN.put) return null;

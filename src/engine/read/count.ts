@@ -27,6 +27,7 @@ export async function countRows(
   spec: ScanSpec,
   { open, sleep, check }: Dependencies,
 ): Promise<number> {
+  spec.signal?.throwIfAborted();
   let rows = 0;
   let pauses = 0;
   const walk = new RegionWalk(table, spec);
@@ -42,6 +43,7 @@ export async function countRows(
     try {
       for (;;) {
         check();
+        spec.signal?.throwIfAborted();
         const state = scanner.next(batch, COUNT_STEP);
         for (let i = 0; i < batch.size; i++) if (!batch.isPartialAt(i)) batch.passedRows++;
         batch.clear();

@@ -140,7 +140,7 @@ export class TransactView implements TransactionBackend {
       );
       if (scanner === null) continue;
       try {
-        const rows = await this.#collect(scanner, results);
+        const rows = await this.#collect(scanner, results, given.signal);
         if (rows === 0 && scanner.isFilterDone()) break;
         limit -= rows;
       } finally {
@@ -156,11 +156,16 @@ export class TransactView implements TransactionBackend {
   }
 
   /** Appends the scanner's results, charges them to the transaction, and returns the row count. */
-  async #collect(scanner: RegionRows, results: Result[]): Promise<number> {
+  async #collect(
+    scanner: RegionRows,
+    results: Result[],
+    signal: AbortSignal | undefined,
+  ): Promise<number> {
     const { memory, engine } = this.#snapshot;
     const batch = new CellBatch();
     batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
     for (let examined = 0, rows = 0; ;) {
+      signal?.throwIfAborted();
       const state = scanner.next(batch, COUNT_STEP);
       memory.take(batch.bytes + batch.size * READ_OVERHEAD_BYTES);
       for (let i = 0; i < batch.size; i++) {

@@ -14,12 +14,12 @@ import type { RecordSchema } from '../records/record_schema.ts';
 /** Returns the options of a range, with rows for bounds. `encode` returns the cells of a bound's values. */
 export function rangeOf<Bound>(
   entries: IndexEntries,
-  given: Pick<ScanOptions, 'startInclusive' | 'stopInclusive' | 'reversed' | 'limit'> &
+  given: Pick<ScanOptions, 'startInclusive' | 'stopInclusive' | 'reversed' | 'limit' | 'signal'> &
     Partial<Record<'prefix' | 'start' | 'stop', Bound | undefined>>,
   encode: (values: Bound) => readonly Uint8Array[],
 ): ScanOptions {
   const { prefix, start, stop, startInclusive = true, stopInclusive = false } = given;
-  const { reversed = false, limit } = given;
+  const { reversed = false, limit, signal } = given;
   for (const flag of [reversed, startInclusive, stopInclusive]) {
     if (typeof flag === 'boolean') continue;
     throw new IllegalArgumentException(
@@ -36,6 +36,7 @@ export function rangeOf<Bound>(
   return {
     reversed,
     limit,
+    signal,
     prefix: rowOf(prefix === undefined ? [] : encode(prefix)),
     start: boundOf(start, startInclusive === reversed),
     startInclusive: !reversed,

@@ -19,7 +19,7 @@ import type { KnownIndexes } from './known_indexes.ts';
 const GET_NAMES: ReadonlySet<string> = new Set(['where', 'select', 'asOf']);
 const SCAN_NAMES: ReadonlySet<string> = new Set([
   ...GET_NAMES,
-  ...['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive', 'reversed', 'limit'],
+  ...['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive', 'reversed', 'limit', 'signal'],
 ]);
 const PAGE_NAMES: ReadonlySet<string> = new Set([...SCAN_NAMES, 'cursor']);
 

@@ -58,6 +58,7 @@ export class IndexWalk {
   readonly #entries: IndexEntries;
   readonly #plan: RecordRead;
   readonly #isReversed: boolean;
+  readonly #signal: AbortSignal | undefined;
   #from: Uint8Array;
   #to: Uint8Array;
   #left: number;
@@ -69,6 +70,7 @@ export class IndexWalk {
     this.#entries = entries;
     this.#plan = plan;
     this.#isReversed = range.reversed;
+    this.#signal = range.signal;
     this.#from = Buffer.concat([entries.prefix, range.from]);
     this.#to = Buffer.concat([entries.prefix, range.to]);
     this.#left = range.limit;
@@ -80,6 +82,7 @@ export class IndexWalk {
 
   /** Returns the next records, which may be none. */
   async next(): Promise<Result[]> {
+    this.#signal?.throwIfAborted();
     if (this.isDone) return [];
     const limit = Math.min(Math.max(this.#left, this.#stepRowsMin), STEP_ROWS_MAX);
     const { columns } = this.#entries.read;

@@ -11,7 +11,14 @@ import { KnownIndexes } from './known_indexes.ts';
 /** A range whose bounds are the first values of the index, written as `[ada, 7]`. */
 export type UntypedRange = Pick<
   ScanOptions,
-  'startInclusive' | 'stopInclusive' | 'reversed' | 'limit' | 'filter' | 'versions' | 'asOf'
+  | 'startInclusive'
+  | 'stopInclusive'
+  | 'reversed'
+  | 'limit'
+  | 'filter'
+  | 'versions'
+  | 'asOf'
+  | 'signal'
 > &
   Partial<Record<'prefix' | 'start' | 'stop', string | undefined>>;
 

@@ -12,6 +12,8 @@ export interface RestRequest {
   /** By lower-case name. A character stands for one byte. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly caller: { readonly name: string; readonly isAdmin: boolean };
+  /** Is aborted when the client has gone. */
+  readonly signal?: AbortSignal;
   /** Reads and decompresses the body. At most one call. Throws RestError. */
   readBody(): Promise<Uint8Array>;
   /** Returns the media type that the client prefers among these; undefined if it takes none. */

@@ -32,7 +32,7 @@ export async function getRows(deps: RestDependencies, call: Call): Promise<RestR
   const rows =
     spec.range === null
       ? getBatch(deps, () => deps.connection.table(call.name).get(spec.row, options))
-      : scanBatches(deps, call.name, { ...options, ...spec.range });
+      : scanBatches(deps, call, { ...options, ...spec.range });
   try {
     if (type !== BINARY) return await respondWithRows(rows, { type, empty: NOT_FOUND });
     for await (const [row] of rows) {
@@ -106,7 +106,7 @@ export function scanStateless(deps: RestDependencies, call: Call): Promise<RestR
     ...filterOption(call),
     ...historyOptions(call),
   };
-  const rows = scanBatches(deps, call.name, options, call.parameter('limit', parseInteger));
+  const rows = scanBatches(deps, call, options, call.parameter('limit', parseInteger));
   return respondWithRows(rows, { type, isFramed: true });
 }
 
@@ -132,12 +132,13 @@ async function* getBatch(
 /** `limit` counts results, of which a row has several if the scan has a `batch`. */
 async function* scanBatches(
   deps: RestDependencies,
-  table: string,
+  { name, request }: Call,
   options: ScanOptions,
   limit = Infinity,
 ): AsyncGenerator<RestRow[]> {
-  const scanner = deps.connection.table(table).scan({
+  const scanner = deps.connection.table(name).scan({
     ...options,
+    signal: request.signal,
     ...(limit > 0 && limit < Infinity && { limit }),
     maxResultSizeBytes: FETCH_BYTES,
   });

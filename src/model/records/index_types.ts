@@ -49,6 +49,8 @@ export interface IndexScanOptions<C, V> extends IndexReadOptions<C> {
   readonly reversed?: boolean;
   /** The most records to return. */
   readonly limit?: number | undefined;
+  /** Stops the read, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The progress of an index's build. */

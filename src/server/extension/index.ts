@@ -7,7 +7,13 @@ import { AuthenticationException } from '../../client/index.ts';
 import { StoreException, andThen, currentScope, runInScope } from '../../io/index.ts';
 import type { WorkScope } from '../../io/index.ts';
 import { requireArray, shown } from '../../model/index.ts';
-import { EXTENSION_METHOD, EXTENSION_SERVICE, encodeValues } from '../../wire/extension/index.ts';
+import {
+  EXTENSION_METHOD,
+  EXTENSION_SERVICE,
+  encodeValues,
+  attachSignal,
+  isLongRead,
+} from '../../wire/extension/index.ts';
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';
 import { isLoopback } from '../net/place.ts';
@@ -19,14 +25,14 @@ import type {
   RpcService,
   ServerDependencies,
 } from '../rpc/service.ts';
-import { METHODS, dispatch } from './dispatch.ts';
-import { callTable } from './long_calls.ts';
+import { nameCall } from './call_names.ts';
+import { dispatch } from './dispatch.ts';
+import { callTable, hasManyGets } from './long_calls.ts';
 import { encodeResult, requestDecoder } from './messages.ts';
 import { methodNames } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
 
 const FOR_ADMINISTRATORS = methodNames('tso knobs setKnob taskOpen vacuum');
-const LONG_POLLS = methodNames('feedNext feedWait taskNext');
 
 interface Invocation {
   readonly authorization: unknown;
@@ -49,11 +55,23 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
     if (!sessions.has(peer)) sessions.set(peer, new ClientSession(deps, signal, resources));
     return sessions.get(peer)!;
   };
-  const run = (call: RpcCall, { kind, table, method, args }: Invocation): unknown => {
+  const run = (call: RpcCall, invocation: Invocation): unknown => {
+    const { method, args, number } = invocation;
+    // A short `getMany` has no step at which to stop.
+    if (!isLongRead(method) || (method === 'getMany' && !hasManyGets(args[0])))
+      return route(call, invocation);
+    return sessionOf(call).reads.run(number, call.deadlineMs, (signal) => {
+      attachSignal(method, args, signal);
+      return route(call, invocation, signal);
+    });
+  };
+  const route = (call: RpcCall, invocation: Invocation, signal?: AbortSignal): unknown => {
+    const { kind, table, method, args, number } = invocation;
     if (kind === 'connection' && method === 'httpUrl') return deps.place.httpUrlFor(call.peer);
     const session = sessionOf(call);
-    if (kind === 'table') return callTable(session, table as string, method, args);
+    if (kind === 'table') return callTable(session, table as string, method, args, signal);
     session.requestBytes = call.param.length;
+    session.callNumber = number;
     return dispatch(deps, session, kind, method, args);
   };
   const invoke = async (call: RpcCall): Promise<RpcAnswer> => {
@@ -63,7 +81,7 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
     const admit = (values: unknown[]): Invocation | Promise<Invocation> => {
       const invocation = readInvocation(values);
       order.checkFollows(invocation.number, invocation.follows);
-      logged = describeInvocation(invocation);
+      logged = nameCall(sessionOf(call), invocation);
       if (!authenticator.isOpen && isGuarded(invocation))
         return authorize(authenticator, invocation);
       if (invocation.method === 'taskOpen' && deps.isLocal !== true) requireLocal(call.peer);
@@ -94,13 +112,6 @@ function readInvocation(values: readonly unknown[]): Invocation {
   requireArray(scope, 'The scope of a call');
   const [kind, table] = target;
   return { authorization, kind, table, method, args, scope: scope as WorkScope, number, follows };
-}
-
-/** Returns how the request log names the call. */
-function describeInvocation({ table, method }: Invocation): Partial<RpcAnswer> {
-  if (LONG_POLLS.has(method)) return { operation: null };
-  const operation = METHODS.has(method) ? (method as string) : 'unknown';
-  return typeof table === 'string' ? { operation, table } : { operation };
 }
 
 /** Tasks write the server's files, and the RPC port is often open where the HTTP port is not. */

@@ -33,12 +33,17 @@ export interface LongCallContext {
   readonly order: Pick<CallOrder, 'holdLaterCalls'>;
 }
 
+/** Returns whether a `getMany` of these rows runs in parts. */
+export const hasManyGets = (rows: unknown): boolean =>
+  Array.isArray(rows) && rows.length > GETS_PER_PART;
+
 /** Returns the result of the table's method. Throws as that does, and as `callMethod` does. */
 export function callTable(
   context: LongCallContext,
   name: string,
   method: unknown,
   args: readonly unknown[],
+  signal?: AbortSignal,
 ): unknown {
   const table = context.caller.table(name);
   const [items, options] = args;
@@ -47,8 +52,8 @@ export function callTable(
     const run = (): Promise<OperationOutcome[]> => runBatch(context, table, items as Operation[]);
     return options === undefined ? run() : batchWith(options as BatchOptions, run);
   }
-  if (method === 'getMany' && count > GETS_PER_PART) {
-    return getMany(context, name, items as Bytes[], options as ReadOptions | undefined);
+  if (method === 'getMany' && hasManyGets(items)) {
+    return getMany(context, name, items as Bytes[], options as ReadOptions | undefined, signal);
   }
   return callMethod(table, TABLE, method, args);
 }
@@ -100,9 +105,11 @@ async function getMany(
   name: string,
   rows: readonly Bytes[],
   options: ReadOptions | undefined,
+  signal: AbortSignal | undefined,
 ): Promise<(Result | null)[]> {
   function* parts(): Generator<Uint8Array[]> {
     for (let at = 0; at < rows.length; at += GETS_PER_PART) {
+      signal?.throwIfAborted();
       yield toRows(rows.slice(at, at + GETS_PER_PART));
     }
   }

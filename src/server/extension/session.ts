@@ -39,6 +39,7 @@ import { CallOrder } from './call_order.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callTable } from './long_calls.ts';
 import { TABLE, callMethod } from './methods.ts';
+import { RunningReads } from './running_reads.ts';
 import { PolledTask } from './task.ts';
 import { DrivenTransaction } from './transact.ts';
 
@@ -60,6 +61,9 @@ interface Resource {
 
 interface KeptResource extends Lease {
   readonly resource: Resource;
+  readonly table: string | null;
+  /** For a scanner, the number of the call that opened it. */
+  readonly callNumber: unknown;
 }
 
 export interface Resources {
@@ -96,7 +100,10 @@ export class ClientSession {
    * The size of the call that is being dispatched. A scanner that it opens is charged this much.
    */
   requestBytes = 0;
+  /** The number of that call. */
+  callNumber: unknown;
   caller: Caller;
+  readonly reads: RunningReads;
   readonly order: CallOrder = new CallOrder();
   readonly timers: Timers;
   readonly batches: BatchMemory;
@@ -124,6 +131,7 @@ export class ClientSession {
     this.#isDirect = isDirect;
     this.caller = new Caller(deps.connection, 0);
     this.timers = deps.env.timers;
+    this.reads = new RunningReads(deps.env, ended);
     this.#all = all.leases;
     this.batches = all.batches;
     this.parked = deps.connection.service.mutations.parked;
@@ -154,8 +162,9 @@ export class ClientSession {
     );
   }
 
-  #keep(id: string, resource: Resource, requestBytes = 0): void {
-    const kept = { id, resource, requestBytes, isBusy: false, renewedMs: 0 };
+  #keep(id: string, resource: Resource, table: string | null = null, requestBytes = 0): void {
+    const callNumber = id.startsWith('scan') ? this.callNumber : null;
+    const kept = { id, resource, table, callNumber, requestBytes, isBusy: false, renewedMs: 0 };
     this.#resources.set(id, kept);
     this.#all.add(kept);
     if (this.#ended.aborted) void this.release(id);
@@ -165,6 +174,18 @@ export class ClientSession {
     const found = this.#resources.get(id);
     if (found !== undefined && id.startsWith(kind)) return found.resource as T;
     throw new ConnectionException(`the ${kind} ended when its connection to the server was lost`);
+  }
+
+  /** Returns the table of a scanner or of a region's transaction, and otherwise null. */
+  tableOf(id: unknown): string | null {
+    return this.#resources.get(id as string)?.table ?? null;
+  }
+
+  /** Stops the read of this call. If it has opened a scanner, the client has never got its id. */
+  cancel(number: unknown): void {
+    if (typeof number !== 'number') return;
+    this.reads.cancel(number);
+    for (const [id, kept] of this.#resources) if (kept.callNumber === number) void this.release(id);
   }
 
   async release(id: string): Promise<void> {
@@ -189,7 +210,7 @@ export class ClientSession {
     const isTooLarge = (options.maxResultSizeBytes ?? 0) > scanBytesMax;
     const bounded = isTooLarge ? { ...options, maxResultSizeBytes: scanBytesMax } : options;
     const scanner = this.caller.scan(table, toScan(bounded));
-    this.#keep(id, scanner, this.requestBytes);
+    this.#keep(id, scanner, table, this.requestBytes);
     const page = await this.scanNext(id);
     return wantsAsOf === true && page.id !== null ? { ...page, asOf: await scanner.asOf() } : page;
   }
@@ -342,7 +363,7 @@ export class ClientSession {
       shapesVersion: `${this.#prefix}-${caller.catalogVersion}`,
       nowMs: caller.nowMs,
     }));
-    this.#keep(id, transaction);
+    this.#keep(id, transaction, table);
     const step = transaction.begin(async (work) => {
       const request =
         table === null ? toTransact(work, options) : toRegionTransact(table, target, work, options);

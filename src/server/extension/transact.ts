@@ -1,6 +1,12 @@
 /** An embedded transaction whose work is done by a client, one call at a time. */
+import { withOption } from '../../model/argument_copy.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import type { GroupTransaction, TransactResult, WideTransaction } from '../../model/index.ts';
+import type {
+  GroupTransaction,
+  ScanOptions,
+  TransactResult,
+  WideTransaction,
+} from '../../model/index.ts';
 import type { RegionBounds } from '../../mutation/index.ts';
 import type {
   HiddenReport,
@@ -10,6 +16,7 @@ import type {
 } from '../../wire/extension/index.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
+import { abandon } from './running_reads.ts';
 
 const METHODS = methodNames('get exists scan check put replace delete increment append');
 
@@ -36,6 +43,8 @@ export class DrivenTransaction {
   readonly #hidden: HiddenReport[] = [];
   #work: Work | null = null;
   #isAbandoned = false;
+  /** Stops the scans of the running attempt, whose end would wait for them. */
+  #scans: AbortController | null = null;
   #resolve!: (step: TransactStep) => void;
   #reject!: (error: unknown) => void;
 
@@ -87,6 +96,10 @@ export class DrivenTransaction {
   ): unknown {
     const work = this.#apply(writes);
     if (work.failure !== null) throw work.failure.error;
+    if (method === 'scan') {
+      const { signal } = (this.#scans ??= new AbortController());
+      args[0] = withOption(args[0] as ScanOptions, 'signal', signal);
+    }
     return this.#callOn(work.tx, table, method, args);
   }
 
@@ -95,6 +108,7 @@ export class DrivenTransaction {
     const { resolve, reject, failure } = this.#apply(writes ?? []);
     const step = this.#nextStep();
     this.#work = null;
+    this.#stopScans();
     if (writes === null) reject(new WorkFailed());
     else if (failure !== null) reject(failure.error);
     else resolve();
@@ -119,8 +133,14 @@ export class DrivenTransaction {
   /** Aborts the transaction, unless its commit has begun. */
   close(): void {
     this.#isAbandoned = true;
+    this.#stopScans();
     this.#work?.reject(new WorkFailed());
     this.#work = null;
+  }
+
+  #stopScans(): void {
+    if (this.#scans !== null) abandon(this.#scans);
+    this.#scans = null;
   }
 
   #callOn(tx: Tx, table: string | null, method: unknown, args: unknown[]): unknown {

@@ -1,4 +1,4 @@
-import type { FastifyBaseLogger } from 'fastify';
+import type { Logger } from '../../engine/index.ts';
 import type { RequestMemory } from '../../budget/index.ts';
 import type { GatewayLimits } from '../../gateway/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -16,7 +16,7 @@ export interface GatewayContext {
   readonly limits: GatewayLimits;
   readonly memory: RequestMemory;
   readonly requests: RequestLog;
-  readonly logger: FastifyBaseLogger | undefined;
+  readonly logger: Logger | undefined;
   /** The users and tokens of the HTTP API, which also guard REST. */
   readonly auth: ApiAuth | undefined;
   /** The parked writes of a store of this process. */

@@ -1,13 +1,12 @@
 /** Counts and times the requests of all protocols of one server, and keeps the latest slow ones. */
 import type { Logger } from '../../engine/index.ts';
+import { SlowLog } from '../../front/index.ts';
 import type { Clock } from '../../io/index.ts';
 
 /** By default a request that takes this long is slow. */
 export const SLOW_REQUEST_MS = 100;
 /** HBase: hbase.regionserver.slowlog.ringbuffer.size. */
 const SLOW_REQUESTS_MAX = 256;
-/** Under overload every request is slow, and logging them all would make it worse. */
-const LOG_LINES_PER_SECOND_MAX = 10;
 const TEXT_LENGTH_MAX = 200;
 /** For each protocol. Further operations are counted as `other`. */
 const OPERATIONS_MAX = 256;
@@ -59,17 +58,14 @@ export class RequestLog {
   /** Newest first. */
   readonly slow: SlowRequest[] = [];
   readonly #clock: Clock;
-  readonly #logger: Pick<Logger, 'warn'> | undefined;
-  #logSecond = NaN;
-  #logLines = 0;
-  #unlogged = 0;
+  readonly #log: SlowLog;
 
   constructor(
     clock: Clock,
     options: { logger?: Pick<Logger, 'warn'> | undefined; slowMs?: number | undefined } = {},
   ) {
     this.#clock = clock;
-    this.#logger = options.logger;
+    this.#log = new SlowLog(clock, options.logger);
     this.slowMs = options.slowMs ?? SLOW_REQUEST_MS;
   }
 
@@ -129,19 +125,7 @@ export class RequestLog {
     };
     this.slow.unshift({ ...shortened, finishedMs: this.#clock.nowMs() });
     this.slow.splice(SLOW_REQUESTS_MAX);
-    this.#log({ ...shortened, durationMs: Math.round(request.durationMs) });
-  }
-
-  #log(fields: object): void {
-    const second = Math.floor(this.#clock.monotonicMs() / 1000);
-    if (second !== this.#logSecond) [this.#logSecond, this.#logLines] = [second, 0];
-    if (++this.#logLines > LOG_LINES_PER_SECOND_MAX) {
-      this.#unlogged++;
-      return;
-    }
-    const skipped = this.#unlogged === 0 ? {} : { skipped: this.#unlogged };
-    this.#unlogged = 0;
-    this.#logger?.warn({ ...fields, ...skipped }, 'slow request');
+    this.#log.write(shortened);
   }
 
   /** Forgets the slow requests. The counts stay. */

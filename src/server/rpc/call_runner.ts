@@ -133,7 +133,7 @@ export class CallRunner {
     const place = region ?? { table: answer?.table ?? null };
     requests.addSlow({
       protocol: 'rpc',
-      operation,
+      operation: answer?.inner === undefined ? operation : `${operation} ${answer.inner}`,
       ...place,
       client,
       clientPort,

@@ -75,6 +75,8 @@ export interface RpcAnswer {
   readonly sent?: () => void;
   /** The call's name in the request log, if not its method's. Null: a long poll, which is not timed. */
   readonly operation?: string | null;
+  /** The table's method that the call has run. The slow log shows it after `operation`. */
+  readonly inner?: string;
   /** For the request log, where the request names no region. */
   readonly table?: string;
   /** The message reports a failure. */

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { RequestMemory } from '../../budget/index.ts';
 import { StoreConnection, open } from '../../embedded/index.ts';
 import type { Logger } from '../../engine/index.ts';
+import { checkSlowRequestMs } from '../../front/index.ts';
 import { checkGatewayLimits, resolveGatewayLimits } from '../../gateway/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
@@ -76,10 +77,7 @@ export async function startServerWithin(
   lasting: LastingState = {},
 ): Promise<KillableServer> {
   const env = options.env ?? realEnv();
-  const { slowRequestMs = 0 } = options;
-  if (typeof slowRequestMs !== 'number' || !(slowRequestMs >= 0)) {
-    throw new IllegalArgumentException('slowRequestMs must be a number of milliseconds, 0 or more');
-  }
+  checkSlowRequestMs(options.slowRequestMs);
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
   // Do not pass the real `env`, with which a store in memory would put its files on the disk.
   const own = options.env === undefined ? {} : { env };

@@ -14,6 +14,7 @@ import type { HiddenPut, Result } from '../../model/index.ts';
 import type { RegionBounds, TableShape } from '../../mutation/index.ts';
 
 export * from './local_handshake.ts';
+export * from './long_reads.ts';
 export * from './values.ts';
 
 /** On the wire: these never change. */

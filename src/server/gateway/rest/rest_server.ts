@@ -25,6 +25,7 @@ import { RunQueue } from '../run_queue.ts';
 import { readRestBody } from './body.ts';
 import { RestConnection } from './connection.ts';
 import { send } from './response.ts';
+import { closeSignalOf } from '../../net/close_signal.ts';
 
 /**
  * Limits the request line, which has a multiget's rows, and the headers. HBase has the same limit.
@@ -134,7 +135,9 @@ export class RestServer implements ProtocolServer {
       // The next response must not pile up behind one that the client has not read.
       if (client.socket.writableLength > 0) await finished(out);
     } catch (error) {
-      const hasLeft = (error as { code?: string }).code === 'ERR_STREAM_PREMATURE_CLOSE';
+      const hasLeft =
+        (client.socket.destroyed && error instanceof RestError) ||
+        (error as { code?: string }).code === 'ERR_STREAM_PREMATURE_CLOSE';
       if (!hasLeft) failure = toError(error);
       client.socket.destroy();
     }
@@ -178,13 +181,14 @@ export class RestServer implements ProtocolServer {
       new Negotiator({
         headers: { accept: (headers.accept || '*/*').replace(/;\s*charset=[^;,]*/gi, '') },
       }).mediaType([...offered]);
+    const signal = closeSignalOf(client.socket, () => new RestError(400, 'the client has left'));
     const origin = originOf(request);
     const rpc = place?.rpcPort
       ? place.addressFor({ localAddress: request.socket.localAddress ?? '' })
       : null;
     const serverAddress = rpc === null ? origin.split('//')[1]! : `${rpc.host}:${rpc.port}`;
     const line = { method, target, origin, serverAddress };
-    return this.#gateway.handle({ ...line, headers, caller, readBody, chooseType });
+    return this.#gateway.handle({ ...line, headers, caller, signal, readBody, chooseType });
   }
 
   close(): Promise<void> {

@@ -3,7 +3,6 @@ import { isUtf8 } from 'node:buffer';
 import type { FastifyRequest } from 'fastify';
 import { UntypedIndex } from '../../../front/index.ts';
 import { isBytes } from '../../../io/index.ts';
-import { Work, scanFor } from '../../../work/index.ts';
 import type { AsOf, Cell, Result } from '../../../model/index.ts';
 import { byteTextOf, rowOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
@@ -13,6 +12,7 @@ import { badRequest, flagOf, numberOf, tableNameOf, textOf } from './request.ts'
 import type { Parameters } from './request.ts';
 import type { Router } from '../router.ts';
 import type { CellJson, RowJson, RowsJson } from './shapes.ts';
+import { closeSignalOf } from '../../net/close_signal.ts';
 
 /** A page ends with the row that reaches this many stored bytes. */
 const PAGE_BYTES: number = 8 * 1024 * 1024;
@@ -33,12 +33,15 @@ export function addRowReadRoutes(router: Router, deps: ApiDependencies): void {
   router.addJson('GET /api/tables/:table/explain', async (query, request) => {
     const target =
       query['row'] === undefined
-        ? { scan: scanOptionsOf(query, env.clock.nowMs()) }
+        ? { scan: { ...scanOptionsOf(query, env.clock.nowMs()), signal: signalOf(request) } }
         : { get: rowOf(query), options: readOptionsOf(query, env.clock.nowMs()) };
     const explanation = await connection.table(tableNameOf(request)).explain(target);
     return { explanation: plainJson(explanation, byteTextOf(query)) };
   });
 }
+
+const signalOf = ({ socket }: FastifyRequest): AbortSignal =>
+  closeSignalOf(socket, () => badRequest('the client has left'));
 
 async function readPage(
   { connection, env }: ApiDependencies,
@@ -50,8 +53,9 @@ async function readPage(
   const startMs = env.clock.monotonicMs();
   // One more row shows whether a page follows. With a filter, finding it may take the whole table.
   const limit = options.limit + (options.filter === undefined ? 1 : 0);
-  const work = new Work(env, { isStopped: () => request.socket.destroyed });
-  const scanner = scanFor(work, connection.table(tableNameOf(request)), { ...options, limit });
+  const scanner = connection
+    .table(tableNameOf(request))
+    .scan({ ...options, limit, signal: signalOf(request) });
   const results: Result[] = [];
   let bytes = 0;
   for await (const result of scanner) {
@@ -92,6 +96,7 @@ async function readIndexPage(
     prefix,
     cursor,
     limit: limitOf(query),
+    signal: signalOf(request),
   });
   const format = formatOf(query);
   return {

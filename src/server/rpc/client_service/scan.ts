@@ -380,7 +380,8 @@ export class Scans {
       batch.rewind();
       client.ahead?.read(client);
     };
-    return { message, cells, sent };
+    if (!isStoreRegion(client.found)) return { message, cells, sent };
+    return { message, cells, sent, table: client.found.table.name };
   }
 }
 
