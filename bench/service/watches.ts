@@ -13,7 +13,7 @@ const SCANNED_ROWS = 200_000;
 const WRITERS = 32;
 const TURN_MS = 700;
 
-type Watch = (row: string, signal: AbortSignal) => AsyncIterable<unknown>;
+type Watch = (row: string, signal: AbortSignal) => AsyncIterable<{ kind: string }>;
 type Measure = () => Promise<number>;
 
 /** Prints each figure, its reference, and the median and range of their ratio. */
@@ -93,7 +93,7 @@ async function beside(
   const stop = new AbortController();
   let events = 0;
   const readers = rows.map(async (row) => {
-    for await (const _ of watch(row, stop.signal)) events++;
+    for await (const { kind } of watch(row, stop.signal)) if (kind !== 'reset') events++;
   });
   const allReceived = async (): Promise<void> => {
     while (events < rows.length) await sleep(2);

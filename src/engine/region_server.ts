@@ -161,19 +161,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.durability = toDurability(this.settings.durability);
     this.pins = new Pins({ manifest: this.manifest, nowMs: () => this.oracle.nowMs() });
     this.past = this.#loadHistory();
-    this.reads = new Reads({
-      catalog: this.catalog,
-      past: this.past,
-      pins: this.pins,
-      readPoint: this.readPoint,
-      oracle: this.oracle,
-      rowTimes: this.queue.rowTimes,
-      visibleTimeoutMs: () => this.oracle.knobs.change_visible_timeout_ms,
-      timers: this.env.timers,
-      random: (below) => this.env.random.int(below),
-      memstoreBytes: this.settings.memstoreBytes,
-      mayBlock: this.settings.blockingReads,
-    });
+    this.reads = this.#createReads();
     this.rows = this.#newRowWriter();
     this.archive = new LogArchive(this);
     this.followers = new Followers(this.env.timers);
@@ -199,6 +187,22 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     if (shared !== null && this.settings.sharesMemstores) this.queue.memory.join(shared.memstores);
     if (this.settings.cachesOnDemand)
       this.#leaveCachePool = shared?.caches.join(this.files.cache, env.clock);
+  }
+
+  #createReads(): Reads {
+    return new Reads({
+      catalog: this.catalog,
+      past: this.past,
+      pins: this.pins,
+      readPoint: this.readPoint,
+      oracle: this.oracle,
+      rowTimes: this.queue.rowTimes,
+      visibleTimeoutMs: () => this.oracle.knobs.change_visible_timeout_ms,
+      timers: this.env.timers,
+      random: (below) => this.env.random.int(below),
+      memstoreBytes: this.settings.memstoreBytes,
+      mayBlock: this.settings.blockingReads,
+    });
   }
 
   #createSchemaChanges(): SchemaChanges {

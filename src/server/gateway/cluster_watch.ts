@@ -24,7 +24,7 @@ export function watchCluster(
     if (error instanceof ConnectionException || error instanceof TimeoutException) {
       lost(error.message);
     } else if (isLost) {
-      logger?.warn('the cluster is reachable again');
+      logger?.warn({}, 'the cluster is reachable again');
       isLost = false;
     }
     timer = timers.after(PROBE_INTERVAL_MS, check);
