@@ -27,6 +27,7 @@ export { FolderConnection } from './cellar/shared.ts';
 export type { SharedConnection } from './cellar/shared.ts';
 export { encodeCellBlock } from './cluster/cells.ts';
 export type { RawCell } from './cluster/cells.ts';
+export { scanWithRecordTtls } from './cluster/record_ttls.ts';
 export type {
   ClusterConnection,
   ClusterRegion,

@@ -121,13 +121,13 @@ const NO_SETTINGS = { attributes: {}, configuration: {} };
  * ```
  */
 export function declareTable<
-  F extends Readonly<Record<string, Codec<unknown>>>,
+  F extends Fields,
   K = Bytes,
   D extends PortableConnection = PortableConnection,
   const I extends Indexes<F> = Record<never, never>,
 >(
   db: D,
-  declaration: TableDeclaration<F, K, I>,
+  declaration: TableDeclaration<F, K, I> & OnlyCodecs,
 ): Promise<DeclaredTable<F, K, TableOf<D>, false, I>>;
 /** The same for a table with required fields, defaults or maps. */
 export function declareTable<
@@ -249,6 +249,14 @@ function progressUntil(signal: AbortSignal | undefined, onProgress: OnProgress):
     signal?.throwIfAborted();
   };
 }
+
+/**
+ * A declaration whose fields are all optional. Nothing has the second type. It keeps TypeScript from
+ * blaming each required field when a declaration has another mistake.
+ */
+type OnlyCodecs =
+  | { readonly fields: Readonly<Record<string, Codec<unknown>>> }
+  | { readonly fields: Fields; readonly impossible: never };
 
 /** The tables of a connection. Those of a connection of unknown type, such as `any`, are portable. */
 type TableOf<D extends PortableConnection> = 0 extends 1 & D

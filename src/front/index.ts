@@ -7,6 +7,7 @@ export * from './batch.ts';
 export * from './changes.ts';
 export * from './declare_table.ts';
 export * from './delete_range.ts';
+export { parseDeadline } from './expiry/rewrite.ts';
 export { maintaining } from './indexes/hbase_indexes.ts';
 export * from './indexes/index_admin.ts';
 export * from './indexes/index_verify.ts';

@@ -1,5 +1,5 @@
 /** The table through which the command line and the console write, by its saved types alone. */
-import { columnName } from '../model/index.ts';
+import { TYPES_ATTRIBUTE, columnName } from '../model/index.ts';
 import type { IndexHolder, PortableConnection, PortableTable } from '../model/index.ts';
 import { cellKeysOf, type CallerMutation } from '../mutation/index.ts';
 import { withRecordExpiry } from './expiry/expiring_table.ts';
@@ -18,8 +18,10 @@ export async function openToolTable(
   described: IndexHolder | null,
   puts: 'records' | 'cells',
 ): Promise<PortableTable> {
+  if (described?.attributes[TYPES_ATTRIBUTE] === undefined) return db.table(name);
   const table = maintaining(db, name, described);
-  if (described === null) return table;
+  // The HTTP API comes here for each write, and most tables need no parse of their types.
+  if (!/"(expiry|lapsed)"/.test(described.attributes[TYPES_ATTRIBUTE])) return table;
   await noteToolWrite(db, name, described);
   const rule = readExpiryRule(described);
   if (rule === null) return table;

@@ -74,15 +74,8 @@ type TableMethods = Methods<
 /** Returns a typed table. `put` is not async, which would cost further promises. */
 export function tableView(table: Table, records: Records): TableMethods {
   const { schema, reads, writes, indexes } = records;
-  const writer = writerOf(records);
-  const writeRecord = writer === null ? RECORD_WRITERS.get(table) : undefined;
-  const maintained = (): Table => {
-    if (indexes !== null && indexes.maintained.length > 0)
-      return withMaintainedWrites(table, indexes, () => schema.presence.needs);
-    if (table.put !== undefined) return table;
-    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
-  };
-  const writable = writer === null ? maintained : () => withRecordExpiry(maintained(), writer);
+  const writeRecord = records.expiry === null ? RECORD_WRITERS.get(table) : undefined;
+  const writable = (): Table => writableTable(table, records);
   const changeRecord = async (
     row: Bytes,
     action: readonly Mutation[],
@@ -147,6 +140,18 @@ export function tableView(table: Table, records: Records): TableMethods {
   return awaitingLapses(view, records, (result, noted) =>
     (result as Promise<unknown>).finally(() => noted),
   );
+}
+
+/** Returns the table whose writes keep indexes and deadlines. Throws IllegalArgumentException on a pin. */
+function writableTable(table: Table, records: Records): Table {
+  if (table.put === undefined)
+    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
+  const { schema, indexes } = records;
+  const maintained = indexes?.maintained.length
+    ? withMaintainedWrites(table, indexes, () => schema.presence.needs)
+    : table;
+  const writer = writerOf(records);
+  return writer === null ? maintained : withRecordExpiry(maintained, writer);
 }
 
 /** Reports errors as `transactionReader` does. */

@@ -1,7 +1,7 @@
 /** The checks and the copy of one table of a pull. */
 import type { Work } from '../work/index.ts';
 import { equalBytes } from '../cell/index.ts';
-import { encodeCellBlock } from '../client/index.ts';
+import { encodeCellBlock, scanWithRecordTtls } from '../client/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
 import { withoutEntries, parseTable } from '../model/index.ts';
 import type { Cell, ScanOptions, TableDescription } from '../model/index.ts';
@@ -181,7 +181,8 @@ export class TablePull {
       if (work.elapsedMs - savedMs >= SAVE_EVERY_MS) await save();
     };
     for (await save(); passes.length > 0; await save()) {
-      const scanner = cluster.table(this.name).scan({ ...EVERY_VERSION, ...range, ...passes[0] });
+      const scan = { ...EVERY_VERSION, ...range, ...passes[0] };
+      const scanner = scanWithRecordTtls(cluster.table(this.name), this.#source, scan);
       await copyCells(scanner, write, work);
       passes.shift();
     }

@@ -342,6 +342,17 @@ test.each(RELEASES.slice(4))('a table that %s declared keeps its types', async (
   expect(await (await declare()).get(['a', 1])).toEqual({ at: new Date(1), n: 3n, pack: [1] });
 });
 
+test.each(RELEASES.slice(6))('a record of %s keeps its deadline and its index', async (release) => {
+  await using db = await openAt(unpack(release, 'expiring'));
+  const table = await declareTable(db, { name: 't', fields: { user: codecs.text } });
+  await expect(table.put('b', { user: 'ada' })).rejects.toThrow("as record 'a'");
+  const before = await table.raw.get('a');
+  await table.update('a', { user: 'bo' });
+  const after = await table.raw.get('a');
+  expect(after.text('d::expiry')).toBe(before.text('d::expiry'));
+  expect(after.cells.map(({ tags }) => tags.length > 0)).toEqual([true, true]);
+});
+
 describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release) => {
   test.each(['indexed', 'indexed-killed', 'chain-indexed'])(
     'the indexes in %s are read as they are',

@@ -223,6 +223,20 @@ if (declareTable !== undefined) {
   }
 }
 
+// After 0.5.0: version 4 of the types, a record's deadline, and version 2 of an indexed descriptor.
+if (fs.existsSync(path.join(checkout, 'src/front/expiry'))) {
+  const expiring = await open(at('expiring'), options);
+  const table = await declareTable(expiring, {
+    name: 't',
+    expiry: 'record',
+    ttl: 50 * 365 * 86_400_000,
+    fields: { user: codecs.text },
+    indexes: { byUser: { on: ['user'], unique: true } },
+  });
+  await table.put('a', { user: 'ada' });
+  await expiring.close();
+}
+
 for (const name of fs.readdirSync(work)) readTree(name, name === 'store' ? 'closed' : name);
 const tsos = { early: String(early), beforeDelete: String(beforeDelete) };
 fs.writeFileSync(archive, gzipSync(JSON.stringify({ tsos, files }), { level: 9 }));

@@ -11,13 +11,7 @@ import type {
   PortableTable,
   Table,
 } from '../../model/index.ts';
-import {
-  MUTATE_DELETE,
-  MUTATE_PUT,
-  cellKeysOf,
-  isDelta,
-  isReplacement,
-} from '../../mutation/index.ts';
+import { MUTATE_PUT, cellKeysOf, isDelta, toByteMutation } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
 import { toRequest, writesThrough, type Done } from '../batch.ts';
 import { transactIndexed, type RowWork } from '../indexes/hbase_indexes.ts';
@@ -25,7 +19,7 @@ import type { KnownIndexes } from '../indexes/known_indexes.ts';
 import { partsOf } from '../transaction_table.ts';
 import { writeQueueOf } from '../write_queue.ts';
 import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
-import { isOfRecord, rewrite, toChange, type RecordChange } from './rewrite.ts';
+import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
 
 /** The transactions of one batch that run at once, and so share a sync. */
 const BATCH_LANES = 64;
@@ -41,7 +35,7 @@ export interface RecordWriter {
   readonly renews?: (put: CallerMutation) => boolean;
 }
 
-/** Returns the table with such writes. Deletes go to `table`, which must maintain its indexes. */
+/** Returns the table with such writes. Most deletes go to `table`, which must maintain its indexes. */
 export function withRecordExpiry<T extends PortableTable>(table: T, writer: RecordWriter): T {
   const queue = writeQueueOf(writer.indexes.db);
   const run = async (operation: Operation, after?: Promise<unknown>): Promise<Done> => {
@@ -75,12 +69,8 @@ function prepare(
   operation: Operation,
 ): { row: Uint8Array; send: () => Promise<Done> } {
   const { rule, isRecord, renews } = writer;
-  const request = toRequest(operation);
-  const { row } = request;
-  const mutations = request.kind === 'get' ? [] : request.mutations;
-  const writesValues = (one: CallerMutation): boolean =>
-    one.type !== MUTATE_DELETE && cellKeysOf(one).some(({ family }) => isOfRecord(rule, family));
-  if (!mutations.some(isReplacement) && !mutations.some(writesValues)) {
+  const { row, mutations } = parse(operation);
+  if (!mutations.some((one) => needsRewrite(rule, one))) {
     const own = copyArgument(operation);
     return { row, send: async () => (await table.batch([own], { throwOnError: true }))[0] as Done };
   }
@@ -89,6 +79,17 @@ function prepare(
     !isGuarded && mutations[0]!.type === MUTATE_PUT && renews?.(mutations[0]!) !== false;
   const change = toChange(rule, mutations, isPut, isGuarded ? isRecord : null);
   return { row, send: () => commit(table, writer, change) };
+}
+
+function parse(operation: Operation): { row: Uint8Array; mutations: readonly CallerMutation[] } {
+  if (!('checkAndMutate' in operation)) {
+    const request = toRequest(operation);
+    return request.kind === 'get' ? { row: request.row, mutations: [] } : request;
+  }
+  // The condition is not sent, and its copy would take longer than the rest.
+  const { action } = operation;
+  const mutations = (Array.isArray(action) ? action : [action]).map(toByteMutation);
+  return { row: mutations[0]!.row, mutations };
 }
 
 async function commit(

@@ -13,7 +13,7 @@ import {
 } from '../transaction_table.ts';
 import type { RecordWriter } from './expiring_table.ts';
 import type { IsRecord } from './expiry_rule.ts';
-import { rewrite, toChange, type RecordChange } from './rewrite.ts';
+import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
 
 /** A TTL counts from the commit. If work goes on for longer after a write, that is made again. */
 const DELAY_MS_MAX = 50;
@@ -49,14 +49,19 @@ export function expiringTransaction(
     });
     return written.sums.map(toSum);
   };
-  const write = (mutation: CallerMutation): void => {
+  const write = (mutation: CallerMutation, renews: boolean = true): void => {
     list.checkRunning();
-    const change = check([mutation], true, null);
+    const change = check([mutation], renews, null);
     list.require(list.add(true, () => () => apply(change)));
   };
   return overriding(tx as GuardingTable, {
     put: (row, values, options) => write(toByteMutation({ put: row, values, options })),
     replace: (row, values, options) => write(toReplacement(row, values, options)),
+    delete(row, spec) {
+      const mutation = toByteMutation({ delete: row, spec });
+      if (needsRewrite(rule, mutation)) write(mutation, false);
+      else tx.delete(row, spec);
+    },
     increment: (row: Bytes, amounts: Amounts, options?: IncrementOptions) =>
       list.add(true, () => {
         const change = check([toByteMutation({ increment: row, amounts, options })], false, null);

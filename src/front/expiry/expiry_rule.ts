@@ -62,7 +62,8 @@ export interface ExpiryRequest {
 
 /**
  * Returns the expiry to save; null if the values of this family expire one by one. `table` is null
- * if it is about to be created. Throws IllegalArgumentException.
+ * if it is about to be created. If a family's TTL must grow, it compacts the table, because the
+ * expired records from before the option would come back. Throws IllegalArgumentException.
  */
 export async function planExpiry(
   db: PortableConnection,
@@ -106,6 +107,10 @@ export async function planExpiry(
       'Apache HBase does not tell when its records expire. First declare it with the longest ttl that they have, and then add expiry',
     );
   const ttlMs = ttl ?? old?.ttlMs ?? familyMs;
+  if (ttl !== undefined && families.some((one) => familyTtlMs(described, one) < ttl)) {
+    await db.admin.flush(name);
+    await db.admin.compact(name, { major: true });
+  }
   return { family, ttlMs: ttlMs >= TTL_FOREVER * 1000 ? Infinity : ttlMs };
 }
 

@@ -12,6 +12,7 @@
 import {
   LATEST,
   TIMESTAMP_SIZE,
+  TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   timestampAt,
   toUtf8,
@@ -63,8 +64,18 @@ interface StoredRecord {
   readonly families: Set<string>;
 }
 
-export const isOfRecord = ({ family, maps }: ExpiryRule, name: string): boolean =>
+const isOfRecord = ({ family, maps }: ExpiryRule, name: string): boolean =>
   name === family || maps.includes(name);
+
+/** Returns whether a write needs `rewrite`. A delete does only if it might leave just the deadline. */
+export function needsRewrite(rule: ExpiryRule, mutation: CallerMutation): boolean {
+  if (isReplacement(mutation)) return true;
+  const cells = cellKeysOf(mutation);
+  if (!cells.some(({ family }) => isOfRecord(rule, family))) return false;
+  const isRemoval = ({ ts, code }: CellKey): boolean =>
+    ts === LATEST && (code === TYPE_DELETE_COLUMN || code === TYPE_DELETE_FAMILY);
+  return mutation.type !== MUTATE_DELETE || (rule.required.length === 0 && cells.every(isRemoval));
+}
 
 /** Returns the change of a write; a put or a replace `renews`. Throws IllegalArgumentException. */
 export function toChange(
@@ -121,7 +132,7 @@ export async function rewrite(
   const text = [leftMs === Infinity ? 'never' : nowMs + leftMs, ...maps].join('/');
   if (cells.length > 0)
     cells.push({ family: rule.family, qualifier: QUALIFIER, value: toUtf8(text) });
-  const columns = [rule.family, ...families, ...maps];
+  const columns = [...new Set([rule.family, ...families, ...maps])];
   const options = leftMs === Infinity ? { columns } : { columns, ttl: Math.max(1, leftMs) };
   const { durability = 0, nonce = null } = mutations[0] ?? {};
   const replacement = Object.assign(toReplacement(row, cells, options), { durability, nonce });
@@ -130,14 +141,21 @@ export async function rewrite(
   return { replacement, sums };
 }
 
+/** Returns what the cell of a deadline says. `deadlineMs` is null for text of another form. */
+export function parseDeadline(text: string): { deadlineMs: number | null; maps: string[] } {
+  const [time = '', ...maps] = text.split('/');
+  if (time === 'never') return { deadlineMs: Infinity, maps };
+  return /^\d{1,16}$/.test(time)
+    ? { deadlineMs: Number(time), maps }
+    : { deadlineMs: null, maps: [] };
+}
+
 function readRecord(rule: ExpiryRule, found: Result | null, nowMs: number): StoredRecord {
-  const [deadline = '', ...maps] = found?.text([rule.family, QUALIFIER])?.split('/') ?? [];
+  const { deadlineMs: savedMs, maps } = parseDeadline(found?.text([rule.family, QUALIFIER]) ?? '');
   const cells = (found?.cells ?? []).filter(
     ({ family }) => isOfRecord(rule, family) || maps.includes(family),
   );
-  let deadlineMs = Infinity;
-  if (deadline !== 'never')
-    deadlineMs = /^\d+$/.test(deadline) ? Number(deadline) : deadlineOfValues(rule, cells);
+  const deadlineMs = savedMs ?? deadlineOfValues(rule, cells);
   const values = new Map<string, Value>();
   for (const { family, qualifier, value } of deadlineMs < nowMs ? [] : cells)
     values.set(columnKey(family, qualifier), { family, qualifier, value });

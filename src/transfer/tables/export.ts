@@ -3,7 +3,7 @@
  * scanned into a part of its own. The manifest is written last: a folder without it is no export.
  */
 import { afterPrefix, compareBytes, lesserEnd, toBytes, toStringBinary } from '../../cell/index.ts';
-import type { RemoteConnection } from '../../client/index.ts';
+import { scanWithRecordTtls, type RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection } from '../../engine/index.ts';
 import { compressionNamed } from '../../codec/index.ts';
 import { parentOf } from '../../io/index.ts';
@@ -14,6 +14,7 @@ import {
   SYSTEM_NAMESPACE,
   canonicalTableName,
   familySettings,
+  isOnHBase,
   scanOfRecords,
   withoutEntries,
   parseTableName,
@@ -338,7 +339,10 @@ async function copyRows(
   sink: Awaited<ReturnType<typeof openSink>>,
 ): Promise<void> {
   const wanted = scanOfRecords(part.table, scan);
-  await using scanner = scanFor(work, store.table(part.table.name), wanted);
+  const table = store.table(part.table.name);
+  await using scanner = isOnHBase(store)
+    ? scanWithRecordTtls(table, part.table, wanted)
+    : scanFor(work, table, wanted);
   for (;;) {
     const results = await scanner.nextBatch(BATCH_ROWS);
     if (results.length === 0) break;

@@ -128,6 +128,22 @@ test.each(RELEASES.slice(1).flatMap(bothWays))(
   },
 );
 
+test("0.5.0 declares no table with expiry: 'record', and keeps no index of one", async () => {
+  const [old, current, folder] = [builds['0.5.0'], builds.current, scratchFolder()];
+  const declare = ({ codecs, declareTable }, db, more = {}) =>
+    declareTable(db, { name: 't', fields: { user: codecs.text }, ...more });
+  const indexed = { indexes: { byUser: { on: ['user'] } } };
+  const holder = closing(await old.openShared(folder));
+  const db = closing(await current.openShared(folder));
+  await (await declare(current, db, { expiry: 'record' })).put('a', { user: 'ada' });
+  await expect(declare(old, holder)).rejects.toThrow('a later release');
+  await expect(declare(current, db, indexed)).rejects.toThrow('Upgrade that first');
+  await holder.close();
+  expect(await (await declare(current, db, indexed)).index('byUser').count()).toBe(1);
+  await db.close();
+  await expect(old.open(folder)).rejects.toMatchObject({ code: 'NewerVersionException' });
+});
+
 test('a write is refused by a holder that would weaken its durability', async () => {
   const folder = scratchFolder();
   const holder = closing(await builds['0.2.0'].openShared(folder, { durability: 'SKIP_WAL' }));

@@ -6,7 +6,15 @@ import {
   partFormOf,
   splitKeyInPlace,
 } from '../../../src/model/column_types/key_parts.ts';
-import { Result, codecs, orderedKey } from '../../../src/model/index.ts';
+import { parseDeadline } from '../../../src/front/index.ts';
+import {
+  Result,
+  lapsedTypesText,
+  readSavedTypes,
+  withCurrentTypes,
+  codecs,
+  orderedKey,
+} from '../../../src/model/index.ts';
 import { InPlaceReader } from '../../../src/model/records/in_place.ts';
 import { joinUsual, splitUsual } from '../../../src/model/records/usual_keys.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
@@ -37,6 +45,28 @@ export const values: FuzzTarget = {
     for (const value of found ?? []) {
       if (value instanceof Result) assert.equal(value.cells.length, value.size);
     }
+  },
+};
+
+export const savedTypes: FuzzTarget = {
+  seeds: async () =>
+    [
+      '{"version":4,"columns":{},"required":{"d:a":true},"lapsed":{"d:b":false},"owners":{"m":"d"},"expiry":{"d":1000}}',
+      '1798761600000/m',
+    ].map((text) => Buffer.from(text)),
+  async run(input) {
+    const text = input.toString();
+    assert.ok((parseDeadline(text).deadlineMs ?? 0) >= 0);
+    const families = [{ name: 'd' }, { name: 'm' }];
+    const table = { attributes: { CELLAR_TYPES: text }, families };
+    const { expiry } = readSavedTypes(table);
+    assert.ok(expiry === null || expiry.ttlMs > 0);
+    const attributes = { CELLAR_TYPES: lapsedTypesText(table, ['d:a', 'd:b'], 5)! };
+    const after = readSavedTypes({
+      attributes: withCurrentTypes({ attributes, families }),
+      families,
+    });
+    assert.deepEqual([after.expiry?.family, after.required.has('d:a')], [expiry?.family, false]);
   },
 };
 

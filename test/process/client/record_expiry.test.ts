@@ -2,9 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { codecs, connect, declareTable, mapOf, required, withDefault } from '../../../src/index.ts';
+import { pullTables } from '../../../src/migration/index.ts';
+import { ttlOfTags } from '../../../src/mutation/index.ts';
 import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
 import { TARGETS } from '../../support/cli_targets.ts';
-import { TIMEOUT } from '../../support/migration.ts';
+import { TIMEOUT, sides } from '../../support/migration.ts';
 
 const { int, long, text } = codecs;
 const fields = {
@@ -98,7 +100,8 @@ test.runIf(HBASE_URL)(
   '64 connections to Apache HBase create and count one record',
   TIMEOUT,
   async () => {
-    const all = await Promise.all(Array.from({ length: 64 }, () => connect(HBASE_URL)));
+    const all = [];
+    while (all.length < 64) all.push(await connect(HBASE_URL));
     const name = uniqueName();
     try {
       const table = await declareTable(all[0], {
@@ -115,6 +118,19 @@ test.runIf(HBASE_URL)(
     }
   },
 );
+
+test("a pull through HBase's protocol keeps the deadline of a wide record", TIMEOUT, async () => {
+  await using both = await sides();
+  const { name, cluster, store, url } = both;
+  const table = await declareTable(cluster, { name, fields, expiry: 'record', ...LONG });
+  const cart = Object.fromEntries(Array.from({ length: 1200 }, (_, i) => [i, i]));
+  await table.put('a', { ...WHOLE, cart });
+  await pullTables(store, url, { tables: [name] });
+  const { cells } = await store.table(name).get('a');
+  const ends = new Set(cells.map(({ ts, tags }) => Number(ts) + ttlOfTags(tags, 0, tags.length)));
+  expect([cells.length, ends.size]).toEqual([1204, 1]);
+  expect([...ends][0] - Number(cells[0].ts)).toBeGreaterThan(LONG.ttl / 2);
+});
 
 test.for(TARGETS)('the commands follow the rule on $name', TIMEOUT, async ({ start }) => {
   await using target = await start();

@@ -75,6 +75,15 @@ describe.each(['open', 'connect'])('on %s', (way) => {
   });
 });
 
+test('the removal of its last value leaves nothing of a record', async () => {
+  const table = await (await start()).declare({ fields: { role: text } });
+  for (const row of 'abc') await table.put(row, { role: 'user' });
+  await table.delete('a', { columns: ['role'] });
+  await table.update('b', {}, { remove: ['role'] });
+  await table.transact('c', async (tx) => tx.delete('c', { columns: ['role'] }));
+  expect(await table.raw.count()).toBe(0);
+});
+
 test('a slow transaction does not move the deadline', async () => {
   const { declare, pass, expectLife } = await start();
   const table = await declare();
@@ -144,7 +153,10 @@ test.each(['open', 'connect'])(
     await table.update('a', { user: 'bo' });
     await expectLife(table, 3, { ...WHOLE, user: 'bo' });
     await expect(table.put('a', WHOLE, { ttl: 11 * MINUTE })).rejects.toThrow('longer ttl');
+    await old.put('expired', WHOLE);
+    pass(11);
     await declare({ ttl: Infinity });
+    expect(await table.count()).toBe(0);
     await (await declare()).put('a', WHOLE, { ttl: 11 * MINUTE });
     await expectLife(table, 11, WHOLE);
   },

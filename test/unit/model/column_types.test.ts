@@ -78,7 +78,7 @@ test('unknown types and members are ignored and kept; names of absent families a
 
 test('a later version is neither read nor overwritten', async () => {
   await using db = await open();
-  const METADATA = { CELLAR_TYPES: '{"version":4,"columns":{"f":"int"}}' };
+  const METADATA = { CELLAR_TYPES: '{"version":5,"columns":{"f":"int"}}' };
   await db.admin.createTable({ name: 't', families: ['f', 'g'], METADATA });
   await expect(saveColumnTypes(db.admin, 't', new Map([['f', 'long']]))).rejects.toThrow('later');
   await db.admin.dropFamily('t', 'g');
