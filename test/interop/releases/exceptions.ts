@@ -50,6 +50,18 @@ export const CORRECTIONS: readonly Correction[] = [
     ].map((edit) => ({ releases: ['0.1.0'], ...edit })),
   },
   {
+    result: 'A declaration is refused if it would hide a record that was written in a rollback.',
+    edits: [
+      {
+        releases: ['0.5.0'],
+        file: '/client/queries.test.ts',
+        was: "put('older', { a: 'x' });",
+        now: `$& await expect(declareWith({ b: required(text) })).rejects.toThrow("'older' lacks");
+          await between.delete('older');`,
+      },
+    ],
+  },
+  {
     result: 'Backups go to s3:// URLs. Other URLs are still refused.',
     edits: [{ releases: ['0.3.0'], file: '/schedule/option.test.ts', was: 's3://', now: 'gs://' }],
   },

@@ -390,8 +390,10 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     await expect(declareWith({ b: required(text) })).rejects.toThrow('lacks the required');
     await between.update('r', { b: 'y' });
     await declareWith({ b: required(text) });
-    // An older program goes on writing, which must not stop the newer one from starting.
+    // After a rollback, the newer program must not hide the older one's record.
     await (await declareWith({})).put('older', { a: 'x' });
+    await expect(declareWith({ b: required(text) })).rejects.toThrow("'older' lacks");
+    await between.delete('older');
     const table = await declareWith({ b: required(text) });
     expect((await table.scan({ limit: 1 }).toArray()).map(({ row }) => row)).toEqual(['r']);
   }, 60_000);
