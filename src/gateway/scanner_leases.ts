@@ -93,6 +93,11 @@ export class ScannerLeases<T extends Closable> {
     }
   }
 
+  /** Returns the scanner if it is open, without renewing its lease. */
+  peek(id: number): T | undefined {
+    return this.#leases.get(id)?.scanner;
+  }
+
   /** Closes the scanner after the calls that are running on it. Throws UnknownScannerException. */
   async release(id: number): Promise<void> {
     await this.#close(this.#find(id));

@@ -51,6 +51,8 @@ export interface ScanDependencies {
 
 /** Calls must not overlap. */
 export class OpenScan {
+  /** For the slow log. */
+  readonly table: string;
   readonly #scanner: Scanner;
   readonly #codec: ResultsCodec;
   readonly #env: ScanDependencies['env'];
@@ -68,7 +70,9 @@ export class OpenScan {
     scanner: Scanner,
     codec: ResultsCodec,
     { env, scansAhead, aheadPool }: ScanDependencies,
+    table: string,
   ) {
+    this.table = table;
     this.#scanner = scanner;
     this.#codec = codec;
     this.#env = env;

@@ -98,7 +98,7 @@ export function startScan(
   options: ScanOptions,
   codec: ResultsCodec,
 ): OpenScan {
-  return new OpenScan(context.connection.table(table).scan(options), codec, context);
+  return new OpenScan(context.connection.table(table).scan(options), codec, context, table);
 }
 
 /** Returns the next page of an open scanner. Throws UnknownScannerException. */

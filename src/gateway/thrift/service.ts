@@ -94,6 +94,8 @@ export class Session {
       }
       const args = step.value;
       if (typeof args['table'] === 'string') table = args['table'];
+      else if (typeof args['id'] === 'number')
+        table = this.#options.context.scanners.peek(args['id'])?.table ?? null;
       const value = await method.run(args as never, this.#options.context);
       const bytes = this.#reply(header, 0, method.result, value as never);
       return { bytes, operation: header.name, table, hasFailed: false };

@@ -134,3 +134,10 @@ test('cellar gateway serves all three protocols in front of a server', async () 
   const nothing = promisify(execFile)(process.execPath, [CLI, 'gateway', url, ...portsAt('off')]);
   await expect(nothing).rejects.toMatchObject({ code: 2 });
 });
+
+test("the slow log names the table of a scanner's page", async () => {
+  const logger = { debug() {}, info() {}, warn: vi.fn(), error() {} };
+  await using s = await served({}, { logger, slowRequestMs: 0 });
+  await s.one.call('scannerGet', await s.one.call('scannerOpen', 't', ''));
+  expect(logger.warn.mock.lastCall[0]).toMatchObject({ operation: 'scannerGet', table: 't' });
+});
