@@ -171,13 +171,10 @@ export class RowWriter {
 
   /** Returns the row's region if the row can be written synchronously, otherwise null. */
   freeRegionOf(table: TableState, row: Uint8Array): Region | null {
-    // With CHANGE_BEFORE, the old values have to be read first.
-    if (table.gate !== null || table.settings.changeBefore) return null;
     if (this.#lines.get(table)?.isOpen === false || !this.#held.isFree(table, row)) return null;
     if (!this.#queues.isFree(table.name, row)) return null;
     if (this.#batch !== null && this.#isBatchWaiting(table, this.#batch.row)) return null;
-    const region = table.regionOf(row);
-    return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
+    return unlockedRegionOf(table, row);
   }
 
   /** Calls `begin`, which starts the writes of a batch synchronously, and returns its result. */
@@ -269,6 +266,16 @@ export class RowWriter {
     const region = operation.rows === null ? this.freeRegionOf(table, operation.row) : null;
     if (region === null || this.#isBatchWaiting(table, operation.orderRow))
       return this.runLocked(operation, sinceMs);
+    const begun = this.#runFree(table, region, operation);
+    return isPending(begun) ? this.#enqueue(this.#lineOf(table), operation, begun, sinceMs) : begun;
+  }
+
+  /** Runs an operation on a free row. If it has to wait, returns what it has begun, or null. */
+  #runFree<T>(
+    table: TableState,
+    region: Region,
+    operation: RowOperation<T>,
+  ): Promise<T> | PendingPrepare<T> | null {
     const answer = operation.runFast(table, region);
     if (answer !== null) return answer;
     const mutation = this.take();
@@ -288,7 +295,7 @@ export class RowWriter {
     } finally {
       if (begun === null) this.release(mutation);
     }
-    return this.#enqueue(this.#lineOf(table), operation, begun, sinceMs);
+    return begun;
   }
 
   /**
@@ -393,9 +400,26 @@ export class RowWriter {
   ): Promise<T> {
     const keys = this.#queuedRows(operation).map((row) => queueKey(operation.tableName, row));
     const recentMs = this.#queue.recentPuts.ms;
-    return this.#queues.run(keys, operation.bytes, (place) =>
-      this.#locked(operation, begun, { line, place, sinceMs, recentMs }),
-    );
+    const { tableName, orderRow } = operation;
+    const followsBatch = orderRow !== undefined && !this.#queues.isFree(tableName, orderRow);
+    return this.#queues.run(keys, operation.bytes, (place) => {
+      const tried = followsBatch ? this.#runInTurn(operation) : begun;
+      if (isPending(tried))
+        return this.#locked(operation, tried, { line, place, sinceMs, recentMs });
+      this.#queues.leave(place);
+      return tried;
+    });
+  }
+
+  /** As `#runFree` for a write that leads its queues, so that one wait does not slow its whole batch. */
+  #runInTurn<T>(operation: RowOperation<T>): Promise<T> | PendingPrepare<T> | null {
+    try {
+      const table = this.#catalog.writable(operation.tableName);
+      const region = operation.rows === null ? unlockedRegionOf(table, operation.row) : null;
+      return region && this.#runFree(table, region, operation);
+    } catch (error) {
+      return this.#rethrowWhenVisible(error);
+    }
   }
 
   async #locked<T>(
@@ -526,6 +550,18 @@ export class RowWriter {
     await this.#publish?.(appliedTso);
     return answer;
   }
+}
+
+const isPending = <T>(
+  tried: Promise<T> | PendingPrepare<T> | null,
+): tried is PendingPrepare<T> | null => !(tried instanceof Promise);
+
+/** Returns the row's region, or null if a barrier, a lock or a write intent is in a write's way. */
+function unlockedRegionOf(table: TableState, row: Uint8Array): Region | null {
+  // With CHANGE_BEFORE, the old values have to be read first.
+  if (table.gate !== null || table.settings.changeBefore) return null;
+  const region = table.regionOf(row);
+  return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
 }
 
 /** Returns a row of the operation on which a prepared transaction has a write intent, if any. */
