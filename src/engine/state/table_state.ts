@@ -3,6 +3,7 @@
  * getters read the current version, so two of them agree only within one synchronous step. Code
  * that waits keeps `current` and compares it afterwards.
  */
+import { LATEST, LATEST_HIGH, joinHalves } from '../../cell/index.ts';
 import type { Column, TableSchema, TableSettings } from '../../model/index.ts';
 import type { Region, Store } from '../../region/index.ts';
 import type { RowIntents } from './row_intents.ts';
@@ -29,6 +30,21 @@ export class TableState {
     this.name = first.schema.name;
     this.createdTso = createdTso;
     this.#current = first;
+  }
+
+  /** Returns a lower bound of the timestamps of the cells that were committed from `tso` on. */
+  oldestTimestampSince(tso: bigint): bigint {
+    return this.regions
+      .flatMap(({ stores }) => stores)
+      .flatMap(({ memstores, allFiles }) => [
+        ...memstores.map(({ stats }) => stats),
+        ...allFiles.map(({ info }) => info),
+      ])
+      .filter(
+        (cells) => joinHalves(cells.maxWriteHigh ?? LATEST_HIGH, cells.maxWriteLow ?? 0) >= tso,
+      )
+      .map((cells) => joinHalves(cells.minTimestampHigh, cells.minTimestampLow))
+      .reduce((a, b) => (a < b ? a : b), LATEST);
   }
 
   get current(): TableVersion {

@@ -37,6 +37,7 @@ import type {
   ExportManifest,
 } from '../formats/export_manifest.ts';
 import { countPuts, openSink } from '../formats/export_sinks.ts';
+import { BackdatedMarkers } from './backdated_markers.ts';
 import { writeOut } from './export_folder.ts';
 import { holdMoment } from './export_moment.ts';
 import type { ExportMoment, MomentOptions } from './export_moment.ts';
@@ -333,26 +334,30 @@ async function exportPart(run: ExportContext, part: Part): Promise<void> {
 }
 
 async function copyRows(
-  { store, work, plan }: ExportContext,
+  { store, work, plan, moment }: ExportContext,
   part: Part,
   scan: ScanOptions,
   sink: Awaited<ReturnType<typeof openSink>>,
 ): Promise<void> {
-  const wanted = scanOfRecords(part.table, scan);
+  const markers = BackdatedMarkers.of(store, part.table, scan, moment);
+  const wanted = scanOfRecords(part.table, {
+    ...scan,
+    ...(markers && { timeRange: markers.timeRange }),
+  });
   const table = store.table(part.table.name);
   await using scanner = isOnHBase(store)
     ? scanWithRecordTtls(table, part.table, wanted)
     : scanFor(work, table, wanted);
   for (;;) {
     const results = await scanner.nextBatch(BATCH_ROWS);
-    if (results.length === 0) break;
-    for (const result of results) {
+    for (const result of markers?.select(results) ?? results) {
       const full = sink.add(result);
       if (full !== null) await full;
       part.puts += plan.raw ? countPuts(result) : result.size;
       part.cells += result.size;
       if (!result.partial) part.rows++;
     }
+    if (results.length === 0) break;
     work.rows += results.length;
     work.check();
   }

@@ -39,7 +39,7 @@ export interface ExportMoment {
   release(): Promise<void>;
 }
 
-interface TimeBounds {
+export interface TimeBounds {
   readonly min: bigint;
   readonly max: bigint;
 }

@@ -1,6 +1,6 @@
 /** Unique indexes through a pull, a push, an import, and the schemas that HBase's clients send. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { codecs, connect, declareTable, open, startServer } from '../../../src/index.ts';
+import { codecs, connect, declareTable, mapOf, open, startServer } from '../../../src/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { pullTables, pushStore } from '../../../src/migration/index.ts';
 import { changeOf } from '../../../src/model/descriptors/changes.ts';
@@ -76,6 +76,32 @@ test('a long remote batch hands a value from each record to the next', async () 
 });
 
 describe('an import', () => {
+  test('of an incremental export removes what a replace has removed', async () => {
+    const env = memoryEnv();
+    let nowMs = Date.now();
+    const clock = { nowMs: () => nowMs, monotonicMs: () => env.clock.monotonicMs() };
+    await using db = await open('store', { env: { ...env, clock } });
+    const table = await declareTable(db, {
+      ...declaration,
+      fields: { ...fields, wide: mapOf(codecs.int) },
+    });
+    const wide = Object.fromEntries(Array.from({ length: 25_000 }, (_, i) => [`k${i}`, i]));
+    await table.put('z', { email: 'desk', wide });
+    await table.put('same', { email: 'own' });
+    const startTime = BigInt((nowMs += 1000));
+    await db.backups.export(['t'], '/full', { raw: true, endTime: startTime });
+    await table.replace('z', {});
+    await table.put('a', { email: 'desk' });
+    await db.admin.flush('t');
+    nowMs += 1000;
+    const { tables } = await db.backups.export(['t'], '/next', { raw: true, startTime });
+    expect(tables).toMatchObject([{ rows: 2, puts: 1 }]);
+    for (const dir of ['/full', '/next'])
+      await db.backups.import(dir, { create: true, rename: { t: 'copy' } });
+    const rows = await db.table('copy').scan().toArray();
+    expect(rows.map(({ rowText }) => rowText)).toEqual(['a', 'same']);
+  });
+
   const COUNT = 3000;
   test.each([
     ['a chain', (i) => [i + 1, i]],
