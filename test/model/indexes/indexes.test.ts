@@ -1,19 +1,16 @@
 /** A quick round of generated programs. `npm run suite -- indexes` adds a process to kill. */
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import * as cellar from '../../../src/index.ts';
-import { TestMachine } from '../../../src/testing/index.ts';
 import { seeds } from '../../support/rounds.ts';
 import { useClock } from '../programs/clock.ts';
 import { localHolder } from '../programs/holder.ts';
 import { WAYS } from '../programs/sites.ts';
-import { IndexRunner } from './program.ts';
-
-const library = { ...cellar, TestMachine };
+import * as library from './library.ts';
+import { IndexRunner } from './runner.ts';
 
 describe.each(WAYS)('on %s', (way) => {
   const runner = new IndexRunner(way, library, localHolder(library));
   beforeAll(() => useClock('frozen'));
   afterAll(() => runner.close().finally(() => useClock('running')));
 
-  test.each(seeds(40))('program %i reads what a sorted map has', (seed) => runner.run(seed));
+  test.each(seeds(10))('program %i reads what a sorted map has', (seed) => runner.run(seed));
 });

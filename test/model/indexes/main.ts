@@ -4,6 +4,7 @@
  *     --seeds N   how many programs on each connection; default 2,000, or 1 with --seed
  *     --seed N    the first seed; default a fresh one
  *     --way NAME  only open, openShared or connect
+ *     --expiry KIND  only tables that expire by value or by record
  *
  * A seed fixes the choices but not the timing, so a race may need several runs.
  */
@@ -16,13 +17,13 @@ import { parseArgs } from 'node:util';
 import { useClock } from '../programs/clock.ts';
 import { holderProcess } from '../programs/holder.ts';
 import { WAYS, type Way } from '../programs/sites.ts';
-import { IndexRunner } from './program.ts';
+import { IndexRunner } from './runner.ts';
 
 /** The programs on a shared folder take five times as long, because they start holders. */
 const SHARED_PROCESSES = 3;
 
 const text = { type: 'string' } as const;
-const { values } = parseArgs({ options: { seeds: text, seed: text, way: text } });
+const { values } = parseArgs({ options: { seeds: text, seed: text, way: text, expiry: text } });
 const first = Number(values.seed ?? randomInt(2 ** 30));
 const count = Number(values.seeds ?? (values.seed ? 1 : 2000));
 const ways = WAYS.filter((way) => way === (values.way ?? way));
@@ -31,19 +32,19 @@ if (![first, count].every(Number.isSafeInteger) || count < 1 || ways.length === 
 
 /** Returns whether all programs passed. */
 async function runSeeds(way: Way): Promise<boolean> {
-  const bundle = pathToFileURL(path.resolve('dist/bundle') + path.sep);
-  const libraryUrl = new URL('library.js', bundle).href;
-  const library = {
-    ...(await import(libraryUrl)),
-    ...(await import(new URL('testing.js', bundle).href)),
-  };
-  const holder = holderProcess(libraryUrl);
-  const runner = new IndexRunner(way, library, holder);
+  const urlOf = (file: string) => pathToFileURL(path.resolve('dist', file)).href;
+  // As library.ts. The bundle does not export the functions of the commands.
+  const library = {};
+  for (const folder of ['front', 'migration', 'model', 'testing', '.'])
+    Object.assign(library, await import(urlOf(`${folder}/index.js`)));
+  const holder = holderProcess(urlOf('bundle/library.js'));
+  const runner = new IndexRunner(way, library, holder, values.expiry);
   let failed = 0;
   useClock('frozen');
   for (let seed = first; seed < first + count; seed++) {
     await runner.run(seed).catch((error) => {
       if (++failed <= 5) console.log(error.message, error.stack.match(/^ {4}at .*/gm)?.slice(0, 4));
+      else console.log(`seed ${seed}: ${error.message.split('\n')[0]}`);
     });
   }
   await runner.close();
@@ -66,6 +67,7 @@ async function runApart(way: Way): Promise<boolean> {
 
 async function forkSeeds(way: Way, seed: number, seeds: number): Promise<boolean> {
   const args = [`--way=${way}`, `--seed=${seed}`, `--seeds=${seeds}`];
+  if (values.expiry !== undefined) args.push(`--expiry=${values.expiry}`);
   const [code, signal] = await once(fork(new URL(import.meta.url), args), 'exit');
   if (signal !== null) console.log(`${way}: ended by ${signal}`);
   return code === 0;

@@ -1,22 +1,10 @@
-/** What users expect of an indexed table: a plain map, which is filtered and sorted for each read. */
+/** What users expect of a declared table: a plain map, which is filtered and sorted for each read. */
+import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
+import { DEFAULTS, INDEXES, fieldsOf, nested, shapeOf, type Shape } from './declarations.ts';
 
-export const INDEXES = {
-  byA: { on: ['a'] },
-  byAB: { on: ['a', 'b desc'] },
-  byN: { on: ['n desc', 'on'] },
-  oneC: { on: ['c'], unique: true },
-  oneBA: { on: ['b', 'a desc'], unique: true },
-};
-export const VALUES = {
-  a: ['', 'a', 'a\0', 'a\x01', 'ab', 'é', '\uffff', '😀'],
-  b: [-(2 ** 31), -1, 0, 1, 256, 2 ** 31 - 1],
-  c: [-Infinity, -2.5, -0, 0, 5e-324, 1, 2, 3, 4, 5, 6, Infinity, NaN],
-  n: [-(2n ** 40n), -1n, 0n, 1n, 2n],
-  on: [false, true],
-  note: ['x', 'y'],
-};
-export const fieldsOf = (name) => INDEXES[name].on.map((part) => part.split(' ')[0]);
+/** Sees every row, also one that is no record. Such a row still holds its unique values. */
+export const ALL_ROWS = shapeOf(2, [], true);
 
 function compare(x, y) {
   if (typeof x === 'string') return Buffer.compare(Buffer.from(x), Buffer.from(y));
@@ -36,63 +24,150 @@ function compareTo(name, record, values) {
 
 const valuesIn = (name, record) => fieldsOf(name).map((field) => record[field]);
 
-export class Model {
-  /** By key and field: the value, and whether it ends at the next leap of the clock. */
-  rows = new Map<string, Record<string, { value: unknown; expires: boolean }>>();
+interface Written {
+  value: unknown;
+  atMs: number;
+  ttl: number;
+  isUncovered?: true;
+}
 
-  copy() {
-    return Object.assign(new Model(), { rows: structuredClone(this.rows) });
+interface Row {
+  values: Record<string, Written>;
+  /** By column: the values that were overwritten or have expired, and were not deleted. */
+  earlier: Record<string, Written[]>;
+  /** A version that does not require `zip` has created the record, or has only changed it. */
+  byOlder?: 'created' | 'changed';
+}
+
+export class Model {
+  rows = new Map<string, Row>();
+  nowMs = 0;
+  /** The table's. */
+  ttl = Infinity;
+  /** The table has `expiry: 'record'`. */
+  isWhole = false;
+
+  copy(): Model {
+    return Object.assign(new Model(), structuredClone({ ...(this as object) }));
   }
 
-  records() {
+  isRecord(row: string, { columns, required }: Shape) {
+    const has = (column) => this.rows.get(row)?.values[column] !== undefined;
+    return required.every(has) && columns.some(has);
+  }
+
+  records(shape: Shape) {
+    const maps = shape.columns.filter((one) => one.includes(':')).map((one) => one.split(':')[0]);
+    const empty = { ...DEFAULTS, ...Object.fromEntries(maps.map((name) => [name, {}])) };
     return [...this.rows]
-      .filter(([, cells]) => Object.keys(cells).length > 0)
-      .map(([row, cells]) => ({
-        row,
-        values: Object.fromEntries(Object.entries(cells).map(([name, { value }]) => [name, value])),
-      }))
+      .filter(([row]) => this.isRecord(row, shape))
+      .map(([row, { values }]) => {
+        const own = shape.columns
+          .filter((one) => one in values)
+          .map((one) => [one, values[one].value]);
+        return { row, values: nested(Object.fromEntries(own), { ...empty }) };
+      })
       .sort((x, y) => compare(x.row, y.row));
   }
 
-  /** Returns false, and changes nothing, for an update of an absent record. */
-  apply({ kind, row, values = {}, remove = [], ttl }) {
-    const cells = kind === 'replace' || kind === 'delete' ? {} : { ...this.rows.get(row) };
-    if (kind === 'update' && Object.keys(cells).length === 0) return false;
-    for (const name of remove) delete cells[name];
-    for (const [name, value] of Object.entries<bigint>(values)) {
-      const old = cells[name];
-      cells[name] =
-        kind === 'increment'
-          ? { value: ((old?.value ?? 0n) as bigint) + value, expires: old?.expires ?? false }
-          : { value, expires: ttl !== undefined };
+  /** Returns false, and changes nothing, if the operation needs a record and there is none. */
+  apply({ kind, row, shape, values = {}, remove = [], ttl }) {
+    const wasRecord = this.isRecord(row, shape);
+    const needsRecord = kind === 'update' || (kind === 'increment' && shape.required.length > 0);
+    if (needsRecord && !wasRecord) return false;
+    const stored: Row = (kind !== 'delete' && this.rows.get(row)) || { values: {}, earlier: {} };
+    const [before] = Object.values(stored.values);
+    const isPut = kind === 'put' || kind === 'replace';
+    for (const column of kind === 'replace' ? shape.columns : remove) {
+      // A replace erases the versions of the values that it finds.
+      if (kind !== 'replace' || column in stored.values) delete stored.earlier[column];
+      delete stored.values[column];
     }
-    this.rows.set(row, cells);
+    for (const [column, given] of Object.entries<bigint>(values)) {
+      const old = stored.values[column];
+      if (old !== undefined) (stored.earlier[column] ??= []).push(old);
+      const addend = kind === 'increment' ? old : undefined;
+      const value = addend === undefined ? given : (addend.value as bigint) + given;
+      stored.values[column] = { value, atMs: this.nowMs, ttl: ttl ?? addend?.ttl ?? Infinity };
+    }
+    if (this.isWhole) {
+      const keeps = !isPut && ttl === undefined && before !== undefined;
+      const deadline = keeps
+        ? { atMs: before.atMs, ttl: before.ttl }
+        : { atMs: this.nowMs, ttl: ttl ?? this.ttl };
+      for (const written of Object.values(stored.values)) Object.assign(written, deadline);
+    }
+    if (!shape.required.includes('zip'))
+      stored.byOlder = isPut && !wasRecord && shape.isChecked ? 'created' : 'changed';
+    else if (isPut) delete stored.byOlder;
+    this.rows.set(row, stored);
     return true;
   }
 
-  expire() {
-    for (const cells of this.rows.values())
-      for (const name in cells) if (cells[name]!.expires) delete cells[name];
+  #isLive({ atMs, ttl }: Written) {
+    return this.nowMs < atMs + (this.isWhole ? ttl : Math.min(ttl, this.ttl));
   }
 
-  sorted(name) {
-    return this.records()
+  /** Removes what has expired. In a table without indexes, a longer ttl may bring it back. */
+  expire(indexes: string[]) {
+    const indexed = indexes.flatMap(fieldsOf);
+    for (const stored of this.rows.values()) {
+      for (const [column, written] of Object.entries(stored.values)) {
+        if (this.#isLive(written)) continue;
+        delete stored.values[column];
+        stored.byOlder &&= 'changed';
+        const earlier = (stored.earlier[column] ?? []).filter(
+          (one) => !indexed.includes(column) || !this.#isLive(one),
+        );
+        stored.earlier[column] = [...earlier, written];
+      }
+      if (this.isWhole) stored.earlier = {};
+    }
+  }
+
+  setTtl(ttl: number, indexes: string[]) {
+    for (const { earlier } of ttl > this.ttl && indexes.length > 0 ? this.rows.values() : [])
+      for (const column in earlier)
+        earlier[column] = earlier[column].filter((one) => this.#isLive(one));
+    this.ttl = ttl;
+    this.expire(indexes);
+  }
+
+  /**
+   * Takes a value that the store shows where the model has none. As in HBase, a value that expires
+   * alone may uncover an earlier one, unless a flush has dropped that. Throws for any other value.
+   */
+  uncover(row: string, column: string, shown: Written) {
+    const stored = this.rows.get(row);
+    const isEarlier = stored?.earlier[column]?.some((one) => isDeepStrictEqual(one, shown));
+    assert.ok(isEarlier && this.#isLive(shown), `${column} of ${row} should be gone`);
+    stored.values[column] = { ...shown, isUncovered: true };
+  }
+
+  /** Forgets the uncovered values, since a copy of the table has other flushes. */
+  coverAgain() {
+    for (const { values } of this.rows.values())
+      for (const column in values) if (values[column].isUncovered) delete values[column];
+  }
+
+  sorted(name, shape: Shape) {
+    return this.records(shape)
       .filter(({ values }) => !valuesIn(name, values).includes(undefined))
       .sort((x, y) => compareTo(name, x.values, valuesIn(name, y.values)));
   }
 
   hasDuplicate(name) {
-    const all = INDEXES[name].unique ? this.sorted(name) : [];
+    const all = INDEXES[name].unique ? this.sorted(name, ALL_ROWS) : [];
     return all.some(
       ({ values }, i) => i > 0 && compareTo(name, values, valuesIn(name, all[i - 1]!.values)) === 0,
     );
   }
 
-  select(name, query) {
+  select(name, query, shape: Shape) {
     const { prefix = [], start = [], stop = [], reversed, where = {}, limit, select } = query;
     const { startInclusive = true, stopInclusive = false } = query;
     const sideOf = (values, bound) => (reversed ? -1 : 1) * compareTo(name, values, bound);
-    const all = this.sorted(name).filter(
+    const all = this.sorted(name, shape).filter(
       ({ values }) =>
         compareTo(name, values, prefix) === 0 &&
         (start.length === 0 || sideOf(values, start) >= (startInclusive ? 0 : 1)) &&

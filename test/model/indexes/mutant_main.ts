@@ -1,13 +1,12 @@
 /** Runs programs on the sources beside this file, and reports as the simulator does for its mutants. */
 import { parseArgs } from 'node:util';
-import * as cellar from '../../../src/index.ts';
-import { TestMachine } from '../../../src/testing/index.ts';
 import { useClock } from '../programs/clock.ts';
-import { IndexRunner } from './program.ts';
+import * as library from './library.ts';
+import { IndexRunner } from './runner.ts';
 
 export async function main(args: string[], print: (line: string) => void): Promise<number> {
   const { values } = parseArgs({ args, options: { seeds: { type: 'string' } }, strict: false });
-  const runner = new IndexRunner('open', { ...cellar, TestMachine }, null);
+  const runner = new IndexRunner('open', library, null);
   useClock('frozen');
   for (let seed = 1; seed <= Number(values.seeds); seed++) {
     try {

@@ -24,4 +24,46 @@ export const INDEX_MUTANTS = [
     from: 'return entries.isEntryOf(rows[i]!, record, keys[i]!);',
     to: 'return true;',
   },
+  {
+    name: 'indexes: a longer ttl revives records',
+    file: 'src/engine/admin/expiry_horizons.ts',
+    from: 'grows && guarded.includes(family.name)',
+    to: 'false',
+  },
+  {
+    name: 'indexes: a rebuild deletes entries that are in use',
+    file: 'src/engine/write/index_writer.ts',
+    from: 'if (!(yield* this.#holds(table, index, rows[i]!, key)))',
+    to: '',
+  },
+  {
+    name: 'indexes: a batch keeps only the order of each row',
+    file: 'src/engine/write/row_writer.ts',
+    from: '?.hasUnique === true ? order : null',
+    to: ' ? null : null',
+  },
+  {
+    name: 'indexes: an import forgets the rows that wait for a value',
+    file: 'src/transfer/tables/import.ts',
+    from: 'await rows.commit(work);',
+    to: ';',
+  },
+  {
+    name: 'indexes: an incremental export lacks the deletes of replaces',
+    file: 'src/transfer/tables/backdated_markers.ts',
+    from: 'if (commitMs < min || commitMs >= max) continue;',
+    to: 'continue;',
+  },
+  {
+    name: "indexes: an HBase client's schema drops an index",
+    file: 'src/model/descriptors/changes.ts',
+    from: 'isFromCellar ? sent : withOmittedIndexes(old, sent)',
+    to: 'sent',
+  },
+  {
+    name: 'indexes: an update forgets the deadline of its record',
+    file: 'src/front/expiry/rewrite.ts',
+    from: 'isNew ? rule.ttlMs : deadlineMs - nowMs',
+    to: 'rule.ttlMs',
+  },
 ].map((mutant) => ({ ...mutant, theme: 'indexes' }));

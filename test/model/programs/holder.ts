@@ -10,6 +10,8 @@ export interface Holder {
   /** Opens the folder. Then closes its earlier connection, if any, and tries to succeed it. */
   hold(folder: string, options: SharedOptions): Promise<void>;
   close(): Promise<void>;
+  /** Takes over a leap of this process's frozen clock. */
+  followClock(): Promise<void>;
   /** Ends as abruptly as it can. It can be used again afterwards. */
   kill(): Promise<void>;
 }
@@ -25,6 +27,7 @@ export function localHolder(library: Library): Holder {
   return {
     hold: async (folder, options) => replace(await library.openShared(folder, options)),
     close: () => replace(null),
+    followClock: async () => undefined,
     kill: () => replace(null),
   };
 }
@@ -45,6 +48,7 @@ export function holderProcess(libraryUrl: string): Holder {
   return {
     hold: (folder, options) => ask('hold', folder, options),
     close: async () => (running === null ? undefined : ask('close')),
+    followClock: async () => (running === null ? undefined : ask('followClock')),
     async kill() {
       running?.child.kill('SIGKILL');
       await running?.exit;

@@ -52,6 +52,14 @@ export abstract class Site {
     await this.open();
   }
 
+  /** Closes the connections, and opens new ones after `use` has had the store to itself. */
+  async withStore(use: (store: StoreConnection) => Promise<void>) {
+    await this.close();
+    const store = await this.openStore();
+    await use(store).finally(() => store.close());
+    await this.open();
+  }
+
   /** Restarts the store without closing it. With FSYNC_WAL, unsynced data is lost too. */
   async kill() {
     const { machine, options } = this.setting;

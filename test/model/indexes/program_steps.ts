@@ -1,0 +1,281 @@
+/** The steps that a program takes itself, and its crashes. */
+import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
+import { frozenMs, setFrozenMs } from '../programs/clock.ts';
+import { INDEXES, LEAP_MS, TTLS, VALUES, nested } from './declarations.ts';
+import { ALL_ROWS } from './model.ts';
+import { DUPLICATE, NOT_FOUND, ROWS, codeOf, send, sendBatch, type Program } from './program.ts';
+import { chooseQuery, compareAll, compareQuery, plain } from './reads.ts';
+
+/** Ends the wait for a watch that has missed a change. */
+const WATCH_TIMEOUT_MS = 20_000;
+
+export function write(p: Program) {
+  const { table, shape } = p.r.pick(...p.handles);
+  return p.write(table, p.operation(shape));
+}
+
+/** Each process has rows of its own, so only the winner of a unique value is left open. */
+export async function burst(
+  p: Program,
+  meanwhile: () => Promise<unknown> = async () => undefined,
+  { mayLoseReplies = false, indexes = p.indexes } = {},
+) {
+  const { r } = p;
+  const hot = r.oneIn(3);
+  const calls = p.handles.flatMap(({ table, shape }, i) => {
+    const rows = ROWS.filter((_, at) => at % 2 === i).slice(0, hot ? 1 : undefined);
+    let operations = r.list(12, () => p.operation(shape, rows));
+    // After a later write of its row, a refusal that was lost comes back as another error.
+    if (mayLoseReplies) operations = [...new Map(operations.map((one) => [one.row, one])).values()];
+    if (r.oneIn(2)) return operations.map((one) => [one, codeOf(send(table, one))]);
+    const codes = sendBatch(table, operations);
+    return operations.map((one, at) => [one, codes.then((all) => all[at])]);
+  });
+  const [codes] = await Promise.all([
+    Promise.all(calls.map(async ([, code]) => code)),
+    meanwhile(),
+  ]);
+  for (const [i, [operation]] of calls.entries()) {
+    if (codes[i] === DUPLICATE && indexes.some((name) => INDEXES[name].unique)) continue;
+    assert.equal(codes[i], p.model.apply(operation) ? null : NOT_FOUND);
+  }
+}
+
+/** A batch alone has the outcomes of its operations one after another. They contend for few values. */
+export async function batch(p: Program) {
+  const { table, shape } = p.r.pick(...p.handles);
+  const operations = p.r.list(16, () => p.operation(shape));
+  for (const { values } of operations) if (values?.c !== undefined) values.c = p.r.pick(1, 2, 3);
+  assert.deepEqual(
+    await sendBatch(table, operations),
+    operations.map((one) => p.expect(one)),
+  );
+}
+
+export async function transact(
+  p: Program,
+  operations = p.r.list(5, () => p.operation(p.handles[0].shape)),
+) {
+  const { r } = p;
+  const [{ table: outside, shape }] = p.handles;
+  const steps = operations.map((one) => [one, chooseQuery(r, p.indexes), r.oneIn(2)]);
+  let next;
+  const work = async (tx) => {
+    const table = outside.within(tx);
+    next = p.model.copy();
+    const reads = [];
+    for (const [operation, read, isAwaited] of steps) {
+      const done = send(table, operation);
+      if (!next.apply(operation)) assert.equal(await codeOf(done), NOT_FOUND);
+      else if (isAwaited) await done;
+      // A duplicate is refused at the commit. Until then, its order in the index is open.
+      if (read === null || next.hasDuplicate(read.name)) continue;
+      const expected = next.select(read.name, read.query, shape);
+      reads.push([table.index(read.name).scan(read.query).toArray(), expected]);
+    }
+    for (const [found, expected] of reads) assert.deepEqual(plain(await found), expected);
+  };
+  const outcome = await p.db.transact(work).then(
+    () => null,
+    (error) => error,
+  );
+  if (outcome !== null && outcome.code !== DUPLICATE) throw outcome;
+  assert.equal(outcome?.code ?? null, p.refusalOf(next));
+  if (outcome === null) p.model = next;
+}
+
+/** Each record takes the next one's value. */
+export function swap(p: Program) {
+  const [{ shape }] = p.handles;
+  const column = p.r.pick('c', 'c', 'b');
+  const all = p.model.records(shape).filter(({ values }) => column in values);
+  const valuesAt = (i) => ({ [column]: all[(i + 1) % all.length].values[column] });
+  return transact(
+    p,
+    all.map(({ row }, i) => ({ kind: 'update', row, shape, values: valuesAt(i) })),
+  );
+}
+
+export async function range(p: Program) {
+  const { r } = p;
+  const [start, stop, isAll] = [r.pick('a', 'c', 'e'), r.pick('f', 'h', 'z'), r.oneIn(4)];
+  const gone = p.model.records(ALL_ROWS).filter(({ row }) => isAll || (row >= start && row < stop));
+  const { table, shape } = r.pick(...p.handles);
+  assert.equal(await table.deleteRange(isAll ? { all: true } : { start, stop }), gone.length);
+  for (const { row } of gone) p.model.apply({ kind: 'delete', row, shape });
+}
+
+/** Writes without the types: the store must keep its indexes, or refuse. */
+export async function bypass(p: Program) {
+  // The rule of one deadline leaves out untyped writes.
+  if (p.model.isWhole) return write(p);
+  const [row, a] = [p.r.pick(...ROWS), p.r.pick(...VALUES.a)];
+  const load = async () => {
+    const tx = p.db.transaction({ label: `${p.name}-${p.log.length}` });
+    await tx.begin();
+    try {
+      await tx.load([{ table: p.name, put: row, values: { 'd:a': a } }]);
+      await tx.prepare();
+      await tx.commit();
+    } catch (error) {
+      await tx.rollback();
+      throw error;
+    }
+  };
+  const isLoad = p.r.oneIn(2);
+  const code = await codeOf(isLoad ? load() : p.handles[1].table.raw.put(row, { 'd:a': a }));
+  if (isLoad && p.indexes.length > 0) assert.equal(code, 'DoNotRetryIOException');
+  else assert.equal(code, p.expect({ kind: 'put', row, shape: ALL_ROWS, values: { a } }));
+}
+
+export async function pin(p: Program) {
+  const [pinned, model] = [await p.db.snapshot(), p.model.copy()];
+  await burst(p);
+  if (p.r.oneIn(4)) await p.db.admin.flush(p.name);
+  if (p.r.oneIn(3)) await deploy(p);
+  await compareAll(p, { table: p.handles[0].table.within(pinned), model });
+  await compareQuery(p, { model, more: { asOf: pinned.tso } });
+  await pinned.release();
+}
+
+/** Today's declaration reads an earlier state. */
+export async function past(p: Program) {
+  for (const then of p.past) await compareAll(p, then);
+}
+
+/** A watch's events lead to the table's records. */
+export async function watch(p: Program) {
+  const { table, shape } = p.r.pick(...p.handles);
+  const stop = new AbortController();
+  const timer = setTimeout(() => stop.abort(), WATCH_TIMEOUT_MS);
+  const expected = () => new Map(p.model.records(shape).map(({ row, values }) => [row, values]));
+  const seen = new Map();
+  let hasWritten = false;
+  try {
+    for await (const { kind, row, values } of table.watch({ signal: stop.signal })) {
+      if (kind === 'put') seen.set(row, values);
+      else if (kind === 'delete') seen.delete(row);
+      else if (kind === 'reset') seen.clear();
+      else if (!hasWritten) {
+        assert.deepEqual(seen, expected());
+        await burst(p);
+        hasWritten = true;
+      }
+      if (hasWritten && isDeepStrictEqual(seen, expected())) return;
+    }
+    assert.deepEqual(seen, expected());
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export async function expire(p: Program) {
+  setFrozenMs(frozenMs()! + LEAP_MS);
+  await p.setting.holder?.followClock();
+  p.model.nowMs += LEAP_MS;
+  p.model.expire(p.indexes);
+  await p.checkExpired();
+}
+
+/** Leaves `zip` optional: whether version 3 starts while an older one writes depends on timing. */
+const redeclare = (p: Program, indexes = p.indexes) =>
+  p.declare(0, { version: Math.min(p.versions[0], 2), indexes });
+
+/** Adds or drops an index while both processes write. */
+export async function toggle(p: Program) {
+  const name = p.r.pick(...Object.keys(INDEXES));
+  const isDrop = p.indexes.includes(name);
+  const without = (indexes) => indexes.filter((one) => one !== name);
+  const [[{ table: old }], before] = [p.handles, await p.db.tso()];
+  let code;
+  const change = async () => {
+    code = await codeOf(isDrop ? old.dropIndex(name) : redeclare(p, [name]));
+  };
+  await burst(p, change, { indexes: [...p.indexes, name] });
+  assert.ok(code === null || (code === DUPLICATE && INDEXES[name].unique), code);
+  const isThere = !isDrop && code === null;
+  p.indexes = isThere ? [...p.indexes, name] : without(p.indexes);
+  for (const then of p.past) then.indexes = without(then.indexes);
+  await p.start(0);
+  if (!isDrop && !isThere) return;
+  const read = isDrop
+    ? old.index(name).count()
+    : p.handles[0].table.index(name).count({ asOf: before });
+  assert.equal(await codeOf(read), 'IndexNotReadyException');
+}
+
+/** Upgrades one process or rolls it back, while the other keeps its version. */
+export function deploy(p: Program) {
+  const process = p.r.int(2);
+  p.versions[process] = p.r.pick(1, 1, 2, 3, 3);
+  p.log.push(`(${p.versions.join(' beside ')})`);
+  return p.start(process);
+}
+
+/** Reads through the indexes and writes, again and again, until `work` has ended. */
+export async function keepWorking(p: Program, work: Promise<unknown>) {
+  const state = { isDone: false };
+  const code = codeOf(work).finally(() => (state.isDone = true));
+  // The number of rounds depends on timing, and must not change the later choices.
+  const batches = Array.from({ length: 4 }, () =>
+    p.r.list(6, () => p.operation(p.handles[1].shape)),
+  );
+  while (!state.isDone || batches.length > 0) {
+    const operations = batches.pop() ?? [];
+    assert.deepEqual(
+      await sendBatch(p.handles[1].table, operations),
+      operations.map((one) => p.expect(one)),
+    );
+    assert.equal(await compareAll(p).catch((error) => error), undefined);
+    await new Promise(setImmediate);
+  }
+  assert.equal(await code, null);
+}
+
+/** Declares another ttl. In an indexed table, a longer one changes no result, even meanwhile. */
+export async function retime(p: Program) {
+  const ttl = p.r.pick(Infinity, ...TTLS);
+  const isSeamless = ttl > p.model.ttl && p.indexes.length > 0 && !p.model.isWhole;
+  p.log.push(`(${p.model.ttl} to ${ttl})`);
+  p.model.setTtl(ttl, p.indexes);
+  await (isSeamless ? keepWorking(p, redeclare(p)) : redeclare(p));
+  await p.checkExpired();
+  // With `expiry: 'record'`, handles that were already open are outside the rule.
+  if (p.model.isWhole) await p.attach();
+  await compareAll(p);
+}
+
+/** Kills the store amid puts. Each is there whole or not at all, as its value of `n` shows. */
+export async function kill(p: Program) {
+  const { r } = p;
+  const [{ table, shape }] = p.handles;
+  // With SKIP_WAL, only the commits that touch an index are atomic across families.
+  const durability = r.oneIn(2) && p.indexes.includes('byN') ? 'SKIP_WAL' : undefined;
+  const n = 1000n * BigInt(p.log.length);
+  const puts = ROWS.map((row) => p.operation(shape, [row])).filter(({ kind }) => kind === 'put');
+  const acknowledged = new Set();
+  const calls = puts.map(({ row, values, ttl }) =>
+    table.put(row, nested(Object.assign(values, { n })), { ttl, durability }).then(
+      () => acknowledged.add(row),
+      () => null,
+    ),
+  );
+  await calls[r.int(calls.length + 1)];
+  const durable = durability === undefined ? [...acknowledged] : [];
+  if (r.oneIn(2)) void p.db.admin.flush(p.name).catch(() => null);
+  await p.setting.site.kill();
+  for (const put of puts) {
+    if ((await p.db.table(p.name).get(put.row))?.int64('d:n') === n) p.model.apply(put);
+    else assert.ok(!durable.includes(put.row), `the put of ${put.row} is lost`);
+  }
+  await p.attach();
+  await compareAll(p);
+}
+
+export async function crash(p: Program) {
+  const { site, way } = p.setting;
+  await burst(p, async () => (p.r.oneIn(2) ? site.crash() : undefined), { mayLoseReplies: true });
+  // After a takeover this process holds the folder. Another process is to hold it again.
+  if (way === 'openShared') await site.reopen().then(() => p.attach());
+}
