@@ -47,14 +47,15 @@ export class RecordWrites {
     if (maps.length > 0) return null;
     const ranked = encoder.rank(record);
     this.#checkRequired(record, 'put');
-    if (!ranked.values.some(isDefined)) throw nothingToPut();
+    if (this.#schema.defaults.length > 0 && !ranked.values.some(isDefined)) throw nothingToPut();
     return ranked;
   }
 
   putting(record: object): Values {
     const values = this.#encode(record);
     this.#checkRequired(record, 'put');
-    if (Object.keys(values).length === 0) throw nothingToPut();
+    const { defaults, maps } = this.#schema;
+    if (defaults.length + maps.length > 0 && Object.keys(values).length === 0) throw nothingToPut();
     return values;
   }
 
