@@ -117,8 +117,9 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 
   override status(): StoreStatus {
     const status = { ...super.status(), transactions: this.transactions.pending() };
-    const backup = this.backupSchedule?.status();
-    return backup === undefined ? status : { ...status, backup };
+    const schedule = this.backupSchedule;
+    if (schedule === null) return status;
+    return { ...status, fatal: status.fatal ?? schedule.refusal, backup: schedule.status() };
   }
 
   /** The XA interface to two-phase transactions. */

@@ -25,11 +25,14 @@ describe.each([TO, BUCKET])('in %s', (to) => {
         const writes = [
           ...Array.from({ length: 1000 }, (_, i) => put(db, `${i}`)),
           db.transact((tx) => tx.table('t').put('tx', { 'f:q': 'v' })),
+          db.table('t').put('skip', { 'f:q': 'v' }, { durability: 'SKIP_WAL' }),
+          db.table('t').increment('count', { 'f:n': 1 }),
           db.admin.createTable({ name: 'u', families: ['f'] }),
         ];
         await Promise.all(writes.map((write) => expect(write).rejects.toThrow(REFUSAL)));
         await expect(db.backups.sync()).rejects.toThrow('--promote');
         expect(await rowsOf(db)).toEqual(['blue']);
+        expect(db.status().fatal).toMatch(REFUSAL);
       }
       expect(await site.backups()).toEqual(before);
       const db = await site.start({}, '/blue');
@@ -62,6 +65,26 @@ test('the refusal outlasts an outage, but not a copy to another path or the opti
     await copyTree(site.env, '/blue', '/copy');
     await deploy(site, 'copy');
     await put(await site.start({ restoreIfMissing: false }, '/blue'), 'plain');
+  }));
+
+test('a prepared transaction and an import wait for the promotion', () =>
+  Containers.run(BUCKET, async (site) => {
+    const first = await site.start({}, '/blue');
+    await put(first, 'exported');
+    await first.backups.export(null, '/export');
+    await first.table('t').delete('exported');
+    const transaction = first.transaction({ label: 'x' });
+    await transaction.begin();
+    await transaction.load([{ table: 't', put: 'prepared', values: { 'f:q': 'v' } }]);
+    await transaction.prepare();
+    await first.close();
+    await deploy(site, 'green');
+    const db = await site.start({}, '/blue');
+    await expect(db.transactions.commit({ label: 'x' })).rejects.toThrow(REFUSAL);
+    await expect(db.backups.import('/export')).rejects.toThrow(REFUSAL);
+    await db.backups.create(BUCKET, { promote: true });
+    await db.transactions.commit({ label: 'x' });
+    expect(await rowsOf(db)).toEqual(['prepared']);
   }));
 
 test('one slow reply is enough for the refusal', () =>
