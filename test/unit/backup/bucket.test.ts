@@ -98,7 +98,7 @@ test('a merge that cannot renew its lock changes nothing, and the lock expires',
     let writes = 0;
     buckets.before = async ({ url }) => {
       if (url.endsWith('.wal')) await env.timers.sleep(25_000);
-      return url.includes('.lock') && writes++ > 0 ? 'fail' : null;
+      return /\.lock-./.test(url) && writes++ > 0 ? 'fail' : null;
     };
     await expect(mergeBackups(env, BUCKET, ids.slice(1))).rejects.toThrow('has expired');
     buckets.before = null;
