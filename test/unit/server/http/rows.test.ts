@@ -112,10 +112,10 @@ test('a scan is stopped once its client has gone', async () => {
   const asked = request(`${url}/api/tables/u/rows`).on('error', () => undefined);
   vi.spyOn(connection, 'table').mockReturnValue(table);
   await new Promise((resolve) => asked.on('response', resolve).end());
-  const check = scan.mock.calls[0]![1];
-  expect(check).not.toThrow();
+  const { signal } = scan.mock.calls[0]![0];
+  expect(signal.aborted).toBe(false);
   asked.destroy();
-  await vi.waitFor(() => expect(check).toThrow('interrupted'), { timeout: 30_000, interval: 5 });
+  await vi.waitFor(() => expect(signal.aborted).toBe(true), { timeout: 30_000, interval: 5 });
 });
 
 test('bad reads are refused with their cause', async () => {
