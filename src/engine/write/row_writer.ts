@@ -21,6 +21,7 @@ import { highOf, lowOf, mapKeyOf } from '../../cell/index.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import { MutationBuffer, POOLED_SIZE_MAX } from '../../region/index.ts';
 import type { Region } from '../../region/index.ts';
+import { DuplicateValueException } from '../../model/index.ts';
 import { FSYNC_WAL } from '../../mutation/index.ts';
 import { drive } from '../read/steps.ts';
 import type { Steps } from '../read/steps.ts';
@@ -215,18 +216,26 @@ export class RowWriter {
     isThrottledAfter: boolean = false,
     checkSize: SizeCheck | null = null,
   ): boolean {
-    if (!this.#queue.admission.tryAdmit(region, mutation, options.timing, isThrottledAfter))
+    if (this.#queue.admission.tryAdmit(region, mutation, options.timing, isThrottledAfter)) {
+      checkSize?.(mutation.size);
+      this.#queue.commit(table, region, mutation, options, distinct);
+      return true;
+    }
+    try {
       return this.#tryCommitIndexed(
         { table, region, mutation },
         options,
         isThrottledAfter,
         checkSize,
       );
-    checkSize?.(mutation.size);
-    this.#queue.commit(table, region, mutation, options, distinct);
-    return true;
+    } catch (error) {
+      // The refusal must wait until the other record is visible, which `run` sees to.
+      if (error instanceof DuplicateValueException) return false;
+      throw error;
+    }
   }
 
+  /** As `tryCommit` for a write that changes an index, but throws DuplicateValueException. */
   #tryCommitIndexed(
     part: CommitPart,
     options: CommitOptions,
@@ -287,8 +296,12 @@ export class RowWriter {
       else if (!step.value.writes) return this.whenReadsVisible(step.value.answer);
       else {
         const { options, distinct, checkSize } = step.value;
-        if (this.tryCommit(table, region, mutation, options, distinct, false, checkSize))
-          return this.#acknowledge(mutation, operation, step.value);
+        const part = { table, region, mutation };
+        // A duplicate is refused here, before a later call can free its value.
+        const isCommitted = changesIndex(part)
+          ? this.#tryCommitIndexed(part, options, false, checkSize)
+          : this.tryCommit(table, region, mutation, options, distinct, false, checkSize);
+        if (isCommitted) return this.#acknowledge(mutation, operation, step.value);
       }
     } catch (error) {
       return this.#rethrowWhenVisible(error);
@@ -573,14 +586,15 @@ function intendedRowOf(
   return (operation.rows ?? [operation.row]).find((row) => isIntended(table, row));
 }
 
-/** Returns false if the steps would wait or throw. The slow path then does that, in its turn. */
+/** Returns false if the steps would wait or fail, which the slow path then does. Throws a duplicate. */
 function runsAtOnce(steps: Steps<void>): boolean {
   try {
     const step = steps.next();
     // The steps hold a reader until their block has arrived.
     if (step.done !== true) void step.value.finally(() => steps.return()).catch(() => undefined);
     return step.done === true;
-  } catch {
+  } catch (error) {
+    if (error instanceof DuplicateValueException) throw error;
     return false;
   }
 }

@@ -105,7 +105,10 @@ export class ByteRows {
   ): Promise<CheckAndMutateResult> {
     const request = new RowRequest(this.#context, tableName, [mutation], NO_CONDITIONS);
     request.timing = timing;
-    return this.#engine.rows.runLocked(request);
+    const { catalog, rows } = this.#engine;
+    // It may have failed as a duplicate, which `run` refuses without a wait.
+    const hasUnique = catalog.find(tableName)?.current.indexes?.hasUnique === true;
+    return hasUnique ? rows.run(request) : rows.runLocked(request);
   }
 
   /** Reads a row after the writes of it that were called before, and returns when they are visible. */
