@@ -19,6 +19,7 @@ import {
   checkNamespaceName,
   checkTexts,
   familyOfName,
+  horizonOf,
   parseTable,
   parseTableName,
   refuseNewCoprocessors,
@@ -111,6 +112,8 @@ export class SchemaChanges {
   readonly #deps: SchemaDependencies;
   readonly #defaults: TableDefaults;
   readonly #mutex = new Mutex();
+  /** A lift compacts outside `#mutex`, for which backups and splits wait. */
+  readonly #lifts = new Mutex();
   /** Runs with the table's write barrier closed. */
   dropGuard: DropGuard = () => Promise.resolve();
 
@@ -121,6 +124,7 @@ export class SchemaChanges {
 
   /** Waits for the changes under way. */
   async settled(): Promise<void> {
+    await this.#lifts.settled();
     await this.#mutex.settled();
   }
 
@@ -300,12 +304,12 @@ export class SchemaChanges {
   }
 
   /** Alters the table to the descriptor that `next` computes, once earlier DDL has finished. */
-  redescribe(
+  async redescribe(
     name: string,
     next: (old: TableSchema) => TableSchema,
     { force = false }: DropOptions = {},
   ): Promise<void> {
-    return this.inOrder(async () => {
+    const altered = await this.inOrder(async () => {
       const table = this.#deps.catalog.get(name);
       const schema = next(table.schema);
       const begun = checkIndexChange(table.schema, schema).flatMap(({ parts }) => parts);
@@ -313,24 +317,32 @@ export class SchemaChanges {
         begun.some(({ column }) => familyOfName(column) === settings.name),
       );
       await this.#alter(table, schema, { force, indexed });
-      // Without an index, no write is checked against the horizons, and HBase's rule applies again.
-      if (table.current.indexes !== null || !hasHorizon(table.schema)) return;
-      await this.#purgeExpired(table).catch((err: unknown) =>
-        this.#deps.logger.warn({ err, table: name }, 'failed to remove expired cells'),
-      );
-      await this.#alter(table, table.schema, { liftsHorizons: true });
+      return table;
     });
+    // Without an index, no write is checked against the horizons, and HBase's rule applies again.
+    if (altered.current.indexes === null && hasHorizon(altered.schema))
+      await this.liftHorizons(altered);
   }
 
   /**
    * Removes the table's expiry horizons and the cells that they hide, so that it can take older
-   * timestamps. Throws DoNotRetryIOException if the table cannot be compacted.
+   * timestamps. Throws DoNotRetryIOException if the table has an index and cannot be compacted.
    */
   liftHorizons(table: TableState): Promise<void> {
-    return this.inOrder(async () => {
-      if (table.current.droppedTso !== null || !hasHorizon(table.schema)) return;
-      await this.#purgeExpired(table);
-      await this.#alter(table, table.schema, { liftsHorizons: true });
+    const isLive = (): boolean => table.current.droppedTso === null;
+    const horizons = (): string => table.schema.families.map(horizonOf).join();
+    return this.#lifts.run(async () => {
+      while (isLive() && hasHorizon(table.schema)) {
+        const purged = horizons();
+        await this.#purgeExpired(table).catch((err: unknown) => {
+          if (table.current.indexes !== null) throw err;
+          this.#deps.logger.warn({ err, table: table.name }, 'failed to remove expired cells');
+        });
+        await this.inOrder(async () => {
+          if (isLive() && horizons() === purged)
+            await this.#alter(table, table.schema, { liftsHorizons: true });
+        });
+      }
     });
   }
 
