@@ -12,5 +12,5 @@ describe.each(WAYS)('on %s', (way) => {
   beforeAll(() => useClock('frozen'));
   afterAll(() => runner.close().finally(() => useClock('running')));
 
-  test.each(seeds(10))('program %i reads what a sorted map has', (seed) => runner.run(seed));
+  test.each(seeds(40))('program %i reads what a sorted map has', (seed) => runner.run(seed));
 });

@@ -218,13 +218,15 @@ test(
     await local.put('b', { owner: 'bo', n: 2 });
     await local.delete('a');
     await pushStore(s.store, s.url, { tables });
-    await expect(local.within(cluster).index('byOwner').count()).rejects.toThrow('not built');
+    const count = local.within(cluster).index('byOwner').count();
+    if (HBASE_URL) await expect(count).rejects.toThrow('not built');
+    else expect(await count).toBe(1);
     const pushed = await declareTable(cluster, declaration);
     await pushed.put('c', { owner: 'cy', n: 3, hits: 2n });
     expect(await rowsOf(pushed.index('byOwner').scan())).toEqual(['b', 'c']);
     await cancelPush(s.store);
     const report = await pullTables(s.store, s.url, { tables, replace: true });
-    expect(report.tables[0]!.unbuiltIndexes).toEqual(['byOwner', 'byHits']);
+    expect(report.tables[0]!.builtIndexes).toEqual(['byOwner', 'byHits']);
     const pulled = await declareTable(s.store, declaration);
     expect(await rowsOf(pulled.index('byOwner').scan())).toEqual(['b', 'c']);
     expect(await pulled.raw.count()).toBe(2);

@@ -1,6 +1,9 @@
 /** Unique indexes through a pull, a push, an import, and the schemas that HBase's clients send. */
+import { once } from 'node:events';
+import net from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { codecs, connect, declareTable, mapOf, open, startServer } from '../../../src/index.ts';
+import { dropIndex } from '../../../src/front/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { pullTables, pushStore } from '../../../src/migration/index.ts';
 import { changeOf } from '../../../src/model/descriptors/changes.ts';
@@ -55,12 +58,25 @@ test.each([
   expect(await db.admin.describeTable('t')).toEqual(old);
 });
 
-test("Cellar's client drops an index through HBase's protocol", async () => {
+test.each([
+  ['cellardb', ['any']],
+  ['anyother', ['one', 'any']],
+])('the RPC client %s omits index one from a schema, which leaves %j', async (client, left) => {
   const { db, url } = await serve();
   await declareTable(db, declaration);
-  await using native = await connect(url, { native: true });
-  await (await declareTable(native, { name: 't', fields })).dropIndex('one');
-  expect((await savedIn(db)).map(({ name }) => name)).toEqual(['any']);
+  const dial = async () => {
+    const socket = net.connect(Number(new URL(url).port), '127.0.0.1');
+    await once(socket, 'connect');
+    const write = socket.write.bind(socket);
+    socket.write = (bytes, ...rest) => {
+      const text = Buffer.from(bytes).toString('latin1').replace('cellardb', client);
+      return write(Buffer.from(text, 'latin1'), ...rest);
+    };
+    return socket;
+  };
+  await using native = await connect(url, { native: true, dial });
+  await dropIndex(native, 't', 'one');
+  expect(await savedIn(db)).toMatchObject(left.map((name) => ({ name, state: 'ready' })));
 });
 
 test('a long remote batch hands a value from each record to the next', async () => {
