@@ -144,12 +144,12 @@ export function tableView(table: Table, records: Records): TableMethods {
 
 /** Returns the table whose writes keep indexes and deadlines. Throws IllegalArgumentException on a pin. */
 function writableTable(table: Table, records: Records): Table {
-  if (table.put === undefined)
-    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
   const { schema, indexes } = records;
   const maintained = indexes?.maintained.length
     ? withMaintainedWrites(table, indexes, () => schema.presence.needs)
     : table;
+  if (maintained.put === undefined)
+    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
   const writer = writerOf(records);
   return writer === null ? maintained : withRecordExpiry(maintained, writer);
 }
