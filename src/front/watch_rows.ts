@@ -63,7 +63,7 @@ export interface WatchSource {
 /**
  * Yields the records of a range in key order, then `ready`, then their changes. Changes of records
  * that were already yielded may come before `ready`, and several writes of a row may be one event.
- * A `delete` names a record that the reader has, within the limits of `KnownKeys`.
+ * A `delete` names a record that the reader has, within the limit of `KnownKeys`.
  *
  * An abort ends the watch quietly. It throws StoreClosedException once `db` is closed,
  * UnsupportedOperationException on Apache HBase and on a server of 0.4.0 or earlier, and what a scan
@@ -80,18 +80,14 @@ export async function* watchRows<T>(
   let diskRetries = 0;
   while (!signal.aborted) {
     const touched = (db as PortableConnection & WatchSource).touchedRows(rows, signal);
-    const known = new KnownKeys(db);
     // A reader that has stopped reading never reaches the `finally`.
-    const release = (): Promise<unknown> => {
-      known.forget();
-      return touched.return().catch(() => undefined);
-    };
+    const release = (): Promise<unknown> => touched.return().catch(() => undefined);
     const onAbort = (): void => void release();
     signal.addEventListener('abort', onAbort);
     // The reader keeps its records until the first new ones are there.
     let owesReset: boolean = hasYielded;
     try {
-      const pass = new Pass(db.table(watch.table), watch, rows, known, signal);
+      const pass = new Pass(db.table(watch.table), watch, rows, signal);
       for await (const events of pass.run(touched)) {
         if (owesReset) events.unshift({ kind: 'reset' });
         owesReset = false;
@@ -129,18 +125,11 @@ class Pass<T> {
   readonly #watch: RowWatch<T>;
   readonly #rows: WatchedRows;
   readonly #signal: AbortSignal;
-  readonly #known: KnownKeys;
+  readonly #known = new KnownKeys();
   /** The rows of one `getMany`: about a page, by the size of the last rows that were read. */
   #getRows = PAGE_ROWS / 10;
 
-  constructor(
-    table: PortableTable,
-    watch: RowWatch<T>,
-    rows: WatchedRows,
-    known: KnownKeys,
-    signal: AbortSignal,
-  ) {
-    this.#known = known;
+  constructor(table: PortableTable, watch: RowWatch<T>, rows: WatchedRows, signal: AbortSignal) {
     this.#table = table;
     this.#watch = watch;
     this.#rows = rows;

@@ -138,3 +138,21 @@ test.each([undefined, '/data'])(
     expect(await db.files('t')).not.toEqual([]);
   },
 );
+
+test('many large watches yield no key outside their `where`', async () => {
+  await using db = await inMemory();
+  await putAll(
+    db,
+    Array.from({ length: 1100 }, (_, i) => `${i}`.padEnd(7000)),
+  );
+  const watches = [];
+  while (watches.length < 12) {
+    const watch = await watchOf(db, { where: { q: 'v' } });
+    while ((await watch.next()).value.kind !== 'ready');
+    watches.push(watch);
+  }
+  await db.table('t').put('foreign', { 'f:q': 'other' });
+  await putAll(db, ['own']);
+  for (const watch of watches)
+    expect((await watch.next()).value).toMatchObject({ kind: 'put', row: 'own' });
+});

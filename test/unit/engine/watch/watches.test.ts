@@ -2,7 +2,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { IoException, open } from '../../../../src/index.ts';
-import { KnownKeys } from '../../../../src/front/known_keys.ts';
 import { memoryEnv, seeded } from '../../../../src/io/index.ts';
 import { textOf, watchOf } from '../../../support/watch.ts';
 
@@ -148,19 +147,4 @@ test('a watch outlasts a failed read of the disk', async () => {
   await commit(db, ['a']);
   vi.spyOn(db.engine.reads, 'get').mockRejectedValueOnce(new IoException('EMFILE', '/data'));
   for (const kind of ['reset', 'put', 'ready']) expect((await watch.next()).value.kind).toBe(kind);
-});
-
-test("a connection's watches share a limit for the keys of their records", () => {
-  const connection = {};
-  const keys = named('', 1100).map((key) => Buffer.from(key.padEnd(7000)));
-  const fill = (count: number) => {
-    const known = new KnownKeys(connection);
-    for (const key of keys.slice(0, count)) known.add(key);
-    return known;
-  };
-  const isExact = (known) => !known.delete(Buffer.from('other'));
-  const first = Array.from({ length: 10 }, () => fill(1100));
-  expect([first[9], fill(1100), fill(10)].map(isExact)).toEqual([true, false, true]);
-  first[0].forget();
-  expect(isExact(fill(1100))).toBe(true);
 });
