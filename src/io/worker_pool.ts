@@ -90,6 +90,10 @@ const WORKER_YOUNG_MIB = 4;
 const IDLE_MS = 8_000;
 /** A worker takes a further job once its last one has run this long for each job that it has. */
 const PATIENCE_MS = 250;
+/** An urgent job that has run this long probably waits for its disk, which other stores may not share. */
+const STALLED_MS = 5000;
+/** The workers of so many stalled jobs, which are those of one store, do not count towards the limit. */
+const STALLED_MAX = 2;
 
 /** Fake timers do not freeze the uptime. */
 const nowMs = (): number => process.uptime() * 1000;
@@ -187,7 +191,11 @@ export class WorkerPool {
 
   /** Returns the worker for a job, or null if the job must wait. */
   #choose({ isUrgent }: Waiting): PooledWorker | 'new' | null {
-    const busy = [...this.#workers].filter(({ jobs }) => jobs.length > 0);
+    const working = [...this.#workers].filter(({ jobs }) => jobs.length > 0);
+    const stalled = working
+      .filter(({ jobs }) => jobs[0]!.isUrgent && nowMs() - jobs[0]!.startedMs >= STALLED_MS)
+      .slice(0, STALLED_MAX);
+    const busy = working.filter((worker) => !stalled.includes(worker));
     const alike = busy.filter(({ jobs }) => jobs[0]!.isUrgent === isUrgent);
     if (busy.length < this.#workersMax || (isUrgent && alike.length === 0))
       return this.#idleWorker() ?? 'new';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test, vi } from 'vitest';
 import {
   CorruptionException,
   FileNotFoundException,
@@ -157,6 +157,23 @@ describe('the pool', () => {
     expect(urgent.threadId).not.toBe(await long);
     await busy.close();
     expect(pool.workerCount).toBe(0);
+  });
+
+  test("flushes that hang on their disk do not stop another executor's jobs", async () => {
+    const pool = new WorkerPool(2);
+    const [hung, other] = [0, 1].map(() => new PoolExecutor(pool, 2, inline));
+    const flags = new Int32Array(new SharedArrayBuffer(4));
+    const flush = { module: MODULE, name: 'pollFor', input: flags, isUrgent: true };
+    const flushes = [hung.run(flush), hung.run(flush)];
+    const sums = [true, false].map((isUrgent) =>
+      other.run({ module: MODULE, name: 'sum', input: { numbers: [1, 2] }, isUrgent }),
+    );
+    expect(pool.workerCount).toBe(2);
+    const uptime = vi.spyOn(process, 'uptime').mockReturnValue(process.uptime() + 10);
+    const answers = await Promise.all(sums).finally(() => uptime.mockRestore());
+    expect(answers).toMatchObject([{ total: 3 }, { total: 3 }]);
+    Atomics.store(flags, 0, 1);
+    await Promise.all([...flushes, hung.close(), other.close()]);
   });
 
   test('a job that starts a job has it run in its own worker', async () => {
