@@ -29,19 +29,17 @@ export async function measureStores(folder: string): Promise<void> {
   console.log(`| ${STORES} stores within ${LIMIT_MIB} MiB | s | peak, MiB |\n|---|---|---|`);
   await phase('create a table', (db) => db.admin.createTable({ name: 't', families: ['f'] }));
   await phase(`write ${(STORES * ROWS * VALUE.length) / 1e6} MB`, async (db) => {
-    const table = db.table('t');
     for (let from = 0; from < ROWS; from += BATCH_ROWS) {
       const puts = Array.from({ length: BATCH_ROWS }, (_, i) => ({
         put: `row${from + i}`,
         values: { 'f:q': VALUE },
       }));
-      await table.batch(puts, { throwOnError: true });
+      await db.table('t').batch(puts, { throwOnError: true });
     }
   });
   await phase('get every fifth row', async (db) => {
-    const table = db.table('t');
     for (let row = 0; row < ROWS; row += 5) {
-      if ((await table.get(`row${row}`)) === null) throw new Error(`row ${row} is lost`);
+      if ((await db.table('t').get(`row${row}`)) === null) throw new Error(`row ${row} is lost`);
     }
   });
   await phase('close', (db) => db.close());

@@ -74,7 +74,7 @@ type TableMethods = Methods<
 /** Returns a typed table. `put` is not async, which would cost further promises. */
 export function tableView(table: Table, records: Records): TableMethods {
   const { schema, reads, writes, indexes } = records;
-  const writeRecord = records.expiry === null ? RECORD_WRITERS.get(table) : undefined;
+  const writeRecord = records.expiry === null ? RECORD_WRITERS.get(table)?.(table) : undefined;
   const writable = (): Table => writableTable(table, records);
   const changeRecord = async (
     row: Bytes,

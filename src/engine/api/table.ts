@@ -23,8 +23,9 @@ import { requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import { preparedSpecOf } from '../../model/read_spec.ts';
-import { RECORD_READERS } from '../../model/records/in_place.ts';
+import { RECORD_READERS, type RecordReader } from '../../model/records/in_place.ts';
 import { RECORD_WRITERS, RankedRecord } from '../../model/records/record_encoder.ts';
+import type { RecordWriter } from '../../model/records/record_encoder.ts';
 import type {
   BatchOptions,
   FillStep,
@@ -95,7 +96,7 @@ export class EmbeddedTable implements Table, IndexHost {
   readonly #durability: number;
   readonly #encoder: CellEncoder = new CellEncoder();
   readonly #rows: RowScratch = new RowScratch();
-  readonly #fastIncrement: FastIncrement;
+  #fastIncrement: FastIncrement | null = null;
   readonly #byteRows: ByteRows;
   readonly #timing: Timing = { ...NATIVE_TIMING };
   #batchTarget: BatchTarget | null = null;
@@ -105,30 +106,41 @@ export class EmbeddedTable implements Table, IndexHost {
     this.#durability = durability;
     this.#engine = engine;
     this.name = name;
-    this.#fastIncrement = new FastIncrement(engine);
     this.#byteRows = new ByteRows(engine, { isHBase: false, durability });
     engine.slowCalls?.instrument(this);
-    RECORD_WRITERS.set(this, (row, record) => {
+    RECORD_WRITERS.set(this, EmbeddedTable.#writerOf);
+    RECORD_READERS.set(this, EmbeddedTable.#readerOf);
+  }
+
+  static readonly #writerOf = (key: object): RecordWriter => (key as EmbeddedTable).#newWriter();
+  static readonly #readerOf = (key: object): RecordReader => (key as EmbeddedTable).#newReader();
+
+  #newWriter(): RecordWriter {
+    return (row, record) => {
       // A program that has replaced a method, as a spy or a tracer does, expects every call there.
       if (this.put !== BUILT_IN.put) return null;
-      engine.checkOpen();
+      this.#engine.checkOpen();
       const commit = this.#writeNow('put', row, record, undefined);
       return commit && this.#acknowledge(commit);
-    });
-    RECORD_READERS.set(this, {
+    };
+  }
+
+  #newReader(): RecordReader {
+    const engine = this.#engine;
+    return {
       get: (row, columns, decode) => {
         const spec = preparedSpecOf(columns);
         if (spec === undefined || this.get !== BUILT_IN.get) return null;
         engine.checkOpen();
         const bytes = this.#rows.of(row);
-        const table = engine.catalog.enabled(name);
+        const table = engine.catalog.enabled(this.name);
         const found = engine.reads.borrowIn(table, bytes, spec);
         return this.#paced(
           found instanceof Promise ? found.then(decode) : Promise.resolve(decode(found)),
         );
       },
       scan: (options) => (this.scan === BUILT_IN.scan ? this.#scan(options, 'borrowed') : null),
-    });
+    };
   }
 
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint> {
@@ -258,6 +270,7 @@ export class EmbeddedTable implements Table, IndexHost {
     const amount = names.length === 1 ? amounts[names[0]!] : null;
     if (typeof amount !== 'number' || !Number.isSafeInteger(amount)) return null;
     const bytes = this.#rows.of(row);
+    this.#fastIncrement ??= new FastIncrement(this.#engine);
     return this.#fastIncrement.run(this.name, bytes, names[0]!, amount, this.#plainOptions);
   }
 

@@ -116,10 +116,8 @@ const SCRATCH_LENGTH = 64;
  */
 export class RowScratch {
   readonly #buf: Uint8Array = new Uint8Array(SCRATCH_LENGTH);
-  /** Views of the buffer by their length. */
-  readonly #views: readonly Uint8Array[] = Array.from({ length: SCRATCH_LENGTH + 1 }, (_, length) =>
-    this.#buf.subarray(0, length),
-  );
+  /** Views of the buffer by their length. Each is made at its first use, because all take 7 KB. */
+  readonly #views: (Uint8Array | undefined)[] = [];
 
   /** Returns the row's bytes, validated as by `toRow`. The next call may overwrite them. */
   of(row: Bytes): Uint8Array {
@@ -132,6 +130,6 @@ export class RowScratch {
       if (code > 0x7f) return toRow(row);
       buf[i] = code;
     }
-    return this.#views[row.length]!;
+    return (this.#views[row.length] ??= buf.subarray(0, row.length));
   }
 }

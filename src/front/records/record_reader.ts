@@ -31,7 +31,7 @@ interface RowSource {
 /** Returns the methods of `TypedReader` for the table of a connection or a pin. */
 export function tableReader(raw: Table, records: Records): object {
   const { schema } = records;
-  const reader = RECORD_READERS.get(raw);
+  const reader = RECORD_READERS.get(raw)?.(raw);
   const rows = withLaterMapsEmpty(raw, schema);
   const lean = {
     scan: (options: ScanOptions) =>

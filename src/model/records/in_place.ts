@@ -28,7 +28,7 @@ export interface RecordReader {
 }
 
 /** As `RECORD_WRITERS`. The methods may throw. */
-export const RECORD_READERS: WeakMap<object, RecordReader> = new WeakMap();
+export const RECORD_READERS: WeakMap<object, (table: object) => RecordReader> = new WeakMap();
 
 type Latin1Slice = (this: Buffer, from: number, to: number) => string;
 

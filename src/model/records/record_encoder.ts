@@ -29,10 +29,11 @@ export type RankedValue = Value | number;
 export type RecordWriter = (row: Bytes, record: RankedRecord) => Promise<bigint> | null;
 
 /**
- * The writers of the tables that encode a record without the `Values` in between. They are no
- * methods, so that a program's wrapper of a table gets every put.
+ * Makes the writers of the tables that encode a record without the `Values` in between. They are no
+ * methods, so that a program's wrapper of a table gets every put. A value must not refer to its table,
+ * or V8 keeps each short-lived `db.table()` until a full collection.
  */
-export const RECORD_WRITERS: WeakMap<object, RecordWriter> = new WeakMap();
+export const RECORD_WRITERS: WeakMap<object, (table: object) => RecordWriter> = new WeakMap();
 
 const TRUE = booleanBytes(true);
 const FALSE = booleanBytes(false);

@@ -9,14 +9,21 @@ const MEBIBYTE = 1024 * 1024;
 const FILES = 6;
 const ROWS = Array.from({ length: 64 }, (_, i) => `r${String(i).padStart(2, '0')}`);
 
-function heldBytes(): number {
+function heldBytes(kind: 'arrayBuffers' | 'heapUsed' = 'arrayBuffers'): number {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   // The second waits until the buffers that the first has found are freed.
   collect();
   collect();
-  return process.memoryUsage().arrayBuffers;
+  return process.memoryUsage()[kind];
 }
+
+test('a table handle is small enough to be made for each call', async () => {
+  await using store = await openEngine();
+  const before = heldBytes('heapUsed');
+  const tables = Array.from({ length: 5000 }, () => store.table('t'));
+  expect((heldBytes('heapUsed') - before) / tables.length).toBeLessThan(2048);
+});
 
 test('gets and conditions that have searched 384 files hold the blocks of 128', async () => {
   const options = { env: memoryEnv(), blockCacheBytes: MEBIBYTE, autoCompact: false };
