@@ -89,6 +89,9 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
         const own = chooseDurability(table, buffer, from, mutation.durability, defaultDurability);
         durability = Math.max(durability, own);
       }
+      // The caller goes on with `prepare`, and would find a duplicate a second time.
+      const { indexes } = table.current;
+      if (indexes?.hasUnique === true && indexes.isTouchedBy(buffer)) return null;
       const options = this.#options(durability);
       distinct &&= mutations.length === 1;
       if (!rows.tryCommit(table, region, buffer, options, distinct, false, this.checkSize))

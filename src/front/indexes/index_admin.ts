@@ -2,7 +2,7 @@
 import { mapKeyOf } from '../../cell/index.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../../model/index.ts';
 import { IndexEntries, TTL_FOREVER, isFirstBuild } from '../../model/index.ts';
-import { alterTypes, isOnHBase, readIndexes, shownKey, withRemedy } from '../../model/index.ts';
+import { alterTypes, isOnHBase, readIndexes, shownKeys, withRemedy } from '../../model/index.ts';
 import type { FillStep, IndexHost, IndexProgress, PortableConnection } from '../../model/index.ts';
 import type { Duplicate, IndexDefinition, RefreshPosition } from '../../model/index.ts';
 import type { SavedIndex, TableSchema, TypesChange } from '../../model/index.ts';
@@ -175,7 +175,7 @@ async function refresh(
   const [first, ...others] = [...found.values()].slice(0, DUPLICATES_SHOWN_MAX);
   if (first === undefined) return;
   const table = await db.admin.describeTable(name);
-  const pairs = others.map((pair) => pair.map((key) => shownKey(table, key)).join(' and '));
+  const pairs = others.map((pair) => shownKeys(table, pair).join(' and '));
   if (found.size > DUPLICATES_SHOWN_MAX) pairs.push('and more');
   const list = pairs.length === 0 ? '' : `Further duplicates are ${pairs.join('; ')}. `;
   throw withRemedy(new IndexEntries(index).duplicate(table, ...first), list + remedyFor(name));

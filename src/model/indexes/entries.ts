@@ -65,9 +65,11 @@ export function withRemedy(
   return Object.assign(new DuplicateValueException(text, { cause }), { index, key });
 }
 
-/** Returns a record's key for a message. */
-export const shownKey = (table: TypesHolder, key: Uint8Array): string =>
-  readSavedTypes(table).key?.show(key) ?? `'${toStringBinary(key)}'`;
+/** Returns the keys of records for a message. */
+export function shownKeys(table: TypesHolder, keys: readonly Uint8Array[]): string[] {
+  const form = readSavedTypes(table).key;
+  return keys.map((key) => form?.show(key) ?? `'${toStringBinary(key)}'`);
+}
 
 export class IndexEntries {
   readonly index: SavedIndex;
@@ -176,7 +178,7 @@ export class IndexEntries {
     other: Uint8Array,
   ): DuplicateValueException {
     const { name } = this.index;
-    const [own, holder] = [shownKey(table, key), shownKey(table, other)];
+    const [own, holder] = shownKeys(table, [key, other]);
     const text = `Record ${own} has the same values as record ${holder} in the unique index ${name} of table ${table.name}`;
     return Object.assign(new DuplicateValueException(text), {
       index: name,
