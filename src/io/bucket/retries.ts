@@ -11,7 +11,9 @@ export const STALL_MS = 20_000;
 export const ATTEMPTS = 3;
 /** The silences, as shares of `stallMs`, after which an attempt sends another copy of its request. */
 const COPY_AFTER: readonly number[] = [0.1, 0.2];
-/** For each so many bytes that it has handed to the network, an upload gets another `stallMs`. */
+/** The copy of a large upload halves the speed of a slow original, so there is one, and later. */
+const COPY_UPLOAD_AFTER: readonly number[] = [0.3];
+/** An attempt gets another `stallMs` for each so many bytes that its copies have sent together. */
 const BYTES_PER_STALL: number = 2 << 20;
 /** How long a request is repeated while the server replies that it is busy. */
 const BUSY_MS = 10_000;
@@ -116,12 +118,14 @@ class Attempt<T> {
     this.#running.push(controller);
     this.#sentCount++;
     this.#awaitSilence();
-    const onProgress = (sentBytes = 0): void => {
+    let reportedBytes = 0;
+    const onProgress = (sentBytes = reportedBytes): void => {
       const index = this.#running.indexOf(controller);
       if (index < 0) return;
       // This copy is alive, so later ones would only take its bandwidth.
       this.#abortFrom(index + 1);
-      this.#sentBytes = sentBytes;
+      this.#sentBytes += sentBytes - reportedBytes;
+      reportedBytes = sentBytes;
       this.#awaitSilence();
     };
     try {
@@ -136,7 +140,7 @@ class Attempt<T> {
   }
 
   #awaitSilence(): void {
-    const share = COPY_AFTER[this.#sentCount - 1];
+    const share = (this.#sentBytes > 0 ? COPY_UPLOAD_AFTER : COPY_AFTER)[this.#sentCount - 1];
     const ms = this.#stallMs * (share ?? 1 + this.#sentBytes / BYTES_PER_STALL);
     const onSilence = (): void =>
       share === undefined ? this.#reject(new StalledError()) : void this.#transmit();

@@ -74,6 +74,30 @@ test('an upload goes on while it moves, and gets the link for itself', async () 
   expect(outcome).toBe('ok');
 });
 
+/** A proxy takes each copy at once, and passes 100 KiB a second on for all of them together. */
+const uploadThroughProxy = (kib) =>
+  request(async (_, { sleep, onProgress, copies }) => {
+    onProgress(kib << 10);
+    for (let left = kib; left > 0; left -= 100 / copies.length) await sleep(1000);
+    return 'ok';
+  });
+
+test('an upload that spends five seconds in buffers is not slowed by copies', async () => {
+  expect(await uploadThroughProxy(500)).toEqual({ outcome: 'ok', ms: 5000, aborted: [false] });
+});
+
+test('a slow upload is not cut off because of its own copy', async () => {
+  expect(await uploadThroughProxy(4000)).toMatchObject({ outcome: 'ok', aborted: [false, true] });
+});
+
+test('a lost upload is sent again within the time of a close', async () => {
+  const serve = async (copy, { onProgress }) => {
+    onProgress(8 << 20);
+    return copy === 1 ? silence() : 'ok';
+  };
+  expect(await request(serve)).toMatchObject({ outcome: 'ok', ms: 6000 });
+});
+
 test('a silent server fails the request', async () => {
   expect(await request(silence)).toMatchObject({
     outcome: 'ETIMEDOUT',
