@@ -4,7 +4,7 @@
  */
 import { locationKey, packBackupDetail } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { invariant } from '../../io/index.ts';
+import { BucketException, invariant } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -135,6 +135,10 @@ async function takeBackup(
       engine.logger.warn({ err: error, id }, 'failed to release the WAL after a backup');
       return published;
     }
+    // A sync must not wait for an outage twice, and a cancelled job can no longer reach its target.
+    // Their drafts are removed later, like that of a killed process.
+    const isCancelled = scheduled !== null && plan.options.isStopped?.() === true;
+    if (isCancelled || (known !== null && error instanceof BucketException)) throw error;
     // An abandoned rename, or a request that failed, may still publish it. The next survey settles
     // the record.
     const unrecord =

@@ -134,6 +134,40 @@ test.each([true, false])(
     }),
 );
 
+test('a sync waits for an outage once, and a later merge removes its files', () =>
+  Containers.run(BUCKET, async (site) => {
+    const db = await site.start({ every: '12h', lease: '12h' });
+    await save(db, 'a');
+    const { objects } = site.buckets;
+    const earlier = new Set(objects.keys());
+    site.buckets.before = () => site.sleep(10_000).then(() => 'lose-reply');
+    const failed = expect(save(db, 'b')).rejects.toThrow('injected fault');
+    expect(await site.time(failed)).toBeLessThan(11_000);
+    const left = [...objects.keys()].filter((key) => !earlier.has(key));
+    expect(left).toHaveLength(1);
+    site.buckets.before = null;
+    await db.close();
+    await site.sleep(2 * DAY);
+    const next = await site.start();
+    expect(await rowsOf(next)).toEqual(['a', 'b']);
+    for (let i = 0; i < 16; i++) await save(next, 'c');
+    await next.close();
+    expect(objects.has(left[0]!)).toBe(false);
+  }));
+
+test.each([TO, BUCKET])('a full backup to %s that a close cancels warns once', (to) =>
+  Containers.run(to, async (site) => {
+    const db = await site.start({ keep: '10s' });
+    await save(db, 'a');
+    site.delayMs = (path) => (path.includes('/files/') ? HOUR : 0);
+    site.warnings.length = 0;
+    await site.sleep(6000);
+    await save(db, 'b');
+    await db.close();
+    expect(site.warnings).toEqual([expect.stringContaining('failed to begin a new chain')]);
+  }),
+);
+
 test('a slow start is not behind, even if it writes at once', () =>
   Containers.run(BUCKET, async (site) => {
     await (await site.start()).close();
