@@ -225,6 +225,8 @@ export async function openStore(
     engineOptions.env =
       options.env === undefined ? env : overriding(options.env, { buckets: env.buckets! });
   }
+  // With one environment, the restore and the store share a bucket's client and its probe.
+  if (backup?.restoreIfMissing === true) engineOptions.env ??= realEnv();
   const start =
     backup?.restoreIfMissing === true
       ? await restoreMissing(dir!, schedule!, engineOptions, onWait).catch(adviseSharing)
@@ -287,8 +289,8 @@ async function restoreMissing(
   const { address, mustExist } = settingsOf(options);
   // The open itself refuses these paths.
   if (mustExist || typeof dir !== 'string' || dir === '') return null;
-  const { env = realEnv({ workersMax: 0 }), logger = SILENT } = options;
-  return restoreIfMissing(env, from, dir, { address, logger, onWait });
+  const { env, logger = SILENT } = options;
+  return restoreIfMissing(env!, from, dir, { address, logger, onWait });
 }
 
 function adviseSharing(error: unknown): never {

@@ -6,8 +6,10 @@ import { buffer } from 'node:stream/consumers';
 import * as sdk from '@aws-sdk/client-s3';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { s3Buckets } from '../../../src/io/bucket/s3_bucket.ts';
+import { open as openStore } from '../../../src/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { useEndpoint } from '../../interop/buckets/minio.ts';
+import { scratchFolder } from '../../support/processes.ts';
 
 const BYTES = Uint8Array.of(1);
 const refuse = (response, status, code) =>
@@ -62,6 +64,19 @@ test.each([
 test.each([true, false])('a server on which If-Match is always %s fails the probe', async (is) => {
   const { bucket } = await startBucket({ matches: () => is });
   expect(await bucket.probe()).toBe(false);
+});
+
+test('a start without a store probes its bucket once', async () => {
+  const site = await startBucket();
+  let probes = 0;
+  site.intercept = ({ method, url }, response) => {
+    if (method === 'GET' && url.includes('.cellar-probe')) probes++;
+    const empty = '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>';
+    return url.includes('list-type') && response.end(empty);
+  };
+  const backup = { to: 's3://acme/shop', restoreIfMissing: true, closeTimeout: 1 };
+  await using _ = await openStore(`${scratchFolder()}/store`, { backup });
+  expect(probes).toBe(1);
 });
 
 describe.each([false, true])("with the program's own client: %s", (isOwn) => {
