@@ -353,6 +353,15 @@ test.each(RELEASES.slice(6))('a record of %s keeps its deadline and its index', 
   expect(after.cells.map(({ tags }) => tags.length > 0)).toEqual([true, true]);
 });
 
+test.each(RELEASES.slice(6))('a start inherits the time of a check by %s', async (release) => {
+  const backup = { to: unpack(release, 'checked'), restoreIfMissing: true };
+  const { endMs } = JSON.parse(fs.readFileSync(path.join(backup.to, '.checked'), 'utf8'));
+  const db = await open(path.join(work, 'lost'), { env: machine(), backup });
+  await db.close();
+  expect(endMs).toBeGreaterThan(0);
+  expect(db.status().backup.checkedMs).toBe(endMs);
+});
+
 describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release) => {
   test.each(['indexed', 'indexed-killed', 'chain-indexed'])(
     'the indexes in %s are read as they are',

@@ -235,6 +235,14 @@ if (fs.existsSync(path.join(checkout, 'src/front/expiry'))) {
   });
   await table.put('a', { user: 'ada' });
   await expiring.close();
+
+  // Also the note `.checked`. The second run finds backups that are two days old, and checks them.
+  for (const agoMs of [2 * 86_400_000, 0]) {
+    const env = { ...real, clock: { ...clock, nowMs: () => clock.nowMs() - agoMs } };
+    const backup = { to: at('checked'), restoreIfMissing: true };
+    await (await open(at('checking'), { ...options, env, backup })).close();
+    fs.rmSync(at('checking'), { recursive: true });
+  }
 }
 
 for (const name of fs.readdirSync(work)) readTree(name, name === 'store' ? 'closed' : name);
