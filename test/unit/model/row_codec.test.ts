@@ -126,7 +126,7 @@ test('a record is stored as a plain put of its encoded values is, or refused as 
         await stored(b, raw.put(b, Object.fromEntries(values))),
       );
     }),
-    { numRuns: 40 },
+    { numRuns: 40, examples: [[{}]] },
   );
 });
 
