@@ -27,7 +27,7 @@ const attributeOf = (table: IndexHolder, family: string, name: string): string |
   table.families.find((one) => one.name === family)?.attributes?.[name];
 
 /** Returns Infinity for a family that has no TTL, or does not exist. */
-function familyTtlMs(table: IndexHolder, family: string): number {
+export function familyTtlMs(table: IndexHolder, family: string): number {
   const seconds = Number(attributeOf(table, family, 'TTL') ?? TTL_FOREVER);
   return seconds >= TTL_FOREVER ? Infinity : seconds * 1000;
 }

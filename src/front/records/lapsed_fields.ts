@@ -8,8 +8,14 @@
 import { StoreException, realEnv } from '../../io/index.ts';
 import { TYPES_ATTRIBUTE, alterTypes, familyOfName, isOnHBase } from '../../model/index.ts';
 import { lapsedTypesText, readSavedTypes } from '../../model/index.ts';
-import type { Connection, PortableConnection, TypesHolder } from '../../model/index.ts';
+import type {
+  Connection,
+  IndexHolder,
+  PortableConnection,
+  TypesHolder,
+} from '../../model/index.ts';
 import { TSO_LOGICAL_BITS } from '../../model/read_spec.ts';
+import { familyTtlMs } from '../expiry/expiry_rule.ts';
 import { writeQueueOf } from '../write_queue.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
 
@@ -37,15 +43,19 @@ export class LapsedFields {
   static async of(
     db: PortableConnection,
     name: string,
-    table: TypesHolder,
+    table: IndexHolder,
     family: string,
     schema: RecordSchema,
   ): Promise<LapsedFields | null> {
-    const { required, lapsed } = readSavedTypes(table);
+    const { required, lapsed, expiry } = readSavedTypes(table);
     const own = schema.required.map(savedNameOf);
-    const names = [...required, ...lapsed.keys()].filter(
-      (one) => familyOfName(one) === family && !own.includes(one),
-    );
+    const declared = [...schema.fields.values()].map(savedNameOf);
+    // Whatever such a writer adds to a record outlives it, and then looks like a record of its own.
+    const leavesValues =
+      own.length === 0 && expiry?.family !== family && familyTtlMs(table, family) < Infinity;
+    const names = [...required, ...lapsed.keys()]
+      .filter((one) => familyOfName(one) === family && !own.includes(one))
+      .filter((one) => !leavesValues || declared.includes(one));
     if (names.length === 0) return null;
     // A store that issues no TSO now must still start a program that reads.
     const nowMs = isOnHBase(db)

@@ -112,7 +112,9 @@ export class Program {
     for (const { shape } of version === 3 ? this.handles : []) shape.isChecked = false;
     for (const stored of version === 3 ? this.model.rows.values() : [])
       stored.byOlder &&= 'changed';
-    handle.shape.isChecked = true;
+    // Nothing tells the records of such a version from what expired ones have left behind.
+    const valuesExpire = !this.model.isWhole && this.model.ttl < Infinity;
+    handle.shape.isChecked = !(valuesExpire && version === 1 && this.#required.length === 0);
     this.handles[process] = handle;
   }
 

@@ -61,6 +61,41 @@ test.each([{ note: text }, OPTIONAL])(
   },
 );
 
+test.each([(t) => t.put('a', { hits: 1n }), (t) => t.increment('a', { hits: 1 })])(
+  'a value of %s outlives its record, and fails no start',
+  async (write) => {
+    const { machine, declare } = await start();
+    await (await declare(FULL, { ttl: 10_000 })).put('a', { plan: 'free' });
+    machine.clock.advance(6000);
+    await write(await declare({ hits: codecs.long }));
+    machine.clock.advance(6000);
+    const table = await declare(FULL);
+    expect([await table.count(), await table.raw.count()]).toEqual([0, 1]);
+  },
+);
+
+test.each([
+  [OPTIONAL, 'value'],
+  [{ note: required(text) }, 'value'],
+  [{ note: text }, 'record'],
+])('rollback %# is checked in a table with a ttl', async (fields, expiry) => {
+  const { declare } = await start();
+  await declare(FULL, { ttl: 10_000, expiry });
+  await (await declare(fields)).put('new', { note: 'n' });
+  await expect(declare(FULL)).rejects.toThrow("'new' lacks");
+});
+
+test('a record of an older handle is found and completed through an optional field', async () => {
+  const { declare } = await start();
+  const older = await declare({ note: text });
+  const newer = await declare(FULL);
+  await older.put('late', { note: 'n' });
+  const between = await declare(OPTIONAL);
+  for await (const { row } of between.scan({ where: { plan: { exists: false } } }))
+    await between.update(row, { plan: 'free' });
+  expect(await newer.get('late')).toEqual({ plan: 'free', note: 'n' });
+});
+
 test.each([{ city: text }, {}])(
   'a ttl leaves the map of another family alone, case %#',
   async (more) => {
