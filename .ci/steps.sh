@@ -108,17 +108,6 @@ install() {
   [ "$failed" = 0 ] || { summary; exit 1; }
 }
 
-# install_node VERSION PREFIX: installs PREFIX/bin/node, from conda-forge or, without micromamba, from npm.
-install_node() {
-  if command -v micromamba >/dev/null; then
-    step "Node $1" 600 micromamba create -qy --prefix "$2" --override-channels --channel conda-forge "nodejs=$1"
-  else
-    local package
-    package=$(node -p '`node-${process.platform}-${process.arch}`.replace("darwin-arm", "bin-$&")')
-    step "Node $1" 600 npm install --global --ignore-scripts --prefix "$2" "$package@$1"
-  fi
-}
-
 can_install_packages() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
 
 # hbase_classes [-v]: prints the classes of HBase's tests that need a quiet machine, or with -v all others.
