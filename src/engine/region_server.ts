@@ -123,6 +123,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   transactBytes = 0;
   /** Runs in `close` after the last operation has ended, while the engine still works. */
   afterLastOperation: (() => Promise<void>) | null = null;
+  /** Is called as a close begins, before it waits for the running operations. */
+  onClosing: (() => void) | null = null;
   readonly #lock: FolderLock | null;
   readonly #claim: FolderClaim | null;
   readonly #leaveCachePool: (() => void) | undefined;
@@ -390,6 +392,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.followers.wake();
     const unwatched = this.watches.close();
     this.maintenance.beginClose();
+    this.onClosing?.();
     if (this.#running > 0) {
       await new Promise<void>((resolve) => (this.#whenIdle = resolve));
     }

@@ -27,7 +27,7 @@ export class Closing {
   readonly #deps: Dependencies;
   readonly #all: readonly Job[];
   readonly #needingLease: readonly Job[];
-  readonly #startMs: number;
+  #startMs: number;
   #limitMs: number;
 
   /** `timeoutMs` counts from now. */
@@ -42,11 +42,13 @@ export class Closing {
 
   /**
    * Gives housekeeping time, or a short-lived program would never do it. A holder of the lease ends
-   * sooner, because a kill may follow, and keeps the next holder waiting only for a new chain.
+   * sooner, because a kill may follow the stop at `stopMs`, and keeps the next holder waiting only
+   * for a new chain.
    */
-  async awaitHousekeeping(): Promise<void> {
+  async awaitHousekeeping(stopMs: number): Promise<void> {
     const { lease, hasSuccessor } = this.#deps;
     if (lease.isHeld && !hasSuccessor && this.#limitMs > HOLDER_MS) {
+      this.#startMs = stopMs;
       this.#limitMs = Math.max(HOLDER_MS, this.#limitMs - HOLDER_MS);
       await this.#await(this.#all, HOLDER_MS);
       if (this.#limitMs === HOLDER_MS) return;

@@ -39,6 +39,7 @@ import { Lease } from './lease.ts';
 
 const OPEN_WAIT_MS = 2000;
 const CLOSE_RETRY_MS = 250;
+const STOP_BACKUP_MS = 1000;
 const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
 export class BackupSchedule {
@@ -51,6 +52,8 @@ export class BackupSchedule {
   /** Whether earlier processes of this run may have left commits behind. */
   #isInherited = false;
   #backupCount = 0;
+  /** The monotonic time of the first `expectClose`. */
+  #stopMs: number | null = null;
   #closing: Promise<void> | null = null;
   readonly #engine: RegionServer;
   readonly #io: TargetIo;
@@ -139,6 +142,7 @@ export class BackupSchedule {
     for (const warning of this.#describeLag()) warnOwner(engine.logger, BACKUP_WARNING, warning);
     this.#logFindings();
     this.#timer = engine.env.timers.after(0, () => this.#poll());
+    engine.onClosing = () => this.expectClose();
     engine.afterLastOperation = () => (this.#closing = this.#close());
     await this.#lag.save();
   }
@@ -170,6 +174,22 @@ export class BackupSchedule {
   inheritDiskless(): void {
     this.settings = { ...this.settings, isDiskless: true };
     this.#isInherited = true;
+  }
+
+  /**
+   * Notes that the process was asked to stop. Slow calls or clients may hold up the last backup until
+   * the kill, so a container then takes one without waiting for them.
+   */
+  expectClose(): void {
+    const { clock, timers } = this.#engine.env;
+    if (this.#stopMs !== null) return;
+    this.#stopMs = clock.monotonicMs();
+    if (this.settings.restoreIfMissing !== true) return;
+    const backUp = async (): Promise<void> => {
+      await this.#jobs.backup.settled();
+      if (this.#closedTso === null) await this.#run('backup');
+    };
+    timers.after(STOP_BACKUP_MS, () => void backUp());
   }
 
   /** Resolves when all earlier commits are restorable. Throws BackupException if a backup fails. */
@@ -424,9 +444,11 @@ export class BackupSchedule {
     const keepAlive = env.timers.after(Infinity, () => undefined, true);
     const deps = { env, jobs: this.#jobs, lease: this.#lease, hasSuccessor: this.hasSuccessor };
     const closing = new Closing(deps, closeTimeoutMs);
-    if (await this.#takeLastBackup()) await closing.awaitHousekeeping();
+    if (await this.#takeLastBackup()) await closing.awaitHousekeeping(this.#stopMs!);
     const wasChecking = this.#jobs.check.isRunning;
     await closing.end();
+    // Further seconds of compactions could outlast the kill, for a folder that ends with it.
+    if (isDiskless) this.#engine.maintenance.countDelay(this.#stopMs!);
     if (wasChecking) await this.#checker.recordWait();
     keepAlive.cancel();
     await this.#steppedDown;

@@ -305,6 +305,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       if (options.json)
         host.stdout.write(`${readyLine(server, advertised, sync, options.znodeParent)}\n`);
       await stop.stopAsked;
+      if (connection instanceof StoreConnection) connection.backupSchedule?.expectClose();
     } finally {
       await endCommands?.();
       await restartable.stop();

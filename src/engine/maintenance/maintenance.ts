@@ -150,13 +150,13 @@ export class Maintenance {
    * warns and returns, as HBase drops the request when it stops.
    */
   async compact(table: TableState, isMajor: boolean): Promise<void> {
-    const { env, background, logger, isInMemory } = this.#deps;
+    const { background, logger, isInMemory } = this.#deps;
     this.#requestCount++;
     try {
       await background.compactTable(table, isMajor, 'request');
     } finally {
       this.#requestCount--;
-      this.#delayMs = Math.max(0, env.clock.monotonicMs() - this.#closingMs);
+      this.countDelay(this.#closingMs);
     }
     if (!background.compactor.hasEnded || isInMemory) return;
     const text = `the close cancelled the compaction of table ${table.name}: await it before the close, or raise closeCompactionMs`;
@@ -207,6 +207,11 @@ export class Maintenance {
     });
     // A store in memory ends here.
     background.compactor.endWithin(isInMemory ? 0 : settings.closeCompactionMs);
+  }
+
+  /** Takes the time since the monotonic `sinceMs` from that which the close gives compactions. */
+  countDelay(sinceMs: number): void {
+    this.#delayMs = Math.max(0, this.#deps.env.clock.monotonicMs() - sinceMs);
   }
 
   #closeWaitMs(): number {
