@@ -77,6 +77,17 @@ export async function exports(p: Program) {
   );
   const options = { raw: true, format: r.pick('sequencefile', 'jsonl', 'hfile') };
   const target = { create: true, rename: { '': name }, batch: r.pick(1, 7, 2000) };
+  const [{ table, shape }] = p.handles;
+  const replace = (row: string, given: object) => {
+    const needed = shape.required.map((field) => [field, field === 'b' ? 7 : row]);
+    return p.write(table, {
+      kind: 'replace',
+      row,
+      shape,
+      values: { ...Object.fromEntries(needed), ...given },
+    });
+  };
+  await replace('y', { c: 10 });
   // The recipe needs the delete markers to last until they are exported.
   await db.admin.alterTable({ name: p.name, COMPACTION_ENABLED: false });
   await db.backups.export([p.name], full, options);
@@ -84,6 +95,9 @@ export async function exports(p: Program) {
   await expire(p);
   await checkCopy(p, db, name);
   const startTime = BigInt(frozenMs() - LEAP_MS / 2);
+  // Random writes seldom move a value to an earlier key.
+  await replace('y', { on: true });
+  await replace('x', { c: 10 });
   for (const step of r.list(3, () => r.pick(burst, batch, swap))) await step(p);
   // A range ends before the current millisecond.
   await expire(p);
