@@ -56,7 +56,7 @@ export interface TransactionHost extends Host {
   readonly installer: Pick<Installer, 'install' | 'installVisible'>;
   readonly archive: Pick<LogArchive, 'copiesOf'>;
   readonly maintenance: Pick<Maintenance, 'sweepLabels'>;
-  readonly schema: Pick<SchemaChanges, 'namespaces' | 'createTable' | 'dropGuard'>;
+  readonly schema: Pick<SchemaChanges, 'namespaces' | 'createTable' | 'dropGuard' | 'liftHorizons'>;
 }
 
 /** The engine as backups, restores and forks see it. */

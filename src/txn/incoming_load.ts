@@ -3,7 +3,8 @@
  * or in spills of their own, until the last piece is in: a load that fails keeps nothing.
  */
 import { NO_BYTES, ROW_AT, compareRanges, crc32c, putU32, rowLengthAt } from '../cell/index.ts';
-import type { TransactionHost } from '../engine/index.ts';
+import { timestampAt, u64 } from '../cell/index.ts';
+import type { TableState, TransactionHost } from '../engine/index.ts';
 import { invariant } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { LoadOptions, LoadResult } from '../model/index.ts';
@@ -50,6 +51,8 @@ export class IncomingLoad {
   /** Holds the cells and counts, so that the stager spills them as it does a transaction's. */
   readonly #own: Txn;
   readonly #checksum = new LoadChecksum();
+  /** The tables whose expiry horizons would hide some of the cells. */
+  readonly #backfilled = new Set<TableState>();
   #lastRow: Uint8Array = NO_BYTES;
   #hasUndatedMarker = false;
 
@@ -89,7 +92,8 @@ export class IncomingLoad {
         { status: txn.status() },
       );
     }
-    const { queue, reads, oracle } = this.#dependencies.engine;
+    const { queue, reads, oracle, schema } = this.#dependencies.engine;
+    for (const table of this.#backfilled) await schema.liftHorizons(table);
     if (txn.facts.timestamps === 'load') await queue.rowTimes.pass();
     const loadedMs = reads.clock.followedMs();
     // The commit takes these markers for dated ones, so the rows' times never learn of them.
@@ -127,11 +131,13 @@ export class IncomingLoad {
     // From here on, `discard` releases its memory.
     own.batches.push(batch);
     this.#checksum.add(batch);
-    for (const { tableId, familyId } of batch.stores) {
+    for (const [store, { tableId, familyId }] of batch.stores.entries()) {
       const table = engine.catalog.byId(tableId);
       if (table === undefined) continue;
       refuseIndexed(table, familyId);
       own.tables.add(table.name);
+      const ms = table.families.find(({ id }) => id === familyId)?.settings.expiredBeforeMs;
+      if (ms !== undefined && hasCellBefore(batch, store, ms)) this.#backfilled.add(table);
     }
     own.rows += builder.isBinary ? this.#countRows(batch) : builder.operations;
     own.operations += builder.operations;
@@ -223,6 +229,9 @@ export class IncomingLoad {
     );
   }
 }
+
+const hasCellBefore = ({ buf, at, store }: LoadBatch, wanted: number, ms: number): boolean =>
+  at.some((cellAt, i) => store[i] === wanted && u64(buf, timestampAt(buf, cellAt)) < ms);
 
 /** CRC-32C over the cells of a request and their tables, wherever it was cut into pieces. */
 class LoadChecksum {

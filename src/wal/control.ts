@@ -39,6 +39,8 @@ const TEXTS = {
   flush: 'flush {table} {region}',
   compact: 'compact {table} {region} {family}',
   vacuum: 'vacuum {table}',
+  /** The family's cells so far with a timestamp before `ms` are gone, and a restore leaves them out. */
+  purge: 'purge {tableId} {familyId} before {ms}',
   /** The names of the tables whose rows have changed, or `ANY_TABLE`, separated by spaces. */
   repair: 'repair {tables}',
 } as const;

@@ -3,8 +3,8 @@
  * new files without dropping any. The files lie in the data folder, but the manifest names them
  * only when the tables are placed. After a crash before that, the next open sweeps them away.
  */
-import { rowIn, forEachCell } from '../../cell/index.ts';
-import type { CellSource } from '../../cell/index.ts';
+import { rowIn, forEachCell, joinHalves, u64 } from '../../cell/index.ts';
+import type { CellSource, CellView } from '../../cell/index.ts';
 import { HFileWriter, familyFileOptions } from '../../hfile/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { describeNewFile } from '../../engine/index.ts';
@@ -38,6 +38,8 @@ interface Gathered {
   readonly family: string;
   readonly memstore: Memstore;
 }
+
+type CellTest = (cell: CellView) => boolean;
 
 export class BuiltTable {
   readonly schema: TableSchema;
@@ -111,7 +113,7 @@ export class BuiltTable {
   /** Writes what was gathered. */
   async spill(): Promise<void> {
     for (const { region, family, memstore } of this.#gathered.values()) {
-      const options = { hasTags: memstore.stats.tagCount > 0, isUnique: false };
+      const options = { hasTags: memstore.stats.tagCount > 0, keeps: () => true };
       await this.#write(region, family, memstore.cursor(), options);
     }
     this.#gathered.clear();
@@ -121,16 +123,34 @@ export class BuiltTable {
    * Merges the files of each region and family into one, keeping the newest of equal keys. The
    * commit that places the table can then give all cells one write number.
    */
-  async mergeFiles(): Promise<void> {
-    const groups = groupBy(this.files, ({ region, family }) => `${region}/${family}`);
-    const old = new Set(this.files.map(({ facts }) => facts.path));
-    this.files = [];
+  mergeFiles(): Promise<void> {
+    return this.#rewrite(() => true, firstOfKeys);
+  }
+
+  /** Drops the family's cells that have a timestamp before `ms` and were written before `tso`. */
+  async purge(family: string, ms: bigint, tso: bigint): Promise<void> {
+    await this.#builder.spill();
+    const isOfFamily = (file: BuiltFile): boolean => file.family === family;
+    if (!this.files.some((file) => isOfFamily(file) && file.facts.minTimestamp < ms)) return;
+    const keeps: CellTest = ({ block, timestampAt, writeHigh, writeLow }) =>
+      u64(block, timestampAt) >= ms || joinHalves(writeHigh, writeLow) > tso;
+    await this.#rewrite(isOfFamily, () => keeps);
+  }
+
+  /** Merges the chosen files of each region and family, and keeps the cells that pass a test. */
+  async #rewrite(isChosen: (file: BuiltFile) => boolean, newTest: () => CellTest): Promise<void> {
+    const chosen = this.files.filter(isChosen);
+    const groups = groupBy(chosen, ({ region, family }) => `${region}/${family}`);
+    const old = new Set(chosen.map(({ facts }) => facts.path));
+    this.files = this.files.filter((file) => !isChosen(file));
     for (const group of groups.values()) {
       const { region, family } = group[0]!;
       const { source, hasTags, close } = await this.#open(group);
-      await this.#write(region, family, source, { hasTags, isUnique: true }).finally(close);
+      await this.#write(region, family, source, { hasTags, keeps: newTest() }).finally(close);
     }
-    // One physical file may be part of several groups.
+    // One physical file may be part of several groups, and of a table's clone.
+    for (const { files } of this.#builder.tables)
+      for (const { facts } of files) old.delete(facts.path);
     for (const path of old) await this.#builder.unmake(path);
   }
 
@@ -154,7 +174,7 @@ export class BuiltTable {
     region: number,
     family: string,
     source: CellSource,
-    { hasTags, isUnique }: { readonly hasTags: boolean; readonly isUnique: boolean },
+    { hasTags, keeps }: { readonly hasTags: boolean; readonly keeps: CellTest },
   ): Promise<void> {
     const { engine, work } = this.#builder;
     const path = await this.newPath(region, family);
@@ -163,11 +183,9 @@ export class BuiltTable {
       ...familyFileOptions(this.#families.get(family)!),
       hasTags,
     });
-    const [isFirst, drain] = [firstOfKeys(), drainerOf(work, writer)];
+    const drain = drainerOf(work, writer);
     try {
-      await forEachCell(source, (cell) =>
-        (!isUnique || isFirst(cell)) && writer.append(cell) ? drain() : null,
-      );
+      await forEachCell(source, (cell) => (keeps(cell) && writer.append(cell) ? drain() : null));
       if (writer.cellCount === 0) return;
       this.files.push({
         region,

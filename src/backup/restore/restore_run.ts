@@ -16,7 +16,7 @@ import {
 import type { TableSchema } from '../../model/index.ts';
 import { DroppedAfter } from '../../region/index.ts';
 import type { TransactionManager } from '../../txn/index.ts';
-import { KIND_COMMIT } from '../../wal/index.ts';
+import { KIND_COMMIT, controlOf } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import type { BackedFile, Backup, BackupPart, CatalogTable } from '../chain/format.ts';
 import { logOfPart, readerFrom } from '../chain/part_log.ts';
@@ -443,6 +443,7 @@ export class Restore {
           const { record } = reader;
           if (record.tso > this.#tso) return;
           if (record.kind === KIND_COMMIT && record.tso > part.fromTso) this.#commit(record);
+          else if (record.tso > part.fromTso) await this.#control(record);
         }
         await this.#relieve();
         await this.#work.step(0);
@@ -450,6 +451,14 @@ export class Restore {
     } finally {
       await reader.close();
     }
+  }
+
+  async #control(record: LogRecord): Promise<void> {
+    const control = controlOf(record);
+    if (control?.kind !== 'purge') return;
+    const { tableId, familyId, ms } = control;
+    const target = this.#familyOf({ tableId: Number(tableId), familyId: Number(familyId) });
+    await target?.table.purge(target.family, BigInt(ms), record.tso);
   }
 
   #commit(record: LogRecord): void {

@@ -176,6 +176,9 @@ export class BulkLoad {
         await this.#deps.env.fs.syncFolder(folder);
       release = files.hold(targets.map((path) => layout.relative(path)));
       targets.length = 0;
+      // This changes the table, so the commit asks for another attempt.
+      if (imported.some((file) => precedesHorizon(table, file)))
+        await this.#deps.schema.liftHorizons(table);
       const tso = await this.#commit(tableName, table, seen, imported);
       await readPoint.whenAllApplied();
       if (move) await this.#removeSources(from, imported);
@@ -428,6 +431,11 @@ function rowsWithIntents({ intents }: TableState, imported: readonly ImportedFil
   return imported
     .flatMap(({ inspection }) => inspection.parts)
     .flatMap(({ firstRow, lastRow }) => intents?.within(firstRow, lastRow) ?? []);
+}
+
+function precedesHorizon(table: TableState, { family, inspection }: ImportedFile): boolean {
+  const { expiredBeforeMs = 0 } = table.families[table.familyIndex(family)]!.settings;
+  return (inspection.minTimestamp ?? Infinity) < expiredBeforeMs;
 }
 
 function refuseBypass(table: TableState, files: readonly ForeignFile[]): void {

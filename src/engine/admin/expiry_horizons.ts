@@ -9,6 +9,7 @@ import { familyOfName, familySettings, horizonOf, readIndexes } from '../../mode
 import { readSavedTypes, withHorizon } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 import type { StoreFile } from '../../region/index.ts';
+import type { Control } from '../../wal/index.ts';
 import type { TableState } from '../state/table_state.ts';
 
 /** Returns `next` with the horizons of `old`, moved up in each family of records whose TTL grows. */
@@ -35,6 +36,14 @@ export const withoutHorizons = (schema: TableSchema): TableSchema => ({
   ...schema,
   families: schema.families.map((family) => withHorizon(family, undefined)),
 });
+
+/** Returns the WAL records that keep the cells before the horizons out of a restore without them. */
+export const purgesOf = (table: TableState): Control[] =>
+  table.families.flatMap(({ id, settings: { expiredBeforeMs: ms } }) =>
+    ms === undefined
+      ? []
+      : { kind: 'purge', tableId: `${table.id}`, familyId: `${id}`, ms: `${ms}` },
+  );
 
 /** Returns the table's store files that may have cells from before a horizon. */
 export function filesBeforeHorizon(table: TableState): StoreFile[] {

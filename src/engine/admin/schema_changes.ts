@@ -39,6 +39,7 @@ import { physicalMsOf } from '../../tso/index.ts';
 import type { Control } from '../../wal/index.ts';
 import type { Installer } from '../install/installer.ts';
 import type { Logger } from '../logger.ts';
+import { TableIndexes } from '../state/table_indexes.ts';
 import type { Settings } from '../options.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { FamilyState, TableState } from '../state/table_state.ts';
@@ -53,6 +54,7 @@ import { buildAlterEdits, buildCreateEdits, buildDropEdits, tableRecordOf } from
 import {
   filesBeforeHorizon,
   hasHorizon,
+  purgesOf,
   withHorizons,
   withoutHorizons,
 } from './expiry_horizons.ts';
@@ -309,33 +311,41 @@ export class SchemaChanges {
     next: (old: TableSchema) => TableSchema,
     { force = false }: DropOptions = {},
   ): Promise<void> {
-    const altered = await this.inOrder(async () => {
+    const unaltered = await this.inOrder(async () => {
       const table = this.#deps.catalog.get(name);
       const schema = next(table.schema);
       const begun = checkIndexChange(table.schema, schema).flatMap(({ parts }) => parts);
+      // Without an index no write is checked against the horizons, so they go before the last one.
+      if (hasHorizon(table.schema) && TableIndexes.of(schema) === null) {
+        this.#checkChange(table.schema, schema);
+        return table;
+      }
       const indexed = table.families.filter(({ settings }) =>
         begun.some(({ column }) => familyOfName(column) === settings.name),
       );
       await this.#alter(table, schema, { force, indexed });
-      return table;
+      return null;
     });
-    // Without an index, no write is checked against the horizons, and HBase's rule applies again.
-    if (altered.current.indexes === null && hasHorizon(altered.schema))
-      await this.liftHorizons(altered);
+    if (unaltered === null) return;
+    await this.liftHorizons(unaltered, { mayRevive: true });
+    await this.redescribe(name, next, { force });
   }
 
   /**
    * Removes the table's expiry horizons and the cells that they hide, so that it can take older
-   * timestamps. Throws DoNotRetryIOException if the table has an index and cannot be compacted.
+   * timestamps. Throws DoNotRetryIOException if the table cannot be compacted, unless `mayRevive`.
    */
-  liftHorizons(table: TableState): Promise<void> {
+  liftHorizons(
+    table: TableState,
+    { mayRevive = false }: { mayRevive?: boolean } = {},
+  ): Promise<void> {
     const isLive = (): boolean => table.current.droppedTso === null;
     const horizons = (): string => table.schema.families.map(horizonOf).join();
     return this.#lifts.run(async () => {
       while (isLive() && hasHorizon(table.schema)) {
         const purged = horizons();
         await this.#purgeExpired(table).catch((err: unknown) => {
-          if (table.current.indexes !== null) throw err;
+          if (!mayRevive) throw err;
           this.#deps.logger.warn({ err, table: table.name }, 'failed to remove expired cells');
         });
         await this.inOrder(async () => {
@@ -350,10 +360,12 @@ export class SchemaChanges {
     await this.#deps.flush(table);
     const files = new Set(filesBeforeHorizon(table));
     if (files.size > 0) await this.#deps.compactMajor(table);
-    if (!filesBeforeHorizon(table).some((file) => files.has(file))) return;
-    throw new DoNotRetryIOException(
-      `Table ${table.name} needs a major compaction before it takes timestamps that had expired when its ttl was raised: set COMPACTION_ENABLED`,
-    );
+    if (filesBeforeHorizon(table).some((file) => files.has(file))) {
+      throw new DoNotRetryIOException(
+        `Table ${table.name} needs a major compaction before it takes timestamps that had expired when its ttl was raised: set COMPACTION_ENABLED`,
+      );
+    }
+    for (const purge of purgesOf(table)) await this.#deps.installer.commitControl(purge, () => []);
   }
 
   /** Ends the build of the index in this family. Does nothing if that was dropped or has ended. */

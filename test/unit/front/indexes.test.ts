@@ -262,9 +262,9 @@ describe('expiry', () => {
 
 describe('another ttl', () => {
   /** Record a has expired in a store file, and c has taken its serial. */
-  async function withExpired() {
+  async function withExpired(more = {}) {
     const { options, pass } = withClock();
-    const s = await setUp({ ttl: 4000 }, options);
+    const s = await setUp({ ttl: 4000, ...more }, options);
     pass(3000);
     await s.table.put('b', { serial: 's2' });
     await s.db.admin.flush('t');
@@ -272,6 +272,13 @@ describe('another ttl', () => {
     pass(2000);
     await s.table.put('c', { serial: 's1' });
     return s;
+  }
+
+  async function expectAlsoRestored({ db, table }, rows) {
+    expect(await rowsOf(table.scan())).toEqual(rows);
+    await db.backups.create('/b', { incremental: true });
+    await db.backups.restore('/b', { overwrite: true });
+    expect(await rowsOf(table.scan())).toEqual(rows);
   }
 
   test.each([60_000, Infinity])('of %d revives nothing, not even in a restore', async (ttl) => {
@@ -282,9 +289,7 @@ describe('another ttl', () => {
     await expect(s.table.update('a', { n: 1 })).rejects.toThrow('does not exist');
     expect(await s.table.raw.count({ raw: true })).toBe(2);
     await s.db.admin.compact('t', { major: true });
-    await s.db.backups.create('/b', { incremental: true });
-    await s.db.backups.restore('/b', { overwrite: true });
-    expect(await rowsOf(s.table.scan())).toEqual(['b', 'c']);
+    await expectAlsoRestored(s, ['b', 'c']);
   });
 
   test.each(['kept', 'dropped'])('admits old timestamps, with the indexes %s', async (how) => {
@@ -292,7 +297,54 @@ describe('another ttl', () => {
     await s.declare({ ttl: Infinity });
     for (const name of how === 'dropped' ? Object.keys(indexes) : []) await s.table.dropIndex(name);
     await Promise.all(['d', 'e'].map((row) => s.table.put(row, { note: 'old' }, { ts: 5 })));
-    expect(await rowsOf(s.table.scan())).toEqual(['b', 'c', 'd', 'e']);
+    await expectAlsoRestored(s, ['b', 'c', 'd', 'e']);
+  });
+
+  test('loses no old timestamp that is put while the last index is dropped', async () => {
+    await using s = await withExpired();
+    await s.declare({ ttl: Infinity });
+    await s.table.dropIndex('byOwner');
+    const { maintenance } = s.db.engine;
+    const compact = maintenance.compact.bind(maintenance);
+    let put;
+    maintenance.compact = async (...args) => {
+      put = s.table.put('d', { note: 'old' }, { ts: 5 });
+      await s.db.admin.flush('t');
+      return compact(...args);
+    };
+    await s.table.dropIndex('bySerial');
+    await put;
+    expect(await rowsOf(s.table.scan())).toEqual(['b', 'c', 'd']);
+  });
+
+  test.each(['bulk', 'two-phase'])('admits old timestamps in a %s load of a map', async (how) => {
+    await using s = await withExpired({ fields: { ...fields, tags: mapOf(text) } });
+    await s.declare({ ttl: Infinity });
+    const put = { put: 'd', values: { 'tags:x': 'old' }, options: { ts: 5 } };
+    if (how === 'bulk') {
+      await s.db.admin.createTable({ name: 'source', families: ['tags'] });
+      await s.db.table('source').batch([put]);
+      await s.db.backups.export(['source'], '/out', { format: 'hfile' });
+      await s.db.admin.bulkLoad('t', '/out/default/source');
+    } else {
+      const txn = s.db.transaction({ label: 'old' });
+      await txn.begin();
+      await txn.load([{ table: 't', ...put }]);
+      await txn.prepare();
+      await txn.commit();
+    }
+    await expectAlsoRestored(s, ['b', 'c', 'd']);
+  });
+
+  test("leaves a clone's expired cells to the clone in a restore", async () => {
+    await using s = await withExpired();
+    await s.db.admin.snapshot('t', 't');
+    await s.db.admin.cloneSnapshot('t', 'clone');
+    await s.db.backups.create('/b');
+    await s.declare({ ttl: Infinity });
+    await s.table.put('d', { note: 'old' }, { ts: 5 });
+    await expectAlsoRestored(s, ['b', 'c', 'd']);
+    expect(await s.db.table('clone').count({ raw: true })).toBe(3);
   });
 
   test('refuses an old timestamp that it would hide, if compactions are off', async () => {

@@ -23,6 +23,7 @@ const RELEASED: [string, Control][] = [
   ['push', { kind: 'push' }],
   ['flush at close', { kind: 'flushAtClose' }],
   ['flush 12 regions', { kind: 'flushRegions', count: '12' }],
+  ['purge 3 4 before 5', { kind: 'purge', tableId: '3', familyId: '4', ms: '5' }],
   ['flush t 0a 0b', { kind: 'flushForMerge', table: 't', left: '0a', right: '0b' }],
   ['flush at 0a', { kind: 'flush', table: 'at', region: '0a' }],
   ['compact t 0a $& {f} x', { kind: 'compact', table: 't', region: '0a', family: '$& {f} x' }],
