@@ -6,7 +6,12 @@
  * To add a field: at the end of its struct, with `added(field, value for older records)`.
  * An older program refuses records that it does not know with NewerVersionException.
  */
-import { hasEntries, readSavedTypes, withUnbuiltIndexes } from '../model/index.ts';
+import {
+  INDEX_VERSION_MAX,
+  hasEntries,
+  indexVersionOf,
+  withUnbuiltIndexes,
+} from '../model/index.ts';
 import type { FamilySchema, TableSchema } from '../model/index.ts';
 import {
   added,
@@ -343,14 +348,6 @@ const indexedSchema = struct<TableSchema & { indexVersion: number }>({
   indexVersion: added(count, 0),
 });
 
-/** On disk: the version of a descriptor that has the entries of an index. */
-const INDEX_VERSION = 1;
-/** Release 0.5.0 cannot read the indexes of a table whose records expire as a whole. */
-const EXPIRY_INDEX_VERSION = 2;
-
-const indexVersionOf = (schema: TableSchema): number =>
-  readSavedTypes(schema).expiry === null ? INDEX_VERSION : EXPIRY_INDEX_VERSION;
-
 /**
  * A descriptor with entries has a further field, so releases up to 0.4.0, which would not maintain
  * them, refuse the store. If one of them has written it, as after a restore, its indexes are unbuilt.
@@ -362,7 +359,7 @@ const tableSchema: Field<TableSchema> = {
       : plainSchema.pack(schema),
   unpack(raw) {
     const { indexVersion, ...schema } = indexedSchema.unpack(raw);
-    if (indexVersion > EXPIRY_INDEX_VERSION)
+    if (indexVersion > INDEX_VERSION_MAX)
       throw new UnknownFields(`indexes of version ${indexVersion}`);
     return indexVersion === indexVersionOf(schema) ? schema : withUnbuiltIndexes(schema);
   },

@@ -6,7 +6,8 @@
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts)
  *
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch;
- *                     5 with ends; 6 with ancestors; 7 with leased, resumed or a table that has an index
+ *                     5 with ends; 6 with ancestors; 7 with leased, resumed or a table that has an index;
+ *                     8 with indexes of version 2
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
  *     storeInode      the inode of its `manifest` folder, in decimal; absent: not known
@@ -43,7 +44,7 @@ import type {
   RegionRecord,
   TableRecord,
 } from '../../manifest/index.ts';
-import { hasEntries } from '../../model/index.ts';
+import { hasEntries, indexVersionOf } from '../../model/index.ts';
 import type { FamilyOrigin } from '../../txn/index.ts';
 import type { LogPlace } from '../../wal/index.ts';
 import type { FileEntry } from '../common/checked_file.ts';
@@ -52,7 +53,7 @@ import { storageOf } from '../storage/index.ts';
 
 export { BACKUP_MANIFEST };
 const FORMAT = 'cellar-backup';
-const VERSION_MAX = 7;
+const VERSION_MAX = 8;
 
 /**
  * Why a file is in a backup:
@@ -203,13 +204,15 @@ export type BackupBody = Omit<Backup, 'format' | 'version'>;
  * version 3 takes two copies of a store for one; one of version 4 restores the wrong state for the
  * id of a backup whose part was joined with others; one of version 5 takes diverged timelines for
  * one line; one of version 6 ignores the lease, mixes up the tables of a resumed chain, and takes the
- * entries of an index for rows.
+ * entries of an index for rows; one of version 7 lets duplicates into indexes of version 2.
  */
 export function sealedOf(body: BackupBody): Backup {
   const isLeased = body.leased ?? body.parts.some(({ resumed }) => resumed);
   const schemas = body.parts.flatMap(({ catalog }) =>
     catalog.tables.flatMap(({ record }) => record.schemas),
   );
+  if (schemas.some(({ schema }) => indexVersionOf(schema) > 1))
+    return { format: FORMAT, version: 8, ...body };
   const hasIndex = schemas.some(({ schema }) => hasEntries(schema));
   if (isLeased || hasIndex) return { format: FORMAT, version: 7, ...body };
   if (body.ancestors !== undefined) return { format: FORMAT, version: 6, ...body };

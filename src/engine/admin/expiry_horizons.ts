@@ -5,7 +5,7 @@
  * restore brings back, so it stays until it is in the way of a write.
  */
 import { joinHalves } from '../../cell/index.ts';
-import { familyOfName, familySettings, horizonOf, readIndexes } from '../../model/index.ts';
+import { familyOfName, familySettings, readIndexes } from '../../model/index.ts';
 import { readSavedTypes, withHorizon } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 import type { StoreFile } from '../../region/index.ts';
@@ -28,9 +28,6 @@ export function withHorizons(old: TableSchema, next: TableSchema, nowMs: number)
   });
   return { ...next, families };
 }
-
-export const hasHorizon = ({ families }: TableSchema): boolean =>
-  families.some((family) => horizonOf(family) !== undefined);
 
 export const withoutHorizons = (schema: TableSchema): TableSchema => ({
   ...schema,

@@ -19,6 +19,7 @@ import {
   checkNamespaceName,
   checkTexts,
   familyOfName,
+  hasHorizon,
   horizonOf,
   parseTable,
   parseTableName,
@@ -51,13 +52,7 @@ import {
   removeNamespace,
 } from './namespaces.ts';
 import { buildAlterEdits, buildCreateEdits, buildDropEdits, tableRecordOf } from './table_edits.ts';
-import {
-  filesBeforeHorizon,
-  hasHorizon,
-  purgesOf,
-  withHorizons,
-  withoutHorizons,
-} from './expiry_horizons.ts';
+import { filesBeforeHorizon, purgesOf, withHorizons, withoutHorizons } from './expiry_horizons.ts';
 import { checkIndexChange } from './index_changes.ts';
 import { refuseNewFaults } from './schema_faults.ts';
 import type { NewTable, TableEditSources } from './table_edits.ts';

@@ -15,7 +15,7 @@
  * A family of records whose TTL was raised has an *expiry horizon*: the cells with a timestamp before
  * the milliseconds in its attribute CELLAR_EXPIRED_BEFORE had expired by then, and stay expired.
  */
-import { readIndexMember, type TypesHolder } from '../column_types/attribute.ts';
+import { readIndexMember, readSavedTypes, type TypesHolder } from '../column_types/attribute.ts';
 
 /** Stored in tables: these never change. */
 export const INDEX_ATTRIBUTE = 'CELLAR_INDEX';
@@ -123,6 +123,18 @@ export const scanOfRecords = <T extends { columns?: unknown; families?: unknown 
 /** Returns whether a family of the table holds the entries of an index. */
 export const hasEntries = (table: IndexHolder): boolean =>
   table.families.some((family) => indexStateOf(family) !== null);
+
+export const hasHorizon = ({ families }: IndexHolder): boolean =>
+  families.some((family) => horizonOf(family) !== undefined);
+
+/** On disk. Release 0.5.0 knows only version 1: no expiry horizon, and no `expiry: 'record'`. */
+export const INDEX_VERSION_MAX = 2;
+
+/** Returns the version that a release must know to maintain the table's entries; 0 if it has none. */
+export function indexVersionOf(table: IndexHolder): number {
+  if (!hasEntries(table)) return 0;
+  return hasHorizon(table) || readSavedTypes(table).expiry !== null ? 2 : 1;
+}
 
 /**
  * Returns the descriptor of a copy that gets only the records. Its indexes are unbuilt. It needs no

@@ -247,6 +247,22 @@ test.each(bothWays('0.5.0'))(
   },
 );
 
+test('0.5.0 opens a table whose ttl was raised only without its index', async () => {
+  const [old, current, folder] = [builds['0.5.0'], builds.current, scratchFolder()];
+  const declare = (db, ttl) => current.declareTable(db, users(current, 'one', { ttl }));
+  const first = closing(await current.open(folder));
+  await declare(first, 1000);
+  await (await declare(first, Infinity)).put('a', { email: 'x' });
+  await first.close();
+  await expect(old.open(folder)).rejects.toMatchObject({ code: 'NewerVersionException' });
+  const second = closing(await current.open(folder));
+  await (await declare(second, Infinity)).dropIndex('one');
+  await second.admin.vacuum('users');
+  await second.close();
+  const table = await old.declareTable(closing(await old.open(folder)), users(old, 'one'));
+  expect(await table.index('one').count()).toBe(1);
+});
+
 test('a server of 0.4.0 is not given an index', async () => {
   const { current } = builds;
   const db = closing(await current.connect((await serve('0.4.0')).url));

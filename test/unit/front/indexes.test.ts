@@ -290,6 +290,8 @@ describe('another ttl', () => {
     expect(await s.table.raw.count({ raw: true })).toBe(2);
     await s.db.admin.compact('t', { major: true });
     await expectAlsoRestored(s, ['b', 'c']);
+    const { backups } = await listBackups(s.db.engine.env, '/b');
+    expect(backups.map(({ version }) => version)).toEqual([7, 8]);
   });
 
   test.each(['kept', 'dropped'])('admits old timestamps, with the indexes %s', async (how) => {
