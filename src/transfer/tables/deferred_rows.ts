@@ -6,6 +6,7 @@
 import { deserialize, serialize } from 'node:v8';
 import { equalBytes, mapKeyOf } from '../../cell/index.ts';
 import { DuplicateValueException, readIndexes, toRow, withRemedy } from '../../model/index.ts';
+import { hasHorizon } from '../../model/index.ts';
 import type { Mutation, PortableConnection, TransactTable } from '../../model/index.ts';
 import { rowOf } from '../../mutation/index.ts';
 import type { Work } from '../../work/index.ts';
@@ -51,12 +52,16 @@ export class DeferredRows {
   readonly #rows = new Map<string, DeferredRow>();
   #bytes = 0;
 
-  /** Returns null unless the store enforces a unique index of the table. */
+  /**
+   * Returns null unless the rows must be written whole: for a unique index, or for an expiry horizon,
+   * whose compaction would drop a row's delete markers before the old puts beneath them arrive.
+   */
   static async of(store: PortableConnection, table: string): Promise<DeferredRows | null> {
     if (!('transact' in store)) return null;
-    const indexes = readIndexes(await store.admin.describeTable(table));
+    const described = await store.admin.describeTable(table);
+    const indexes = readIndexes(described);
     const isUnique = indexes.some((index) => index.isUnique && index.state !== 'unbuilt');
-    return isUnique ? new DeferredRows(store as Transactor, table) : null;
+    return isUnique || hasHorizon(described) ? new DeferredRows(store as Transactor, table) : null;
   }
 
   private constructor(store: Transactor, table: string) {

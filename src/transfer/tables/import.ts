@@ -179,7 +179,7 @@ interface ImportContext {
   readonly work: Work;
   readonly source: ImportSource;
   readonly options: ImportOptions;
-  /** For each target that has a unique index. */
+  /** For each target that has a unique index or an expiry horizon. */
   readonly deferred: Map<string, DeferredRows>;
 }
 

@@ -308,7 +308,7 @@ describe('another ttl', () => {
     await s.table.dropIndex('byOwner');
     const { maintenance } = s.db.engine;
     const compact = maintenance.compact.bind(maintenance);
-    let put;
+    let put: Promise<bigint> | undefined;
     maintenance.compact = async (...args) => {
       put = s.table.put('d', { note: 'old' }, { ts: 5 });
       await s.db.admin.flush('t');
@@ -336,6 +336,17 @@ describe('another ttl', () => {
       await txn.commit();
     }
     await expectAlsoRestored(s, ['b', 'c', 'd']);
+  });
+
+  test('imports an old record that was deleted as deleted', async () => {
+    await using s = await withExpired({ indexes: { byOwner: indexes.byOwner } });
+    await s.declare({ ttl: Infinity });
+    const source = await s.declare({ name: 'source', ttl: Infinity });
+    for (const row of ['d', 'e']) await source.put(row, { note: 'old' }, { ts: 5 });
+    await source.raw.delete('d', { ts: 6 });
+    await s.db.backups.export(['source'], '/out', { raw: true });
+    await s.db.backups.import('/out', { rename: { source: 't' } });
+    expect(await rowsOf(s.table.scan())).toEqual(['b', 'c', 'e']);
   });
 
   test("leaves a clone's expired cells to the clone in a restore", async () => {
