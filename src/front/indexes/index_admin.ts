@@ -242,13 +242,15 @@ export interface CopiedIndexes {
 /**
  * Builds the indexes that are not ready, at the end of a command that has copied or repaired these
  * tables, and returns them by table. They stay unbuilt on 0.4.0, and on Apache HBase, where a built one
- * refuses further imports. Throws as `finishBuilds` does, with the sentence `outcome` added.
+ * refuses further imports. Throws as `finishBuilds` does, with the sentence `outcome` added, but
+ * without `isStrict` only for duplicates: an index that refuses a record is returned as unbuilt.
  */
 export async function buildUnready(
   db: PortableConnection,
   tables: readonly string[],
   work: { begin(what: string): void; check(): void },
   outcome: string,
+  { isStrict = false }: { isStrict?: boolean } = {},
 ): Promise<Map<string, CopiedIndexes>> {
   const done = new Map<string, CopiedIndexes>();
   await buildEach(tables, async (table) => {
@@ -257,11 +259,22 @@ export async function buildUnready(
     const names = indexes.map(({ name }) => name);
     if (names.length === 0) return;
     const canBuild = described.enabled && (await hostHas(db, 'fillIndex'));
-    done.set(table, canBuild ? { builtIndexes: names } : { unbuiltIndexes: names });
-    if (!canBuild) return;
-    await resumeOrRebuild(db, table, indexes, ({ index }) => {
-      work.begin(`index ${index} of ${table}`);
-      work.check();
+    const builtIndexes: string[] = [];
+    await buildEach(canBuild ? indexes : [], async (index) => {
+      try {
+        await resumeOrRebuild(db, table, [index], () => {
+          work.begin(`index ${index.name} of ${table}`);
+          work.check();
+        });
+        builtIndexes.push(index.name);
+      } catch (error) {
+        if (isStrict || !(error instanceof IllegalArgumentException)) throw error;
+      }
+    });
+    const unbuiltIndexes = names.filter((name) => !builtIndexes.includes(name));
+    done.set(table, {
+      ...(builtIndexes.length > 0 && { builtIndexes }),
+      ...(unbuiltIndexes.length > 0 && { unbuiltIndexes }),
     });
   }).catch((error: unknown) => {
     throw isMisfit(error) ? withRemedy(error, outcome) : error;

@@ -145,7 +145,9 @@ export async function importTables(
   });
   for (const rows of context.deferred.values()) await rows.commit(work);
   const targets = chosen.map(({ target }) => target);
-  const indexes = await buildUnready(store, targets, work, 'All records are imported');
+  const indexes = await buildUnready(store, targets, work, 'All records are imported', {
+    isStrict: true,
+  });
   return chosen.map((one) => ({
     table: one.target,
     ...done.get(one)!,

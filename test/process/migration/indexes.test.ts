@@ -43,6 +43,16 @@ test.each([
   expect(await to.health()).toBe('ok');
 });
 
+test('a pull of timestamps ahead of the clock succeeds, and reports its indexes', async () => {
+  const [from, to] = [await serve(), await serve()];
+  const source = await declareTable(from.db, declaration);
+  for (const { family } of await savedIn(from.db)) await from.db.admin.dropFamily('t', family);
+  await source.raw.put('a', { 'd:email': 'x' }, { ts: Date.now() + 3_600_000 });
+  const { tables } = await pullTables(to.db, from.url, {});
+  expect(tables).toEqual([{ table: 't', cells: 1, unbuiltIndexes: ['one', 'any'] }]);
+  expect(await to.health()).toBe('degraded');
+});
+
 test.each([
   ['types and families', (old) => ({ ...withoutEntries(old), attributes: {} })],
   ['families', withoutEntries],
