@@ -32,7 +32,12 @@ export function retainByExpiry({ set, damage, marks }: Facts, rule: Expiry): Ret
     const keepMs = Math.max(rule.keepMs, isInherited ? (chain.at(-1)!.keepMs ?? 0) : 0);
     const isOld = (tso: bigint): boolean => physicalMsOf(tso) < rule.nowMs - keepMs;
     const holders = newer.filter(isSound);
-    const covering = holders.find(([full]) => isOld(firstTso(full!)) && full!.all);
+    // A new chain ends before the one that it replaces until it has caught up, and in a quiet store
+    // its TSO is old from the start. So a chain that began earlier covers nothing.
+    const startTso = isInherited ? 0n : firstTso(chain[0]!);
+    const covering = holders.find(
+      ([full]) => full!.all && isOld(firstTso(full!)) && firstTso(full!) >= startTso,
+    );
     if (covering === undefined || !isOld(chain.at(-1)!.toTso)) return null;
     if (!chain.every(isOwn)) {
       if (isInherited && isMarked(chain)) spare({ reason: 'other-copy', chain });

@@ -177,3 +177,19 @@ test('a slow start is not behind, even if it writes at once', () =>
     await put(db, 'r');
     expect([...site.warnings, ...db.status().backup!.warnings]).toEqual([]);
   }));
+
+test('a prune leaves a new chain that has not caught up with the old one', () =>
+  Containers.run(BUCKET, async (site) => {
+    const db = await site.start({ keep: '10s' });
+    await save(db, 'first');
+    let [fullId, isPublished, stalls] = ['', false, 0];
+    site.delayMs = (path, kind) => {
+      if (kind !== 'put') return 0;
+      fullId ||= /([^/]+)\/files\//.exec(path)?.[1] ?? '';
+      isPublished ||= path.endsWith(`/${fullId}/backup.json`);
+      return isPublished && path.endsWith('.wal') && stalls++ === 0 ? HOUR : 0;
+    };
+    for (let i = 0; i < 15; i++) await save(db, `${i}`).then(() => site.sleep(4000));
+    expect(stalls).toBeGreaterThan(0);
+    expect((await site.backups()).map(({ id }) => id)).toContain(fullId);
+  }));
