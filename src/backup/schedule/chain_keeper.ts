@@ -1,7 +1,7 @@
 /** The steps by which a schedule changes its chains: it extends, renews and prunes them. */
 import { backupDetail, warnOwner } from '../../engine/index.ts';
 import type { ArchiveHold, RegionServer } from '../../engine/index.ts';
-import { CorruptionException, Mutex, within } from '../../io/index.ts';
+import { CorruptionException, Mutex, overriding, within } from '../../io/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import { closingId } from '../chain/chains.ts';
 import { findMissing } from '../chain/entries.ts';
@@ -34,10 +34,18 @@ import type { Lease } from './lease.ts';
 const RETRY_FACTOR = 10;
 const RETRY_MS_MAX = 3_600_000;
 const RETRY_INTERVALS_MAX = 3;
+/** The backups by which a new chain tries to overtake the old one without holding that up. */
+const CATCH_UP_ROUNDS = 2;
 const STOP_POLL_MS = 100;
 const PRUNE_BYTES_PER_SECOND_MAX: number = 64 << 20;
 
 type Step = Pick<Scheduled, 'parentId' | 'known' | 'afterCopy'>;
+
+/** Returns a renewal's context for a step that backups wait for, and that must not give way. */
+const asBackup = ({ engine, isStopped }: JobContext): JobContext => ({
+  engine: overriding(engine, { env: { ...engine.env, giveWay: () => Promise.resolve() } }),
+  isStopped,
+});
 
 export class ChainKeeper {
   readonly merger: Merger;
@@ -126,15 +134,9 @@ export class ChainKeeper {
     const hold = archive.hold(readPoint.appliedTso, `a new chain in ${this.#target.path}`);
     this.#renewal = { hold, fromBytes: log!.metrics.bytes };
     try {
-      const catchUp = (): Promise<void> => this.#mutex.run(() => this.#backUp(context));
-      const full = await this.#takeFull(context, catchUp);
+      const full = await this.#takeFull(context, () => this.backUp(asBackup(context)));
       this.#lineage.add(full);
-      // The WAL of the copy's time may be large, so the old chain goes on beside this backup too.
-      const next = await this.#create(context, { incremental: true }, { parentId: full.id });
-      await this.#mutex.run(async () => {
-        if (this.#target.growingChain()?.[0]?.id !== full.id) await this.#extend(context, next.id);
-        else if (next.toTso > (this.#last ?? next).toTso) this.#last = next;
-      });
+      await this.#overtake(context, full);
     } finally {
       this.#renewal = null;
       hold.release();
@@ -154,6 +156,24 @@ export class ChainKeeper {
     await this.merger.recordRemovals(context);
     const [first] = damaged;
     if (first !== undefined) throw new BackupException(`${first.id} is damaged: ${first.what}`);
+  }
+
+  /** Extends a new chain until it ends after the old one, whose WAL of that time may be large. */
+  async #overtake(context: JobContext, full: Backup): Promise<void> {
+    for (let end = full, round = 1; ; round++) {
+      end = await this.#create(context, { incremental: true }, { parentId: end.id });
+      const isAhead = await this.#mutex.run(async () => {
+        if (this.#target.growingChain()?.[0]?.id === full.id) {
+          if (end.toTso > (this.#last ?? end).toTso) this.#last = end;
+          return true;
+        }
+        if (round < CATCH_UP_ROUNDS) return false;
+        // In a store that syncs all the time, the new chain gets ahead only by taking a turn.
+        await this.#precedence.run(() => this.#extend(asBackup(context), end.id));
+        return true;
+      });
+      if (isAhead) return;
+    }
   }
 
   async #backUp(context: JobContext): Promise<void> {
