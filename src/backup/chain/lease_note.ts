@@ -67,6 +67,8 @@ export class LeaseNote {
   readonly dest: string;
   /** Is held while a backup is confirmed, first here and then in its store. */
   readonly confirmations: Mutex = new Mutex();
+  /** The number of writes that are under way. */
+  writeCount = 0;
   #known: Version | null = null;
   /** The fenced backups of the last state, which a note that has vanished must not set free. */
   #fenced: readonly string[] = [];
@@ -109,7 +111,10 @@ export class LeaseNote {
       this.#fenced = state.fenced;
       // An ETag may be a hash of the content, and must differ after every write.
       const note = { ...SEAL, ...state, digits: Buffer.from(env.random.bytes(8)).toString('hex') };
-      const etag = await storage.swap(LEASE_NAME, encodeSealed(note), known.etag);
+      this.writeCount++;
+      const etag = await storage
+        .swap(LEASE_NAME, encodeSealed(note), known.etag)
+        .finally(() => this.writeCount--);
       if (etag === null) continue;
       this.#known = { state, etag };
       return true;

@@ -92,6 +92,7 @@ export async function createBackup(
   engine.archive.underWay.add(plan.id);
   try {
     const backup = await takeBackup(engine, plan, scheduled);
+    await engine.env.giveWay?.();
     if (backup.leased) await confirm(engine, plan.note, plan.key);
     if (options.promote === true) await saveOvertaken(engine, plan.key, false);
     return backup;
@@ -117,6 +118,8 @@ async function takeBackup(
     const { keepMs } = scheduled ?? {};
     const takenBy = scheduled === null ? 'hand' : 'schedule';
     await scheduled?.afterCopy?.();
+    // A server may take only one write a second to the lease, which a due backup needs first.
+    await env.giveWay?.();
     const backup = await storage.exclusive(work, known === null ? 'add' : 'append', async () => {
       const { backup, record } = await publish(plan, {
         ...body,

@@ -400,6 +400,8 @@ export class Lease {
       this.#renewLater();
       if (this.#renewAfterPause()) return;
       this.#noteRenewal();
+      // Any write renews the lease, and in a close a second one would delay the last backup.
+      if (this.user?.io.precedence.isStrict === true && this.note.writeCount > 0) return;
       if (this.#abandons.size < 2) void this.#attempt((env) => this.#renew(env));
     });
   }

@@ -11,7 +11,7 @@ export class Precedence {
   /** Makes housekeeping pause for every backup. A close sets it, because a kill may follow. */
   isStrict = false;
   readonly #env: Env;
-  #isBackingUp = false;
+  #backupCount = 0;
   #workUntilMs = -Infinity;
   #pause: Promise<void> | null = null;
   #resume: () => void = () => undefined;
@@ -20,20 +20,19 @@ export class Precedence {
     this.#env = env;
   }
 
-  /** Runs a backup, and returns its result. Calls must not overlap. */
+  /** Runs a backup, and returns its result. Calls may be nested. */
   async run<T>(backup: () => Promise<T>): Promise<T> {
-    this.#isBackingUp = true;
+    this.#backupCount++;
     try {
       return await backup();
     } finally {
-      this.#isBackingUp = false;
-      this.#resume();
+      if (--this.#backupCount === 0) this.#resume();
     }
   }
 
   /** Resolves when housekeeping may take its next step. */
   async giveWay(): Promise<void> {
-    if (!this.#isBackingUp) return;
+    if (this.#backupCount === 0) return;
     if (!this.isStrict && this.#env.clock.monotonicMs() < this.#workUntilMs) return;
     await (this.#pause ??= this.#pauseOnce());
   }

@@ -468,12 +468,17 @@ export class BackupSchedule {
     const { timers } = this.#engine.env;
     const { closeTimeoutMs, restoreIfMissing = false } = this.settings;
     let isOver = false;
-    const repeat = async (): Promise<boolean> => {
+    const attempt = async (): Promise<void> => {
       await this.#jobs.backup.settled();
+      if (isOver) return;
+      this.#keeper.retryNow();
+      this.#lineage.markSoon();
+      await this.#run('backup');
+    };
+    const repeat = async (): Promise<boolean> => {
       while (!isOver) {
-        this.#keeper.retryNow();
-        this.#lineage.markSoon();
-        await this.#run('backup');
+        // Housekeeping must not resume between a running backup and the last one.
+        await this.#io.precedence.run(attempt);
         if (!restoreIfMissing || this.#has(this.#lastTso()) || this.#lease.isOvertaken) break;
         await timers.sleep(CLOSE_RETRY_MS);
       }

@@ -285,8 +285,8 @@ export const OPERATOR_MUTANTS = [
     name: 'the last backup under the lease waits for a merge',
     theme: 'deploys',
     file: 'src/backup/schedule/schedule.ts',
-    from: 'await this.#jobs.backup.settled();\n      while',
-    to: 'await settle(Object.values(this.#jobs));\n      while',
+    from: 'await this.#jobs.backup.settled();\n      if (isOver)',
+    to: 'await settle(Object.values(this.#jobs));\n      if (isOver)',
   },
   {
     name: 'a replaced holder confirms a backup in the lease',

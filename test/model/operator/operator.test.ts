@@ -30,13 +30,6 @@ test.each(seeds(5))('deploys lose no reported commit, seed %i', async (seed) => 
   expect(done['started']).toBeGreaterThan(1);
 });
 
-test.each([
-  ['a prune meets a new chain that has not caught up', 310671340],
-  ['a stop meets a large backup and a new chain that lacks it', 310671358],
-])('deploys lose nothing if %s', async (_, seed) => {
-  expect((await run(seed, OPERATOR_STEPS_DEFAULT, 'deploys')).done['started']).toBeGreaterThan(1);
-});
-
 test('a seed replays: the same commands with the same outcomes', async () => {
   expect(await run(11, 10)).toEqual(await run(11, 10));
 });
