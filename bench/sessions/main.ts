@@ -57,7 +57,9 @@ async function compareRenewals(db: PortableConnection): Promise<void> {
   for (const [end, part] of Object.entries(ends)) {
     const times = [0, 1].map((at) => spreadOf(part.map((pair) => pair[at]!)).median.toFixed(0));
     const cost = spreadOf(part.map(([renewal, replace]) => renewal / replace)).median;
-    console.log(`| the ${end} ${part.length * CALLS} | ${times.join(' | ')} | ${cost.toFixed(2)} |`);
+    console.log(
+      `| the ${end} ${part.length * CALLS} | ${times.join(' | ')} | ${cost.toFixed(2)} |`,
+    );
   }
 }
 
@@ -78,7 +80,9 @@ async function contend(db: PortableConnection, url: string): Promise<void> {
 }
 
 const folder = mkdtempSync(`${flags.dir}/cellar-bench-sessions-`);
-const store = await open(folder, { durability: flags.durability as Exclude<Durability, 'USE_DEFAULT'> });
+const store = await open(folder, {
+  durability: flags.durability as Exclude<Durability, 'USE_DEFAULT'>,
+});
 const server = await startServer({ connection: store });
 const url = `hbase+rpc://${server.addresses.rpc}`;
 const client = await connect(url);
