@@ -411,6 +411,7 @@ function livePuts(
   versions: number,
 ): ModelCell[] {
   let live: ModelCell[] = [];
+  let replaced: ModelCell[] = [];
   const tsos = [...new Set([...puts, ...markers].map((cell) => cell.tso))];
   tsos.sort((a, b) => (a < b ? -1 : 1));
   for (const tso of tsos) {
@@ -421,20 +422,30 @@ function livePuts(
       const { qualifier } = column[0]!;
       const left = column.filter((cell, i) => i === 0 || !sameKey(cell, column[i - 1]!));
       const ofVersions = removing.filter((marker) => isVersionMarker(marker, qualifier));
+      // In HBase a replaced put counts at each version marker up to the last put of its key, and not
+      // only up to the next (cases/new-version-behavior-put-replaced-twice.json).
+      const lingering = replaced.filter(
+        (cell) =>
+          cell.qualifier === qualifier &&
+          ofVersions.some((marker) => byKey(marker, cell) < 0) &&
+          puts.some((other) => other.tso >= tso && sameKey(other, cell)),
+      );
+      replaced.push(...column.filter((cell) => !left.includes(cell)));
       if (ofVersions.length === 0) return [...withinVersions(left, versions)];
       // As in HBase a put still counts where its successor comes together with a version marker; and one that comes with such
       // markers and stands before them counts only once they have acted (NewVersionBehaviorTracker, addVersionDelete).
       const isLate = (cell: ModelCell): boolean =>
         cell.tso === tso && ofVersions.every((marker) => byKey(cell, marker) < 0);
       const kept = withinVersions(
-        column.filter((cell) => !isLate(cell)),
+        [...column.filter((cell) => !isLate(cell)), ...lingering].sort(byKey),
         versions,
       );
       const stays = (cell: ModelCell): boolean =>
         (isLate(cell) || kept.has(cell)) && !ofVersions.some((marker) => hides(marker, cell));
       return [...withinVersions(left.filter(stays), versions)];
     });
-    live = live.filter((put) => !removing.some((marker) => hides(marker, put)));
+    const isLeft = (put: ModelCell): boolean => !removing.some((marker) => hides(marker, put));
+    [live, replaced] = [live.filter(isLeft), replaced.filter(isLeft)];
   }
   return live;
 }
