@@ -68,7 +68,7 @@ async function contend(db: PortableConnection, url: string): Promise<void> {
   const table = await declareTable(db, declaration);
   await table.put('hot', session);
   const write = async (): Promise<void> => {
-    const own = await connect(url);
+    const own: PortableConnection = await connect(url);
     for (let i = 0; i < INCREMENTS; i++) await table.within(own).increment('hot', { hits: 1 });
     await own.close();
   };
