@@ -46,6 +46,7 @@ export class Model {
   ttl = Infinity;
   /** The table has `expiry: 'record'`. */
   isWhole = false;
+  versions = 1;
 
   copy(): Model {
     return Object.assign(new Model(), structuredClone({ ...(this as object) }));
@@ -79,6 +80,8 @@ export class Model {
     const [before] = Object.values(stored.values);
     const isPut = kind === 'put' || kind === 'replace';
     for (const column of kind === 'replace' ? shape.columns : remove) {
+      // In a table of one version, a replace without a ttl overwrites a value as a put does.
+      if (column in values && this.versions === 1 && ttl === undefined) continue;
       // A replace erases the versions of the values that it finds.
       if (kind !== 'replace' || column in stored.values) delete stored.earlier[column];
       delete stored.values[column];
@@ -144,7 +147,12 @@ export class Model {
     stored.values[column] = { ...shown, isUncovered: true };
   }
 
-  /** Forgets the uncovered values, since a copy of the table has other flushes. */
+  get hasUncovered() {
+    const all = [...this.rows.values()].flatMap(({ values }) => Object.values(values));
+    return all.some(({ isUncovered }) => isUncovered);
+  }
+
+  /** Forgets the uncovered values, which depend on the table's flushes and compactions. */
   coverAgain() {
     for (const { values } of this.rows.values())
       for (const column in values) if (values[column].isUncovered) delete values[column];

@@ -55,6 +55,7 @@ export class Program {
     const [expiry, versions] = [r.pick('value', 'value', 'record'), r.pick(1, 3)];
     this.model.isWhole = (setting.expiry ?? expiry) === 'record';
     this.model.ttl = r.pick(Infinity, Infinity, ...TTLS);
+    if (!this.model.isWhole) this.model.versions = versions;
     this.#options = this.model.isWhole ? { expiry: 'record' } : { versions };
     this.#required = r.pick([], [], ['a'], ['note', 'b']);
     this.#hasMaps = !r.oneIn(3);

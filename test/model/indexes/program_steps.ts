@@ -176,6 +176,12 @@ export async function expire(p: Program) {
   p.model.nowMs += LEAP_MS;
   p.model.expire(p.indexes);
   await p.checkExpired();
+  if (!p.model.hasUncovered) return;
+  // A flush or compaction that began before the leap still drops the values that were covered then.
+  await p.db.admin.flush(p.name);
+  await p.db.admin.compact(p.name);
+  p.model.coverAgain();
+  await p.checkExpired();
 }
 
 /** Leaves `zip` optional: whether version 3 starts while an older one writes depends on timing. */
