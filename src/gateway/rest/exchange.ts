@@ -53,6 +53,7 @@ const TITLES: Readonly<Record<number, string>> = {
   404: 'Not found',
   405: 'Method not allowed',
   406: 'Not acceptable',
+  409: 'Conflict',
   410: 'Gone',
   413: 'Content too large',
   415: 'Unsupported media type',
@@ -60,8 +61,15 @@ const TITLES: Readonly<Record<number, string>> = {
   503: 'Unavailable',
 };
 
-/** Any other error of the store is 503. HBase: ResourceBase#processException. */
+/**
+ * The errors that lie in the request. Any other error of the store is 503, which clients and proxies
+ * retry. HBase: ResourceBase#processException.
+ */
 const STATUSES: Readonly<Record<string, number>> = {
+  DoNotRetryIOException: 400,
+  FailedSanityCheckException: 400,
+  ConstraintException: 400,
+  InvalidFamilyOperationException: 400,
   IllegalArgumentException: 400,
   IncompatibleFilterException: 400,
   UnsupportedOperationException: 400,
@@ -70,6 +78,8 @@ const STATUSES: Readonly<Record<string, number>> = {
   AccessDeniedException: 403,
   TableNotFoundException: 404,
   NoSuchColumnFamilyException: 404,
+  DuplicateValueException: 409,
+  RequestTooBigException: 413,
 };
 
 const MESSAGE_LENGTH_MAX = 2000;
