@@ -3,7 +3,7 @@
  *
  * It may expect a value that turns out to be hidden or expired, because reads ignore such an entry.
  * It never expects another value than the one that stays. For that, a cell without a timestamp must
- * be later than all that have one, and no value may lie beneath one that expires.
+ * be later than all that have one, and no value may lie beneath one that expires or is deleted.
  */
 import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, equalBytes } from '../../cell/index.ts';
 import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY_VERSION } from '../../cell/index.ts';
@@ -45,12 +45,16 @@ const TTL_OVERWRITE = {
   remedy: 'Give the put a later timestamp',
 };
 
-/** `edits` are those of `buffer` that cover the column in one row, in order. */
+/**
+ * `edits` are those of `buffer` that cover the column in one row, in order. `maxVersions` is that of
+ * the column's family.
+ */
 export function changeOf(
   buffer: MutationBuffer,
   edits: readonly number[],
   column: WatchedColumn,
   old: Version | null,
+  maxVersions: number,
 ): ColumnChange {
   let next = old;
   let hiddenTs = -1;
@@ -58,6 +62,7 @@ export function changeOf(
   let usesCommitTime = false;
   const times = edits.map((edit) => timeOf(buffer, edit));
   const putTimes = old === null ? [] : [old.ts];
+  const deletedTimes: number[] = [];
   for (const [i, edit] of edits.entries()) {
     const [ts, type] = [times[i]!, buffer.typeOf(edit)];
     usesCommitTime ||= ts >= AT_COMMIT;
@@ -65,15 +70,21 @@ export function changeOf(
     if (type === TYPE_PUT) {
       putTimes.push(ts);
       if (next === null || ts >= next.ts) next = versionOf(buffer, edit, column, ts);
-    } else if (!isOfVersion(type)) hiddenTs = Math.max(hiddenTs, ts);
+    } else if (isOfVersion(type)) deletedTimes.push(ts);
+    else hiddenTs = Math.max(hiddenTs, ts);
   }
   if (next === null || next.ts <= hiddenTs)
     return { next: null, leastMs: usesCommitTime ? leastMs : 0, eraseTs: -1, fault: null };
   const { ts, ttlMs, value } = next;
-  let fault: ColumnChange['fault'] = null;
-  if (edits.some((edit, i) => times[i] === ts && isOfVersion(buffer.typeOf(edit))))
-    fault = VERSION_DELETE;
-  if (ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value)) fault = TTL_OVERWRITE;
+  if (deletedTimes.includes(ts)) {
+    // Any flush may drop the older values of a family of one version, so they can go too. That does
+    // not hold for a value that this commit puts.
+    const ownTimes = putTimes.slice(old === null ? 0 : 1);
+    const losesPut = ownTimes.some((one) => one > hiddenTs && !deletedTimes.includes(one));
+    const fault = maxVersions > 1 || losesPut ? VERSION_DELETE : null;
+    return { next: null, leastMs: usesCommitTime ? leastMs : ts, eraseTs: ts, fault };
+  }
+  const fault = ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value) ? TTL_OVERWRITE : null;
   const beneath = ttlMs === 0 ? [] : putTimes.filter((one) => one > hiddenTs && one < ts);
   const eraseTs = Math.max(-1, ...beneath);
   if (eraseTs < AT_COMMIT) leastMs = Math.max(leastMs, eraseTs + 1);
@@ -101,13 +112,14 @@ function versionOf(
   return { value: buffer.valueOfCell(edit, buffer.findCell(edit, qualifier)), ts, ttlMs };
 }
 
-/** Adds the marker that deletes a column's versions up to the `eraseTs` of its change. */
+/** Adds the marker that deletes a column's versions up to `eraseTs`, or a marker of another `type`. */
 export function addErasure(
   buffer: MutationBuffer,
   table: TableState,
   row: Uint8Array,
   { familyIndex, qualifier }: WatchedColumn,
   eraseTs: number,
+  type: number = TYPE_DELETE_COLUMN,
 ): void {
   const isLatest = eraseTs >= AT_COMMIT;
   buffer.add({
@@ -118,6 +130,6 @@ export function addErasure(
     qualifier,
     timestampHigh: isLatest ? LATEST_HIGH : Math.floor(eraseTs / 2 ** 32),
     timestampLow: isLatest ? LATEST_LOW : eraseTs >>> 0,
-    type: TYPE_DELETE_COLUMN,
+    type,
   });
 }

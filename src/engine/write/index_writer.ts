@@ -6,9 +6,9 @@
  * entry may outlive its values, as when they expire, so whoever uses one checks it against its record.
  */
 import { NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, TYPE_PUT } from '../../cell/index.ts';
-import { NEWEST, equalBytes, mapKeyOf, rowIn } from '../../cell/index.ts';
+import { NEWEST, TYPE_DELETE, equalBytes, mapKeyOf, rowIn } from '../../cell/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
-import type { Duplicate } from '../../model/index.ts';
+import type { Cell, Duplicate } from '../../model/index.ts';
 import { markerScan, ttlOfTags } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
@@ -16,7 +16,7 @@ import type { RowTimes, Timing } from '../commit/row_times.ts';
 import type { Reads } from '../read/reads.ts';
 import type { Steps } from '../read/steps.ts';
 import { covers } from '../state/table_indexes.ts';
-import type { MaintainedIndex, TableIndexes } from '../state/table_indexes.ts';
+import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
 import { newCellFields } from './encode_cells.ts';
 import { scanRow } from './scan_row.ts';
@@ -78,16 +78,21 @@ export class IndexWriter {
    * Adds the entries for a part's cells, and may add markers to it. Throws DoNotRetryIOException
    * for a write that would bypass an index, and as `IndexEntries#rowOf` does.
    */
-  *maintain({ table, region, mutation }: CommitPart): Steps<void> {
+  *maintain(part: CommitPart): Steps<void> {
+    const { table, region, mutation } = part;
     const indexes = table.current.indexes!;
     for (const [key, edits] of editsByRow(indexes, mutation)) {
       const olds = yield* this.#read(table, region, key);
       const nexts = [...olds];
       const isWritten = olds.map(() => false);
       for (const [at, column] of indexes.columns.entries()) {
-        const own = edits.filter((edit) => covers(mutation, edit, column));
+        let own = edits.filter((edit) => covers(mutation, edit, column));
         if (own.length === 0) continue;
-        const { next, leastMs, eraseTs, fault } = changeOf(mutation, own, column, olds[at]!);
+        const { versions } = table.families[column.familyIndex]!.settings;
+        if (olds[at] !== null || own.length > 1)
+          own = yield* this.#withoutDeletedPuts(part, key, column, own);
+        const change = changeOf(mutation, own, column, olds[at]!, versions);
+        const { next, leastMs, eraseTs, fault } = change;
         const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
         if (fault !== null) throw indexes.bypass(entries, fault.way, fault.remedy);
         this.#waitFor(mutation, leastMs, { entries }, key);
@@ -101,6 +106,48 @@ export class IndexWriter {
         this.#move(table, index, key, before!, after!);
       }
     }
+  }
+
+  /**
+   * Returns a column's edits without the puts whose very version a stored marker deletes, since these
+   * leave an older value visible. The commit repeats the marker, which a compaction may drop.
+   */
+  *#withoutDeletedPuts(
+    { table, mutation }: CommitPart,
+    key: Uint8Array,
+    column: WatchedColumn,
+    edits: number[],
+  ): Steps<number[]> {
+    const isDated = (edit: number): boolean =>
+      mutation.typeOf(edit) === TYPE_PUT &&
+      !mutation.isLatest(edit) &&
+      Number.isSafeInteger(mutation.timestampOf(edit));
+    if (!edits.some(isDated)) return edits;
+    const times = new Set(edits.filter(isDated).map((edit) => mutation.timestampOf(edit)));
+    const sinceMs = [...times].reduce((a, b) => Math.min(a, b));
+    const deleted = new Set<number>();
+    for (const { type, ts } of yield* this.#readRaw(table, key, column, sinceMs)) {
+      if ((type === 'Delete' || type === 'DeleteFamilyVersion') && times.has(Number(ts)))
+        deleted.add(Number(ts));
+    }
+    for (const ts of deleted) addErasure(mutation, table, key, column, ts, TYPE_DELETE);
+    return edits.filter((edit) => !isDated(edit) || !deleted.has(mutation.timestampOf(edit)));
+  }
+
+  /** Returns the applied cells and markers that cover a column, from the timestamp `sinceMs` on. */
+  *#readRaw(
+    table: TableState,
+    key: Uint8Array,
+    { family, qualifier }: WatchedColumn,
+    sinceMs: number,
+  ): Steps<Cell[]> {
+    const moment = { high: NEWEST, low: NEWEST, nowMs: this.#deps.reads.clock.followedMs() };
+    const scan = markerScan(key, sinceMs);
+    const families = [{ family, qualifiers: [NO_BYTES, qualifier], timeRange: scan.timeRange }];
+    const cells = yield* scanRow({ engine: this.#deps, table, moment }, { ...scan, families });
+    return cells.filter(
+      (cell) => cell.qualifier.length > 0 || cell.type.startsWith('DeleteFamily'),
+    );
   }
 
   /** Adds the cells of a build's or a refresh's step. Throws as `IndexEntries#rowOf` does. */
@@ -187,22 +234,15 @@ export class IndexWriter {
    * The commit then deletes it itself, since a compaction may drop that marker before it meets the put.
    */
   *#isVoid({ table, index, key, versions }: Claim): Steps<boolean> {
-    const moment = { high: NEWEST, low: NEWEST, nowMs: this.#deps.reads.clock.followedMs() };
+    const nowMs = this.#deps.reads.clock.followedMs();
     for (const [i, { ts, ttlMs }] of versions.entries()) {
       if (ts >= AT_COMMIT) continue;
       const column = table.current.indexes!.columns[index.columns[i]!]!;
       const { ttlSeconds } = table.families[column.familyIndex]!.settings;
-      if (ttlSeconds < TTL_FOREVER && ts + ttlSeconds * 1000 < moment.nowMs) return true;
-      if (ttlMs > 0 && ts + ttlMs < moment.nowMs) return true;
-      const scan = markerScan(key, ts);
-      const qualifiers = [NO_BYTES, column.qualifier];
-      const families = [{ family: column.family, qualifiers, timeRange: scan.timeRange }];
-      const cells = yield* scanRow({ engine: this.#deps, table, moment }, { ...scan, families });
-      const isHidden = cells.some(
-        ({ type, qualifier }) =>
-          type === 'DeleteFamily' || (type === 'DeleteColumn' && qualifier.length > 0),
-      );
-      if (!isHidden) continue;
+      if (ttlSeconds < TTL_FOREVER && ts + ttlSeconds * 1000 < nowMs) return true;
+      if (ttlMs > 0 && ts + ttlMs < nowMs) return true;
+      const cells = yield* this.#readRaw(table, key, column, ts);
+      if (!cells.some(({ type }) => type === 'DeleteFamily' || type === 'DeleteColumn')) continue;
       addErasure(this.#bufferOf(table, key), table, key, column, ts);
       return true;
     }

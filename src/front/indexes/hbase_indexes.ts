@@ -13,7 +13,7 @@ import { overriding, realEnv } from '../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith, failed } from '../../model/conveniences.ts';
 import { DoNotRetryIOException, AS_READY, IllegalArgumentException } from '../../model/index.ts';
-import { alterTypes, readIndexes, scanOfRecords } from '../../model/index.ts';
+import { alterTypes, familySettings, readIndexes, scanOfRecords } from '../../model/index.ts';
 import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
 import type {
   IndexEntries,
@@ -34,6 +34,7 @@ import {
   cellKeysOf,
   isDelta,
   isReplacement,
+  needsNewestVersion,
   rowDeleteTs,
   selects,
 } from '../../mutation/index.ts';
@@ -116,9 +117,10 @@ export function withMaintainedWrites<T extends PortableTable>(
       const indexes = touchedBy(known.maintained, mutations);
       if (indexes.length === 0)
         return (await table.batch([operation], { throwOnError: true }))[0] as Done;
-      for (const mutation of mutations) checkFollowed(indexes, mutation);
+      const widened = await widenVersionDelete(known, operation, mutations[0]!);
+      if (widened === null) for (const mutation of mutations) checkFollowed(indexes, mutation);
       return new IndexedWrite(table, indexes, request.row).run(async (tx) => ({
-        done: await applyOperation(tx as GroupTransaction, operation, {
+        done: await applyOperation(tx as GroupTransaction, widened ?? operation, {
           indexes,
           mutations,
           guard,
@@ -266,6 +268,23 @@ class IndexedWrite {
     );
     return { done, old };
   }
+}
+
+/**
+ * Returns a delete of newest versions as one of whole columns, if their families keep one version.
+ * Returns null for any other operation.
+ */
+async function widenVersionDelete(
+  { db, table }: KnownIndexes,
+  operation: Operation,
+  mutation: CallerMutation,
+): Promise<Operation | null> {
+  if (!('delete' in operation) || !needsNewestVersion(mutation)) return null;
+  const named = new Set(cellKeysOf(mutation).map(({ family }) => family));
+  const { families } = await db.admin.describeTable(table);
+  if (families.some((one) => named.has(one.name) && familySettings(one).versions > 1)) return null;
+  const { versions = [], columns = [], ...rest } = operation.spec!;
+  return { ...operation, spec: { ...rest, columns: [...columns, ...versions] } };
 }
 
 /** A transaction sees only the newest versions, so it cannot tell what these writes would leave. */

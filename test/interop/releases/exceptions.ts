@@ -62,6 +62,17 @@ export const CORRECTIONS: readonly Correction[] = [
     ],
   },
   {
+    result: 'In a family of one version, the newest version of an indexed column can be deleted.',
+    edits: [
+      {
+        releases: ['0.5.0'],
+        file: '/front/indexes.test.ts',
+        was: /.*\{ versions: \['d:owner'\] \}.*/,
+        now: '',
+      },
+    ],
+  },
+  {
     result: 'Backups go to s3:// URLs. Other URLs are still refused.',
     edits: [{ releases: ['0.3.0'], file: '/schedule/option.test.ts', was: 's3://', now: 'gs://' }],
   },

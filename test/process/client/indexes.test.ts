@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { verifyIndex } from '../../../src/front/index.ts';
+import { maintaining, verifyIndex } from '../../../src/front/index.ts';
 import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { cancelPush, pullTables, pushStore } from '../../../src/migration/index.ts';
@@ -139,6 +139,18 @@ describe.each(backends)('$name', TIMEOUT, ({ open, isNative }) => {
       await expectAgreement(table);
     }
     expect(deaths > 0).toBe(isNative);
+  });
+
+  test('a delete of the newest version removes a field, unless versions are kept', async () => {
+    for (const versions of [1, 2]) {
+      const name = nextName();
+      const table = await declareTable(db, { name, fields, indexes, versions });
+      const asInShell = maintaining(db, name, await db.admin.describeTable(name));
+      for (const n of [1, 2]) await table.put('a', { owner: 'ada', n });
+      const [{ ok }] = await asInShell.batch([{ delete: 'a', spec: { versions: ['d:n'] } }]);
+      expect([ok, (await table.get('a')).n]).toEqual(versions > 1 ? [false, 2] : [true, undefined]);
+      await expectAgreement(table);
+    }
   });
 
   test.runIf(isNative)('refuses unique indexes, and the writes that it cannot follow', async () => {

@@ -77,7 +77,6 @@ test.each([
   [(t) => t.put('a', { serial: 'x'.repeat(40_000) }), 'too many'],
   [(t) => t.raw.put('a', { 'd:n': 'seven' }), 'd:n has 5 bytes'],
   [(t) => t.put('a', { n: 5 }, { ts: Date.now() + 60_000 }), 'ahead of the clock'],
-  [(t) => t.raw.delete('a', { versions: ['d:owner'] }), 'byOwner of table t. Delete all versions'],
 ])('the call %s is refused', async (call, message) => {
   await using s = await setUp();
   await expect((async () => call(s.table))()).rejects.toThrow(message);
