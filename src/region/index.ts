@@ -37,3 +37,4 @@ export * from './scan/index.ts';
 export * from './memstore/index.ts';
 export { identityOf } from './store_file_info.ts';
 export { RewriteControl } from './rewrite_control.ts';
+export { hasRepeat } from './replaced_cells.ts';

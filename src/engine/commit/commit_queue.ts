@@ -230,7 +230,7 @@ export class CommitQueue {
   }
 
   #write(
-    { id: tableId, name, families }: TableState,
+    { id: tableId, name, families, onWrite }: TableState,
     region: Region,
     mutation: MutationBuffer,
     logged: boolean,
@@ -263,6 +263,7 @@ export class CommitQueue {
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);
     if (!logged) this.#log.skippedTable(tableId);
     this.#deps.watches.of(name)?.wrote(families, mutation);
+    onWrite?.(mutation);
     region.newestHigh = high;
     region.newestLow = low;
     region.writeRequests++;

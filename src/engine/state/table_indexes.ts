@@ -14,6 +14,8 @@ export interface WatchedColumn {
   readonly familyIndex: number;
   readonly family: string;
   readonly qualifier: Uint8Array;
+  /** The bytes between the row and the timestamp in its keys. */
+  readonly keyBytes: Uint8Array;
 }
 
 export interface MaintainedIndex {
@@ -48,11 +50,18 @@ export class TableIndexes {
   private constructor(schema: TableSchema, indexes: readonly IndexEntries[]) {
     const indexOf = (name: string): number => schema.families.findIndex((one) => one.name === name);
     const columns: WatchedColumn[] = [];
-    const positionOf = ({ family, qualifier }: Omit<WatchedColumn, 'familyIndex'>): number => {
+    const positionOf = ({ family, qualifier }: IndexEntries['columns'][number]): number => {
       const at = columns.findIndex(
         (one) => one.family === family && equalBytes(one.qualifier, qualifier),
       );
-      return at >= 0 ? at : columns.push({ familyIndex: indexOf(family), family, qualifier }) - 1;
+      if (at >= 0) return at;
+      const familyIndex = indexOf(family);
+      const keyBytes = Buffer.concat([
+        Buffer.of(family.length),
+        Buffer.from(family, 'latin1'),
+        qualifier,
+      ]);
+      return columns.push({ familyIndex, family, qualifier, keyBytes }) - 1;
     };
     this.all = indexes.map((entries) => ({
       entries,

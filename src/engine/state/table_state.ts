@@ -4,8 +4,9 @@
  * that waits keeps `current` and compares it afterwards.
  */
 import { LATEST, LATEST_HIGH, joinHalves } from '../../cell/index.ts';
+import { Mutex } from '../../io/index.ts';
 import type { Column, TableSchema, TableSettings } from '../../model/index.ts';
-import type { Region, Store } from '../../region/index.ts';
+import type { MutationBuffer, Region, Store } from '../../region/index.ts';
 import type { RowIntents } from './row_intents.ts';
 import type { FamilyState, ResolvedColumn, TableVersion } from './table_version.ts';
 
@@ -21,6 +22,10 @@ export class TableState {
   intents: RowIntents | null = null;
   /** Counts the regions that were emptied, which removes rows and writes no cell. */
   regionTruncations = 0;
+  /** The steps of the table's index builds run one at a time, so that none repeats another's work. */
+  readonly buildSteps: Mutex = new Mutex();
+  /** The running build step gets the cells of each commit here. It must not throw. */
+  onWrite: ((mutation: MutationBuffer) => void) | null = null;
   #current: TableVersion;
   #gateClosers = 0;
   #openGate: () => void = () => undefined;

@@ -7,7 +7,10 @@
  */
 import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, equalBytes } from '../../cell/index.ts';
 import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY_VERSION } from '../../cell/index.ts';
-import { laterCellsAt } from '../../cell/index.ts';
+import { ROW_AT, TIMESTAMP_FROM_KEY_END, compareRanges, u32 } from '../../cell/index.ts';
+import { laterCellsAt, rowLengthAt, timestampAt } from '../../cell/index.ts';
+import { PACKED_CELL_HEADER } from '../../model/index.ts';
+import type { Result } from '../../model/index.ts';
 import { ttlOfTags } from '../../mutation/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 import type { WatchedColumn } from '../state/table_indexes.ts';
@@ -44,6 +47,25 @@ const TTL_OVERWRITE = {
   way: 'A put with a ttl at the timestamp of the stored value',
   remedy: 'Give the put a later timestamp',
 };
+
+/** Returns the column's newest version in a result, or null. `Result#cells` would decode far more. */
+export function storedVersion(record: Result, { keyBytes }: WatchedColumn): Version | null {
+  const { packedIn: buf, packedAt, heldTo } = record;
+  for (let end = packedAt; end < heldTo;) {
+    const at = end + PACKED_CELL_HEADER;
+    end = at + u32(buf, end);
+    const columnAt = at + ROW_AT + rowLengthAt(buf, at);
+    const tsAt = timestampAt(buf, at);
+    if (compareRanges(buf, columnAt, tsAt - columnAt, keyBytes, 0, keyBytes.length) !== 0) continue;
+    const valueEnd = laterCellsAt(buf, at);
+    return {
+      value: buf.subarray(tsAt + TIMESTAMP_FROM_KEY_END, valueEnd),
+      ts: u32(buf, tsAt) * 2 ** 32 + u32(buf, tsAt + 4),
+      ttlMs: end > valueEnd ? ttlOfTags(buf, valueEnd + 2, end - valueEnd - 2) : 0,
+    };
+  }
+  return null;
+}
 
 /**
  * `edits` are those of `buffer` that cover the column in one row, in order. `maxVersions` is that of

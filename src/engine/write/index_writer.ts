@@ -8,8 +8,9 @@
 import { NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, TYPE_PUT } from '../../cell/index.ts';
 import { NEWEST, TYPE_DELETE, equalBytes, mapKeyOf, rowIn } from '../../cell/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
-import type { Cell, Duplicate } from '../../model/index.ts';
-import { markerScan, ttlOfTags } from '../../mutation/index.ts';
+import type { Cell, Duplicate, Result } from '../../model/index.ts';
+import { markerScan } from '../../mutation/index.ts';
+import { hasRepeat, hashBytes } from '../../region/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
 import type { RowTimes, Timing } from '../commit/row_times.ts';
@@ -20,7 +21,7 @@ import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/tabl
 import type { TableState } from '../state/table_state.ts';
 import { newCellFields } from './encode_cells.ts';
 import { scanRow } from './scan_row.ts';
-import { AT_COMMIT, addErasure, changeOf } from './index_values.ts';
+import { AT_COMMIT, addErasure, changeOf, storedVersion } from './index_values.ts';
 import type { Version } from './index_values.ts';
 
 /** A write waits for a cell that is this far ahead of the clock, as a replace does. */
@@ -53,9 +54,13 @@ export interface Fill {
   readonly index: MaintainedIndex;
   /** The records that get their entries. */
   readonly keys: readonly Uint8Array[];
+  /** If given, their values are taken from here. No row is then locked: see `BuildStep`. */
+  readonly scanned?: readonly Result[];
+  /** The position that a build saves. */
+  readonly position?: Uint8Array;
   /** If given, the entry of each key in these rows is deleted if it is stale, and none is added. */
   readonly entryRows?: readonly Uint8Array[];
-  /** A refresh collects its duplicates here. A build stops at the first, and saves its position. */
+  /** A refresh collects its duplicates here. A build stops at the first. */
   readonly duplicates?: Duplicate[];
 }
 
@@ -151,30 +156,26 @@ export class IndexWriter {
   }
 
   /** Adds the cells of a build's or a refresh's step. Throws as `IndexEntries#rowOf` does. */
-  *fill({ table, index, keys, entryRows, duplicates }: Fill): Steps<void> {
+  *fill({ table, index, keys, scanned, position, entryRows }: Fill): Steps<void> {
     if (entryRows !== undefined) return yield* this.#deleteStale(table, index, keys, entryRows);
-    const { columns } = table.current.indexes!;
-    for (const key of keys) {
-      const all = yield* this.#read(table, table.regionOf(key), key);
-      const versions = index.columns.map((at) => all[at]!);
-      for (const [i, version] of versions.entries()) {
-        if (version === null || version.ttlMs === 0) continue;
-        const column = columns[index.columns[i]!]!;
-        if (version.ts > 0)
+    const { columns, spec } = table.current.indexes!;
+    const own = index.columns.map((at) => columns[at]!);
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i]!;
+      const record =
+        scanned?.[i] ?? (yield* this.#deps.reads.appliedRow(table, table.regionOf(key), key, spec));
+      if (record === null) continue;
+      const versions = own.map((column) => {
+        const version = storedVersion(record, column);
+        if (version !== null && version.ttlMs > 0 && version.ts > 0)
           addErasure(this.#bufferOf(table, key), table, key, column, version.ts - 1);
-      }
+        return version;
+      });
       const row = index.entries.rowOf(valuesOf(versions), key);
-      if (row !== null)
-        this.#put(
-          table,
-          index,
-          row,
-          key,
-          versions.filter((one) => one !== null),
-        );
+      if (row !== null) this.#put(table, index, row, key, versions as Version[]);
     }
-    if (duplicates === undefined)
-      this.#add(table, index, index.entries.positionRow, NO_BYTES, keys.at(-1)!, 0);
+    if (position !== undefined)
+      this.#add(table, index, index.entries.positionRow, NO_BYTES, position, 0);
   }
 
   *#deleteStale(
@@ -193,13 +194,15 @@ export class IndexWriter {
    * rows of `claims` are locked.
    */
   *checkClaims(duplicates?: Duplicate[]): Steps<void> {
-    const claimed = this.claims.length > 1 ? new Map<string, Claim>() : null;
+    const { reads } = this.#deps;
+    const claimed = mayShareRow(this.claims) ? new Map<string, Claim>() : null;
     for (const claim of this.claims) {
-      const { table, row, index, key } = claim;
+      const { table, region, row, index, key } = claim;
       const name = claimed === null ? '' : `${table.id} ${mapKeyOf(row)}`;
       const rival = claimed?.get(name);
       const hasRival = rival !== undefined && !(yield* this.#isVoid(rival));
-      const other = hasRival ? rival.key : yield* this.#findHolder(claim);
+      const found = hasRival ? null : yield* reads.appliedRow(table, region, row, index.spec);
+      const other = hasRival ? rival.key : found && (yield* this.#findHolder(claim, found));
       if (other === null) claimed?.set(name, claim);
       else if (yield* this.#isVoid(claim)) continue;
       else if (duplicates === undefined) throw index.entries.duplicate(table.schema, key, other);
@@ -208,9 +211,8 @@ export class IndexWriter {
   }
 
   /** Returns the key of another record that has the claimed values and keeps them, or null. */
-  *#findHolder({ table, region, row, index, key }: Claim): Steps<Uint8Array | null> {
-    const found = yield* this.#deps.reads.appliedRow(table, region, row, index.spec);
-    for (const { value: other } of found?.cells ?? []) {
+  *#findHolder({ table, row, index, key }: Claim, entries: Result): Steps<Uint8Array | null> {
+    for (const { value: other } of entries.cells) {
       if (equalBytes(other, key) || this.#released?.has(entryName(table, row, other))) continue;
       if (yield* this.#holds(table, index, row, other)) return other;
     }
@@ -267,15 +269,8 @@ export class IndexWriter {
   /** Returns the newest applied version of each indexed column. */
   *#read(table: TableState, region: Region, key: Uint8Array): Steps<(Version | null)[]> {
     const { columns, spec } = table.current.indexes!;
-    const cells = (yield* this.#deps.reads.appliedRow(table, region, key, spec))?.cells;
-    return columns.map(({ family, qualifier }) => {
-      const cell = cells?.find(
-        (one) => one.family === family && equalBytes(one.qualifier, qualifier),
-      );
-      if (cell === undefined) return null;
-      const { value, ts, tags } = cell;
-      return { value, ts: Number(ts), ttlMs: ttlOfTags(tags, 0, tags.length) };
-    });
+    const record = yield* this.#deps.reads.appliedRow(table, region, key, spec);
+    return columns.map((column) => record && storedVersion(record, column));
   }
 
   #move(
@@ -397,6 +392,10 @@ function editsByRow(
   }
   return rows.values();
 }
+
+/** Compares hashes, which is far cheaper than naming each row. */
+const mayShareRow = (claims: readonly Claim[]): boolean =>
+  claims.length > 1 && hasRepeat(claims.map(({ row }) => hashBytes(row, 0, row.length, 0) | 0));
 
 const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] =>
   versions.map((version) => version && version.value);

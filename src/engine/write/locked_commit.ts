@@ -67,7 +67,7 @@ export interface WritePlan<T> extends Omit<AdmitOptions, 'control'> {
   readonly rows: readonly LockedRow[];
   /** The caller checks write intents itself, because some of them are its own. */
   readonly ownsIntents: boolean;
-  /** The records of `rows` get their entries in an index that is being built. */
+  /** These records get their entries in an index that is being built. */
   readonly fill?: Fill | undefined;
   /** Runs under the row locks. Returns the cells by region, or no parts if nothing is written. */
   prepare(): readonly CommitPart[] | Promise<readonly CommitPart[]>;
@@ -181,7 +181,8 @@ async function addEntries(
     for (const part of parts.filter(changesIndex)) await drive(writer.maintain(part));
     if (plan.fill !== undefined) await drive(writer.fill(plan.fill));
     if (!isCurrent()) return null;
-    for (const wait of requestLocks((indexing.rows = distinctRows(writer.claims)))) await wait;
+    if (plan.fill?.scanned === undefined) indexing.rows = distinctRows(writer.claims);
+    for (const wait of requestLocks(indexing.rows)) await wait;
     await drive(writer.checkClaims(plan.fill?.duplicates));
     return writer.withParts(parts);
   } catch (error) {
