@@ -49,8 +49,11 @@ async function runPart(part: Part, dir: string, options: Options): Promise<void>
   const loadBefore = load();
   console.log(`${part}: load average ${loadBefore.toFixed(1)}, ${options.save ? '' : 'not '}saved`);
   const names = options.storesOf(part);
-  const field =
-    part === 'server' ? await serverField(names, dir) : embeddedField(names, dir, options.baseline);
+  const field = await (part === 'server' ? serverField : embeddedField)(
+    names,
+    dir,
+    options.baseline,
+  );
   const date = new Date().toISOString().slice(0, 10);
   const run = {
     cellar: cellarVersion(),

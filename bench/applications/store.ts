@@ -14,7 +14,7 @@ export interface Person {
 }
 
 export type Value = string | Uint8Array;
-type Eventually<T> = T | Promise<T>;
+export type Eventually<T> = T | Promise<T>;
 
 /** A team's name and a number. */
 export type MemberKey = [team: string, number: number];

@@ -1,12 +1,11 @@
 /** Each store as its manual suggests for an application: with text keys and its own typed values. */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as Cellar from '../../src/index.ts';
 import { loadPeer } from '../common/peers.ts';
 import { importCellar } from '../embedded/stores/cellar.ts';
 import { TUNED_PRAGMAS } from '../embedded/stores/index.ts';
-import { openSqlite } from '../embedded/stores/sqlite.ts';
+import { groupWrites, openSqlite } from '../embedded/stores/sqlite.ts';
 import type { MemberKey, OpenApplication, Person, Value } from './store.ts';
 
 const cellar: OpenApplication = async ({ dir, dist }) => {
@@ -149,16 +148,7 @@ const sqlite: OpenApplication = ({ dir }) => {
   const first = db.prepare<string>('SELECT k FROM t ORDER BY k LIMIT 1').pluck();
   const count = db.prepare<number>('SELECT count(*) FROM t').pluck();
   const getBalance = (key: string): number => Number(get.get(key));
-  let committed: Promise<void> | null = null;
-  // The writes of one turn of the event loop share a transaction, as in the other stores.
-  const write = (change: () => unknown): Promise<void> => {
-    if (committed === null) db.exec('BEGIN');
-    change();
-    return (committed ??= nextTurn().then(() => {
-      committed = null;
-      db.exec('COMMIT');
-    }));
-  };
+  const write = groupWrites(db);
   return {
     members: {
       put: (key, { name, email, city, note, age, visits, score, active }) =>

@@ -1,6 +1,8 @@
 /** The process of one embedded store. It responds to each request of its parent with one message. */
 import { ApplicationDriver } from '../applications/driver.ts';
 import { APPLICATION_STORES } from '../applications/stores.ts';
+import { QueryDriver } from '../queries/driver.ts';
+import { QUERY_STORES } from '../queries/stores.ts';
 import type { Sample, Turn } from '../run/plan.ts';
 import { Driver } from './driver.ts';
 import { startProfile } from './profile.ts';
@@ -18,13 +20,16 @@ export interface Response {
   readonly error?: string;
 }
 
-let driver: Driver | ApplicationDriver;
+let driver: Driver | ApplicationDriver | QueryDriver;
 let printProfile: () => Promise<void>;
 
 async function handle(request: Request): Promise<Response> {
   if ('turn' in request) return { sample: await driver.take(request.turn) };
   if ('open' in request && request.options.layout.isApplication) {
     driver = new ApplicationDriver(APPLICATION_STORES[request.open]!, request.options);
+  } else if ('open' in request && request.options.layout.isQueried) {
+    const { options } = request;
+    driver = new QueryDriver(await QUERY_STORES[request.open]!(options.dist), options);
   } else if ('open' in request) {
     const { options } = request;
     const open = STORES[request.open]!;

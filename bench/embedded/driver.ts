@@ -80,7 +80,7 @@ export class Driver {
       case 'close':
         return { value: (await this.#closeAndReopen())[turn.kind], seconds: 0 };
       case 'memory':
-        return { value: process.resourceUsage().maxRSS / 1024, seconds: 0 };
+        return peakMemory();
       case 'settle':
         return settleProcess();
       default:
@@ -211,6 +211,12 @@ export async function settleProcess(): Promise<Sample> {
   await settle(() => (process.cpuUsage().user + process.cpuUsage().system) / 1e6);
   return { value: 0, seconds: 0 };
 }
+
+/** Returns the most resident memory that the process has had, in MiB. */
+export const peakMemory = (): Sample => ({
+  value: process.resourceUsage().maxRSS / 1024,
+  seconds: 0,
+});
 
 /** Returns the rate of the operations whose number `work` returns. */
 export async function rate(work: () => Promise<number>): Promise<Sample> {

@@ -44,6 +44,7 @@ const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
     peer('SQLite', 'sqlite'),
     ratio('ratio', 'cellar'),
   ],
+  queries: [figure('Cellar', 'cellar'), peer('SQLite', 'sqlite'), ratio('ratio', 'cellar')],
   guest: [
     figure('Cellar', 'cellar'),
     peer('classic-level', 'classic-level'),

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import { APPLICATION_STORES } from '../applications/stores.ts';
 import { STORES_OF_PART } from '../embedded/stores/index.ts';
+import { QUERY_STORES } from '../queries/stores.ts';
 import type { Scale } from './plan.ts';
 import { PARTS, planPart } from './workloads.ts';
 import type { Part } from './workloads.ts';
@@ -10,10 +11,10 @@ import type { Part } from './workloads.ts';
 /** HBase loads first, so that no compaction of Cellar's runs beside its load. */
 const SERVERS: readonly string[] = ['hbase', 'cellar', 'cellar:fsync'];
 
+const STORES = { ...STORES_OF_PART, applications: APPLICATION_STORES, queries: QUERY_STORES };
+
 const storesOf = (part: Part): readonly string[] =>
-  part === 'server'
-    ? SERVERS
-    : Object.keys(part === 'applications' ? APPLICATION_STORES : STORES_OF_PART[part]);
+  part === 'server' ? SERVERS : Object.keys(STORES[part]);
 
 export const USAGE = `npm run bench -- [options]
 
@@ -22,7 +23,7 @@ export const USAGE = `npm run bench -- [options]
   --stores a,b    some of a part's stores; see --list
   --rows X        factor on the number of rows; default 1
   --time X        factor on the length of warm-ups and turns; default 1
-  --baseline DIR  embedded: add another build of Cellar, given by its dist folder
+  --baseline DIR  add another build of Cellar, given by its dist folder
   --profile       embedded: print a CPU profile of each selected workload in Cellar
   --dir DIR       put the stores below DIR, which must be on a real disk; default the temp folder
   --save          save although --stores, --rows, --time, --baseline or --profile is given

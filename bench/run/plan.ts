@@ -10,6 +10,8 @@ export interface Layout {
   readonly isText?: true;
   /** The stores are those of `bench/applications`. */
   readonly isApplication?: true;
+  /** The stores are those of `bench/queries`. */
+  readonly isQueried?: true;
 }
 
 /** Operations that callers repeat. The shares add up to 1. */
@@ -47,6 +49,22 @@ export type Operation =
 /** A short use of a store, timed from its open on. Each `first-put` has a new process. */
 export type Session = 'unit-test' | 'visit' | 'first-put';
 
+export type Query =
+  | 'count'
+  | 'count-equal'
+  | 'count-between'
+  | 'count-in'
+  | 'where'
+  | 'stall'
+  | 'watch'
+  | 'select'
+  | 'where-edited'
+  | 'update'
+  | 'index-build'
+  | 'index-count'
+  | 'load-csv'
+  | 'test';
+
 export interface Timing {
   readonly warmMs: number;
   readonly turnMs: number;
@@ -57,6 +75,9 @@ export interface Timing {
 export type Turn =
   | { readonly kind: 'fill'; readonly filling: Filling }
   | { readonly kind: 'repeat'; readonly operation: Operation; readonly ms: number }
+  | { readonly kind: 'query'; readonly query: Query; readonly ms: number }
+  /** Scans the whole table with a filter on one column's value. */
+  | { readonly kind: 'search'; readonly ms: number }
   | { readonly kind: 'session'; readonly session: Session }
   | { readonly kind: 'load' | 'read-once'; readonly from: number; readonly to: number }
   | { readonly kind: 'mix'; readonly mix: Mix; readonly ms: number }

@@ -1,10 +1,12 @@
 /** Every workload of `npm run bench`, in the order in which it runs. */
 import { planApplications } from '../applications/workloads.ts';
+import { planQueries } from '../queries/workloads.ts';
 import type { Dataset, Layout, Mix, Scale, Timing, Turn, Unit, Workload } from './plan.ts';
 
 export const PARTS = [
   'embedded',
   'applications',
+  'queries',
   'guest',
   'outgrown',
   'cliffs',
@@ -20,6 +22,7 @@ export const CALLERS = 32;
 
 const EMBEDDED: Timing = { warmMs: 1000, turnMs: 400, turns: 4 };
 const APPLICATIONS: Timing = { warmMs: 800, turnMs: 300, turns: 4 };
+const QUERIES: Timing = { warmMs: 2000, turnMs: 200, turns: 5 };
 const SERVER: Timing = { warmMs: 1500, turnMs: 600, turns: 3 };
 const CLIFFS: Timing = { warmMs: 1200, turnMs: 250, turns: 4 };
 const OUTGROWN: Timing = { warmMs: 2000, turnMs: 1000, turns: 4 };
@@ -49,6 +52,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   const base = {
     embedded: EMBEDDED,
     applications: APPLICATIONS,
+    queries: QUERIES,
     guest: GUEST,
     outgrown: OUTGROWN,
     large: OUTGROWN,
@@ -73,6 +77,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   if (part === 'guest') return [guest(layout(50_000, 1, 1000), timing)];
   if (part === 'large') return [quietly(grown(layout(12_000_000), timing))];
   if (part === 'applications') return planApplications(timing, scale);
+  if (part === 'queries') return planQueries(timing, scale);
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
   if (part === 'cliffs') return [cliffs(layout(30_000, 10, 40), timing)];
   if (part === 'backups') return [backedUp({ ...layout(0), rows: 0 }, timing)];
@@ -85,6 +90,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
       smallServer(layout(100_000), timing, JVM_WARM_MS * scale.time),
       headline('narrow', layout(200_000), timing),
       headline('wide', layout(60_000, 10, 40), timing),
+      filtered(layout(100_000, 10, 10), { ...timing, warmMs: JVM_WARM_MS * scale.time }),
     ].map(quietly);
   }
   return [
@@ -221,6 +227,15 @@ function smallServer(layout: Layout, timing: Timing, warmMs: number): Dataset {
     mixed('lone-get', 'gets, one thread', { ...lone, read: 1 }, timing),
     mixed('lone-put', 'puts, one thread', { ...lone, update: 1 }, timing),
     mixed('counter', 'hot counter, 64 threads', COUNTER, timing),
+  ]);
+}
+
+function filtered(layout: Layout, { warmMs, turnMs, turns }: Timing): Dataset {
+  const title = 'flushed, then scanned with a SingleColumnValueFilter that passes 1 %';
+  const warmUp: Turn[] = [{ kind: 'flush' }, { kind: 'settle' }, { kind: 'search', ms: warmMs }];
+  return dataset('filtered', layout, [
+    load(layout),
+    { ...repeated('search', title, 'rows/s', { kind: 'search', ms: turnMs }, 2 * turns), warmUp },
   ]);
 }
 

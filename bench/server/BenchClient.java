@@ -6,9 +6,11 @@ import java.util.concurrent.*;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.Cell;
+import org.apache.hadoop.hbase.CompareOperator;
 import org.apache.hadoop.hbase.HBaseConfiguration;
 import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.client.*;
+import org.apache.hadoop.hbase.filter.SingleColumnValueFilter;
 import org.apache.hadoop.hbase.util.Bytes;
 import org.apache.hadoop.hbase.util.VersionInfo;
 
@@ -18,9 +20,10 @@ import org.apache.hadoop.hbase.util.VersionInfo;
  *
  * <pre>
  * version
- * ADDRESS connect | disconnect
+ * ADDRESS connect | disconnect | flush
  * ADDRESS create ROWS COLUMNS VALUE_LENGTH
  * ADDRESS load FROM TO
+ * ADDRESS search MS
  * ADDRESS mix MS THREADS KEYS READ UPDATE INSERT SCAN     (increments take the remaining share)
  * </pre>
  */
@@ -29,6 +32,8 @@ public class BenchClient {
   static final byte[] FAMILY = Bytes.toBytes("f"), COUNTER = Bytes.toBytes("n");
   static final byte[] HEX = Bytes.toBytes("0123456789abcdef");
   static final int BATCH_ROWS = 1000, SCAN_ROWS_MAX = 100;
+  /** One random value in a hundred is less than this. */
+  static final byte[] SEARCH_BOUND = Bytes.toBytes((short) (65536 / 100));
   static final double ZIPF = 0.99;
   static final Map<String, BenchClient> CLIENTS = new HashMap<>();
   static final ExecutorService THREADS = Executors.newCachedThreadPool();
@@ -37,6 +42,8 @@ public class BenchClient {
   final SplittableRandom seeds = new SplittableRandom(59);
   final AtomicInteger nextRow = new AtomicInteger();
   int rows, valueLength;
+  /** The loaded rows that a search must find, or -1 before the first search. */
+  int matches;
   byte[][] columns;
   double zeta, eta;
   /** The sum of the bytes read. It is stored, so that the compiler cannot drop the reading. */
@@ -63,6 +70,8 @@ public class BenchClient {
       case "disconnect" -> CLIENTS.remove(words[0]).connection.close();
       case "create" -> client.create(Integer.parseInt(words[2]), Integer.parseInt(words[3]), Integer.parseInt(words[4]));
       case "load" -> count = client.load(Integer.parseInt(words[2]), Integer.parseInt(words[3]));
+      case "flush" -> client.flush();
+      case "search" -> count = client.search(Long.parseLong(words[2]));
       case "mix" -> count = client.mix(words);
       default -> throw new IllegalArgumentException("unknown command " + words[1]);
     }
@@ -86,6 +95,7 @@ public class BenchClient {
     this.rows = rows;
     this.valueLength = valueLength;
     nextRow.set(rows);
+    matches = -1;
     columns = new byte[columnCount][];
     Arrays.setAll(columns, i -> Bytes.toBytes("c" + i));
     zeta = 0;
@@ -118,6 +128,37 @@ public class BenchClient {
       }
     }
     return to - from;
+  }
+
+  void flush() throws IOException {
+    try (Admin admin = connection.getAdmin()) {
+      admin.flush(TABLE);
+    }
+  }
+
+  /** Repeats a scan with a filter on the middle column, and returns the rows that were searched. */
+  long search(long ms) throws IOException {
+    byte[] column = columns[columns.length / 2];
+    if (matches < 0) matches = countMatches(new Scan(), column);
+    long end = System.nanoTime() + ms * 1_000_000, count = 0;
+    do {
+      Scan scan = new Scan().setFilter(new SingleColumnValueFilter(FAMILY, column, CompareOperator.LESS, SEARCH_BOUND));
+      if (countMatches(scan, column) != matches) throw new IllegalStateException("the filter dropped a matching row");
+      count += rows;
+    } while (System.nanoTime() < end);
+    return count;
+  }
+
+  int countMatches(Scan scan, byte[] column) throws IOException {
+    int count = 0;
+    try (Table table = connection.getTable(TABLE); ResultScanner scanner = table.getScanner(scan)) {
+      for (Result result : scanner) {
+        consume(result);
+        if (Bytes.compareTo(result.getValue(FAMILY, column), SEARCH_BOUND) < 0) count++;
+        else if (scan.hasFilter()) throw new IllegalStateException("the filter passed a wrong row");
+      }
+    }
+    return count;
   }
 
   long mix(String[] words) throws Exception {

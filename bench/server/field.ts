@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../common/peers.ts';
+import { BASELINE } from '../embedded/field.ts';
 import type { Field, Sample, Turn } from '../run/plan.ts';
 import { settle } from '../run/settle.ts';
 import { startJavaClient } from './java_client.ts';
@@ -13,6 +14,7 @@ import type { JavaClient } from './java_client.ts';
 import { cpuSecondsOf, peakRssBytesOf, startServer } from './processes.ts';
 import type { RunningServer } from './processes.ts';
 
+const DIST = path.join(ROOT, 'dist');
 const SUITE = path.join(ROOT, 'test/interop/hbase-suite');
 const WARM_UP_ROWS = 100_000;
 const WARM_UP_LOADS = 5;
@@ -23,7 +25,11 @@ interface Server extends RunningServer {
 }
 
 /** Returns the named servers, with Cellar's data below `dir`. Each starts when it is first entered. */
-export async function serverField(names: readonly string[], dir: string): Promise<Field> {
+export async function serverField(
+  names: readonly string[],
+  dir: string,
+  baseline?: string,
+): Promise<Field> {
   // Fetching and compiling HBase's harness must not count as its start.
   if (names.includes('hbase')) {
     const script = 'home=$0; . "$home/common.sh"; build';
@@ -32,17 +38,18 @@ export async function serverField(names: readonly string[], dir: string): Promis
   const client = startJavaClient(dir);
   const servers = new Map<string, Server>();
   try {
-    const spare = await start('cellar', dir, client);
+    const spare = await start('cellar', DIST, dir, client);
     await warmUp(client, spare).finally(() => spare.stop());
   } catch (error) {
     await client.close();
     throw error;
   }
   return {
-    names,
+    names: baseline === undefined ? names : [...names, BASELINE],
     versions: { HBase: (await client.send('version')).version! },
     async enter(name, { rows, columns, valueLength }) {
-      const server = servers.get(name) ?? (await start(name, dir, client));
+      const dist = name === BASELINE ? path.resolve(baseline!) : DIST;
+      const server = servers.get(name) ?? (await start(name, dist, dir, client));
       servers.set(name, server);
       await client.send(server.address, 'create', rows, columns, valueLength);
       await settle(() => cpuSecondsOf(server.pid));
@@ -64,10 +71,10 @@ async function warmUp(client: JavaClient, { address }: Server): Promise<void> {
   await client.send(address, 'disconnect');
 }
 
-async function start(name: string, dir: string, client: JavaClient): Promise<Server> {
+async function start(name: string, dist: string, dir: string, client: JavaClient): Promise<Server> {
   const cwd = mkdtempSync(`${dir}/`);
   const begun = performance.now();
-  const server = await (name === 'hbase' ? startHBase(cwd) : startCellar(name, cwd));
+  const server = await (name === 'hbase' ? startHBase(cwd) : startCellar(name, dist, cwd));
   try {
     await client.send(server.address, 'connect');
   } catch (error) {
@@ -85,10 +92,10 @@ const startHBase = (cwd: string): Promise<RunningServer> =>
     env: { TMPDIR: cwd, REFERENCE_LOG: 'error' },
   });
 
-function startCellar(name: string, cwd: string): Promise<RunningServer> {
+function startCellar(name: string, dist: string, cwd: string): Promise<RunningServer> {
   // SYNC_WAL is what HBase's default gives; FSYNC_WAL is Cellar's default.
   const durability = name === 'cellar:fsync' ? 'FSYNC_WAL' : 'SYNC_WAL';
-  const cli = path.join(ROOT, 'dist/cli/main.cjs');
+  const cli = path.join(dist, 'cli/main.cjs');
   const args = [cli, 'serve', 'data', '--json', '--port', '0', '--durability', durability];
   return startServer(process.execPath, args, { cwd, program: 'node', ready: /"rpc":"([^"]+)"/ });
 }
@@ -107,6 +114,8 @@ async function take(turn: Turn, server: Server, client: JavaClient): Promise<Sam
     const { callers, keys, read = 0, update = 0, insert = 0, scan = 0 } = turn.mix;
     return rate('mix', Math.round(turn.ms), callers, keys, read, update, insert, scan);
   }
+  if (turn.kind === 'flush') return rate('flush');
+  if (turn.kind === 'search') return rate('search', Math.round(turn.ms));
   if (turn.kind === 'start') return { value: server.startMs, seconds: 0 };
   if (turn.kind === 'memory') return { value: peakRssBytesOf(server.pid) / 2 ** 20, seconds: 0 };
   if (turn.kind !== 'settle') throw new Error(`a server cannot take a turn of kind ${turn.kind}`);

@@ -1,5 +1,6 @@
 /** better-sqlite3 with a real column for each value, prepared statements and `synchronous = FULL`. */
 import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { loadPeer } from '../../common/peers.ts';
 import type { OpenStore } from '../store.ts';
 
@@ -24,6 +25,19 @@ export function openSqlite(file: string, pragmas: readonly string[]): Database {
   const db = new Sqlite(file);
   for (const pragma of [...pragmas, 'synchronous = FULL']) db.pragma(pragma);
   return db;
+}
+
+/** Returns a writer whose changes of one turn of the event loop share a transaction, as in the other stores. */
+export function groupWrites(db: Database): (change: () => unknown) => Promise<void> {
+  let committed: Promise<void> | null = null;
+  return (change) => {
+    if (committed === null) db.exec('BEGIN');
+    change();
+    return (committed ??= nextTurn().then(() => {
+      committed = null;
+      db.exec('COMMIT');
+    }));
+  };
 }
 
 /** Returns an opener that sets these pragmas. */
