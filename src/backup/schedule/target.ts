@@ -7,7 +7,7 @@
  */
 import { backupDetail, backupFolder, locationKey, warnOwner } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { settingsUnder } from '../../manifest/index.ts';
+import { hasStore, settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, Manifest } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
@@ -58,7 +58,7 @@ export async function checkTarget(engine: BackupHost, to: string): Promise<void>
   if ((await fs.stat(to))?.isDirectory === false) throw refusal('it is a file');
   await storage.checkPlace(engine.layout.dir);
   // The backups and that store would compete for the folder's lock.
-  if ((await fs.stat(`${to}/manifest/CURRENT`)) !== null) throw refusal('it holds a store');
+  if (await hasStore(fs, to)) throw refusal('it holds a store');
 }
 
 /** Warns the opener of a store that has automatic backups, and now runs without them. */
