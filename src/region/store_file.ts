@@ -57,6 +57,9 @@ export class RetiredFileException extends IoException {
   override readonly retryable: boolean = true;
 }
 
+/** An open costs little beside the writing of so many bytes. */
+const OPEN_AHEAD_BYTES_MIN = 4 * 1024 * 1024;
+
 export class StoreFile {
   readonly info: StoreFileInfo;
   /** The error with which the file was found damaged or missing; null if it never was. */
@@ -178,6 +181,15 @@ export class StoreFile {
     return (this.#opening ??= this.#open());
   }
 
+  /**
+   * Begins to open a large file that was just written. Otherwise each of the first gets would wait
+   * for that with a reader of its own, and all would resume in one turn of the event loop.
+   */
+  openAhead(): void {
+    // The first read tries again, and reports the error.
+    if (this.info.sizeBytes >= OPEN_AHEAD_BYTES_MIN) this.open().catch(() => undefined);
+  }
+
   /** As `open`, blocking the thread. Returns false if the file cannot be opened that way. */
   openSync(): boolean {
     this.#checkPresent();
@@ -261,7 +273,7 @@ export class StoreFile {
   async close(): Promise<void> {
     this.#inherited?.close();
     this.#inherited = null;
-    const reader = this.#opening === null ? null : await this.#opening;
+    const reader = this.#opening === null ? null : await this.#opening.catch(() => null);
     this.#opening = null;
     this.#reader = null;
     await reader?.close();

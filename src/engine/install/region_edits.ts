@@ -51,6 +51,7 @@ export function withFiles(
     const records = added.filter(({ familyId }) => familyId === store.familyId);
     if (records.length === 0 && store.allFiles.every(isKept)) return store;
     const made = files.make(records, store.settings, region);
+    for (const file of made.files) file.openAhead();
     // A compaction's output takes the place of its newest input. Other files are the newest.
     const at = store.files.findIndex((file) => !isKept(file));
     return store.with({

@@ -42,6 +42,17 @@ test('an increment of a counter in memory opens no file', () =>
     expect(files.map(({ isOpen }) => isOpen)).toEqual([false]);
   }));
 
+test('a large new file is opened before its first read, and closed if it gets none', () =>
+  onStore(1, async (store) => {
+    await store.table('t').put('r', { 'f:q': new Uint8Array(5 << 20) });
+    await store.admin.flush('t');
+    const [file] = store.engine.catalog.get('t').regions[1]!.stores[0]!.files;
+    await store.engine.env.timers.sleep(1000);
+    expect(file.isOpen).toBe(true);
+    await store.close();
+    expect(file.isOpen).toBe(false);
+  }));
+
 test('among many regions small flushes are merged without the large file before them', () =>
   onStore(1, async (store) => {
     const SPLITS = Array.from({ length: 99 }, (_, i) => `s${100 + i}`);
