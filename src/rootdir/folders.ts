@@ -7,7 +7,7 @@
 import { compareBytes } from '../cell/index.ts';
 import { UnsupportedFormatException } from '../codec/index.ts';
 import { CorruptionException, type FileSystem, listIfFolder } from '../io/index.ts';
-import { IllegalArgumentException, type TableSchema } from '../model/index.ts';
+import { IllegalArgumentException, type TableSchema, withoutEntries } from '../model/index.ts';
 import { decodeRegionInfo, decodeTable, Fields, type RegionInfo } from '../wire/index.ts';
 import { SNAPSHOTS, SNAPSHOT_MANIFEST, encodedNameOf } from './snapshot_layout.ts';
 import { decodeMessage, type ForeignFile, type ListedRegion, resolveFiles } from './store_files.ts';
@@ -25,9 +25,18 @@ export interface HBaseTable {
 
 /**
  * Reads a table's folder, the target of ExportSnapshot, or one snapshot's folder in it. Returns
- * null for any other folder. Throws CorruptionException and UnsupportedFormatException.
+ * null for any other folder. It leaves out the entries of indexes, which only a build may write.
+ * Throws CorruptionException and UnsupportedFormatException.
  */
 export async function readHBaseTable(fs: FileSystem, dir: string): Promise<HBaseTable | null> {
+  const table = await readFolder(fs, dir);
+  const schema = table?.schema && withoutEntries(table.schema);
+  if (!schema || schema === table.schema) return table;
+  const names = schema.families.map(({ name }) => name);
+  return { ...table, schema, files: table.files.filter(({ family }) => names.includes(family)) };
+}
+
+async function readFolder(fs: FileSystem, dir: string): Promise<HBaseTable | null> {
   const names = await listIfFolder(fs, dir);
   if (names.includes(SNAPSHOT_MANIFEST)) return readSnapshot(fs, await fs.realPath(dir));
   if (!names.includes(SNAPSHOTS)) return readTableFolder(fs, dir, names);

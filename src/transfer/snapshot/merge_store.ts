@@ -3,9 +3,10 @@
  *
  * The store's own files will not do for HBase. The manifest says which rows of a split file count,
  * and holds the write number and timestamp of a loaded or staged file. The merge puts both into
- * the cells. It drops nothing, so markers, versions and TTLs mean in HBase what they mean here.
+ * the cells. It drops only the cells before an expiry horizon, which HBase does not know, so markers,
+ * versions and TTLs mean in HBase what they mean here.
  */
-import { forEachCell } from '../../cell/index.ts';
+import { forEachCell, u64 } from '../../cell/index.ts';
 import { drainerOf, openCells } from '../../backup/common/cell_files.ts';
 import { rowsOf } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
@@ -53,7 +54,9 @@ export async function mergeStore(
   try {
     const cells = await openCells(host, files, (file) => rowsOf(file, region), { checksums });
     const drain = drainerOf(work, writer);
+    const { expiredBeforeMs: horizon } = settings;
     await forEachCell(cells.source, (cell) => {
+      if (horizon !== undefined && u64(cell.block, cell.timestampAt) < horizon) return null;
       work.cells++;
       return writer.append(cell) ? drain() : null;
     }).finally(cells.close);

@@ -5,6 +5,8 @@ import { open } from '../../../src/embedded/index.ts';
 import { readHBaseTable } from '../../../src/rootdir/index.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../src/io/index.ts';
+import { codecs, declareTable } from '../../../src/index.ts';
+import { TestMachine } from '../../../src/testing/index.ts';
 import { MIXED_OPTIONS, snapshotMixedTable } from '../../support/mixed_table.ts';
 import { contentOf, crashesOf, start } from '../../support/store.ts';
 
@@ -43,6 +45,26 @@ test('halves, loaded and staged files give the cells of the snapshot, and no lat
   await using copy = await open('/copy', { env, logSegmentBytes: 65_536 });
   await copy.backups.import('/out', { create: true });
   expect(await contentOf(copy, 'shop:orders')).toEqual(wanted);
+});
+
+test('an indexed table arrives without what had expired before a longer ttl', async () => {
+  const machine = new TestMachine();
+  await using store = await machine.open();
+  const declaration = { name: 't', fields: { a: codecs.text }, indexes: { byA: { on: ['a'] } } };
+  const table = await declareTable(store, { ...declaration, ttl: 10_000 });
+  await table.put('expired', { a: 'x' });
+  machine.clock.advance(6000);
+  await table.put('live', { a: 'y' });
+  await store.admin.flush('t');
+  machine.clock.advance(6000);
+  await declareTable(store, { ...declaration, ttl: Infinity });
+  await store.admin.snapshot('s', 't');
+  const env = { ...memoryEnv(), clock: machine.clock };
+  await exportSnapshot(store.engine, env, 's', '/out');
+  await using copy = await open('/copy', { env, logSegmentBytes: 65_536 });
+  const tables = await copy.backups.import('/out', { create: true });
+  expect(tables[0].builtIndexes).toEqual(['byA']);
+  expect((await copy.table('t').scan().toArray()).map(({ rowText }) => rowText)).toEqual(['live']);
 });
 
 test('a snapshot of several tables becomes one for each', async () => {
