@@ -3,6 +3,7 @@ import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import { parseClusterUrl } from '../client/index.ts';
 import { buildUnready } from '../front/index.ts';
+import { isError } from '../io/index.ts';
 import type { PortableConnection } from '../model/index.ts';
 import { TableNotEnabledException, TableNotFoundException } from '../model/index.ts';
 import { canonicalTableName } from '../model/index.ts';
@@ -72,7 +73,7 @@ export interface PushReport extends PushStatus {
  * Begins or resumes the push of the requested tables. A table that is cut over is only reported: the
  * cluster has its own writers by then. Throws MigrationException, TableNotFoundException,
  * TableNotEnabledException, InterruptedIOException and the client's errors. A cut-over that fails
- * is undone.
+ * is undone. An error names the snapshots that the push has taken.
  */
 export async function pushStore(
   store: LocalStore,
@@ -103,6 +104,10 @@ export async function pushStore(
       return isEmpty
         ? { ...report(), tso: mirror.tso, isCutOver: options.cutover !== false }
         : report();
+    }).catch((error: unknown) => {
+      if (state.snapshots.length > 0 && isError(error))
+        error.message += `. The cluster keeps the earlier cells in snapshot ${state.snapshots.join(', ')}`;
+      throw error;
     });
   });
 }

@@ -22,7 +22,7 @@ import type { LocalStore } from './local_store.ts';
 import { nameOf, savePushState } from './push_state.ts';
 import type { PushState, PushedTable } from './push_state.ts';
 import { endangeredBy, removeCells, snapshotBeforeReplacing } from './removal.ts';
-import { OWNER, familyNames, isOccupied, prepareEmpty, specOf } from './schemas.ts';
+import { OWNER, alignSchema, familyNames, isOccupied, prepareEmpty, specOf } from './schemas.ts';
 
 /** One run of the command. */
 export interface PushRun {
@@ -167,8 +167,14 @@ export class PushTargets {
     const name = nameOf(pushed);
     const { kind } = await this.inspect(name, pushed);
     if (kind === 'foreign' && !replace) throw inUse([name], state);
+    const truncate = async (): Promise<void> => {
+      // Only the cluster can judge the schema, so it does while the table still has its cells. The
+      // mark comes later: with it, they would count as the push's own.
+      if (kind !== 'own') await alignSchema(cluster, pushed.source.schema);
+      await cluster.admin.truncateTable(name);
+    };
     await prepareEmpty(cluster, this.#marked(pushed.source.schema), splits, () =>
-      this.#removeCells(name, kind === 'own' ? sent : null, 'truncateTable'),
+      this.#removeCells(name, kind === 'own' ? sent : null, truncate),
     );
     pushed.regions = (await sampleRegions(cluster, name)).regions;
   }
@@ -177,7 +183,7 @@ export class PushTargets {
   async #removeCells(
     name: string,
     sent: SentStates | null,
-    how: 'truncateTable' | 'dropTable',
+    remove: () => Promise<void>,
   ): Promise<void> {
     const { cluster } = this.#run;
     // Ctrl-C must leave the table neither disabled nor READONLY.
@@ -194,7 +200,7 @@ export class PushTargets {
         // A snapshot would pass READONLY on to its clones.
         isOwn: () => unfence().then(() => isProved),
         onSnapshot: (snapshot) => this.#record(snapshot),
-        remove: () => cluster.admin[how](name),
+        remove,
       });
     } catch (error) {
       const undo = async (): Promise<void> => {
@@ -246,7 +252,8 @@ export class PushTargets {
   /** Drops the table if it is the push's own. */
   async drop(pushed: PushedTable, sent: SentStates): Promise<void> {
     const name = nameOf(pushed);
-    if (mayDrop(await this.inspect(name, pushed))) await this.#removeCells(name, sent, 'dropTable');
+    if (mayDrop(await this.inspect(name, pushed)))
+      await this.#removeCells(name, sent, () => this.#run.cluster.admin.dropTable(name));
   }
 
   /**

@@ -63,7 +63,16 @@ export async function prepareEmpty(
     return admin.createTable(keys.length === 0 ? spec : { ...spec, SPLITS: keys });
   }
   if (await isOccupied(db, name)) await truncate();
-  const surplus = (await admin.describeTable(name)).families
+  await alignSchema(db, schema);
+}
+
+/** Gives an existing table the families of `schema`, and drops its others. */
+export async function alignSchema(
+  { admin }: PortableConnection,
+  schema: TableSchema,
+): Promise<void> {
+  const spec = specOf(schema);
+  const surplus = (await admin.describeTable(schema.name)).families
     .filter((family) => !schema.families.some((wanted) => wanted.name === family.name))
     .map((family) => ({ name: family.name, METHOD: 'delete' }));
   await admin.alterTable({ ...spec, families: [...spec.families!, ...surplus] });

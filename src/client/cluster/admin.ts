@@ -1,5 +1,6 @@
 /** Administration through HBase's master. A change returns when its procedure has finished. */
 import {
+  BY_SERVER,
   IllegalArgumentException,
   SnapshotDoesNotExistException,
   TableExistsException,
@@ -137,7 +138,7 @@ export class HBaseAdmin implements PortableAdmin {
   }
 
   async createTable(spec: TableSpec, options: CreateTableOptions = {}): Promise<void> {
-    const schema = parseTable(spec);
+    const schema = parseTable(spec, BY_SERVER);
     const request = { schema: encodeTable(schema), splitKeys: splitKeysOf(spec) };
     await createWith(options, async () => {
       await this.#on('createTable', schema.name, (calls) =>
@@ -157,15 +158,15 @@ export class HBaseAdmin implements PortableAdmin {
 
   async alterTable(spec: TableSpec): Promise<void> {
     requireObject(spec, 'The description of a table');
-    return this.#alter('alterTable', spec.name, (old) => alterSchema(old, spec));
+    return this.#alter('alterTable', spec.name, (old) => alterSchema(old, spec, BY_SERVER));
   }
 
   addFamily(table: string, family: FamilySpec | string): Promise<void> {
-    return this.#alter('addFamily', table, (old) => withFamily(old, family));
+    return this.#alter('addFamily', table, (old) => withFamily(old, family, BY_SERVER));
   }
 
   modifyFamily(table: string, family: FamilySpec): Promise<void> {
-    return this.#alter('modifyFamily', table, (old) => withModifiedFamily(old, family));
+    return this.#alter('modifyFamily', table, (old) => withModifiedFamily(old, family, BY_SERVER));
   }
 
   async dropFamily(table: string, family: string, options: DropOptions = {}): Promise<void> {

@@ -21,18 +21,25 @@ const CODECS = new Set(['NONE', 'GZ', 'SNAPPY', 'LZ4', 'ZSTD']);
 const TABLE_NUMBERS = ['MAX_FILESIZE', 'MEMSTORE_FLUSHSIZE', 'REGION_REPLICATION'] as const;
 const FAMILY_NUMBERS = ['VERSIONS', 'MIN_VERSIONS', 'TTL', 'BLOCKSIZE', 'DFS_REPLICATION'] as const;
 
+/** Checks only a descriptor's form. The server that gets it has its own codecs, keys and limits. */
+export const BY_SERVER = 'server';
+/** The table defaults of the store that judges a descriptor, or `BY_SERVER` in a client. */
+export type SchemaJudge = TableDefaults | typeof BY_SERVER;
+
 /** Throws for a descriptor that must not be stored; IllegalArgumentException for illegal names. */
-export function checkTable(table: TableSchema, defaults: TableDefaults = {}): void {
+export function checkTable(table: TableSchema, judge: SchemaJudge = {}): void {
   parseTableName(table.name);
   for (const family of table.families) checkFamilyName(family.name);
-  for (const family of table.families) checkAlways(family);
+  for (const family of table.families) checkForm(family);
   for (const { attributes, configuration } of [table, ...table.families]) {
     checkTexts(attributes);
     checkTexts(configuration);
   }
   for (const name of TABLE_NUMBERS) numberOf(table, name, true);
   checkHasFamily(table);
-  if (!hasSanityChecks(table, defaults)) return;
+  if (judge === BY_SERVER) return;
+  for (const family of table.families) checkAlways(family);
+  if (!hasSanityChecks(table, judge)) return;
   checkTableAttributes(table);
   for (const family of table.families) checkFamily(family);
 }
@@ -118,10 +125,21 @@ function checkFamily(family: FamilySchema): void {
   }
 }
 
+/** Throws for a number or a word that HBase could not parse. */
+function checkForm(family: FamilySchema): void {
+  for (const name of [...FAMILY_NUMBERS, 'REPLICATION_SCOPE']) numberOf(family, name, false);
+  for (const { name, words } of FAMILY_ATTRIBUTES) {
+    const text = family.attributes[name];
+    if (text === undefined || words === undefined || words.includes(text.toUpperCase())) continue;
+    throw new DoNotRetryIOException(
+      `${name} of column family ${family.name} is unknown: '${text}'`,
+    );
+  }
+}
+
 /** Checks that no setting turns off. */
 function checkAlways(family: FamilySchema): void {
   const { name, attributes, configuration } = family;
-  for (const attribute of FAMILY_NUMBERS) numberOf(family, attribute, false);
   const scope = numberOf(family, 'REPLICATION_SCOPE', false);
   if (scope !== 0 && scope !== 1) {
     throw new DoNotRetryIOException(
@@ -131,11 +149,6 @@ function checkAlways(family: FamilySchema): void {
   for (const attribute of FAMILY_ATTRIBUTES) {
     const text = attributes[attribute.name];
     if (text === undefined || attribute.words === undefined) continue;
-    if (!attribute.words.includes(text.toUpperCase())) {
-      throw new DoNotRetryIOException(
-        `${attribute.name} of column family ${name} is unknown: '${text}'`,
-      );
-    }
     if (attribute.name.startsWith('COMPRESSION') && !CODECS.has(text.toUpperCase())) {
       throw new DoNotRetryIOException(
         `Compression algorithm '${text.toLowerCase()}' of column family ${name} is not available`,

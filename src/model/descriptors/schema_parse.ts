@@ -20,9 +20,8 @@ import {
   InvalidFamilyOperationException,
 } from '../errors.ts';
 import { canonicalTableName, checkFamilyName } from '../names.ts';
-import { checkTable } from './sanity.ts';
+import { checkTable, type SchemaJudge } from './sanity.ts';
 import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';
-import type { TableDefaults } from './table_defaults.ts';
 import { closest, shown } from '../values.ts';
 
 /** Members of a TableSpec that say how to cut the new table, not what it is: `splitKeysOf` reads them. */
@@ -36,7 +35,7 @@ interface Described {
 const NOTHING: Described = { attributes: {}, configuration: {} };
 
 /** A new table. Throws IllegalArgumentException or DoNotRetryIOException, naming what is wrong. */
-export function parseTable(spec: TableSpec, defaults?: TableDefaults): TableSchema {
+export function parseTable(spec: TableSpec, judge?: SchemaJudge): TableSchema {
   const name = canonicalTableName(specName(spec, 'table'));
   const families = familySpecs(spec, name).map((family) => parseFamily(family));
   for (const [index, family] of families.entries()) {
@@ -47,7 +46,7 @@ export function parseTable(spec: TableSpec, defaults?: TableDefaults): TableSche
     }
   }
   const table = { name, ...applyTable(NOTHING, spec, name, true), families: sorted(families) };
-  checkTable(table, defaults);
+  checkTable(table, judge);
   return table;
 }
 
@@ -55,11 +54,7 @@ export function parseTable(spec: TableSpec, defaults?: TableDefaults): TableSche
  * The descriptor after a change: attributes of the table and of the families named; a family that is new is added, one
  * with `METHOD: 'delete'` is dropped, other families stay as they are. The name in `spec` must be the table's.
  */
-export function alterSchema(
-  old: TableSchema,
-  spec: TableSpec,
-  defaults?: TableDefaults,
-): TableSchema {
+export function alterSchema(old: TableSchema, spec: TableSpec, judge?: SchemaJudge): TableSchema {
   const name = canonicalTableName(specName(spec, 'table'));
   if (name !== old.name) {
     throw new IllegalArgumentException(`A table cannot be renamed: ${old.name} to ${name}`);
@@ -75,11 +70,11 @@ export function alterSchema(
       table = withoutFamily(table, familyName);
     } else {
       table = hasFamily(table, familyName)
-        ? withModifiedFamily(table, family, defaults)
-        : withFamily(table, family, defaults);
+        ? withModifiedFamily(table, family, judge)
+        : withFamily(table, family, judge);
     }
   }
-  checkTable(table, defaults);
+  checkTable(table, judge);
   return table;
 }
 
@@ -95,7 +90,7 @@ export function parseFamily(spec: FamilySpec | string): FamilySchema {
 export function withFamily(
   table: TableSchema,
   spec: FamilySpec | string,
-  defaults?: TableDefaults,
+  judge?: SchemaJudge,
 ): TableSchema {
   const family = parseFamily(spec);
   if (hasFamily(table, family.name)) {
@@ -104,7 +99,7 @@ export function withFamily(
     );
   }
   const next = { ...table, families: sorted([...table.families, family]) };
-  checkTable(next, defaults);
+  checkTable(next, judge);
   return next;
 }
 
@@ -112,7 +107,7 @@ export function withFamily(
 export function withModifiedFamily(
   table: TableSchema,
   spec: FamilySpec | string,
-  defaults?: TableDefaults,
+  judge?: SchemaJudge,
 ): TableSchema {
   const name = typeof spec === 'string' ? spec : specName(spec, 'family');
   const old = table.families.find((family) => family.name === name);
@@ -124,7 +119,7 @@ export function withModifiedFamily(
   const family = typeof spec === 'string' ? old : { name, ...applyFamily(old, spec, name) };
   const families = table.families.map((other) => (other === old ? family : other));
   const next = { ...table, families };
-  checkTable(next, defaults);
+  checkTable(next, judge);
   return next;
 }
 

@@ -30,6 +30,7 @@ import {
   TableNotFoundException,
   canonicalTableName,
   familySettings,
+  BY_SERVER,
   parseTable,
   parseTableName,
   readIndexes,
@@ -122,7 +123,7 @@ export async function importTables(
   const specs = [...missing].map(([name, schema]) =>
     specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
   );
-  for (const spec of specs) parseTable(spec);
+  for (const spec of specs) parseTable(spec, isCellar ? {} : BY_SERVER);
   const context: ImportContext = { store, work, source, options, deferred: new Map() };
   for (const one of chosen)
     if (!missing.has(one.target)) await new TableImport(context, one).check();

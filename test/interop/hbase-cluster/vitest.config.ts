@@ -20,6 +20,7 @@ const PROJECTS = {
     'test/process/{client/declared_tables,client/queries,client/indexes,cli/typed_tables}.test.ts',
     'test/process/client/record_expiry.test.ts',
     'test/unit/client/copying.test.ts',
+    'test/unit/migration/cluster_schemas.test.ts',
     KEYS,
   ],
   zk: [...API, PAGES],
