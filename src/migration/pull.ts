@@ -54,6 +54,8 @@ export interface PullReport {
   readonly plan?: readonly { readonly table: string; readonly action: PullAction }[];
   /** Present if local writes were overwritten by pulled cells: the snapshots that keep them. */
   readonly localWrites?: readonly string[];
+  /** Present if the cluster has protections that the copy lacks. */
+  readonly warnings?: readonly string[];
 }
 
 /**
@@ -134,7 +136,9 @@ async function pullFrom(
   const pulls = names.map((name) => new TablePull(run, name));
   const plan = [];
   for (const pull of pulls) plan.push({ table: pull.name, action: await pull.check(mayResume) });
-  if (dryRun === true) return { tables: [], peer: null, plan };
+  const warnings = await lostProtections(run, pulls);
+  const warned = warnings.length > 0 && { warnings };
+  if (dryRun === true) return { tables: [], peer: null, plan, ...warned };
   // The new peer would make the positions of a pull without one look resumable.
   if (!mayResume) await removePositions(engine, names);
   const pulled: PulledTable[] = [];
@@ -164,5 +168,26 @@ async function pullFrom(
     tables: pulled,
     peer: following?.peer ?? null,
     ...(localWrites.length > 0 && { localWrites }),
+    ...warned,
   };
+}
+
+/** HBase sends a client no labels or ACLs of cells. Only these tables show that a cell may have any. */
+const SECURITY_TABLES = { 'hbase:labels': 'visibility labels', 'hbase:acl': 'ACLs' };
+
+/** Returns a warning for each protection of the cluster that the copy lacks. */
+async function lostProtections(
+  { cluster }: PullRun,
+  pulls: readonly TablePull[],
+): Promise<string[]> {
+  const warnings = pulls
+    .filter(({ isEncrypted }) => isEncrypted)
+    .map(({ name }) => `table ${name} is encrypted on the cluster, and arrives as plain text`);
+  for (const [table, what] of Object.entries(SECURITY_TABLES)) {
+    if (!(await cluster.admin.tableExists(table))) continue;
+    warnings.push(
+      `the cluster's ${what} are not kept: the copy has the cells that this user may read, and shows them to everyone`,
+    );
+  }
+  return warnings;
 }

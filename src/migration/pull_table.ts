@@ -102,6 +102,11 @@ export class TablePull {
     this.#refuse('it is truncated or replaced on the cluster again and again. Pull it later');
   }
 
+  /** Whether the cluster encrypts a family of the table. It is known after `check`. */
+  get isEncrypted(): boolean {
+    return this.#source.families.some(({ attributes }) => attributes['ENCRYPTION'] !== undefined);
+  }
+
   #refuse(why: string): never {
     throw new MigrationException(`cannot pull table ${this.name}: ${why}`);
   }

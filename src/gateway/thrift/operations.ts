@@ -3,12 +3,13 @@ import { nextTurn } from '../../io/index.ts';
 import { equalBytes } from '../../cell/index.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
 import type { Column, Operation, ReadOptions, Result, ScanOptions } from '../../model/index.ts';
-import { BINARY, TEXT, decoded, map } from './codecs.ts';
+import { decoded } from './codecs.ts';
 import type { Codec } from './codecs.ts';
 import type { CallContext } from './method.ts';
 import { OpenScan } from './open_scan.ts';
 import type { Page, ResultsCodec } from './open_scan.ts';
 import { Pace } from './pace.ts';
+import { ATTRIBUTE_ENTRIES } from './protections.ts';
 
 /** Options under construction. Undefined members are left for the store to ignore. */
 export type Draft<T> = { -readonly [K in keyof T]?: T[K] | undefined };
@@ -29,7 +30,7 @@ export interface Attributes {
 
 export const NO_ATTRIBUTES: Attributes = {};
 
-export const ATTRIBUTES: Codec<Attributes, never> = decoded(map(TEXT, BINARY), (entries) => {
+export const ATTRIBUTES: Codec<Attributes, never> = decoded(ATTRIBUTE_ENTRIES, (entries) => {
   if (entries.length === 0) return NO_ATTRIBUTES;
   const attributes: { -readonly [K in keyof Attributes]: Attributes[K] } = {};
   for (const [name, value] of entries) {

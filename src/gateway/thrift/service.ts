@@ -9,6 +9,7 @@ import { UNKNOWN_METHOD, malformed } from './errors.ts';
 import { IO_ERROR_ID } from './method.ts';
 import type { CallContext, Method, Methods } from './method.ts';
 import { Pace } from './pace.ts';
+import { refuseProtections } from './protections.ts';
 import type { Reader, Writer } from './protocols.ts';
 import { Output } from './transports.ts';
 import type { Input } from './transports.ts';
@@ -96,6 +97,8 @@ export class Session {
       if (typeof args['table'] === 'string') table = args['table'];
       else if (typeof args['id'] === 'number')
         table = this.#options.context.scanners.peek(args['id'])?.table ?? null;
+      // A store of our own ignores them, as HBase does without its security coprocessors.
+      if (this.#options.context.server === null) refuseProtections(reader);
       const value = await method.run(args as never, this.#options.context);
       const bytes = this.#reply(header, 0, method.result, value as never);
       return { bytes, operation: header.name, table, hasFailed: false };

@@ -12,6 +12,7 @@ import type { Codec, Decoded } from './codecs.ts';
 import { ATTRIBUTES, NO_ATTRIBUTES } from './operations.ts';
 import { finished, positive, selectColumns, selectRows, withoutReplaced } from './operations.ts';
 import type { Attributes, Draft } from './operations.ts';
+import { ATTRIBUTE_ENTRIES, AUTHORIZATION, CELL_VISIBILITY } from './protections.ts';
 
 export type Put = Extract<Mutation, { put: unknown }>;
 export type Increment = Extract<Mutation, { increment: unknown }>;
@@ -78,6 +79,7 @@ export const GET: Codec<Get, never> = decoded(
     versions: optional(5, I32),
     filterText: optional(6, BINARY),
     attributes: attributesAt(7),
+    authorizations: optional(8, AUTHORIZATION),
     cacheBlocks: optional(11, BOOL),
     storeLimit: field(12, I32, -1),
     storeOffset: optional(13, I32),
@@ -110,6 +112,7 @@ export const SCAN: Codec<ScanOptions, never> = decoded(
     filterText: optional(7, BINARY),
     batch: optional(8, I32),
     attributes: attributesAt(9),
+    authorizations: optional(10, AUTHORIZATION),
     reversed: optional(11, BOOL),
     cacheBlocks: optional(12, BOOL),
     familyTimeRanges: optional(13, map(TEXT, TIME_RANGE)),
@@ -142,6 +145,7 @@ export const PUT: Codec<Put, never> = decoded(
     ts: optional(3, TIMESTAMP),
     attributes: attributesAt(5),
     durability: optional(6, DURABILITY),
+    visibility: optional(7, CELL_VISIBILITY),
   }),
   ({ row: put, cells, ts, attributes: { ttl }, durability }) => {
     if (cells.length === 0) throw new IllegalArgumentException('No columns to insert');
@@ -166,6 +170,7 @@ const DELETE_FIELDS = struct('TDelete', {
   columns: optional(2, COLUMNS),
   ts: optional(3, TIMESTAMP),
   type: field(4, DELETE_TYPE, 'columns'),
+  attributes: optional(6, ATTRIBUTE_ENTRIES),
   durability: optional(7, DURABILITY),
 });
 
@@ -234,6 +239,7 @@ export const INCREMENT: Codec<Increment, never> = decoded(
     amounts: field(2, AMOUNTS),
     attributes: attributesAt(4),
     durability: optional(5, DURABILITY),
+    visibility: optional(6, CELL_VISIBILITY),
     returnResults: optional(7, BOOL),
   }),
   (one) => ({ increment: one.row, amounts: one.amounts, options: deltaOptions(one) }),
@@ -245,6 +251,7 @@ export const APPEND: Codec<Append, never> = decoded(
     cells: field(2, CELLS),
     attributes: attributesAt(3),
     durability: optional(4, DURABILITY),
+    visibility: optional(5, CELL_VISIBILITY),
     returnResults: optional(6, BOOL),
   }),
   (one) => ({

@@ -93,6 +93,7 @@ async function pull(
   const access = { mustExist: false };
   const run = async (): Promise<null> => {
     const report = await runOrAsk(context, storeFlagsOf(flags), task, 'pulling', access);
+    for (const text of report?.warnings ?? []) await context.io.stderr.write(`warning: ${text}\n`);
     if (report !== null) printer.either({ ...report }, reportText(report, follow));
     return null;
   };
