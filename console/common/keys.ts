@@ -36,6 +36,9 @@ export const visibleRow = (row: string, key: KeyText | null): string =>
 /** Returns a value with what cannot be seen at its ends as `\xNN`. */
 export const visibleValue = (text: string): string => text.replace(UNSEEN_ENDS, escapeAll);
 
+/** Returns an attribute's name or value with its control characters as `\xNN`. */
+export const visibleAttribute = (text: string): string => text.replace(/\p{Cc}/gu, escapeAll);
+
 /** Returns how each of these keys is shown: as `visibleRow`, but as bytes where two look alike. */
 export function distinctKeys(
   keys: readonly string[],

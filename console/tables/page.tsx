@@ -10,6 +10,7 @@ import type {
   TableJson,
 } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
+import { visibleAttribute } from '../common/keys.ts';
 import { linkTo, navigate } from '../common/route.ts';
 import { Card, Facts, Field, List, Problem } from '../common/widgets.tsx';
 import { CreateTable } from './create.tsx';
@@ -88,10 +89,13 @@ function Table({ table, isAdmin }: { table: string; isAdmin: boolean }): JSX.Ele
   );
 }
 
-const settingsOf = (holder: SettingsJson): Record<string, string> => ({
-  ...holder.attributes,
-  ...holder.configuration,
-});
+const settingsOf = (holder: SettingsJson): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries({ ...holder.attributes, ...holder.configuration }).map(([name, text]) => [
+      visibleAttribute(name),
+      visibleAttribute(text),
+    ]),
+  );
 
 function Families({ schema }: { schema: TableJson }): JSX.Element {
   const { [TYPES_ATTRIBUTE]: _types, ...others } = settingsOf(schema);

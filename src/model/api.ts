@@ -692,6 +692,8 @@ export interface SnapshotDescription {
   readonly files: number;
   /** The size of its files, including those shared with tables. */
   readonly sizeBytes: number;
+  /** Present if it holds a test's fixture. HBase's clients and the shell do not list it. */
+  readonly isFixture?: true;
 }
 
 /** The result of {@link Admin.bulkLoad}. */

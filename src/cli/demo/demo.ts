@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Env } from '../../io/index.ts';
 import { DoNotRetryIOException, TableExistsException, saveColumnTypes } from '../../model/index.ts';
+import { readIndexes, recordFamiliesOf } from '../../model/index.ts';
 import type { Connection, Operation, Table } from '../../model/index.ts';
 import {
   DEMO_FAMILIES,
@@ -98,7 +99,7 @@ async function writeAll(table: Table, operations: readonly Operation[]): Promise
 /** Rows counted for the listing at most; more is told as "more than". */
 const COUNT_MAX = 10_000;
 
-/** One line a table: its name, families with their attributes, and rows. */
+/** One line a table: its name, families with their attributes, indexes and rows. */
 export async function describeHoldings(connection: Connection): Promise<string[]> {
   const names = await connection.admin.listTables();
   if (names.length === 0) return ['no tables yet'];
@@ -106,15 +107,17 @@ export async function describeHoldings(connection: Connection): Promise<string[]
 }
 
 async function describeTable(connection: Connection, name: string): Promise<string> {
-  const { families, enabled } = await connection.admin.describeTable(name);
-  const described = families.map((family) => {
+  const table = await connection.admin.describeTable(name);
+  const described = recordFamiliesOf(table).map((family) => {
     const shown = ['VERSIONS', 'TTL'].flatMap((key) =>
       family.attributes[key] === undefined ? [] : [`${key} ${family.attributes[key]}`],
     );
     return shown.length === 0 ? family.name : `${family.name} (${shown.join(', ')})`;
   });
-  const rows = enabled ? await connection.table(name).count({ limit: COUNT_MAX + 1 }) : null;
-  return `${name}: ${rowsText(rows)}, families ${described.join(', ')}`;
+  const rows = table.enabled ? await connection.table(name).count({ limit: COUNT_MAX + 1 }) : null;
+  const indexes = readIndexes(table).map((index) => index.name);
+  const ofIndexes = indexes.length === 0 ? '' : `; indexes ${indexes.join(', ')}`;
+  return `${name}: ${rowsText(rows)}, families ${described.join(', ')}${ofIndexes}`;
 }
 
 function rowsText(rows: number | null): string {

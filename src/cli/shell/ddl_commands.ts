@@ -1,6 +1,11 @@
 /** The shell's commands on tables and namespaces. */
 import { toStringBinary } from '../../cell/index.ts';
-import { IllegalArgumentException, describeLines, whileDisabled } from '../../model/index.ts';
+import {
+  IllegalArgumentException,
+  describeLines,
+  whileDisabled,
+  withoutEntries,
+} from '../../model/index.ts';
 import { readSplitKeys } from '../options/split_file.ts';
 import { META_TABLE } from './meta_table.ts';
 import { TableReference, inspect, textOf } from './ruby/index.ts';
@@ -62,7 +67,7 @@ const alter: ShellCommand = {
 
 const describe = (name: string): ShellCommand =>
   onTable(name, `${name} 't'`, async ({ store, printer }, table) => {
-    const description = await store.admin.describeTable(table);
+    const description = withoutEntries(await store.admin.describeTable(table));
     const { enabled, attributes, configuration, families, splits } = description;
     printer.either({ table, enabled, attributes, configuration, families, splits }, [
       ...describeLines(description),

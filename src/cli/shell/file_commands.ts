@@ -41,7 +41,9 @@ async function listSnapshots(
 ): Promise<void> {
   requireArgumentCount(args, 0, 1);
   const options = args.length === 0 ? {} : { pattern: textArgument(args, 0, 'pattern') };
-  const snapshots = await store.admin.listSnapshots(options);
+  const snapshots = (await store.admin.listSnapshots(options)).filter(
+    (one) => !('isFixture' in one),
+  );
   const names = snapshots.map(({ name }) => name);
   const lines = snapshots.map(({ name, tables, createdMs }) =>
     twoColumns(` ${name}`, `${tables.join(', ')} (${new Date(createdMs).toISOString()})`),

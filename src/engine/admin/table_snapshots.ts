@@ -51,6 +51,8 @@ export interface TableSnapshotsDependencies extends CaptureDependencies {
 type Attributes = TableSchema['attributes'];
 
 export class TableSnapshots {
+  /** The snapshots that hold a test's fixture. Like fixtures, this lasts only as long as the process. */
+  readonly ofFixtures: Set<string> = new Set();
   readonly #deps: TableSnapshotsDependencies;
 
   constructor(deps: TableSnapshotsDependencies) {
@@ -135,6 +137,7 @@ export class TableSnapshots {
           tables: record.schemas.map((schema) => schema.name),
           files: sizes.size,
           sizeBytes: [...sizes.values()].reduce((sum, size) => sum + size, 0),
+          ...(this.ofFixtures.has(record.name) && { isFixture: true as const }),
         };
       })
       .sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
@@ -151,6 +154,7 @@ export class TableSnapshots {
         await withReserve(env.fs, layout, () =>
           manifest.commit([remove('snapshot', name), ...edits]),
         );
+        this.ofFixtures.delete(name);
       } finally {
         await release();
       }

@@ -1,7 +1,12 @@
 /** Lists, describes, creates, alters and drops tables. HBase: RootResource, SchemaResource. */
-import { changeOf, familyChangeOf, withSentDefaults } from '../../model/descriptors/changes.ts';
+import {
+  asSentByHBase,
+  changeOf,
+  familyChangeOf,
+  omittedEntryFamilies,
+} from '../../model/descriptors/changes.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from '../../model/index.ts';
-import { parseFamily, parseTable, whileDisabled } from '../../model/index.ts';
+import { BY_SERVER, isOnHBase, parseFamily, parseTable, whileDisabled } from '../../model/index.ts';
 import type { Attribute, FamilySchema, FamilySpec, TableSchema } from '../../model/index.ts';
 import { BINARY, MESSAGE_TYPES, TEXT } from './call.ts';
 import type { Call } from './call.ts';
@@ -37,7 +42,7 @@ export async function tableExists(deps: RestDependencies, call: Call): Promise<R
 
 /** `GET /table/schema`. */
 export async function getSchema(deps: RestDependencies, call: Call): Promise<RestResponse> {
-  const table = withSentDefaults(await deps.connection.admin.describeTable(call.name));
+  const table = asSentByHBase(await deps.connection.admin.describeTable(call.name));
   const attributes: Texts = { IS_META: 'false', ...table.attributes };
   const readOnly = attributes['READONLY'];
   const ColumnSchema = table.families.map(({ name, attributes: texts }) => ({
@@ -70,10 +75,12 @@ export async function putSchema(deps: RestDependencies, call: Call): Promise<Res
   const given = await call.read(SCHEMA);
   const families = given.ColumnSchema.map(familySpec);
   const attributes = toSpec(TABLE_ATTRIBUTES, given.attributes, { READONLY: given.readOnly });
+  const parseSent = (): TableSchema => parseTable({ ...attributes, name, families }, BY_SERVER);
   const created = { status: 201, headers: { Location: call.url } };
   if (!(await admin.tableExists(name))) {
+    const ofIndexes = isOnHBase(deps.connection) ? [] : omittedEntryFamilies(parseSent());
     try {
-      await admin.createTable({ ...attributes, name, families });
+      await admin.createTable({ ...attributes, name, families: [...families, ...ofIndexes] });
     } catch (error) {
       if (codeOf(error) === 'TableExistsException') return { status: 304 };
       throw error;
@@ -83,9 +90,8 @@ export async function putSchema(deps: RestDependencies, call: Call): Promise<Res
   const old = await admin.describeTable(name);
   const next = families.map((family) => keepConfiguration(old, parseFamily(family)));
   if (call.request.method === 'PUT') {
-    const table = parseTable({ ...attributes, name, families });
     await admin.alterTable(
-      changeOf(old, { ...table, configuration: old.configuration, families: next }),
+      changeOf(old, { ...parseSent(), configuration: old.configuration, families: next }),
     );
     return created;
   }

@@ -1,5 +1,5 @@
 /** The administration of Thrift 1 (HBase: thrift.ThriftHBaseServiceHandler). */
-import { withSentDefaults } from '../../model/descriptors/changes.ts';
+import { asSentByHBase } from '../../model/descriptors/changes.ts';
 import { mapExistingTables } from '../../model/existing_tables.ts';
 import {
   IllegalArgumentException,
@@ -100,7 +100,7 @@ export const V1_ADMIN: Methods = {
     return mapExistingTables(await admin.listTables(), entryOf);
   }),
   getColumnDescriptors: query({ table }, map(TEXT, FAMILY), async (args, { connection }) => {
-    const { families } = withSentDefaults(await connection.admin.describeTable(args.table));
+    const { families } = asSentByHBase(await connection.admin.describeTable(args.table));
     return families.map((family) => [`${family.name}:`, family] as const);
   }),
   getTableRegions: query({ table }, list(REGION), (args, context) =>

@@ -1,8 +1,13 @@
 /** The administration of Thrift 2 (HBase: thrift2.ThriftHBaseServiceHandler). */
 import { mapKeyOf } from '../../cell/index.ts';
-import { changeOf, familyChangeOf, familySpecOf } from '../../model/descriptors/changes.ts';
+import {
+  changeOf,
+  familyChangeOf,
+  familySpecOf,
+  omittedEntryFamilies,
+} from '../../model/descriptors/changes.ts';
 import { mapExistingTables } from '../../model/existing_tables.ts';
-import { DoNotRetryIOException, TableNotDisabledException } from '../../model/index.ts';
+import { DoNotRetryIOException, TableNotDisabledException, isOnHBase } from '../../model/index.ts';
 import type { PortableAdmin, TableDescription } from '../../model/index.ts';
 import { BINARY, BOOL, I32, I64, TEXT, encoded, field, list, optional, struct } from './codecs.ts';
 import type { Codec, Fields, FieldsIn } from './codecs.ts';
@@ -137,11 +142,14 @@ export const V2_ADMIN: Methods = {
     listNamespace(admin, args.name),
   ),
 
-  createTable: change({ schema, splitKeys }, (admin, args) =>
-    admin.createTable({
+  createTable: command({ schema, splitKeys }, (args, { connection }) =>
+    connection.admin.createTable({
       name: args.schema.name,
       METADATA: args.schema.attributes,
-      families: args.schema.families.map(familySpecOf),
+      families: [
+        ...args.schema.families.map(familySpecOf),
+        ...(isOnHBase(connection) ? [] : omittedEntryFamilies(args.schema)),
+      ],
       ...(args.splitKeys?.length ? { SPLITS: args.splitKeys } : {}),
     }),
   ),

@@ -2,7 +2,7 @@
  * The names and descriptors of Thrift 2. A descriptor carries its attributes twice: as a map of
  * texts, and the common ones as typed fields, which win.
  */
-import { withSentDefaults } from '../../model/descriptors/changes.ts';
+import { asSentByHBase } from '../../model/descriptors/changes.ts';
 import { DEFAULT_NAMESPACE, FAMILY_ATTRIBUTES, canonicalTableName } from '../../model/index.ts';
 import { findAttribute, parseTableName } from '../../model/index.ts';
 import type { FamilySchema, TableSchema } from '../../model/index.ts';
@@ -128,7 +128,7 @@ export const TABLE: Codec<TableSchema> = converted(
   }),
   (table) => ({
     name: table.name,
-    families: withSentDefaults(table).families,
+    families: asSentByHBase(table).families,
     attributes: { IS_META: 'false', ...table.configuration, ...table.attributes },
     durability: table.attributes['DURABILITY']?.toUpperCase() ?? 'USE_DEFAULT',
   }),

@@ -1,20 +1,38 @@
 /** Converts whole descriptors, as HBase's protocols carry them, to the specs that `Admin` takes. */
-import { TYPES_ATTRIBUTE, isNameOf } from '../column_types/attribute.ts';
-import { readIndexes } from '../indexes/definition.ts';
+import { TYPES_ATTRIBUTE, familyOfName, isNameOf } from '../column_types/attribute.ts';
+import { INDEX_ATTRIBUTE, readIndexes, recordFamiliesOf } from '../indexes/definition.ts';
 import { FAMILY_ATTRIBUTES } from './attributes.ts';
+import { familySettings } from './family_settings.ts';
 import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';
 
-/** Returns the descriptor with the family defaults that HBase's servers always send. */
-export function withSentDefaults(schema: TableSchema): TableSchema {
+/**
+ * Returns the descriptor with the family defaults that HBase's servers always send. Only Cellar's own
+ * client gets the families of indexes: any other would scan their entries as rows.
+ */
+export function asSentByHBase(schema: TableSchema, isForCellar: boolean = false): TableSchema {
   const always = FAMILY_ATTRIBUTES.filter((attribute) => attribute.always === true);
   const defaults = Object.fromEntries(always.map((known) => [known.name, known.default ?? '']));
   return {
     ...schema,
-    families: schema.families.map((family) => ({
+    families: (isForCellar ? schema.families : recordFamiliesOf(schema)).map((family) => ({
       ...family,
       attributes: { ...defaults, ...family.attributes },
     })),
   };
+}
+
+/**
+ * Returns the families that a new table needs for its indexes, if an HBase client has copied its
+ * descriptor from `asSentByHBase`. An index that the table cannot have stays unbuilt.
+ */
+export function omittedEntryFamilies(table: TableSchema): FamilySpec[] {
+  return readIndexes(table).flatMap(({ family: name, parts }) => {
+    const records = table.families.find((one) => one.name === familyOfName(parts[0]!.column));
+    if (records === undefined || isNameOf(table, name)) return [];
+    const { ttlSeconds: TTL, minVersions, newVersionBehavior } = familySettings(records);
+    if (minVersions > 0 || newVersionBehavior) return [];
+    return [{ name, TTL, METADATA: { [INDEX_ATTRIBUTE]: 'ready' } }];
+  });
 }
 
 /** Returns the spec that creates this family, with its attributes as they are. */

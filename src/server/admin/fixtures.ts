@@ -84,6 +84,13 @@ export class Fixtures {
     }
     const time = this.#clock?.now() ?? REAL_TIME;
     this.#byName.set(name, { time, snapshot, tables, disabled, namespaces, snapshots });
+    if (snapshot !== null) this.#mark(snapshot);
+  }
+
+  /** Hides a snapshot from HBase's clients, whose tests may delete all that they can list. */
+  #mark(snapshot: string): void {
+    if (this.#connection instanceof StoreConnection)
+      this.#connection.engine.snapshots.ofFixtures.add(snapshot);
   }
 
   async #returnTo(name: string): Promise<void> {
@@ -94,13 +101,15 @@ export class Fixtures {
       );
     }
     // Check before anything is dropped or disabled: the application may have deleted the snapshot.
-    const snapshots = (await this.#connection.admin.listSnapshots()).map((one) => one.name);
-    if (fixture.snapshot !== null && !snapshots.includes(fixture.snapshot)) {
+    const snapshots = await this.#connection.admin.listSnapshots();
+    if (fixture.snapshot !== null && !snapshots.some((one) => one.name === fixture.snapshot)) {
       throw new IllegalArgumentException(
         `fixture '${name}' is lost: its snapshot ${fixture.snapshot} was deleted. Nothing was reset`,
       );
     }
     await this.#clock?.returnTo(fixture.time);
+    // The clock may have replaced the store.
+    for (const one of snapshots) if (one.isFixture) this.#mark(one.name);
     await this.#rollBackUndecided();
     const { admin } = this.#connection;
     const kept = new Set(fixture.tables);

@@ -59,8 +59,10 @@ export function snapshotHandlers(master: Master, files?: ClusterFiles): AdminHan
       );
       return { expectedTimeoutMs: EXPECTED_TIMEOUT_MS, procId };
     },
-    GetCompletedSnapshots: () => ({
-      snapshots: all().map((snapshot) => describe(snapshot, requested.get(snapshot.name))),
+    GetCompletedSnapshots: (_, { peer }) => ({
+      snapshots: all()
+        .filter(({ isFixture }) => !isFixture || peer.isCellar === true)
+        .map((snapshot) => describe(snapshot, requested.get(snapshot.name))),
     }),
     DeleteSnapshot: async (request) => {
       const name = snapshotOf(request).name ?? '';

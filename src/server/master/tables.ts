@@ -17,7 +17,7 @@ import {
   changeOf,
   familyChangeOf,
   familySpecOf,
-  withSentDefaults,
+  asSentByHBase,
 } from '../../model/descriptors/changes.ts';
 import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
 import {
@@ -55,19 +55,20 @@ function readers(master: Master): AdminHandlers {
       const total = enabled ? regions.length : 0;
       return { pending: 0, total };
     },
-    GetTableDescriptors: (request) => {
+    GetTableDescriptors: (request, { peer }) => {
       const names = request.names.map(nested).map(decodeTableName);
       const schemas =
         names.length > 0
           ? names.flatMap((name) => schemasOf(master).filter((schema) => schema.name === name))
           : selectTables(master, request);
-      return descriptorsMessage(schemas);
+      return descriptorsMessage(schemas, peer.isCellar);
     },
     GetTableNames: (request) => namesMessage(selectTables(master, request)),
-    ListTableDescriptorsByState: ({ value = true }) => descriptorsMessage(inState(master, value)),
+    ListTableDescriptorsByState: ({ value = true }, { peer }) =>
+      descriptorsMessage(inState(master, value), peer.isCellar),
     ListTableNamesByState: ({ value = true }) => namesMessage(inState(master, value)),
-    ListTableDescriptorsByNamespace: ({ value = '' }) =>
-      descriptorsMessage(inNamespace(master, value)),
+    ListTableDescriptorsByNamespace: ({ value = '' }, { peer }) =>
+      descriptorsMessage(inNamespace(master, value), peer.isCellar),
     ListTableNamesByNamespace: ({ value = '' }) => namesMessage(inNamespace(master, value)),
     GetTableState: (request) => {
       const name = tableNameOf(request);
@@ -92,7 +93,7 @@ function changers(master: Master): AdminHandlers {
         checkNewTable(table.name);
         master.checkNamespace(parseTableName(table.name).namespace);
         checkTrackers(null, table);
-        await schema.createTable(specOf(table, splitKeysOf(request.splitKeys)));
+        await schema.createTable(specOf(table, splitKeysOf(request.splitKeys), call.peer.isCellar));
         warnOfCoprocessors(master, table);
       }),
     DeleteTable: (request, call) =>
@@ -250,8 +251,11 @@ function namesMessage(schemas: readonly TableSchema[]): Encodable<'Names'> {
   return { names: schemas.map(({ name }) => encodeTableName(name)) };
 }
 
-function descriptorsMessage(schemas: readonly TableSchema[]): Encodable<'Descriptors'> {
-  return { schemas: schemas.map((schema) => encodeTable(withSentDefaults(schema))) };
+function descriptorsMessage(
+  schemas: readonly TableSchema[],
+  isForCellar?: boolean,
+): Encodable<'Descriptors'> {
+  return { schemas: schemas.map((schema) => encodeTable(asSentByHBase(schema, isForCellar))) };
 }
 
 /** Returns the descriptors of all tables, system tables included, sorted by namespace and name. */

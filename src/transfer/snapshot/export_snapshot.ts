@@ -10,6 +10,8 @@ import {
   SnapshotDoesNotExistException,
   familySettings,
   parseTableName,
+  recordFamiliesOf,
+  withoutEntries,
 } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
@@ -77,10 +79,10 @@ function planTable({ manifest }: BackupHost, record: SnapshotRecord, index: numb
   return {
     name: record.schemas.length === 1 ? record.name : `${record.name}-${namespace}-${qualifier}`,
     createdMs,
-    schema: withPolicyClass(schema),
+    schema: withPolicyClass(withoutEntries(schema)),
     regions: regions.map((region) => {
       const records = liveRecords(manifest, region.id);
-      return schema.families.map((family) => {
+      return recordFamiliesOf(schema).map((family) => {
         const files = records.filter(({ familyId }) => familyId === familyIds[family.name]);
         return { region, settings: familySettings(family), files, createdMs, tso };
       });

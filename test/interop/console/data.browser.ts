@@ -297,6 +297,9 @@ test('a table is found, created and given types, and its Flink table is printed'
   await expect.poll(() => typesOf('orders')).toEqual({ log: 'long' });
   await page.getByLabel('Type of log').selectOption('none');
   await page.getByText('The table records no types.').waitFor();
+  await store.admin.modifyFamily('orders', { name: 'd', METADATA: { delimiter: 'a\0b' } });
+  await page.reload();
+  await page.getByText('delimiter = a\\x00b').waitFor();
 });
 
 test('the first table of an empty store is created in the console', async () => {

@@ -234,6 +234,13 @@ test.each([
   },
 );
 
+test.each(RELEASES)("the client of %s gets the families that HBase's do not", async (release) => {
+  const { connection, url } = await serve('current');
+  await builds.current.declareTable(connection, users(builds.current, 'one'));
+  const db = closing(await builds[release].connect(url, { native: true }));
+  expect((await db.admin.describeTable('users')).families).toHaveLength(2);
+});
+
 test.each(bothWays('0.5.0'))(
   '%s changes the ttl of an indexed table on %s',
   async (client, host) => {

@@ -78,6 +78,19 @@ test('a snapshot of several tables becomes one for each', async () => {
   expect(await read('both-default-empty')).toMatchObject({ name: 'empty', files: [] });
 });
 
+test('the entries of an index, which HBase would scan as rows, are left out', async () => {
+  const env = memoryEnv();
+  await using store = await start(env as SimEnv);
+  const declaration = { name: 't', fields: { a: codecs.text }, indexes: { byA: { on: ['a'] } } };
+  await (await declareTable(store, declaration)).put('r', { a: 'x' });
+  await store.admin.snapshot('s', 't');
+  await exportSnapshot(store.engine, env, 's', '/out');
+  expect((await readHBaseTable(env.fs, '/out/.hbase-snapshot/s'))?.files).toHaveLength(1);
+  await using copy = await open('/copy', { env, logSegmentBytes: 65_536 });
+  await copy.backups.import('/out', { create: true });
+  expect(await (await declareTable(copy, declaration)).index('byA').count()).toBe(1);
+});
+
 test('a repeat restores a lost file; another snapshot of the name is refused', async () => {
   const env = memoryEnv();
   await using store = await storeWithSnapshot(env);

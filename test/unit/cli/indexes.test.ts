@@ -1,5 +1,6 @@
 /** `cellar index`, `--index`, and the commands that write or copy an indexed table. */
 import { describe, expect, test } from 'vitest';
+import { describeHoldings } from '../../../src/cli/demo/demo.ts';
 import { codecs, declareTable, open, required, startServer } from '../../../src/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
@@ -229,4 +230,12 @@ test("the console's route reads pages of an index", async () => {
     rows: [{ row: 'a' }, { row: 'b' }],
   });
   expect(await read('column=d')).toMatchObject({ error: 'BAD_REQUEST' });
+});
+
+test("the shell and the server's banner show no family of an index", async () => {
+  const { cli, run } = await store();
+  const { stdout } = await run('shell -e', "describe 't'");
+  expect(stdout.match(/NAME => '\w+'/g)).toEqual(["NAME => 'd'"]);
+  await using db = await open('store', { env: cli.env });
+  expect(await describeHoldings(db)).toEqual(['t: 3 rows, families d; indexes bySerial, byOwner']);
 });

@@ -3,6 +3,12 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
+import { open } from '../../../src/embedded/index.ts';
+import { memoryEnv } from '../../../src/io/index.ts';
+import { Fixtures } from '../../../src/server/admin/fixtures.ts';
+import { MovableStore } from '../../../src/server/start/movable_store.ts';
+import { CliHarness } from '../../support/cli.ts';
+import { FrameClient } from './rpc/frame_client.ts';
 
 let server: RunningServer;
 beforeEach(async () => {
@@ -133,4 +139,34 @@ test('transactions that a test left undecided are rolled back', async () => {
     await server.reset(fixture);
     expect(await holdings()).toEqual(fixture === undefined ? {} : { 'ns:t': 1 });
   }
+});
+
+test("HBase's clients and the shell list a user's snapshots, whatever their names, and no fixture", async () => {
+  await fill('t', 1);
+  await server.keepFixture('start');
+  await server.connection.admin.snapshot('fixture.mine', 't');
+  const { rpc } = server.addresses;
+  const master = await FrameClient.connect(rpc, { service: 'MasterService' });
+  const { message } = await master.call('GetCompletedSnapshots', new Uint8Array());
+  master.close();
+  const shell = ['shell', '--server', `hbase+rpc://${rpc}`, '-e', 'list_snapshots'];
+  for (const text of [
+    Buffer.from(message).toString(),
+    (await new CliHarness(open).run(shell)).stdout,
+  ]) {
+    expect(text).toContain('fixture.mine');
+    expect(text).not.toContain('fixture.start');
+  }
+});
+
+test('a fixture stays hidden when a reset of the clock replaces the store', async () => {
+  const movable = await MovableStore.open(memoryEnv().clock, (env) => open(undefined, { env }));
+  const { connection } = movable;
+  const fixtures = new Fixtures(connection, undefined, movable);
+  await connection.admin.createTable({ name: 't', families: ['f'] });
+  await fixtures.keep('start');
+  movable.advance(1000);
+  await fixtures.reset('start');
+  expect(await connection.admin.listSnapshots()).toMatchObject([{ isFixture: true }]);
+  await connection.close();
 });

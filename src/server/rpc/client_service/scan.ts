@@ -413,7 +413,7 @@ function checkEssential({ table }: FoundRegion, message: ScanMessage): void {
   if (!spec.reversed || filter === null || loadFamiliesOnDemand === false) return;
   const families =
     spec.families?.map(({ family }) => family) ??
-    table.families.map(({ settings }) => settings.name);
+    table.families.flatMap(({ settings }) => (settings.index === undefined ? settings.name : []));
   if (families.every((family) => isFamilyEssential(filter, family))) return;
   throw new RemoteException(
     'DoNotRetryIOException',
