@@ -95,7 +95,7 @@ export class IndexWriter {
         if (own.length === 0) continue;
         const { versions } = table.families[column.familyIndex]!.settings;
         if (olds[at] !== null || own.length > 1)
-          own = yield* this.#withoutDeletedPuts(part, key, column, own);
+          own = yield* this.#withoutDeletedPuts(part, key, column, own, olds[at]?.ts ?? -1);
         const change = changeOf(mutation, own, column, olds[at]!, versions);
         const { next, leastMs, eraseTs, fault } = change;
         const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
@@ -114,18 +114,20 @@ export class IndexWriter {
   }
 
   /**
-   * Returns a column's edits without the puts whose very version a stored marker deletes, since these
-   * leave an older value visible. The commit repeats the marker, which a compaction may drop.
+   * Returns a column's edits without the puts after `oldTs` whose version a stored marker deletes:
+   * these leave an older value visible. The commit repeats the marker, which a compaction may drop.
    */
   *#withoutDeletedPuts(
     { table, mutation }: CommitPart,
     key: Uint8Array,
     column: WatchedColumn,
     edits: number[],
+    oldTs: number,
   ): Steps<number[]> {
     const isDated = (edit: number): boolean =>
       mutation.typeOf(edit) === TYPE_PUT &&
       !mutation.isLatest(edit) &&
+      mutation.timestampOf(edit) > oldTs &&
       Number.isSafeInteger(mutation.timestampOf(edit));
     if (!edits.some(isDated)) return edits;
     const times = new Set(edits.filter(isDated).map((edit) => mutation.timestampOf(edit)));
