@@ -51,7 +51,7 @@ export class CellarSide implements Side {
   #env: Env = memoryEnv();
   #connection: EmbeddedConnection | null = null;
 
-  async #open(): Promise<EmbeddedConnection> {
+  protected async open(): Promise<EmbeddedConnection> {
     this.#connection ??= await openEngine('/diff', {
       env: this.#env,
       autoCompact: false,
@@ -83,13 +83,13 @@ export class CellarSide implements Side {
     families: readonly Family[],
     splits: readonly string[],
   ): Promise<void> {
-    const { admin } = await this.#open();
+    const { admin } = await this.open();
     const spec = { name: table, families: [...families] };
     await admin.createTable(splits.length === 0 ? spec : { ...spec, splits: splits.map(bytes) });
   }
 
   async event(table: string, event: TableEvent): Promise<string> {
-    const { admin } = await this.#open();
+    const { admin } = await this.open();
     switch (event.op) {
       case 'flush':
         await admin.flush(table);
@@ -125,7 +125,7 @@ export class CellarSide implements Side {
   }
 
   async run(name: string, lanes: readonly (readonly object[])[]): Promise<Answer[][]> {
-    const table = (await this.#open()).table(name);
+    const table = (await this.open()).table(name);
     return Promise.all(
       lanes.map(async (lane) => {
         const answers: Answer[] = [];

@@ -11,6 +11,7 @@ import type { Answer, Step } from './commands.ts';
 import { Coverage } from './coverage.ts';
 import { Generator } from './generate.ts';
 import type { HBaseSide } from './hbase.ts';
+import { IndexedSide, takesIndex, unexplained } from './indexed.ts';
 import { isSplit, runRound, splitSteps, stepsUpTo } from './round.ts';
 import type { Difference, Observer, Outcome, Round } from './round.ts';
 import { Shrinker } from './shrink.ts';
@@ -31,6 +32,7 @@ export interface Options {
   readonly tables: number;
   /** Only these cases of each round; none: all. */
   readonly only: readonly number[];
+  readonly isIndexed: boolean;
 }
 
 export function parseOptions(
@@ -51,6 +53,7 @@ export function parseOptions(
       save: { type: 'string', default: '3' },
       show: { type: 'string', default: '0' },
       samples: { type: 'string', default: '0' },
+      indexed: { type: 'boolean', default: false },
       hbase: { type: 'string' },
       suite: { type: 'string' },
       folder: { type: 'string', default: folder },
@@ -69,6 +72,7 @@ export function parseOptions(
     folder: values.folder,
     tables: Number(values.tables),
     only: values.case.map(Number),
+    isIndexed: values.indexed,
     ask: values.ask,
     hbase: values.hbase ?? process.env['DIFF_HBASE'],
     suite:
@@ -86,6 +90,7 @@ export class DiffRun {
   readonly #drops: Promise<void>[] = [];
   #tables = 0;
   #differences = 0;
+  #explained = 0;
   #saved = 0;
 
   constructor(hbase: HBaseSide, options: Options, print: (line: string) => void) {
@@ -104,7 +109,10 @@ export class DiffRun {
     const work = async (): Promise<void> => {
       do {
         const own = number++;
-        await this.#seed(own, this.#chosen(new Generator(seeded(own)).round(casesARound)));
+        const generator = new Generator(seeded(own));
+        let round = generator.round(casesARound);
+        while (this.#options.isIndexed && !takesIndex(round)) round = generator.round(casesARound);
+        await this.#seed(own, this.#chosen(round));
       } while (Date.now() < endMs);
     };
     await Promise.all(Array.from({ length: minutes === 0 ? 1 : this.#options.tables }, work));
@@ -115,6 +123,7 @@ export class DiffRun {
       `seeds ${seed} to ${number - 1}: ${comparisons} comparisons in ${seconds.toFixed(0)} s, ` +
         `${this.#differences} differences`,
     );
+    if (this.#options.isIndexed) this.#print(`${this.#explained} more are due to the index`);
     await Promise.all(this.#drops);
     return this.#differences === 0 ? 0 : 1;
   }
@@ -184,10 +193,15 @@ export class DiffRun {
 
   async #round(round: Round, observe?: Observer): Promise<Outcome> {
     const table = `diff_${process.pid}_${++this.#tables}`;
-    const cellar = new CellarSide();
+    const { isIndexed } = this.#options;
+    const cellar = isIndexed ? new IndexedSide() : new CellarSide();
     const parts = { hbase: this.#hbase, cellar, table };
     try {
-      return await runRound(observe === undefined ? parts : { ...parts, observe }, round);
+      const outcome = await runRound(observe === undefined ? parts : { ...parts, observe }, round);
+      if (!isIndexed) return outcome;
+      const differences = unexplained(round, outcome.differences);
+      this.#explained += outcome.differences.length - differences.length;
+      return { ...outcome, differences };
     } finally {
       await cellar.close();
       // Meanwhile the next round may begin.
