@@ -153,6 +153,15 @@ export class PlainRow {
     return true;
   }
 
+  /** Returns whether the test holds for a cell's value. */
+  testValue(
+    cell: number,
+    test: { holds(buf: Uint8Array, at: number, length: number): boolean },
+  ): boolean {
+    const span = SPANS[cell + 1]!;
+    return test.holds(this.#bytes, this.#from + spanAt(span), spanLength(span));
+  }
+
   /** Returns whether a cell's stored write number is above this one. */
   hasWriteAbove(high: number, low: number): boolean {
     if ((this.#format & ROW_HAS_WRITE_NUMBERS) === 0) return false;

@@ -68,6 +68,7 @@ import {
   RandomRowFilter,
   RowFilter,
 } from './row_filters.ts';
+import { isSpecMaker, withRowCondition } from './row_condition.ts';
 import { SkipFilter, WhileMatchFilter } from './wrapper_filters.ts';
 
 /** Lists and wrappers within each other: a deeper spec is refused. */
@@ -78,7 +79,8 @@ const DEPTH_MAX = 100;
  * show before anything is read. Throws IllegalArgumentException.
  */
 export function filterMaker(input: FilterInput): FilterMaker {
-  if (typeof input === 'function') return (context) => checkFilter(input(context));
+  if (typeof input === 'function')
+    return isSpecMaker(input) ? input : (context) => checkFilter(input(context));
   if (typeof input === 'string' || isBytes(input)) {
     return filterMaker(parseFilter(input));
   }
@@ -90,8 +92,8 @@ export function filterMaker(input: FilterInput): FilterMaker {
     return () => filter;
   }
   const ranges: SortedRanges = new Map();
-  buildFilter(input, { reversed: false, random: () => 0 }, true, ranges);
-  return (context) => buildFilter(input, context, false, ranges);
+  const trial = buildFilter(input, { reversed: false, random: () => 0 }, true, ranges);
+  return withRowCondition((context) => buildFilter(input, context, false, ranges), input, trial);
 }
 
 /** Returns what `filterMaker(input)` would make, without building a spec twice. */

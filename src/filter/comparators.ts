@@ -48,6 +48,13 @@ export class Comparison {
       : null;
   }
 
+  /** Whether it is the usual test for a column's presence: at least the empty value. */
+  get alwaysHolds(): boolean {
+    const comparator = this.#comparator;
+    const isEmpty = comparator instanceof BinaryComparator && comparator.value.length === 0;
+    return isEmpty && this.#operator === GREATER_OR_EQUAL;
+  }
+
   /** Whether "part OP value" holds; NO_OP never does. */
   holds(buf: Uint8Array, at: number, length: number): boolean {
     if (this.#operator === NO_OP) return false;

@@ -18,9 +18,10 @@ export class RowShape {
   /** `family:qualifier` of each column; null unless that is ASCII. */
   readonly #names: (string | null)[];
   readonly #indexes = new Map<string, number>();
-  /** The last lists for which `isWithin` and `hasAll` were true. */
+  /** The last lists for which `isWithin`, `hasAll` and `hasAny` were true. */
   #within: readonly Uint8Array[] | null = null;
   #had: readonly Uint8Array[] | null = null;
+  #met: readonly Uint8Array[] | null = null;
 
   constructor(familyKey: Uint8Array, qualifiers: readonly Uint8Array[], signature: Int32Array) {
     this.familyKey = familyKey;
@@ -64,6 +65,14 @@ export class RowShape {
     if (wanted === this.#had) return true;
     if (!hasAll(this.qualifiers, wanted)) return false;
     this.#had = wanted;
+    return true;
+  }
+
+  /** Returns whether some column is among these, which never change. */
+  hasAny(wanted: readonly Uint8Array[]): boolean {
+    if (wanted === this.#met) return true;
+    if (!wanted.some((one) => this.indexOf(this.family, one) >= 0)) return false;
+    this.#met = wanted;
     return true;
   }
 }

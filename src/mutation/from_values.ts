@@ -118,8 +118,18 @@ export function toRowMutations(row: Bytes, mutations: readonly Mutation[]): Call
   });
 }
 
+const PREPARED_CONDITIONS = new WeakMap<Condition, CallerCondition>();
+
+/** Returns the condition, which must never change, after checking and converting it for all rows. */
+export function prepareCondition(condition: Condition): Condition {
+  PREPARED_CONDITIONS.set(condition, toByteCondition(EMPTY, condition));
+  return condition;
+}
+
 /** Returns the byte form of a condition on `row`, which it keeps. Throws IllegalArgumentException. */
 export function toByteCondition(row: Uint8Array, condition: Condition): CallerCondition {
+  const prepared = PREPARED_CONDITIONS.get(condition);
+  if (prepared !== undefined) return { ...prepared, row };
   requireObject(condition, 'A condition');
   if ('filter' in condition) {
     checkOptionNames(condition, FILTER_CONDITION_MEMBERS, 'a condition');

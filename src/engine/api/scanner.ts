@@ -12,6 +12,7 @@ import { prepareScan } from '../read/read_filter.ts';
 import type { ReadMoment, ResultForm } from '../../region/index.ts';
 import type { RegionServer } from '../region_server.ts';
 import { RegionWalk } from '../read/region_walk.ts';
+import { pauseScan } from '../read/row_search.ts';
 
 /** Cells looked at in one step: about 2 ms, so that a scan that finds nothing does not hold up others. */
 const EXAMINED_MAX = 20_000;
@@ -98,7 +99,7 @@ export class EmbeddedScanner implements PageSource {
       else if (state === END) this.#endRegion(scanner);
       if (batch.size >= count || batch.bytes >= bytesMax || this.#isClosed) break;
       if (state !== WAIT && (batch.size === 0 || batch.isAtExaminedLimit))
-        await this.#engine.env.timers.sleep(0);
+        await pauseScan(this.#engine.env.timers, this.#spec);
     }
     return paced(this.#engine.env.timers, this.#take());
   }

@@ -1,10 +1,12 @@
 /** Counts the rows of a scan, region by region. */
 import { END, WAIT } from '../../cell/index.ts';
+import type { Timers } from '../../io/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
 import { CellBatch } from '../../region/index.ts';
 import type { BatchLimits, RegionRows } from '../../region/index.ts';
 import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import { RegionWalk } from './region_walk.ts';
+import { pauseScan } from './row_search.ts';
 
 /** The limits of one step of an internal scan, such as a count. */
 export const COUNT_STEP: BatchLimits = {
@@ -16,7 +18,7 @@ export const COUNT_STEP: BatchLimits = {
 interface Dependencies {
   /** Returns null if the region holds none of the rows. */
   readonly open: (region: ReadableRegion, spec: ScanSpec) => RegionRows | null;
-  readonly sleep: (ms: number) => Promise<void>;
+  readonly timers: Timers;
   /** Called before each step. Throws to abort the count. */
   readonly check: () => void;
 }
@@ -25,7 +27,7 @@ interface Dependencies {
 export async function countRows(
   table: ReadableTable,
   spec: ScanSpec,
-  { open, sleep, check }: Dependencies,
+  { open, timers, check }: Dependencies,
 ): Promise<number> {
   spec.signal?.throwIfAborted();
   let rows = 0;
@@ -50,7 +52,7 @@ export async function countRows(
         if (state === END) break;
         if (state === WAIT) await scanner.load();
         // Yield to the event loop during a long count.
-        else if (++pauses % 4 === 0) await sleep(0);
+        else if (++pauses % 4 === 0) await pauseScan(timers, spec);
       }
       rows += batch.passedRows;
       // A filter that was done before it passed a row ends the whole scan, as in EmbeddedScanner.

@@ -5,6 +5,7 @@
 import type { ReadRequest, ScanRequest } from '../../front/index.ts';
 import { END, NEWEST, WAIT, highOf, joinHalves, lowOf, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
+import { rowConditionOf } from '../../filter/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
@@ -27,6 +28,7 @@ import {
   openStores,
 } from '../../region/index.ts';
 import type {
+  CellScanOptions,
   NewestView,
   PointState,
   ReadMoment,
@@ -56,6 +58,7 @@ import { ResumableScan } from './resumable_scan.ts';
 import { ReaderPool } from './reader_pool.ts';
 import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
+import { planSearch } from './row_search.ts';
 import { cutToRegion } from './region_walk.ts';
 import { drive } from './steps.ts';
 import type { Steps } from './steps.ts';
@@ -425,12 +428,16 @@ export class Reads {
     checkFamilies(seen.table, range, seen.region);
     const { stores, current } = seen.region;
     const cut = withoutEntries(range, stores);
-    const openCells = (rows: ScanSpec, isChecker: boolean): RegionScanner =>
-      this.#openCells(stores, rows, moment, tally, isChecker);
-    const needsCells = cut.filter !== null || tally !== null || stores !== current.stores;
-    const cursors = needsCells ? null : this.#rowCursors.take(current, moment, cut.cacheBlocks);
-    if (cursors === null) return openCells(cut, false);
-    return new RowScanner({ cursors, spec: cut, moment, counts, openCells });
+    // Row cursors may open cell cursors many times, and a long list is slow to build.
+    let filter: CellFilter | null = null;
+    const openCells = (rows: ScanSpec, options: CellScanOptions): RegionScanner =>
+      this.#openCells(stores, rows, moment, tally, (filter ??= this.filterOf(cut)), options);
+    const search = planSearch(cut, seen.region);
+    const servesRows = search !== null || (cut.filter === null && stores === current.stores);
+    const cursors =
+      servesRows && tally === null ? this.#rowCursors.take(current, moment, cut.cacheBlocks) : null;
+    if (cursors === null) return openCells(cut, {});
+    return new RowScanner({ cursors, spec: cut, search, moment, counts, openCells });
   }
 
   #openCells(
@@ -438,13 +445,13 @@ export class Reads {
     spec: ScanSpec,
     moment: ReadMoment,
     tally: ScanTally | null,
-    isChecker: boolean,
+    filter: CellFilter | null,
+    options: CellScanOptions,
   ): RegionScanner {
     const stores = openStores(readableStores(families, spec, moment, tally), spec, moment);
     const { high: readHigh, low: readLow, nowMs } = moment;
     try {
-      const filter = this.filterOf(spec);
-      return new RegionScanner({ stores, spec, readHigh, readLow, nowMs, filter, isChecker });
+      return new RegionScanner({ stores, spec, readHigh, readLow, nowMs, filter, ...options });
     } catch (error) {
       for (const { source } of stores) source.close();
       throw error;
@@ -461,7 +468,9 @@ export class Reads {
   ): ResumableScan | null {
     const cut = cutToRegion(spec, region);
     if (cut === null) return null;
-    const filter = this.filterOf(cut);
+    // A filter keeps its state when the scan resumes. A condition has none.
+    const hasState = cut.filter !== null && rowConditionOf(cut.filter) === null;
+    const filter = hasState ? this.filterOf(cut) : null;
     const opener = {
       table,
       open: (part: ReadableRegion, rows: ScanSpec) => this.openRegion(table, part, rows, moment),
@@ -513,7 +522,7 @@ export class Reads {
       return this.openRegion(table, region, { ...rows, ...rest }, moment, null, true);
     };
     try {
-      return await countRows(table, spec, { open, sleep: this.#sleep, check });
+      return await countRows(table, spec, { open, timers: this.#timers, check });
     } finally {
       hold.release();
     }

@@ -15,6 +15,7 @@ import type { Memstore, OverlaidStore, Region, RegionRows } from '../../region/i
 import { prepareScan } from '../read/read_filter.ts';
 import { COUNT_STEP } from '../read/count.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
+import { pauseScan } from '../read/row_search.ts';
 import { drive } from '../read/steps.ts';
 import type { ReadableRegion } from '../state/past_tables.ts';
 import { RowSet } from '../state/row_set.ts';
@@ -140,7 +141,7 @@ export class TransactView implements TransactionBackend {
       );
       if (scanner === null) continue;
       try {
-        const rows = await this.#collect(scanner, results, given.signal);
+        const rows = await this.#collect(scanner, results, prepared);
         if (rows === 0 && scanner.isFilterDone()) break;
         limit -= rows;
       } finally {
@@ -156,16 +157,12 @@ export class TransactView implements TransactionBackend {
   }
 
   /** Appends the scanner's results, charges them to the transaction, and returns the row count. */
-  async #collect(
-    scanner: RegionRows,
-    results: Result[],
-    signal: AbortSignal | undefined,
-  ): Promise<number> {
+  async #collect(scanner: RegionRows, results: Result[], spec: ScanSpec): Promise<number> {
     const { memory, engine } = this.#snapshot;
     const batch = new CellBatch();
     batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
     for (let examined = 0, rows = 0; ;) {
-      signal?.throwIfAborted();
+      spec.signal?.throwIfAborted();
       const state = scanner.next(batch, COUNT_STEP);
       memory.take(batch.bytes + batch.size * READ_OVERHEAD_BYTES);
       for (let i = 0; i < batch.size; i++) {
@@ -180,7 +177,7 @@ export class TransactView implements TransactionBackend {
       if (state === WAIT) await scanner.load();
       else if (examined >= COUNT_STEP.examinedMax!) {
         examined = 0;
-        await engine.env.timers.sleep(0);
+        await pauseScan(engine.env.timers, spec);
       }
     }
   }

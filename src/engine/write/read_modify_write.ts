@@ -17,6 +17,7 @@ import {
 import type { ByteCondition, ByteMutation, Replacement } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
+import { readCheckedRow } from '../read/checked_row.ts';
 import type { Steps } from '../read/steps.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { comparisonHolds } from '../../mutation/condition.ts';
@@ -108,8 +109,7 @@ function* checkCondition(context: WriteContext, condition: ByteCondition): Steps
       filter,
       loadColumnFamiliesOnDemand: false,
     };
-    const result = yield* engine.reads.appliedRow(table, region, row, spec);
-    return result === null ? null : result.cells[0]!.ts;
+    return yield* readCheckedRow(engine.reads, table, region, row, spec);
   }
   const column = namedColumn(table, table.familyIndex(comparison.family), comparison.qualifier);
   const cell = yield* engine.reads.newestCell(region, row, column, timeRange);

@@ -10,6 +10,7 @@ import {
 } from '../../filter/index.ts';
 import { splitColumn } from '../../model/index.ts';
 import type { Condition, FilterSpec, ReadOptions, Result, RowShape } from '../../model/index.ts';
+import { prepareCondition } from '../../mutation/index.ts';
 import { allOf, presenceFilter } from '../value_filters.ts';
 
 export class RecordPresence {
@@ -41,13 +42,13 @@ export class RecordPresence {
   /** The condition of a write. It reads at most one key of a map. */
   get condition(): Condition {
     const [first] = this.#required;
-    return (this.#condition ??= {
+    return (this.#condition ??= prepareCondition({
       filter: allOf(
         first === undefined
           ? [mustPassOne(...this.#columns.map(columnFilter)), firstKeyOnlyFilter()]
           : [columnFilter(splitColumn(first).family), ...this.filters],
       ),
-    });
+    }));
   }
 
   /** Reads that must all find the row. A transaction on Apache HBase takes no filter. */

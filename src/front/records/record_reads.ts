@@ -54,8 +54,9 @@ export interface ReadPlan {
 }
 
 /**
- * A read with a filter cannot take whole rows from their blocks. So with `needed`, a plan has only
- * the filters that the options ask for, and the client drops the rows without required fields.
+ * Building a filter takes longer than a get or a short scan spends on checking its results. So with
+ * `needed`, a plan has only the filters that the options ask for, and the client drops the rows
+ * without required fields.
  * With `exact` the server drops them, and with `none` a plan adds no filter that it can do without.
  */
 export type FilterUse = 'needed' | 'exact' | 'none';
@@ -75,7 +76,7 @@ export class RecordReads {
       for (const field of defaults) {
         if (!Object.hasOwn(record, field.name)) record[field.name] = defaultOf(field, result);
       }
-      return maps.length === 0 ? record : addParts(record, mapParts, result, true);
+      return maps.length === 0 ? record : addMaps(record, mapParts, result);
     };
     const decoder = this.#decoder(this.#decodeAll, [], presence.keeps);
     this.#all = { options: { columns }, decoder };
@@ -135,11 +136,32 @@ export class RecordReads {
       ...(isNarrow ? [...used, ...schema.required].map(({ column }) => column) : schema.columns),
       ...(given.filter === undefined ? [] : testedColumns(given.filter)),
     ];
-    const decode: Decode =
-      parts === null ? this.#decodeAll : (result) => addParts({}, parts, result, true);
+    const decode = parts === null ? this.#decodeAll : this.#decodeSome(parts, true);
     return {
       options: withFilters({ ...given, columns }, filters),
       decoder: this.#decoder(decode, tests, isFiltered ? null : schema.presence.keeps),
+    };
+  }
+
+  /** Returns the decoder of these parts, in their order. It ignores a result's other columns. */
+  #decodeSome(parts: readonly FieldPart[], hasDefaults: boolean): Decode {
+    const fields = parts.map(({ field }) => field);
+    const codec = this.#schema.codecOf(fields.filter(({ kind }) => kind !== 'map'));
+    const maps = parts.filter(({ field }) => field.kind === 'map');
+    const isFilled = ({ kind }: Field): boolean => hasDefaults && kind === 'default';
+    const isAsStored = maps.length === 0 && !fields.some(isFilled);
+    const sharesText = 2 * fields.length > this.#schema.fields.size;
+    return (result, reader = new InPlaceReader(result)) => {
+      reader.sharesText = sharesText;
+      const stored = codec.decode(result, reader);
+      if (isAsStored) return stored;
+      addMaps(stored, maps, result);
+      const record: Values = {};
+      for (const field of fields) {
+        if (Object.hasOwn(stored, field.name)) record[field.name] = stored[field.name];
+        else if (isFilled(field)) record[field.name] = defaultOf(field, result);
+      }
+      return record;
     };
   }
 
@@ -181,10 +203,7 @@ export class RecordReads {
       return (keys ?? []).map((key) => partOf(field, Buffer.from(key).toString()));
     });
     const hasNamed: Keeps = ({ cells }) => cells.some((cell) => selects(named, cell));
-    const isAsRead = added.length === 0 && this.#schema.maps.length === 0;
-    const decode: Decode = isAsRead
-      ? (result, reader) => this.#schema.codec.decode(result, reader)
-      : (result) => addParts({}, parts, result, false);
+    const decode = this.#decodeSome(parts, false);
     return {
       options: withFilters(
         { ...given, columns: [...columns!, ...added] },
@@ -220,7 +239,7 @@ export class RecordReads {
       result.cells.some(({ family }) => family === column),
     );
     const parts = maps.map((field) => partOf(field));
-    return addParts(this.#schema.codec.decode(result), parts, result, false);
+    return addMaps(this.#schema.codec.decode(result), parts, result);
   };
 
   /**
@@ -261,27 +280,17 @@ export class RecordReads {
 const defaultOf = ({ codec, defaultBytes, name }: Field, result: Result): unknown =>
   decodeCell(codec, Buffer.from(defaultBytes!), name, result);
 
-/** Decodes the parts into the record, and returns it. */
-function addParts(
-  record: Values,
-  parts: readonly FieldPart[],
-  result: Result,
-  hasDefaults: boolean,
-): Values {
+/** Decodes maps, or single keys of maps, into the record, and returns it. */
+function addMaps(record: Values, parts: readonly FieldPart[], result: Result): Values {
   // `Result#cells` decodes the whole row at each call.
   const cells = parts.some(isWholeMap) ? result.cells : [];
-  for (const part of parts) {
-    const { field, key, column } = part;
+  for (const { field, key, column } of parts) {
     const { name, codec } = field;
-    if (isWholeMap(part)) record[name] = decodeMap(field, cells, result);
-    else if (key !== null) {
+    if (key === null) record[name] = decodeMap(field, cells, result);
+    else {
       const map = Object.hasOwn(record, name) ? (record[name] as Values) : (record[name] = {});
       const bytes = result.value(column);
       if (bytes !== null) setEntry(map, key, decodeCell(codec, bytes, column, result));
-    } else {
-      const bytes = result.value(column);
-      if (bytes !== null) record[name] = decodeCell(codec, bytes, name, result);
-      else if (hasDefaults && field.kind === 'default') record[name] = defaultOf(field, result);
     }
   }
   return record;

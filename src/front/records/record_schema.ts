@@ -41,6 +41,9 @@ export const partOf = (field: Field, key: string | null = null): FieldPart => ({
   column: key === null ? field.column : `${field.column}:${key}`,
 });
 
+/** A program may build its `select` from a request, so only this many codecs are kept. */
+const SELECTIONS_MAX = 64;
+
 /** Methods throw IllegalArgumentException for an argument. */
 export class RecordSchema {
   /** In the order of the declaration. */
@@ -57,6 +60,7 @@ export class RecordSchema {
   readonly key: OrderedKey<unknown> | undefined;
   /** Turns a property's name into its column's. */
   readonly #prefix: string;
+  readonly #selections = new Map<string, RowCodec>();
 
   /** With `family`, the properties are its qualifiers. Otherwise they are `family:qualifier`. */
   constructor(declared: Fields, key: OrderedKey<unknown> | undefined, family?: string) {
@@ -79,6 +83,18 @@ export class RecordSchema {
       this.maps.length === 0 ? this.codec.names : prepareColumns(all.map(({ column }) => column));
     const needed = this.required.map(({ column }) => column);
     this.presence = new RecordPresence(needed, this.columns);
+  }
+
+  /** As `codec`, for some of its fields. */
+  codecOf(fields: readonly Field[]): RowCodec {
+    const known = this.#selections;
+    const key = JSON.stringify(fields.map(({ name }) => name));
+    let codec = known.get(key);
+    if (codec !== undefined) return codec;
+    if (known.size === SELECTIONS_MAX) known.delete(known.keys().next().value!);
+    codec = new RowCodec(new Map(fields.map((one) => [one.name, one.codec])), this.#prefix);
+    known.set(key, codec);
+    return codec;
   }
 
   /** Returns the field of this name, or the key of a map for `map:key`; null for any other name. */

@@ -53,6 +53,9 @@ export class InPlaceReader {
   /** The cells with one character for each byte. One native call then serves all ASCII values. */
   #text: string | null = null;
 
+  /** Clear it to read few values of a row, whose strings must not keep the others alive. */
+  sharesText = true;
+
   constructor(result: Result) {
     this.result = result;
     this.#bytes = result.valuesIn;
@@ -94,9 +97,11 @@ export class InPlaceReader {
 
   text(at: number, length: number): string | undefined {
     const from = this.#from;
-    const shared = isAscii(this.#words, at, at + length) ? (this.#text ?? this.#share()) : null;
+    const isPlain = isAscii(this.#words, at, at + length);
+    const shared = isPlain && this.sharesText ? (this.#text ?? this.#share()) : null;
     if (shared !== null) return shared.slice(at - from, at - from + length);
     if (!(this.#bytes instanceof Buffer)) return undefined;
+    if (isPlain) return latin1Slice.call(this.#bytes, at, at + length);
     const text = this.#bytes.toString('utf8', at, at + length);
     // Bytes that are not UTF-8 become this character.
     return text.includes('\ufffd') ? undefined : text;
@@ -106,7 +111,10 @@ export class InPlaceReader {
   rowText(): string {
     const at = this.#from;
     const length = this.#words.getUint16(at - ROW_LENGTH_SIZE);
-    return (this.#text === null ? undefined : this.text(at, length)) ?? this.result.rowText;
+    return (
+      (this.#text === null && this.sharesText ? undefined : this.text(at, length)) ??
+      this.result.rowText
+    );
   }
 
   #share(): string | null {

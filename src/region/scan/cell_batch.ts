@@ -204,6 +204,15 @@ export class CellBatch implements RowRoom {
     return this.keepsEncoding && cells <= this.#cellsMax;
   }
 
+  /**
+   * Returns whether an encoded row may keep columns that the read does not select. Only typed tables
+   * borrow the results of a scan, and their decoders take just their own fields.
+   */
+  takesUnselected({ keyValueBytes, cells }: PlainRow): boolean {
+    const isTypedScan = this.form === 'borrowed' && this.#results !== null;
+    return isTypedScan && keyValueBytes + cells * PACKED_CELL_HEADER <= this.rowBytesMax;
+  }
+
   /** Whether a row that was read whole must be dropped, since only the matcher can cut it. */
   get refusesHeldRow(): boolean {
     const cells = this.openCells;
@@ -443,6 +452,23 @@ export class CellBatch implements RowRoom {
   /** The open row's cells: a view, valid until it is dropped. */
   openRowView(): Uint8Array {
     return this.#chunk.bytes.subarray(this.#openFrom, this.#at);
+  }
+
+  /** Removes the values and tags of the open row, which is not encoded, as a KeyOnlyFilter does. */
+  dropValues(): void {
+    const { bytes, words } = this.#chunk;
+    const header = this.cellHeaderBytes;
+    let to = this.#openFrom;
+    for (let at = to; at < this.#at;) {
+      const next = at + header + words.getInt32(at);
+      const length = KEY_AT + words.getInt32(at + header);
+      bytes.copyWithin(to, at, at + header + length);
+      words.setInt32(to, length);
+      words.setInt32(to + header + 4, 0);
+      to += header + length;
+      at = next;
+    }
+    this.#at = to;
   }
 
   /** Forgets the open row. */

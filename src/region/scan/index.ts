@@ -1,8 +1,8 @@
 /**
  * Gets and scans of one region, and HBase's rules for the cells that reads and compactions keep.
  *
- * A scan without a filter merges row cursors (rows/row_scanner.ts). Any other scan
- * (region_scanner.ts) has a `StoreScanner` for each family, which takes row runs from its
+ * A scan without a filter, or with a `RowCondition`, merges row cursors (rows/row_scanner.ts). Any
+ * other scan (region_scanner.ts) has a `StoreScanner` for each family, which takes row runs from its
  * merged cursors (`CellSource#openRow`). A get (point_reader.ts) hashes its row once and looks it
  * up in each memstore and file (row_runs.ts). After loading a block, it resumes at that file and
  * keeps the runs of newer sources. It falls back to cursors if the row spans blocks, or if a ROWCOL
@@ -16,6 +16,7 @@ export { RegionScanner, checkBatch } from './region_scanner.ts';
 export type { RegionRows, RegionScanOptions, ScanStore } from './region_scanner.ts';
 export { RowCursorPool } from './rows/row_cursor_pool.ts';
 export { RowScanner } from './rows/row_scanner.ts';
+export type { CellScanOptions, RowSearch } from './rows/row_scanner.ts';
 export { openStores, selectFamily } from './selection.ts';
 export type { ReadMoment, ReadableStore } from './selection.ts';
 export { CellTally } from './explain_cells.ts';

@@ -2,16 +2,25 @@
  * Copies a row that one source has and that nothing can hide, in one pass. HBase's rules then reduce
  * to returning the wanted columns. A row of a file stays in its encoding if it becomes a `Result`.
  */
-import { qualifierAtOf, sameBytes, timestampAt, isLess, u32 } from '../../cell/index.ts';
+import type { CellView } from '../../cell/index.ts';
+import {
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  qualifierAtOf,
+  sameBytes,
+  timestampAt,
+  isLess,
+  u32,
+} from '../../cell/index.ts';
 import { PlainRow } from '../../codec/index.ts';
 import type { WriteStamp } from '../../codec/index.ts';
 import type { RowBlock } from '../../hfile/index.ts';
 import { RowShapes, STORE_LIMIT_NONE } from '../../model/index.ts';
-import type { FamilySettings } from '../../model/index.ts';
+import type { FamilySettings, RowShape } from '../../model/index.ts';
 import type { MemstoreCursor } from '../memstore/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
-import { oldestUnexpired } from './time_checks.ts';
+import { isCellTtlExpired, oldestUnexpired } from './time_checks.ts';
 
 /** After a memstore's row with an unwanted column, so many further ones are not tried. */
 const PAUSE_ROWS = 32;
@@ -30,6 +39,7 @@ export class PlainRows {
   /** Cells are shown if their timestamps are in [#timeMin, #timeEnd). */
   #timeMin = 0;
   #timeEnd = Infinity;
+  #nowMs = 0;
   #pausedRows = 0;
 
   /** Sets what to read. */
@@ -40,6 +50,7 @@ export class PlainRows {
     this.#timeMin = oldest.high < 0 ? 0 : oldest.high * 2 ** 32 + oldest.low;
     this.#readHigh = readHigh;
     this.#readLow = readLow;
+    this.#nowMs = nowMs;
     if (range.isAllTime) return;
     this.#timeMin = Math.max(this.#timeMin, range.minHigh * 2 ** 32 + range.minLow);
     // Timestamps beyond 2^53 are rounded, so the matcher has to compare them.
@@ -76,12 +87,16 @@ export class PlainRows {
     isVisible: boolean,
   ): boolean {
     const { row } = this;
-    if (!this.#isOn || !block.readPlain(entry, row)) return false;
-    if (!(isVisible || this.#isVisible(stamp)) || !this.#showsTimes()) return false;
+    if (!this.#readEntry(block, entry, stamp, isVisible)) return false;
     const { qualifiers } = this.#spec!;
     const mayKeep = batch.keepsEncoded(row.cells) && stamp === null;
     const shape = mayKeep || qualifiers !== null ? this.#shapes!.of(row, block.family) : null;
-    const isWhole = qualifiers === null || shape?.isWithin(qualifiers) === true;
+    const takesAll =
+      qualifiers !== null &&
+      mayKeep &&
+      batch.takesUnselected(row) &&
+      shape?.hasAny(qualifiers) === true;
+    const isWhole = takesAll || qualifiers === null || shape?.isWithin(qualifiers) === true;
     if (mayKeep && isWhole && shape !== null) {
       batch.setOpenRowEncoded(row, shape, block.isLent ? null : block);
       return true;
@@ -90,6 +105,39 @@ export class PlainRows {
     if (row.expand(batch, isWhole ? null : qualifiers, stamp)) return true;
     batch.setOpenRow(openBytes, openCells);
     return false;
+  }
+
+  /** As `copyEntry`, but only points `row` at the entry. Returns its shape, or null. */
+  readShape(
+    block: RowBlock,
+    entry: number,
+    stamp: WriteStamp | null,
+    isVisible: boolean,
+  ): RowShape | null {
+    if (!this.#readEntry(block, entry, stamp, isVisible)) return null;
+    return this.#shapes!.of(this.row, block.family);
+  }
+
+  /** Returns whether the cell is a put that the read shows, unless another cell hides it. */
+  showsCell(cell: CellView): boolean {
+    const { block, timestampAt: at } = cell;
+    if (!this.#isOn || block[at + TIMESTAMP_SIZE] !== TYPE_PUT) return false;
+    if (isLess(this.#readHigh, this.#readLow, cell.writeHigh, cell.writeLow)) return false;
+    if (cell.tagsLength === 0 && !this.#checksTimes) return true;
+    const high = u32(block, at);
+    const low = u32(block, at + 4);
+    if (cell.tagsLength > 0 && isCellTtlExpired(cell, high, low, this.#nowMs)) return false;
+    return this.#shows(high * 2 ** 32 + low);
+  }
+
+  #readEntry(
+    block: RowBlock,
+    entry: number,
+    stamp: WriteStamp | null,
+    isVisible: boolean,
+  ): boolean {
+    if (!this.#isOn || !block.readPlain(entry, this.row)) return false;
+    return (isVisible || this.#isVisible(stamp)) && this.#showsTimes();
   }
 
   #isVisible(stamp: WriteStamp | null): boolean {

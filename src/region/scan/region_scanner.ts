@@ -43,6 +43,8 @@ export interface RegionScanOptions {
   readonly filter: CellFilter | null;
   /** Only the matcher reads rows; see fast_read_check.ts. */
   readonly isChecker?: boolean;
+  /** The scan ends after so many rows, whether it returned them or not. */
+  readonly scannedMax?: number;
 }
 
 /** A scan of one region, with cell cursors or with row cursors. */
@@ -68,6 +70,7 @@ export class RegionScanner {
   readonly #filtersRows: boolean;
   readonly #skipsDeadRows: boolean;
   readonly #cellsMax: number;
+  readonly #scannedMax: number;
   readonly #row: KeptBytes = new KeptBytes();
   readonly #start: SeekTarget = new SeekTarget();
   #stage: Stage = SEEK_FIRST;
@@ -90,6 +93,7 @@ export class RegionScanner {
     if (filter !== null) checkBatch(filter, spec);
     this.#cellsMax = spec.batch === STORE_LIMIT_NONE ? Infinity : spec.batch;
     this.#rowsLeft = spec.limit;
+    this.#scannedMax = options.scannedMax ?? Infinity;
     const order = spec.reversed ? 'reversed' : 'forward';
     const isLazy = (store: ScanStore): boolean => !spec.reversed && isOnDemand(spec, filter, store);
     const open = (store: ScanStore): StoreScanner => {
@@ -142,6 +146,8 @@ export class RegionScanner {
         }
         if (state === ROW_PAUSE) return READY;
         this.#finishLazy(batch);
+      } else if (this.rowsScanned >= this.#scannedMax) {
+        this.#stage = ENDED;
       } else {
         const sought = this.#seekStores(batch);
         if (sought === WAIT) return WAIT;

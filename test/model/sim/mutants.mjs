@@ -437,8 +437,8 @@ export const MUTANTS = [
   {
     name: 'row cursors: a block is read past the end of the scan',
     file: 'src/region/scan/rows/row_scanner.ts',
-    from: 'store.countFollowing(this.#end)',
-    to: 'store.countFollowing(null)',
+    from: 'count = store.countFollowing(this.#end)',
+    to: 'count = store.countFollowing(null)',
   },
   {
     name: 'row cursors: a get shows a plain row above the read point',

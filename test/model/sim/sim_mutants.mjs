@@ -10,10 +10,15 @@ import { fileURLToPath } from 'node:url';
 import { newFolder, readSource, sources, transpile, writeBuilt } from '../../support/sim_build.mjs';
 import { INDEX_MUTANTS } from '../indexes/mutants.mjs';
 import { OPERATOR_MUTANTS } from '../operator/mutants.mjs';
+import { CONDITION_MUTANTS } from '../region/conditions/mutants.mjs';
 import { MUTANTS as ENGINE_MUTANTS } from './mutants.mjs';
 import { failedCheck } from './verdict.mjs';
 
-const MUTANTS = [...ENGINE_MUTANTS, ...OPERATOR_MUTANTS, ...INDEX_MUTANTS];
+const MUTANTS = [...ENGINE_MUTANTS, ...OPERATOR_MUTANTS, ...INDEX_MUTANTS, ...CONDITION_MUTANTS];
+const MAINS = {
+  indexes: 'test/model/indexes/mutant_main.js',
+  conditions: 'test/model/region/conditions/mutant_main.js',
+};
 
 const TIMEOUT_MS = 600_000;
 const RUNNER = fileURLToPath(new URL('./sim_mutant_run.mjs', import.meta.url));
@@ -41,10 +46,7 @@ function mutated({ name, file, from, to }) {
 /** The result of one run: null if the simulator found nothing. */
 function run(folder, seeds, steps, theme) {
   return new Promise((resolve) => {
-    const main = path.join(
-      folder,
-      theme === 'indexes' ? 'test/model/indexes/mutant_main.js' : 'test/model/sim/main.js',
-    );
+    const main = path.join(folder, MAINS[theme] ?? 'test/model/sim/main.js');
     const what = theme === undefined ? ['--steps', steps] : ['--operator', '--theme', theme];
     const child = spawn(process.execPath, [
       RUNNER,

@@ -23,6 +23,8 @@ import type { CellBatch } from '../cell_batch.ts';
 import type { PlainRows } from '../plain_rows.ts';
 import type { ReadMoment } from '../selection.ts';
 import { RowCursor } from './row_cursor.ts';
+import { UNDECIDED } from './row_judge.ts';
+import type { RowJudge, Verdict } from './row_judge.ts';
 
 export class FileRows extends RowCursor {
   readonly #file: StoreFile;
@@ -125,6 +127,35 @@ export class FileRows extends RowCursor {
     if (isWhole) this.#stand(block, entry);
     else batch.dropRow();
     return isWhole;
+  }
+
+  /** Judges the next of those entries without a move, if it is a plain row. */
+  judgeFollowing(judge: RowJudge): Verdict {
+    const shape = judge.plain.readShape(
+      this.#block!,
+      this.#entry + 1,
+      this.#stamp,
+      this.#isVisible,
+    );
+    return shape === null ? UNDECIDED : judge.judgePlain(shape);
+  }
+
+  /** Moves to the entry that `judgeFollowing` has decided. */
+  passFollowing(): void {
+    this.#stand(this.#block!, this.#entry + 1);
+  }
+
+  override maySpanBlocks(): boolean {
+    return this.#maySpanBlocks(this.#block!);
+  }
+
+  override showTo(judge: RowJudge): boolean {
+    const block = this.#block!;
+    if (this.#maySpanBlocks(block)) return false;
+    const shape = judge.plain.readShape(block, this.#entry, this.#stamp, this.#isVisible);
+    if (shape === null) return super.showTo(judge);
+    judge.addPlain(shape);
+    return true;
   }
 
   openRun(): RowRun | null {

@@ -3,6 +3,7 @@ import { NO_BYTES, NO_WORDS, compareRanges } from '../../../cell/index.ts';
 import type { RowCount, RowRun, SeekKey, SourceState } from '../../../cell/index.ts';
 import type { CellBatch } from '../cell_batch.ts';
 import type { PlainRows } from '../plain_rows.ts';
+import type { RowJudge } from './row_judge.ts';
 
 /** After WAIT, call `load` and repeat the move. The other methods may be called after READY. */
 export abstract class RowCursor {
@@ -36,6 +37,16 @@ export abstract class RowCursor {
   abstract load(): Promise<void>;
   /** Releases the blocks and the file. The next move is a seek. */
   abstract rest(): void;
+
+  /** Returns whether the row may go on in another block, where a move would meet it again. */
+  maySpanBlocks(): boolean {
+    return false;
+  }
+
+  /** Shows the row to the judge. Returns false if the row has to be read. */
+  showTo(judge: RowJudge): boolean {
+    return judge.addRun(this.openRun());
+  }
 
   /** Orders the current row against another key. */
   compareTo(row: Uint8Array, rowAt: number, rowLength: number): number {

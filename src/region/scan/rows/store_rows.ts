@@ -3,8 +3,17 @@
  * pass, from its runs a column at a time, or by the matcher. A row's cost thus depends on that row
  * alone. It is reusable, and serves one scan from `begin` until `rest`.
  */
-import { END, KeptBytes, READY, SeekTarget, WAIT, isLess } from '../../../cell/index.ts';
+import {
+  END,
+  KeptBytes,
+  READY,
+  SeekTarget,
+  WAIT,
+  equalBytes,
+  isLess,
+} from '../../../cell/index.ts';
 import type { RowCount, RunSink, SeekKey, SourceState } from '../../../cell/index.ts';
+import type { RowCondition } from '../../../filter/index.ts';
 import { CHECKED } from '../../../io/index.ts';
 import type { FamilyReadSpec, ScanSpec } from '../../../model/index.ts';
 import { DeadWalk } from '../../dead/dead_walk.ts';
@@ -13,6 +22,7 @@ import { FileWindow } from '../../file_window.ts';
 import type { StoreFile } from '../../store_file.ts';
 import type { Store } from '../../store.ts';
 import type { CellBatch } from '../cell_batch.ts';
+import { newBatchLike } from '../fast_read_check.ts';
 import { MergeSource } from '../merge_source.ts';
 import { RunMerge, readsNewest } from '../run_merge.ts';
 import type { ReadMoment } from '../selection.ts';
@@ -23,6 +33,8 @@ import { FileRows } from './file_rows.ts';
 import { MemoryRows } from './memory_rows.ts';
 import { compareCursors } from './row_cursor.ts';
 import type { RowCursor } from './row_cursor.ts';
+import { RowJudge, UNDECIDED } from './row_judge.ts';
+import type { Verdict } from './row_judge.ts';
 
 /** A row with more cells for the matcher is left to a scanner that can pause and skip dead ones. */
 const MATCHED_CELLS_MAX = CHECKED ? 16 : 256;
@@ -34,6 +46,8 @@ export class StoreRows {
   readonly store: Store;
   /** After `readRow`: whether the row has a cell to show. */
   hasShownCell = false;
+  /** Null unless the scan tests columns of this store. */
+  judge: RowJudge | null = null;
   readonly #memory: readonly MemoryRows[];
   readonly #files: readonly FileRows[];
   /** The first `#used` serve this scan. The first `#live` of those have not ended, and are sorted. */
@@ -68,7 +82,7 @@ export class StoreRows {
     this.#dead = new DeadWalk({ dead: store.dead, cacheBlocks });
   }
 
-  /** Begins a scan without a filter, or its count. `seek` comes next. */
+  /** Begins a scan or a count, and ignores its filter. `seek` comes next. */
   begin(scan: ScanSpec, selected: FamilyReadSpec, moment: ReadMoment, counts: boolean): void {
     const { settings } = this.store;
     const { high, low, nowMs } = moment;
@@ -103,6 +117,12 @@ export class StoreRows {
     this.#used = used;
   }
 
+  /** After `begin`: sets `judge`. */
+  setCondition({ columns }: RowCondition): void {
+    const own = columns.filter(({ family }) => equalBytes(family, this.store.settings.nameBytes));
+    if (own.length > 0) this.judge = new RowJudge(own, this.#merge.plain);
+  }
+
   /** The cursor on the next row, after `advance` has returned READY; null at the end. */
   get front(): RowCursor | null {
     return this.#live === 0 ? null : this.#order[0]!;
@@ -132,6 +152,15 @@ export class StoreRows {
       this.#target = skip;
       this.#moving = this.#countBefore(skip);
     }
+  }
+
+  /** In place of `advance`: moves forward to the key's row. After WAIT, the same call goes on. */
+  reach(key: SeekKey): SourceState {
+    if (this.#target !== null) this.#target = key;
+    if (this.#settle() === WAIT) return WAIT;
+    this.#target = key;
+    this.#moving = this.#countBefore(key);
+    return this.#settle();
   }
 
   /** Returns how many cursors a seek to the key would move. */
@@ -186,15 +215,36 @@ export class StoreRows {
     return low - 1;
   }
 
+  /** As `RowCursor#maySpanBlocks`, for any source of the front's row. Such a row cannot be passed. */
+  maySpanBlocks(): boolean {
+    for (let i = 0; !this.#order[i]!.maySpanBlocks(); i++)
+      if (!this.#order[i]!.isTied) return false;
+    return true;
+  }
+
+  /** Makes `advance` move past the front's row. Returns the number of its sources. */
+  passRow(): number {
+    let count = 1;
+    while (this.#order[count - 1]!.isTied) count++;
+    return (this.#moving = count);
+  }
+
+  /** As `passRow`, and returns the verdict of `judge`. The row can still be read. */
+  judgeRow(judge: RowJudge): Verdict {
+    const count = this.passRow();
+    judge.clear();
+    for (let i = 0; i < count; i++) if (!this.#order[i]!.showTo(judge)) return UNDECIDED;
+    this.#dead.foundAlive();
+    return judge.decide();
+  }
+
   /**
    * Appends the front's row to the batch, which holds its cuts. Returns false, perhaps after some
    * cells, if the row needs cell cursors; `seek` comes next then. Throws RowTooBigException.
    */
   readRow(batch: CellBatch): boolean {
     const front = this.#order[0]!;
-    let count = 1;
-    while (this.#order[count - 1]!.isTied) count++;
-    this.#moving = count;
+    const count = this.passRow();
     const { openCells } = batch;
     const isPlain = count === 1 && front.copyPlain(this.#merge.plain, batch);
     if (!isPlain && !this.#mergeRuns(batch)) return this.#matchRuns(batch);
@@ -218,6 +268,15 @@ export class StoreRows {
   /** As `FileRows#copyFollowing`. */
   readFollowing(batch: CellBatch): boolean {
     return (this.#order[0] as FileRows).copyFollowing(this.#merge.plain, batch);
+  }
+
+  /** For checks: returns the batch's open row without the columns that the scan does not select. */
+  selectedOf(batch: CellBatch): CellBatch {
+    const { qualifiers } = this.#spec!;
+    if (qualifiers === null || batch.openShape?.isWithin(qualifiers) !== false) return batch;
+    const selected = newBatchLike(batch);
+    this.#merge.plain.row.expand(selected, qualifiers, null);
+    return selected;
   }
 
   /** Returns the next row of another source than the front, or `end` if that comes first. */
@@ -288,6 +347,7 @@ export class StoreRows {
   rest(): void {
     this.#dead.survey?.stopSurveys();
     this.#merge.plain.row.rest();
+    this.judge = null;
     for (let i = 0; i < this.#used; i++) this.#order[i]!.rest();
     this.#used = this.#live = this.#moving = 0;
   }

@@ -1,0 +1,189 @@
+/**
+ * A filter of SingleColumnValueFilters on the newest version is a function of some values of a row.
+ * A reader can then test those values where they lie, instead of showing each cell to the filter.
+ */
+import { NO_BYTES, equalBytes, mapKeyOf } from '../cell/index.ts';
+import type { CellFilter, FilterInput, FilterMaker, FilterSpec, RowCells } from '../model/index.ts';
+import { comparisonOf, ownBytes } from './build_comparator.ts';
+import { isColumn } from './cells.ts';
+import { Comparison, SetComparator } from './comparators.ts';
+import { FLAG_DEFAULTS } from './fields.ts';
+import { needsFamily } from './filter.ts';
+import { Meter } from './meter.ts';
+
+/** These comparators cannot throw, and their cost does not depend on the stored value. */
+const COMPARATORS: readonly string[] = ['BinaryComparator', 'BinaryPrefixComparator'];
+const CONDITION: unique symbol = Symbol('row condition');
+type MarkedMaker = FilterMaker & { [CONDITION]?: () => RowCondition | null };
+
+type ValueTest = Pick<Comparison, 'holds'>;
+
+export interface ColumnCondition {
+  readonly family: Uint8Array;
+  readonly qualifier: Uint8Array;
+  /** Null if every value passes. */
+  readonly test: ValueTest | null;
+  /** Whether a row without the column passes. */
+  readonly ifAbsent: boolean;
+  /** The most comparisons that a value takes. A lookup in a set counts as one. */
+  readonly cost: number;
+}
+
+/** It has no state, so all regions of a read share it. */
+export interface RowCondition {
+  /** A row must pass each of them. Each column occurs once. */
+  readonly columns: readonly ColumnCondition[];
+  /** The family that a FamilyFilter confines the read to, or null. */
+  readonly onlyFamily: Uint8Array | null;
+  /** A KeyOnlyFilter empties the values of the rows that pass. */
+  readonly dropsValues: boolean;
+  /** Whether the filter calls families essential that it does not test. */
+  readonly needsAllFamilies: boolean;
+}
+
+/** Returns whether a row that was read without the filter passes. */
+export function passesRow({ columns }: RowCondition, row: RowCells): boolean {
+  return columns.every(({ family, qualifier, test, ifAbsent }) => {
+    for (let i = 0; i < row.count; i++) {
+      const cell = row.cellAt(i);
+      if (!isColumn(cell, family, qualifier)) continue;
+      return test?.holds(cell.block, cell.valueAt, cell.valueLength) ?? true;
+    }
+    return ifAbsent;
+  });
+}
+
+/** Returns the condition that stands for a result of `filterMaker`, or null if none does. */
+export const rowConditionOf = (filter: FilterInput): RowCondition | null =>
+  (filter as MarkedMaker)[CONDITION]?.() ?? null;
+
+/** Returns whether the maker came from `withRowCondition`. */
+export const isSpecMaker = (maker: FilterMaker): boolean => CONDITION in maker;
+
+/** Returns the maker of a valid spec, prepared for `rowConditionOf`. `built` is a filter of that spec. */
+export function withRowCondition(
+  maker: MarkedMaker,
+  spec: FilterSpec,
+  built: CellFilter,
+): FilterMaker {
+  // No family has the empty name.
+  const needsAllFamilies = needsFamily(built, NO_BYTES);
+  let known: RowCondition | null | undefined;
+  maker[CONDITION] = () =>
+    known === undefined ? (known = toCondition(spec, needsAllFamilies)) : known;
+  return maker;
+}
+
+function toCondition(spec: FilterSpec, needsAllFamilies: boolean): RowCondition | null {
+  const byColumn = new Map<string, ColumnCondition[]>();
+  let onlyFamily: Uint8Array | null = null;
+  let dropsValues = false;
+  for (const [i, term] of termsOf(spec).entries()) {
+    if (term.type === 'KeyOnlyFilter' && !term.lenAsVal) dropsValues = true;
+    else if (term.type === 'FamilyFilter' && i === 0) {
+      onlyFamily = comparisonOf(term.operator, term.comparator, new Meter()).soleValue;
+      if (onlyFamily === null) return null;
+    } else {
+      const column = reduce(term);
+      if (column === null) return null;
+      const key = `${column.family.length} ${mapKeyOf(column.family)}${mapKeyOf(column.qualifier)}`;
+      if (byColumn.has(key)) byColumn.get(key)!.push(column);
+      else byColumn.set(key, [column]);
+    }
+  }
+  const columns = [...byColumn.values()].map(allOf);
+  return columns.length === 0 ? null : { columns, onlyFamily, dropsValues, needsAllFamilies };
+}
+
+const termsOf = (spec: FilterSpec): FilterSpec[] =>
+  spec.type === 'FilterList' && spec.operator === 'MUST_PASS_ALL'
+    ? spec.filters.flatMap(termsOf)
+    : [spec];
+
+/** Returns null unless the filter depends on nothing but the newest value of one column. */
+function reduce(spec: FilterSpec): ColumnCondition | null {
+  if (spec.type === 'FilterList') {
+    const members: ColumnCondition[] = [];
+    for (const filter of spec.filters) {
+      const member = reduce(filter);
+      if (member === null || !isSameColumn(member, members[0] ?? member)) return null;
+      members.push(member);
+    }
+    if (members.length === 0) return null;
+    return spec.operator === 'MUST_PASS_ALL' ? allOf(members) : oneOf(members);
+  }
+  if (spec.type !== 'SingleColumnValueFilter' || !COMPARATORS.includes(spec.comparator.type))
+    return null;
+  if (!(spec.latestVersionOnly ?? FLAG_DEFAULTS.latestVersionOnly)) return null;
+  const comparison = comparisonOf(spec.operator, spec.comparator, new Meter());
+  return {
+    family: ownBytes(spec.family, 'family'),
+    qualifier: ownBytes(spec.qualifier, 'qualifier'),
+    test: comparison.alwaysHolds ? null : comparison,
+    ifAbsent: !(spec.filterIfMissing ?? FLAG_DEFAULTS.filterIfMissing),
+    cost: 1,
+  };
+}
+
+const isSameColumn = (a: ColumnCondition, b: ColumnCondition): boolean =>
+  equalBytes(a.family, b.family) && equalBytes(a.qualifier, b.qualifier);
+
+const allOf = (members: ColumnCondition[]): ColumnCondition =>
+  join(
+    members,
+    false,
+    members.every((one) => one.ifAbsent),
+  );
+
+function oneOf(members: ColumnCondition[]): ColumnCondition {
+  const values: Uint8Array[] = [];
+  const others: ColumnCondition[] = [];
+  for (const member of members) {
+    const value = member.test instanceof Comparison ? member.test.soleValue : null;
+    if (value === null) others.push(member);
+    else values.push(value);
+  }
+  if (values.length > 0)
+    others.push({
+      ...members[0]!,
+      test: new Comparison('EQUAL', new SetComparator(values)),
+      cost: 1,
+    });
+  return join(
+    others,
+    true,
+    members.some((one) => one.ifAbsent),
+  );
+}
+
+function join(members: ColumnCondition[], needsOne: boolean, ifAbsent: boolean): ColumnCondition {
+  const { family, qualifier } = members[0]!;
+  const tests = members.map((one) => one.test).filter((one) => one !== null);
+  const takesAny = tests.length < (needsOne ? members.length : 1);
+  const test = takesAny ? null : tests.length === 1 ? tests[0]! : new TestList(tests, needsOne);
+  return {
+    family,
+    qualifier,
+    test,
+    ifAbsent,
+    cost: members.reduce((sum, one) => sum + one.cost, 0),
+  };
+}
+
+class TestList implements ValueTest {
+  readonly #tests: readonly ValueTest[];
+  readonly #needsOne: boolean;
+
+  constructor(tests: readonly ValueTest[], needsOne: boolean) {
+    this.#tests = tests;
+    this.#needsOne = needsOne;
+  }
+
+  holds(buf: Uint8Array, at: number, length: number): boolean {
+    const tests = this.#tests;
+    const needsOne = this.#needsOne;
+    for (let i = 0; i < tests.length; i++)
+      if (tests[i]!.holds(buf, at, length) === needsOne) return needsOne;
+    return !needsOne;
+  }
+}

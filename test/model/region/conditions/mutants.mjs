@@ -1,0 +1,117 @@
+// One-line faults that program.ts must find; see ../../sim/mutants.mjs.
+export const CONDITION_MUTANTS = [
+  {
+    name: 'conditions: an OR across columns tests one column',
+    file: 'src/filter/row_condition.ts',
+    from: '|| !isSameColumn(member, members[0] ?? member)',
+    to: '',
+  },
+  {
+    name: 'conditions: older versions are not tested',
+    file: 'src/filter/row_condition.ts',
+    from: '!(spec.latestVersionOnly ?? FLAG_DEFAULTS.latestVersionOnly)',
+    to: 'false',
+  },
+  {
+    name: 'conditions: an OR drops an absent column that one member passes',
+    file: 'src/filter/row_condition.ts',
+    from: 'members.some((one) => one.ifAbsent)',
+    to: 'members.every((one) => one.ifAbsent)',
+  },
+  {
+    name: 'conditions: a plain row passes without its column',
+    file: 'src/region/scan/rows/row_judge.ts',
+    from: 'cell < 0 ? !ifAbsent',
+    to: 'cell < 0 ? false',
+  },
+  {
+    name: 'conditions: a replaced value fails its row',
+    file: 'src/region/scan/rows/row_judge.ts',
+    from: 'if (found === FAILS)',
+    to: 'if (found !== PASSES)',
+  },
+  {
+    name: 'conditions: a replaced value passes its row',
+    file: 'src/region/scan/rows/row_judge.ts',
+    from: 'if (found === UNDECIDED) verdict = UNDECIDED;',
+    to: '',
+  },
+  {
+    name: 'conditions: a delete marker counts as a value',
+    file: 'src/region/scan/plain_rows.ts',
+    from: '|| block[at + TIMESTAMP_SIZE] !== TYPE_PUT',
+    to: '',
+  },
+  {
+    name: 'conditions: a value above the read point is tested',
+    file: 'src/region/scan/plain_rows.ts',
+    from: 'isLess(this.#readHigh, this.#readLow, cell.writeHigh, cell.writeLow)',
+    to: 'false',
+  },
+  {
+    name: 'conditions: a value outlives its own TTL',
+    file: 'src/region/scan/plain_rows.ts',
+    from: 'isCellTtlExpired(cell, high, low, this.#nowMs)',
+    to: 'false',
+  },
+  {
+    name: "conditions: a value outlives its family's TTL",
+    file: 'src/region/scan/plain_rows.ts',
+    from: 'return this.#shows(high * 2 ** 32 + low);',
+    to: 'return true;',
+  },
+  {
+    name: 'conditions: a row without a selected column is returned',
+    file: 'src/region/scan/plain_rows.ts',
+    from: 'shape?.hasAny(qualifiers) === true',
+    to: 'shape !== null',
+  },
+  {
+    name: 'conditions: an untyped scan returns unselected columns',
+    file: 'src/region/scan/cell_batch.ts',
+    from: "this.form === 'borrowed' && this.#results",
+    to: 'this.#results',
+  },
+  {
+    name: 'conditions: a row passes without the tested family',
+    file: 'src/region/scan/rows/row_scanner.ts',
+    from: 'if (judge !== null && verdict === PASSES) verdict = UNDECIDED;',
+    to: '',
+  },
+  {
+    name: 'conditions: a family on demand lags behind',
+    file: 'src/region/scan/rows/store_rows.ts',
+    from: 'this.#countBefore(key)',
+    to: '0',
+  },
+  {
+    name: 'conditions: a wide row that fails ends the scan',
+    file: 'src/region/scan/rows/row_scanner.ts',
+    from: '&& cells.rowsScanned < this.#scannedMax',
+    to: '',
+  },
+  {
+    name: 'conditions: a transaction misses its own writes',
+    file: 'src/region/scan/rows/row_scanner.ts',
+    from: 'search.findOwnRow(row)',
+    to: 'null',
+  },
+  {
+    name: 'conditions: an unselected column is tested',
+    file: 'src/engine/read/row_search.ts',
+    from: '!condition.columns.every(isSelected)',
+    to: 'false',
+  },
+  {
+    name: 'conditions: a write passes without its column',
+    file: 'src/engine/read/checked_row.ts',
+    from: 'value === null ? ifAbsent',
+    to: 'value === null ? true',
+  },
+  {
+    name: 'conditions: a row of two blocks is judged twice',
+    file: 'src/region/scan/rows/row_scanner.ts',
+    from: 'stores.length > 1 && store.maySpanBlocks()',
+    to: 'false',
+  },
+].map((mutant) => ({ ...mutant, theme: 'conditions' }));
