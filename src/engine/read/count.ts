@@ -6,7 +6,7 @@ import { CellBatch } from '../../region/index.ts';
 import type { BatchLimits, RegionRows } from '../../region/index.ts';
 import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import { RegionWalk } from './region_walk.ts';
-import { pauseScan } from './row_search.ts';
+import { hasCondition, pauseScan } from './row_search.ts';
 
 /** The limits of one step of an internal scan, such as a count. */
 export const COUNT_STEP: BatchLimits = {
@@ -52,7 +52,7 @@ export async function countRows(
         if (state === END) break;
         if (state === WAIT) await scanner.load();
         // Yield to the event loop during a long count.
-        else if (++pauses % 4 === 0) await pauseScan(timers, spec);
+        else if (++pauses % 4 === 0 || hasCondition(spec)) await pauseScan(timers, spec);
       }
       rows += batch.passedRows;
       // A filter that was done before it passed a row ends the whole scan, as in EmbeddedScanner.

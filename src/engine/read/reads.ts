@@ -5,7 +5,6 @@
 import type { ReadRequest, ScanRequest } from '../../front/index.ts';
 import { END, NEWEST, WAIT, highOf, joinHalves, lowOf, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
-import { rowConditionOf } from '../../filter/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
@@ -58,7 +57,7 @@ import { ResumableScan } from './resumable_scan.ts';
 import { ReaderPool } from './reader_pool.ts';
 import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
-import { planSearch } from './row_search.ts';
+import { hasCondition, planSearch } from './row_search.ts';
 import { cutToRegion } from './region_walk.ts';
 import { drive } from './steps.ts';
 import type { Steps } from './steps.ts';
@@ -469,8 +468,7 @@ export class Reads {
     const cut = cutToRegion(spec, region);
     if (cut === null) return null;
     // A filter keeps its state when the scan resumes. A condition has none.
-    const hasState = cut.filter !== null && rowConditionOf(cut.filter) === null;
-    const filter = hasState ? this.filterOf(cut) : null;
+    const filter = hasCondition(cut) ? null : this.filterOf(cut);
     const opener = {
       table,
       open: (part: ReadableRegion, rows: ScanSpec) => this.openRegion(table, part, rows, moment),

@@ -2,6 +2,7 @@
 import { READY, compareBytes, equalBytes, rowStart } from '../../cell/index.ts';
 import { rowConditionOf } from '../../filter/index.ts';
 import type { ColumnCondition } from '../../filter/index.ts';
+import { nextTurn } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
@@ -33,10 +34,12 @@ export function planSearch(spec: ScanSpec, region: ReadableRegion): RowSearch | 
  * Yields to the event loop between two steps of a scan. A timer waits for a millisecond, which is
  * longer than a step takes under a condition.
  */
-export function pauseScan(timers: Timers, { filter }: ScanSpec): Promise<void> {
-  if (filter === null || rowConditionOf(filter) === null) return timers.sleep(0);
-  return new Promise((resolve) => timers.soon(resolve));
-}
+export const pauseScan = (timers: Timers, spec: ScanSpec): Promise<void> =>
+  hasCondition(spec) ? nextTurn(timers) : timers.sleep(0);
+
+/** Returns whether a `RowCondition` stands for the scan's filter. */
+export const hasCondition = ({ filter }: ScanSpec): boolean =>
+  filter !== null && rowConditionOf(filter) !== null;
 
 /** Returns whether the stores are the current ones under a transaction's own writes. */
 const isOverlay = ({ stores, current }: ReadableRegion): boolean =>

@@ -20,7 +20,7 @@ import {
 import type { Cell, Column, FieldVersion, FilterSpec } from '../../model/index.ts';
 import type { ReadOptions, Result, ScanOptions, TypedRow } from '../../model/index.ts';
 import { InPlaceReader } from '../../model/records/in_place.ts';
-import { decodeCell } from '../../model/records/row_codec.ts';
+import { decodeCell, type RowCodec } from '../../model/records/row_codec.ts';
 import { selects } from '../../mutation/index.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
@@ -146,13 +146,15 @@ export class RecordReads {
   /** Returns the decoder of these parts, in their order. It ignores a result's other columns. */
   #decodeSome(parts: readonly FieldPart[], hasDefaults: boolean): Decode {
     const fields = parts.map(({ field }) => field);
-    const codec = this.#schema.codecOf(fields.filter(({ kind }) => kind !== 'map'));
+    // A count and `exists` decode nothing.
+    let codec: RowCodec | undefined;
     const maps = parts.filter(({ field }) => field.kind === 'map');
     const isFilled = ({ kind }: Field): boolean => hasDefaults && kind === 'default';
     const isAsStored = maps.length === 0 && !fields.some(isFilled);
     const sharesText = 2 * fields.length > this.#schema.fields.size;
     return (result, reader = new InPlaceReader(result)) => {
       reader.sharesText = sharesText;
+      codec ??= this.#schema.codecOf(fields.filter(({ kind }) => kind !== 'map'));
       const stored = codec.decode(result, reader);
       if (isAsStored) return stored;
       addMaps(stored, maps, result);

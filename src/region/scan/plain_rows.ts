@@ -91,13 +91,12 @@ export class PlainRows {
     const { qualifiers } = this.#spec!;
     const mayKeep = batch.keepsEncoded(row.cells) && stamp === null;
     const shape = mayKeep || qualifiers !== null ? this.#shapes!.of(row, block.family) : null;
-    const takesAll =
-      qualifiers !== null &&
+    const isWhole = qualifiers === null || shape?.isWithin(qualifiers) === true;
+    if (
       mayKeep &&
-      batch.takesUnselected(row) &&
-      shape?.hasAny(qualifiers) === true;
-    const isWhole = takesAll || qualifiers === null || shape?.isWithin(qualifiers) === true;
-    if (mayKeep && isWhole && shape !== null) {
+      shape !== null &&
+      (isWhole || (batch.takesUnselected(row) && shape.hasAny(qualifiers)))
+    ) {
       batch.setOpenRowEncoded(row, shape, block.isLent ? null : block);
       return true;
     }

@@ -1,10 +1,19 @@
 /**
  * Tests one family's part of a `RowCondition` on a row where it lies, without a merge or a copy.
  *
- * If a row's sources hold only puts that the read shows, a column's value is one of those that
- * they have. So the row is decided if these all pass or all fail. Any other row has to be read.
+ * A column has the value of one of its puts in the row's sources, or is absent. It cannot be absent if
+ * the read shows a put that is newer than all markers. A column is decided if all these possibilities
+ * agree, so HBase's rules for choosing among them stay with the matcher.
  */
-import { END, READY, compareBytes, compareRanges } from '../../../cell/index.ts';
+import {
+  END,
+  READY,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  compareBytes,
+  compareRanges,
+  u32,
+} from '../../../cell/index.ts';
 import type { RowRun } from '../../../cell/index.ts';
 import type { ColumnCondition } from '../../../filter/index.ts';
 import { BlockCursor } from '../../../hfile/index.ts';
@@ -19,6 +28,9 @@ export type Verdict = typeof PASSES | typeof FAILS | typeof UNDECIDED;
 
 /** A longer run is left to readers that can seek and pause. */
 const RUN_CELLS_MAX = 256;
+/** Both lie below all timestamps. Those of a plain row are not decoded, so any marker may hide it. */
+const NO_TIME = -2;
+const UNKNOWN_TIME = -1;
 
 /** Serves one scan. Call `judgePlain` for a row, or else `clear`, add its sources and call `decide`. */
 export class RowJudge {
@@ -27,6 +39,12 @@ export class RowJudge {
   readonly #columns: readonly ColumnCondition[];
   /** For each column, the union of the verdicts on its values; 0 if it has none. */
   readonly #found: number[];
+  /** For each column, the time of its newest put that the read shows. */
+  readonly #shownTimes: number[];
+  /** The time of the newest marker of the family or a tested column. */
+  #markerTime = NO_TIME;
+  /** Each source begins with a put that the read shows. */
+  #beginsAlive = true;
   readonly #cost: number;
   /** For each shape, the cell of each column, or -1. */
   readonly #cellsByShape = new WeakMap<RowShape, number[]>();
@@ -38,6 +56,7 @@ export class RowJudge {
     this.plain = plain;
     this.#columns = columns.toSorted((a, b) => compareBytes(a.qualifier, b.qualifier));
     this.#found = columns.map(() => 0);
+    this.#shownTimes = columns.map(() => NO_TIME);
     this.#cost = columns.reduce((sum, { cost }) => sum + cost, 0);
   }
 
@@ -56,7 +75,12 @@ export class RowJudge {
 
   clear(): void {
     this.#work += this.#cost;
-    for (let i = 0; i < this.#found.length; i++) this.#found[i] = 0;
+    for (let i = 0; i < this.#found.length; i++) {
+      this.#found[i] = 0;
+      this.#shownTimes[i] = NO_TIME;
+    }
+    this.#markerTime = NO_TIME;
+    this.#beginsAlive = true;
   }
 
   /** Adds the values of `plain.row`. */
@@ -68,6 +92,7 @@ export class RowJudge {
       if (cells[i]! < 0) continue;
       const { test } = this.#columns[i]!;
       this.#found[i]! |= test === null || row.testValue(cells[i]!, test) ? PASSES : FAILS;
+      this.#shownTimes[i] = Math.max(this.#shownTimes[i]!, UNKNOWN_TIME);
     }
   }
 
@@ -75,12 +100,10 @@ export class RowJudge {
   addRun(run: RowRun | null): boolean {
     if (run === null) return false;
     const columns = this.#columns;
+    this.#beginsAlive &&= this.#shows(run);
     for (let cells = 0, next = 0; cells < RUN_CELLS_MAX; cells++) {
       const { cell } = run;
       this.#work++;
-      // The tags come with the value.
-      if (cell.tagsLength > 0 && run instanceof BlockCursor) run.fillValue();
-      if (!this.plain.showsCell(cell)) return false;
       let order = 1;
       for (; next < columns.length; next++) {
         const { qualifier } = columns[next]!;
@@ -96,21 +119,28 @@ export class RowJudge {
       }
       // Family markers come first, so no further cell can affect the tested columns.
       if (order > 0) return true;
-      if (order === 0) this.#found[next]! |= this.#judgeValue(columns[next]!, run);
+      if (cell.block[cell.timestampAt + TIMESTAMP_SIZE] === TYPE_PUT) {
+        if (order === 0) this.#addPut(next, run);
+      } else if (order === 0 || cell.qualifierLength === 0)
+        this.#markerTime = Math.max(this.#markerTime, timeOf(run));
       const state = run.next();
       if (state !== READY) return state === END;
     }
     return false;
   }
 
+  /** A row that may be dead stays undecided, because only its read lets the scan skip dead ranges. */
   decide(): Verdict {
     let verdict: Verdict = PASSES;
+    let isAlive = this.#beginsAlive;
     for (let i = 0; i < this.#found.length; i++) {
-      const found = this.#found[i]! || (this.#columns[i]!.ifAbsent ? PASSES : FAILS);
-      if (found === FAILS) return FAILS;
-      if (found === UNDECIDED) verdict = UNDECIDED;
+      let found = this.#found[i]!;
+      if (this.#shownTimes[i]! > this.#markerTime) isAlive = true;
+      else found |= this.#columns[i]!.ifAbsent ? PASSES : FAILS;
+      if (found === FAILS) verdict = FAILS;
+      else if (found === UNDECIDED && verdict === PASSES) verdict = UNDECIDED;
     }
-    return verdict;
+    return isAlive ? verdict : UNDECIDED;
   }
 
   /** Returns the cells and comparisons since the last call, for `CellBatch#examined`. */
@@ -118,6 +148,19 @@ export class RowJudge {
     const work = this.#work;
     this.#work = 0;
     return work;
+  }
+
+  #addPut(column: number, run: RowRun): void {
+    this.#found[column]! |= this.#judgeValue(this.#columns[column]!, run);
+    const time = timeOf(run);
+    if (time > this.#shownTimes[column]! && this.#shows(run)) this.#shownTimes[column] = time;
+  }
+
+  #shows(run: RowRun): boolean {
+    this.#work++;
+    // The tags come with the value.
+    if (run.cell.tagsLength > 0 && run instanceof BlockCursor) run.fillValue();
+    return this.plain.showsCell(run.cell);
   }
 
   #judgeValue({ test, cost }: ColumnCondition, run: RowRun): Verdict {
@@ -145,3 +188,7 @@ export class RowJudge {
     return (this.#cells = cells);
   }
 }
+
+/** Rounding beyond 2^53 can only make a put seem no newer than a marker. */
+const timeOf = ({ cell: { block, timestampAt } }: RowRun): number =>
+  u32(block, timestampAt) * 2 ** 32 + u32(block, timestampAt + 4);

@@ -74,7 +74,7 @@ export class RowScanner implements RegionRows {
   readonly #spec: ScanSpec;
   readonly #condition: RowCondition | null;
   /** The stores whose rows the scan walks. */
-  readonly #stores: StoreRows[] = [];
+  readonly #stores: readonly StoreRows[];
   /** Those and the stores that are read only for rows that pass, in the order of their families. */
   readonly #allStores: StoreRows[] = [];
   /** A count need not read a row that passes, because it must have a selected column. */
@@ -116,8 +116,10 @@ export class RowScanner implements RegionRows {
       rows.begin(spec, selected, moment, counts && search === null);
       if (search !== null) rows.setCondition(search.condition);
       this.#allStores.push(rows);
-      if (rows.judge !== null || !hasOnDemand) this.#stores.push(rows);
     }
+    this.#stores = hasOnDemand
+      ? this.#allStores.filter(({ judge }) => judge !== null)
+      : this.#allStores;
     this.#hasEnded = spec.limit <= 0;
     this.#seek(spec.reversed ? spec.to : spec.from);
   }

@@ -234,8 +234,9 @@ export class StoreRows {
     const count = this.passRow();
     judge.clear();
     for (let i = 0; i < count; i++) if (!this.#order[i]!.showTo(judge)) return UNDECIDED;
-    this.#dead.foundAlive();
-    return judge.decide();
+    const verdict = judge.decide();
+    if (verdict !== UNDECIDED) this.#dead.foundAlive();
+    return verdict;
   }
 
   /**

@@ -33,14 +33,20 @@ export const CONDITION_MUTANTS = [
   {
     name: 'conditions: a replaced value passes its row',
     file: 'src/region/scan/rows/row_judge.ts',
-    from: 'if (found === UNDECIDED) verdict = UNDECIDED;',
-    to: '',
+    from: 'found === UNDECIDED && verdict === PASSES',
+    to: 'false',
   },
   {
-    name: 'conditions: a delete marker counts as a value',
-    file: 'src/region/scan/plain_rows.ts',
-    from: '|| block[at + TIMESTAMP_SIZE] !== TYPE_PUT',
-    to: '',
+    name: 'conditions: a family marker hides nothing',
+    file: 'src/region/scan/rows/row_judge.ts',
+    from: 'order === 0 || cell.qualifierLength === 0',
+    to: 'order === 0',
+  },
+  {
+    name: 'conditions: a marker spares a value of its own time',
+    file: 'src/region/scan/rows/row_judge.ts',
+    from: 'this.#shownTimes[i]! > this.#markerTime',
+    to: 'this.#shownTimes[i]! >= Math.max(this.#markerTime, UNKNOWN_TIME)',
   },
   {
     name: 'conditions: a value above the read point is tested',
@@ -63,8 +69,8 @@ export const CONDITION_MUTANTS = [
   {
     name: 'conditions: a row without a selected column is returned',
     file: 'src/region/scan/plain_rows.ts',
-    from: 'shape?.hasAny(qualifiers) === true',
-    to: 'shape !== null',
+    from: 'shape.hasAny(qualifiers)',
+    to: 'true',
   },
   {
     name: 'conditions: an untyped scan returns unselected columns',

@@ -31,6 +31,7 @@ const FAMILIES = [
   { VERSIONS: 3 },
   { VERSIONS: 3, TTL: 70, MIN_VERSIONS: 1, KEEP_DELETED_CELLS: 'TRUE' },
   { FILE_LAYOUT: 'HBASE' },
+  { FILE_LAYOUT: 'HBASE', VERSIONS: 2 },
   { VERSIONS: 2, NEW_VERSION_BEHAVIOR: true },
 ];
 
@@ -55,6 +56,7 @@ class Choices {
     const [row, kind] = [this.row(), this.random.int(12)];
     if (kind === 0) return table.delete(row);
     if (kind === 1) return table.delete(row, { columns: [this.column()] });
+    if (kind === 2) return table.replace(row, this.values(this.some(this.column)));
     const wide = Array.from({ length: this.oneIn(40) ? 300 : 0 }, (_, i) => `f:b${i}`);
     const columns = [...this.some(this.column), ...(kind > 6 ? FIELDS : []), ...wide];
     return table.put(row, this.values(columns), this.oneIn(8) ? { ttl: 1.5 * ROUND_MS } : {});
