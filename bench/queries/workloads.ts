@@ -35,7 +35,7 @@ export function planQueries(timing: Timing, scale: Scale): Dataset[] {
     ]),
     dataset('prepared', 50_000, 'records, or a new store', [
       timed('index-build', 'building two indexes'),
-      timed('index-count', 'count by an index'),
+      timed('index-count', 'count by an index, which reads each record'),
       timed('load-csv', 'loading a typed CSV file'),
       timed('test', 'warm test with three indexed tables'),
     ]),

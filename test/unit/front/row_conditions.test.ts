@@ -57,7 +57,7 @@ test.skipIf(CHECKED).each([{}, { ttl: 86_400_000 }, { ttl: 86_400_000, expiry: '
     await watch.return();
     expect(filterRow).not.toHaveBeenCalled();
     const { value } = await db.transact(async (tx) => {
-      await table.within(tx).put('r1a', { name: 'new', n: 7 });
+      table.within(tx).put('r1a', { name: 'new', n: 7 });
       return table.within(tx).count({ where });
     });
     expect(value).toBe(3);
