@@ -1,11 +1,12 @@
 /**
- * A required field *lapses* when a declaration that does not require it writes a record. The saved
- * types then say since when records may lack it, and the next declaration that requires it checks those.
+ * A required field *lapses* when a declaration that does not require it writes a record without it.
+ * The saved types then say since when records may lack it, and the next declaration that requires it
+ * checks those.
  *
- * The first write notes that, and not the declaration. Otherwise a script that only reads would
+ * The write notes that, and not the declaration. Otherwise a script that only reads would
  * cause a check, which cannot tell what an expired record has left behind from a record of that script.
  */
-import { StoreException, realEnv } from '../../io/index.ts';
+import { StoreException, realEnv, type Clock } from '../../io/index.ts';
 import { TYPES_ATTRIBUTE, alterTypes, familyOfName, isOnHBase } from '../../model/index.ts';
 import { lapsedTypesText, readSavedTypes } from '../../model/index.ts';
 import type {
@@ -21,6 +22,8 @@ import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
 
 /** The client's clock stands in for those of Apache HBase, within the bound that `replace` needs. */
 const HBASE_SKEW_MS = 1000;
+/** Another start or a restore can remove a note, so a writer relies on its own only for so long. */
+const TRUST_MS = 1000;
 
 /** The formerly required fields that one declaration does not require. */
 export class LapsedFields {
@@ -29,10 +32,22 @@ export class LapsedFields {
   readonly #db: PortableConnection;
   readonly #table: string;
   readonly #declaredMs: number;
+  /** The names of the declared fields, by their saved names. */
+  readonly #declared: ReadonlyMap<string, string>;
   /** The time that is saved for each field, or Infinity. */
   readonly #notedMs: Map<string, number>;
+  readonly #clock: Clock = realEnv().clock;
+  /** When `#notedMs` was last reset; null if this user may not alter tables. */
+  #resetMs: number | null = 0;
 
-  constructor(db: PortableConnection, table: string, names: readonly string[], declaredMs: number) {
+  constructor(
+    db: PortableConnection,
+    table: string,
+    names: readonly string[],
+    declaredMs: number,
+    declared: ReadonlyMap<string, string> = new Map(),
+  ) {
+    this.#declared = declared;
     this.#db = db;
     this.#table = table;
     this.#declaredMs = declaredMs;
@@ -49,13 +64,15 @@ export class LapsedFields {
   ): Promise<LapsedFields | null> {
     const { required, lapsed, expiry } = readSavedTypes(table);
     const own = schema.required.map(savedNameOf);
-    const declared = [...schema.fields.values()].map(savedNameOf);
+    const declared = new Map(
+      [...schema.fields.values()].map((one) => [savedNameOf(one), one.name]),
+    );
     // Whatever such a writer adds to a record outlives it, and then looks like a record of its own.
     const leavesValues =
       own.length === 0 && expiry?.family !== family && familyTtlMs(table, family) < Infinity;
     const names = [...required, ...lapsed.keys()]
       .filter((one) => familyOfName(one) === family && !own.includes(one))
-      .filter((one) => !leavesValues || declared.includes(one));
+      .filter((one) => !leavesValues || declared.has(one));
     if (names.length === 0) return null;
     // A store that issues no TSO now must still start a program that reads.
     const nowMs = isOnHBase(db)
@@ -64,19 +81,32 @@ export class LapsedFields {
           (tso) => Number(tso >> TSO_LOGICAL_BITS),
           () => 0,
         );
-    return new LapsedFields(db, name, names, nowMs);
+    return new LapsedFields(db, name, names, nowMs, declared);
   }
 
-  /** Notes a write that may create a record. */
-  noteCreation(): void {
-    for (const ms of this.#notedMs.values())
-      if (ms === Infinity) this.#note([...this.#notedMs.keys()], this.#declaredMs);
+  /** Notes a write that may create a record. `gives` tells whether it has a declared field. */
+  noteCreation(gives?: (field: string) => boolean): void {
+    this.#forgetOldNotes();
+    const names: string[] = [];
+    for (const [name, ms] of this.#notedMs) {
+      const field = this.#declared.get(name);
+      if (ms === Infinity && (field === undefined || gives?.(field) !== true)) names.push(name);
+    }
+    if (names.length > 0) this.#note(names, this.#declaredMs);
   }
 
   /** Notes the removal of a field. It leaves no new cell, so a record of any age may lack the field. */
   noteRemoval(field: Field): void {
+    this.#forgetOldNotes();
     const name = savedNameOf(field);
     if ((this.#notedMs.get(name) ?? 0) > 0) this.#note([name], 0);
+  }
+
+  #forgetOldNotes(): void {
+    const nowMs = this.#clock.nowMs();
+    if (this.#resetMs === null || Math.abs(nowMs - this.#resetMs) < TRUST_MS) return;
+    this.#resetMs = nowMs;
+    for (const name of this.#notedMs.keys()) this.#notedMs.set(name, Infinity);
   }
 
   #note(names: readonly string[], sinceMs: number): void {
@@ -84,13 +114,20 @@ export class LapsedFields {
     for (const name of names) this.#notedMs.set(name, sinceMs);
     const pending = writeQueueOf(db).run(table, async () => {
       try {
-        await alterTypes(db.admin, table, async (described) => ({
-          METADATA: { [TYPES_ATTRIBUTE]: lapsedTypesText(described, names, sinceMs) },
-        }));
+        const textOf = (described: TypesHolder): string | null =>
+          lapsedTypesText(described, names, sinceMs);
+        // Mostly the note is still there, and the write must not queue behind another declaration.
+        const now = await db.admin.describeTable(table);
+        if (textOf(now) !== (now.attributes[TYPES_ATTRIBUTE] ?? null)) {
+          await alterTypes(db.admin, table, async (described) => ({
+            METADATA: { [TYPES_ATTRIBUTE]: textOf(described) },
+          }));
+        }
       } catch (error) {
         // The write itself stands. The next one tries again, unless this user may not alter tables.
         const isDenied = error instanceof StoreException && error.code.includes('AccessDenied');
-        if (!isDenied) for (const name of names) this.#notedMs.set(name, Infinity);
+        if (isDenied) this.#resetMs = null;
+        else for (const name of names) this.#notedMs.set(name, Infinity);
       }
       if (this.pending === pending) this.pending = null;
     });

@@ -80,7 +80,7 @@ export class RecordWrites {
         `A ${operation} must give the required field ${name}: to change only some fields, use update`,
       );
     }
-    this.#lapsed?.noteCreation();
+    this.#lapsed?.noteCreation((name) => isGiven(record, name));
   }
 
   #encode(record: object): Values {

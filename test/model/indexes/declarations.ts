@@ -33,8 +33,10 @@ export const COUNTERS = ['n', 'tags:x'];
 export interface Shape {
   readonly columns: string[];
   readonly required: string[];
-  /** No later declaration has required `zip`, so the next one must check this one's records. */
+  /** The next declaration that requires `zip` must check this one's records. */
   isChecked?: boolean;
+  /** That does not hold in the first second after such a start, or after a restore. */
+  isBehind?: boolean;
 }
 
 /** Version 2 adds the field `zip` and the map `links`, and version 3 requires `zip`. */

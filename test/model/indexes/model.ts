@@ -101,7 +101,8 @@ export class Model {
       for (const written of Object.values(stored.values)) Object.assign(written, deadline);
     }
     if (!shape.required.includes('zip'))
-      stored.byOlder = isPut && !wasRecord && shape.isChecked ? 'created' : 'changed';
+      stored.byOlder =
+        isPut && !wasRecord && shape.isChecked && !shape.isBehind ? 'created' : 'changed';
     else if (isPut) delete stored.byOlder;
     this.rows.set(row, stored);
     return true;

@@ -47,6 +47,7 @@ export class Program {
   readonly #options;
   readonly #required: string[];
   readonly #hasMaps: boolean;
+  #wasRequired = false;
 
   constructor(seed: number, setting) {
     const r = (this.r = new Choices(seed));
@@ -110,7 +111,12 @@ export class Program {
     }
     const hidden = lacking.filter(([, { byOlder }]) => byOlder === 'created');
     assert.ok(hidden.length === 0, `version 3 starts, and hides record ${hidden[0]?.[0]}`);
-    for (const { shape } of version === 3 ? this.handles : []) shape.isChecked = false;
+    for (const { shape } of version === 3 ? this.handles : []) {
+      shape.isBehind = true;
+      // A process from before the first such start has left out no required field.
+      shape.isChecked &&= this.#wasRequired;
+    }
+    this.#wasRequired ||= version === 3;
     for (const stored of version === 3 ? this.model.rows.values() : [])
       stored.byOlder &&= 'changed';
     // Nothing tells the records of such a version from what expired ones have left behind.

@@ -174,6 +174,7 @@ export async function expire(p: Program) {
   setFrozenMs(frozenMs()! + LEAP_MS);
   await p.setting.holder?.followClock();
   p.model.nowMs += LEAP_MS;
+  for (const { shape } of p.handles) shape.isBehind = false;
   p.model.expire(p.indexes);
   await p.checkExpired();
   if (!p.model.hasUncovered) return;

@@ -1,5 +1,5 @@
 /** A change of a declaration harms no record. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openToolTable } from '../../../src/front/index.ts';
 import { codecs, declareTable, mapOf, required } from '../../../src/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
@@ -83,6 +83,30 @@ test.each([
   await declare(FULL, { ttl: 10_000, expiry });
   await (await declare(fields)).put('new', { note: 'n' });
   await expect(declare(FULL)).rejects.toThrow("'new' lacks");
+});
+
+test.each(['a start', 'a restore'])('an older handle is still checked after %s', async (event) => {
+  const { db, declare } = await start();
+  await (await declare(FULL)).put('a', { plan: 'free' });
+  await db.admin.snapshot('s', 't');
+  const older = await declare({ note: text });
+  await older.put('a', { note: 'n' });
+  if (event === 'a start') await declare(FULL);
+  else {
+    await db.admin.disableTable('t');
+    await db.admin.restoreSnapshot('s');
+    await db.admin.enableTable('t');
+  }
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 1000);
+  await older.put('late', { note: 'n' });
+  await expect(declare(FULL)).rejects.toThrow("'late' lacks");
+});
+
+test('a writer that gives its optional field causes no check', async () => {
+  const { declare, leaveValueBehind } = await start();
+  await declare(FULL);
+  await leaveValueBehind(await declare(OPTIONAL));
+  expect(await (await declare(FULL)).count()).toBe(0);
 });
 
 test('a record of an older handle is found and completed through an optional field', async () => {
