@@ -40,19 +40,19 @@ export class Comparison {
     this.#comparator = comparator;
   }
 
+  /** The value of its BinaryComparator, or null if it has another comparator. */
+  get binaryOperand(): Uint8Array | null {
+    return this.#comparator instanceof BinaryComparator ? this.#comparator.value : null;
+  }
+
   /** The only bytes for which it holds, or null if it is not a test of binary equality. */
   get soleValue(): Uint8Array | null {
-    const comparator = this.#comparator;
-    return this.#operator === EQUAL && comparator instanceof BinaryComparator
-      ? comparator.value
-      : null;
+    return this.#operator === EQUAL ? this.binaryOperand : null;
   }
 
   /** Whether it is the usual test for a column's presence: at least the empty value. */
   get alwaysHolds(): boolean {
-    const comparator = this.#comparator;
-    const isEmpty = comparator instanceof BinaryComparator && comparator.value.length === 0;
-    return isEmpty && this.#operator === GREATER_OR_EQUAL;
+    return this.#operator === GREATER_OR_EQUAL && this.binaryOperand?.length === 0;
   }
 
   /** Whether "part OP value" holds; NO_OP never does. */

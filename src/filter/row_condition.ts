@@ -10,13 +10,12 @@ import { Comparison, SetComparator } from './comparators.ts';
 import { FLAG_DEFAULTS } from './fields.ts';
 import { needsFamily } from './filter.ts';
 import { Meter } from './meter.ts';
+import { joinTests, type ValueTest } from './value_tests.ts';
 
 /** These comparators cannot throw, and their cost does not depend on the stored value. */
 const COMPARATORS: readonly string[] = ['BinaryComparator', 'BinaryPrefixComparator'];
 const CONDITION: unique symbol = Symbol('row condition');
 type MarkedMaker = FilterMaker & { [CONDITION]?: () => RowCondition | null };
-
-type ValueTest = Pick<Comparison, 'holds'>;
 
 export interface ColumnCondition {
   readonly family: Uint8Array;
@@ -160,7 +159,7 @@ function join(members: ColumnCondition[], needsOne: boolean, ifAbsent: boolean):
   const { family, qualifier } = members[0]!;
   const tests = members.map((one) => one.test).filter((one) => one !== null);
   const takesAny = tests.length < (needsOne ? members.length : 1);
-  const test = takesAny ? null : tests.length === 1 ? tests[0]! : new TestList(tests, needsOne);
+  const test = takesAny ? null : joinTests(tests, needsOne);
   return {
     family,
     qualifier,
@@ -168,22 +167,4 @@ function join(members: ColumnCondition[], needsOne: boolean, ifAbsent: boolean):
     ifAbsent,
     cost: members.reduce((sum, one) => sum + one.cost, 0),
   };
-}
-
-class TestList implements ValueTest {
-  readonly #tests: readonly ValueTest[];
-  readonly #needsOne: boolean;
-
-  constructor(tests: readonly ValueTest[], needsOne: boolean) {
-    this.#tests = tests;
-    this.#needsOne = needsOne;
-  }
-
-  holds(buf: Uint8Array, at: number, length: number): boolean {
-    const tests = this.#tests;
-    const needsOne = this.#needsOne;
-    for (let i = 0; i < tests.length; i++)
-      if (tests[i]!.holds(buf, at, length) === needsOne) return needsOne;
-    return !needsOne;
-  }
 }
