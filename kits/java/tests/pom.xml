@@ -6,6 +6,8 @@
     -Dhbase.client=hbase-client      picks the client that is not shaded
     -Pkit,with-zookeeper             adds hbase-zookeeper, which has its own MiniZooKeeperCluster
     -Pjars-ahead,kit                 puts HBase's server, tools and other test jars before the kit
+    -Pserver-ahead,…                 puts hbase-server and hbase-common's test jar before the kit
+    -Pkit-first,…                    moves the kit before the jars of these two profiles
     -Phbase-1                        tests the utility of HBase 1, by default with the oldest client
     -Phbase-3,kit                    tests HBaseTestingUtil, with the newest client and Hadoop
     -Pold-hadoop,kit                 picks the oldest client of HBase 2, and Hadoop 2.5
@@ -23,6 +25,7 @@
 
   <properties>
     <build.name>kit</build.name>
+    <kit.artifact>cellar-hbase-testing-util</kit.artifact>
     <hbase.client>hbase-shaded-client</hbase.client>
     <left.out>**/JobsTest.java</left.out>
     <left.out.by.client>**/ClientOf26Test.java</left.out.by.client>
@@ -62,7 +65,54 @@
     </plugins>
   </build>
 
+  <!-- Dependencies are in the order of the profiles that first name them. -->
   <profiles>
+    <profile>
+      <id>kit-first</id>
+      <dependencies>
+        <dependency>
+          <groupId>io.cellardb</groupId>
+          <artifactId>${kit.artifact}</artifactId>
+          <version>${project.version}</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>server-ahead</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hbase</groupId>
+          <artifactId>hbase-server</artifactId>
+          <version>${hbase.version}</version>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>jdk.tools</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+            <!-- Its version range makes Maven ask repositories of snapshots. -->
+            <exclusion>
+              <groupId>org.glassfish.web</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.hbase</groupId>
+          <artifactId>hbase-common</artifactId>
+          <version>${hbase.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>jdk.tools</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+    </profile>
     <profile>
       <id>jars-ahead</id>
       <properties>
@@ -105,6 +155,7 @@
       <id>hbase-1</id>
       <properties>
         <build.name>hbase-1</build.name>
+        <kit.artifact>cellar-hbase1-testing-util</kit.artifact>
         <hbase.client>hbase-client</hbase.client>
         <hbase.version>1.1.13</hbase.version>
         <left.out.by.line>none</left.out.by.line>
@@ -124,7 +175,7 @@
         </dependency>
         <dependency>
           <groupId>io.cellardb</groupId>
-          <artifactId>cellar-hbase1-testing-util</artifactId>
+          <artifactId>${kit.artifact}</artifactId>
           <version>${project.version}</version>
           <scope>test</scope>
         </dependency>
@@ -237,7 +288,7 @@
         </dependency>
         <dependency>
           <groupId>io.cellardb</groupId>
-          <artifactId>cellar-hbase-testing-util</artifactId>
+          <artifactId>${kit.artifact}</artifactId>
           <version>${project.version}</version>
           <scope>test</scope>
         </dependency>

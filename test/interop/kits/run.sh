@@ -65,13 +65,30 @@ part_python() {
 
 part_java() { kit_tests; }
 
-# The later lines, shaded and not, and with HBase's other jars behind the kit and ahead of it.
+# The later lines, shaded and not.
 part_clients() {
   local tests='-Dtest=!ServerSourceTest'
   kit_tests "$tests" -Dhbase.version=2.4.15
   kit_tests "$tests" -Dhbase.version=2.6.3-hadoop3
   kit_tests "$tests" -Dhbase.version=2.5.11-hadoop3 -Dhbase.client=hbase-client -Pkit,with-zookeeper
-  kit_tests '-Dtest=**/contract/*Test' -Pjars-ahead,kit
+}
+
+# in_both_orders OPTION…: tests the kit last and first in a pom with hbase-server and the test jars.
+in_both_orders() {
+  local common='hbase-common-[^:]*-tests\.jar' kit='cellar-hbase1?-testing-util'
+  # Maven would not compile again for another order.
+  rm -rf "$root"/kits/java/tests/target/{last,first}
+  [[ $(class_path "$root/kits/java/tests" "$@") =~ $common.*$kit ]]
+  kit_tests "$@" -Dbuild.name=last
+  [[ $(class_path "$root/kits/java/tests" "$@" -Pkit-first) =~ $kit.*$common ]]
+  kit_tests "$@" -Dbuild.name=first -Pkit-first
+}
+
+part_orders() {
+  in_both_orders -Pserver-ahead,hbase-1
+  in_both_orders -Pserver-ahead,hbase-1 -Dhbase.version=1.7.2
+  in_both_orders -Pserver-ahead,old-hadoop,kit
+  in_both_orders -Pjars-ahead,kit '-Dtest=**/contract/*Test'
 }
 
 # The oldest and the newest supported clients and Hadoops.
@@ -118,7 +135,7 @@ part_beam() {
   expect 'OK (25 tests)' java -cp 'beam/*' org.junit.runner.JUnitCore org.apache.beam.sdk.io.hbase.HBaseIOTest
 }
 
-PARTS=(package executable manual python java clients lines breakpoint mini-cluster beam spark)
+PARTS=(package executable manual python java clients orders lines breakpoint mini-cluster beam spark)
 for part; do
   if [[ " ${PARTS[*]} " != *" $part "* ]]; then
     echo "no part is called $part; the parts are: ${PARTS[*]}" >&2

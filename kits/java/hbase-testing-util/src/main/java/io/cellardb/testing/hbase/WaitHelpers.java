@@ -14,6 +14,26 @@ public abstract class WaitHelpers extends ClusterHelpers {
     super(conf);
   }
 
+  // The base class may be that of hbase-common's test jar, which in HBase 1 has no waitFor.
+  @Override
+  public <E extends Exception> long waitFor(long timeoutMs, Waiter.Predicate<E> predicate)
+      throws E {
+    return Waiter.waitFor(conf, timeoutMs, predicate);
+  }
+
+  @Override
+  public <E extends Exception> long waitFor(
+      long timeoutMs, long intervalMs, Waiter.Predicate<E> predicate) throws E {
+    return Waiter.waitFor(conf, timeoutMs, intervalMs, predicate);
+  }
+
+  @Override
+  public <E extends Exception> long waitFor(
+      long timeoutMs, long intervalMs, boolean failIfTimeout, Waiter.Predicate<E> predicate)
+      throws E {
+    return Waiter.waitFor(conf, timeoutMs, intervalMs, failIfTimeout, predicate);
+  }
+
   public Waiter.Predicate<IOException> predicateTableEnabled(TableName table) {
     return () -> getAdmin().tableExists(table) && getAdmin().isTableEnabled(table);
   }

@@ -1,11 +1,8 @@
 package org.apache.hadoop.hbase;
 
+import io.cellardb.testing.hbase.Ports;
 import io.cellardb.testing.internal.TestFolders;
 import java.io.File;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.util.UUID;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.Path;
@@ -55,11 +52,7 @@ public class HBaseCommonTestingUtility {
 
   /** Returns a port that is free now. */
   public static int randomFreePort() {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
-    } catch (IOException e) {
-      throw new UncheckedIOException("cannot find a free port", e);
-    }
+    return Ports.findFree();
   }
 
   public <E extends Exception> long waitFor(long timeoutMs, Waiter.Predicate<E> predicate)

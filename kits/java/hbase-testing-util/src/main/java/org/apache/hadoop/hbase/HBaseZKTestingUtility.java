@@ -21,7 +21,8 @@ public class HBaseZKTestingUtility extends HBaseCommonTestingUtility {
   }
 
   public HBaseZKTestingUtility(Configuration conf) {
-    super(conf);
+    // The base class may be that of hbase-common's test jar, which in HBase 1 would keep a null.
+    super(conf == null ? HBaseConfiguration.create() : conf);
   }
 
   public MiniZooKeeperCluster startMiniZKCluster() throws Exception {

@@ -1,5 +1,6 @@
 package org.apache.hadoop.hbase;
 
+import io.cellardb.testing.hbase.Ports;
 import io.cellardb.testing.hbase.RowHelpers;
 import java.io.IOException;
 import org.apache.hadoop.conf.Configuration;
@@ -30,6 +31,11 @@ public class HBaseTestingUtility extends RowHelpers {
 
   public static HBaseTestingUtility createLocalHTU(Configuration conf) {
     return new HBaseTestingUtility(conf);
+  }
+
+  /** Returns a port that is free now. HBase 1 has this method here, not in the base class. */
+  public static int randomFreePort() {
+    return Ports.findFree();
   }
 
   public HBaseAdmin getHBaseAdmin() throws IOException {

@@ -157,7 +157,6 @@ class HelpersTest {
     int port = UTIL.getZkCluster().getClientPort();
     assertEquals(port, UTIL.getConfiguration().getInt(HConstants.ZOOKEEPER_CLIENT_PORT, 0));
     assertEquals("127.0.0.1:" + port + ":/hbase", UTIL.getClusterKey());
-    assertEquals(port, UTIL.getZkCluster().getAddress().getPort());
     MiniHBaseCluster cluster = UTIL.getHBaseCluster();
     assertTrue(cluster.waitForActiveAndReadyMaster());
     UTIL.createTable(T, F);

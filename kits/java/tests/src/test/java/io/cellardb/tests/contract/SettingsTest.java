@@ -68,6 +68,7 @@ class SettingsTest {
   @Test
   void anApplicationFindsHBaseByQuorumAndParent() throws Exception {
     assertEquals("localhost:" + PORT, UTIL.getConfiguration().get("hbase.zookeeper.quorum"));
+    assertEquals(PORT, UTIL.getZkCluster().getAddress().getPort());
     Configuration own = HBaseConfiguration.create();
     own.set("hbase.zookeeper.quorum", UTIL.getZooKeeperWatcher().getQuorum());
     own.set("zookeeper.znode.parent", "/apps/hbase-unsecure");

@@ -93,6 +93,12 @@ public class HBase1Test {
   }
 
   @Test
+  void hasTheMethodsThatHBasesBaseClassLacks() throws Exception {
+    assertTrue(HBaseTestingUtility.randomFreePort() > 0);
+    assertEquals(-1, UTIL.waitFor(10, 1, false, () -> false));
+  }
+
+  @Test
   void cellarResets() throws IOException {
     try (Cellar cellar = Cellar.start()) {
       cellar
