@@ -18,6 +18,7 @@ test('a push keeps a table encrypted, and a pull names each protection that it l
     `hbase.crypto.keyprovider.parameters=jceks://${keys}?password=example`,
     'hbase.crypto.master.key.name=master',
     'hbase.security.authorization=true',
+    'hbase.superuser=cellar',
     `hbase.coprocessor.master.classes=${COPROCESSORS}`,
     `hbase.coprocessor.region.classes=${COPROCESSORS}`,
   ]);
