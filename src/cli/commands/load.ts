@@ -165,17 +165,15 @@ async function run(
   };
   const errorsMax = flags.maxErrors ?? (isChecked ? 0 : Infinity);
   const reading = { defaultFamily, saved, conventions: new Conventions() };
-  // A value in the last line may show how one in the first is spelled.
-  if (flags.typed === true) await checkLines(file, reading, Infinity);
-  reading.conventions.isSurveying = false;
-  const indexes = isChecked && schema !== null ? new IndexCheck(store.table(table), schema) : null;
-  const filled = isChecked ? await checkLines(file, reading, errorsMax, indexes) : [];
+  const newIndexCheck = (): IndexCheck | null => schema && new IndexCheck(store.table(table), schema);
+  const checked = isChecked ? await checkLines(file, reading, errorsMax, newIndexCheck) : null;
+  const indexes = checked?.indexes;
   if (flags.strict === true && indexes?.isIncomplete === true) {
     throw new DoNotRetryIOException(
       `nothing was loaded: --strict cannot check over a million records against a unique index. Split ${file.name}`,
     );
   }
-  const families = roles === null ? filled : familiesOf(roles);
+  const families = roles === null ? checked!.families : familiesOf(roles);
   if (known === null) {
     const some = families.length > 0 ? families : [flags.family ?? DEFAULT_FAMILY];
     await store.admin.createTable({ name: table, families: some });

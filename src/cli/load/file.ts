@@ -1,12 +1,7 @@
 /** The input of a load: opens it for a pass in the form that fits, and checks it before the load. */
 import { hasCodecs } from '../../model/index.ts';
 import { TextReader, UnreadableFileException } from '../../text/index.ts';
-import {
-  checkRecord,
-  lacksField,
-  missingFields,
-  type RecordCheck,
-} from '../options/record_check.ts';
+import { RecordCheck, lacksField } from '../options/record_check.ts';
 import type { CliIo } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';
 import type { FieldRole } from './columns.ts';
@@ -96,17 +91,13 @@ async function* checkRecords(
   const remedy = typed ? '' : "; --typed converts a file to the table's types";
   for await (const lines of plan.lines) {
     const given = plan.types?.();
-    const check: RecordCheck = {
-      saved,
-      remedy,
-      encodedAs: (column) => given?.get(column) ?? (typed ? 'binary' : undefined),
-    };
+    const check = new RecordCheck(saved, remedy, (column) => given?.get(column) ?? (typed ? 'binary' : undefined));
     yield lines.map((one) =>
       'fault' in one
         ? one
         : loadLine(one.line, () => {
-            checkRecord(one.put.put, one.put.values, check);
-            const [missing] = missingFields(one.put.values, saved);
+            check.checkValues(one.put.put, one.put.values);
+            const [missing] = check.missingFields(one.put.values);
             if (missing !== undefined && plan.hasCellLines?.() !== true) throw lacksField(missing);
             return one.put;
           }),
@@ -115,26 +106,33 @@ async function* checkRecords(
 }
 
 /**
- * Reads the whole file without writing, and returns the families that it fills. Throws
- * UnreadableFileException if it has more than `errorsMax` bad lines.
+ * Reads the whole file without writing, and returns the families that it fills and its check of the
+ * indexes. Throws UnreadableFileException if it has more than `errorsMax` bad lines.
  */
 export async function checkLines(
   file: LoadFile,
   context: LoadContext,
   errorsMax: number,
-  indexes: IndexCheck | null = null,
-): Promise<string[]> {
+  newIndexCheck: () => IndexCheck | null,
+): Promise<{ families: string[]; indexes: IndexCheck | null }> {
+  const { conventions } = context;
+  let indexes = newIndexCheck();
   const { plan } = await file.read(context, () => undefined);
   const families = new Set<string>();
   const quoted: string[] = [];
   let badCount = 0;
   for await (const lines of plan.lines) {
+    if (conventions.hasGuessed) indexes = null;
     for (const line of (await indexes?.check(lines)) ?? lines) {
       if ('put' in line) for (const { family } of line.put.values) families.add(family);
       else if (badCount++ < QUOTED_MAX) quoted.push(`${file.name}:${line.line}: ${line.fault}`);
     }
   }
-  if (badCount <= errorsMax) return [...families];
+  // A value in the last line may have shown how one in the first is spelled.
+  const { hasGuessed } = conventions;
+  conventions.endSurvey();
+  if (hasGuessed) return checkLines(file, context, errorsMax, newIndexCheck);
+  if (badCount <= errorsMax) return { families: [...families], indexes };
   const summary = `nothing was loaded: ${file.name} has ${badCount} bad line(s), which --max-errors ${badCount} leaves out`;
   throw new UnreadableFileException([summary, ...quoted].map(escapeControls).join('\n'));
 }

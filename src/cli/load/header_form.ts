@@ -3,8 +3,7 @@ import { IllegalArgumentException, TYPED_KEY } from '../../model/index.ts';
 import { UnreadableFileException, detectDialect, isBlank, readRecords } from '../../text/index.ts';
 import type { TextReader, TextRecord } from '../../text/index.ts';
 import { TOTAL, findHeaderRow } from './header_row.ts';
-import type { NamedFields } from './json_members.ts';
-import { NamedRows } from './named_fields.ts';
+import { NamedRows, type NamedLine } from './named_fields.ts';
 import {
   givenDialect,
   loadLine,
@@ -15,8 +14,9 @@ import {
 } from './plan.ts';
 import { isScanHeader, isTypedKey } from './typed_fields.ts';
 
-/** What `scan --typed` writes for an empty text, and for the beginning of a formula. */
-const SCAN_ESCAPE = /^(?:""$|\\x(?:2B|2D|3D|40))/;
+/** Returns whether this is what `scan --typed` writes for an empty text, or for a formula. */
+const hasScanEscape = (field: string): boolean =>
+  field === '""' || (field.startsWith('\\') && /^\\x(?:2B|2D|3D|40)/.test(field));
 
 /** Detects the dialect and the header, and returns a pass. Throws UnreadableFileException. */
 export async function planHeader(
@@ -39,6 +39,7 @@ export async function planHeader(
   const { dialect } = sampled;
   const source = { name: reader.name, names, separator: dialect.separator };
   const rows = new NamedRows(source, flags, context);
+  const positions = names.map((name) => name || null);
   let isLiteral = flags.typed === true && !isScanHeader(names) && !isTypedKey(rows.key.join());
   const isData = (record: TextRecord): boolean =>
     record.line > header.line &&
@@ -48,7 +49,7 @@ export async function planHeader(
   const convert = (record: TextRecord, isLast = false): LoadLine => {
     const { line, fields, fault } = record;
     if (fault !== null) return { line, fault: `${fault}; if quotes are text, give --no-quotes` };
-    const escaped = isLiteral ? fields.find((field) => SCAN_ESCAPE.test(field)) : undefined;
+    const escaped = isLiteral ? fields.find(hasScanEscape) : undefined;
     if (escaped !== undefined) {
       isLiteral = false;
       const remedy = `if scan --typed wrote the file, name its key ${TYPED_KEY} and load it again`;
@@ -59,7 +60,7 @@ export async function planHeader(
       const remedy = `--header-line ${header.line} loads every line below the header`;
       return { line, fault: `'${label}' looks like a row of totals; ${remedy}` };
     }
-    return loadLine(line, () => rows.toPut({ fields: nameFields(fields, names, flags) }, line));
+    return loadLine(line, () => rows.toPut(nameFields(fields, positions, flags), line));
   };
   async function* lines(): AsyncGenerator<LoadLine[]> {
     let last: TextRecord[] = [];
@@ -106,24 +107,20 @@ function columnNames({ line, fields }: TextRecord, file: string): string[] {
 
 function nameFields(
   fields: readonly string[],
-  names: readonly string[],
+  names: NamedLine['names'],
   flags: FileFlags,
-): NamedFields {
+): NamedLine {
   const counts = (): string => `${fields.length} field(s), but the header has ${names.length}`;
   if (fields.length < names.length && flags.ragged !== true) {
     throw new IllegalArgumentException(`${counts()}; --ragged accepts lines that end early`);
   }
-  const named = new Map<string, string>();
-  for (const [index, field] of fields.entries()) {
-    const name = names[index];
-    if (name !== undefined && name !== '') named.set(name, field);
-    else if (field !== '') {
-      throw new IllegalArgumentException(
-        name === undefined
-          ? `${counts()}; a value with the separator in it needs quotes`
-          : `field ${index + 1} has a value, but no name in the header`,
-      );
-    }
+  const stray = fields.findIndex((field, at) => typeof names[at] !== 'string' && field !== '');
+  if (stray >= 0) {
+    throw new IllegalArgumentException(
+      stray >= names.length
+        ? `${counts()}; a value with the separator in it needs quotes`
+        : `field ${stray + 1} has a value, but no name in the header`,
+    );
   }
-  return named;
+  return { names: fields.length < names.length ? names.slice(0, fields.length) : names, texts: fields };
 }

@@ -1,8 +1,8 @@
 /** `cellar load` of JSON lines: an object a row, a member a column. */
 import { IllegalArgumentException } from '../../model/index.ts';
 import { UnreadableFileException, readLines, type TextReader } from '../../text/index.ts';
-import { parseMembers, type NamedLine } from './json_members.ts';
-import { NamedRows } from './named_fields.ts';
+import { parseMembers } from './json_members.ts';
+import { NamedRows, type NamedLine } from './named_fields.ts';
 import {
   loadLine,
   type FileFlags,
@@ -30,11 +30,12 @@ export function planJson(reader: TextReader, flags: FileFlags, context: LoadCont
     for await (const batch of readLines(reader)) {
       yield batch.map(({ line, text }) =>
         loadLine(line, () => {
-          const members = parseMembers(text);
+          const { fields, literals } = parseMembers(text);
+const members = { names: [...fields.keys()], texts: [...fields.values()], literals };
           const named = flags.typed === true ? (asCell(members) ?? members) : members;
           hasCellLines &&= named !== members;
           rows ??= new NamedRows(
-            { name: reader.name, names: [...named.fields.keys()], separator: null },
+            { name: reader.name, names: named.names, separator: null },
             flags,
             context,
           );
@@ -58,17 +59,15 @@ export function planJson(reader: TextReader, flags: FileFlags, context: LoadCont
 }
 
 /** Returns a line of `scan --json` as a row with one cell; null for any other line. */
-function asCell({ fields, literals }: NamedLine): NamedLine | null {
-  if ([...fields.keys()].join() !== 'row,family,qualifier,ts,type,value') return null;
-  const [row = null, family, qualifier, , type, value = null] = fields.values();
+function asCell({ names, texts, literals }: NamedLine): (NamedLine & { names: string[] }) | null {
+  if (names.join() !== 'row,family,qualifier,ts,type,value') return null;
+  const [row = null, family, qualifier, , type, value = null] = texts;
   if (type !== 'Put')
     throw new IllegalArgumentException(`a ${type} marker cannot be loaded: scan without --raw`);
   const column = `${family}:${qualifier}`;
   return {
-    fields: new Map([
-      ['row', row],
-      [column, value],
-    ]),
+    names: ['row', column],
+    texts: [row, value],
     literals: new Set(literals?.has('value') === true ? [column] : []),
     column,
   };

@@ -4,23 +4,18 @@ import { IllegalArgumentException } from '../../model/index.ts';
 /** A string, or a character that structures JSON. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;
 
-/** The names and texts of a line's fields. Null is JSON's. */
-export type NamedFields = ReadonlyMap<string, string | null>;
-
-/** The fields of a line. */
-export interface NamedLine {
-  readonly fields: NamedFields;
+export interface Members {
+  /** Their texts by name. Null is JSON's. */
+  readonly fields: ReadonlyMap<string, string | null>;
   /** The names of those that are JSON other than a string. */
-  readonly literals?: ReadonlySet<string>;
-  /** The column of a line that has just one cell of its row. */
-  readonly column?: string;
+  readonly literals: ReadonlySet<string>;
 }
 
 /**
  * Returns the members of an object in the order written. Numbers and nested values keep their
  * source text, because JSON.parse would round an id above 2^53.
  */
-export function parseMembers(text: string): NamedLine {
+export function parseMembers(text: string): Members {
   try {
     JSON.parse(text);
   } catch (error) {

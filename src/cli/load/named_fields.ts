@@ -1,6 +1,6 @@
 /** Turns fields that have names, from a header or a JSON object, into puts. */
-import { exactText, fromStringBinary } from '../../cell/index.ts';
-import { IllegalArgumentException, checkFamilyName, toRow } from '../../model/index.ts';
+import { exactText, fromStringBinary, mapKeyOf } from '../../cell/index.ts';
+import { IllegalArgumentException, checkFamilyName, toRow, toValueBytes } from '../../model/index.ts';
 import {
   ROW_KEY_NAME,
   columnName,
@@ -12,21 +12,44 @@ import type { CellInput, FieldType, ValueType } from '../../model/index.ts';
 import { UnreadableFileException } from '../../text/index.ts';
 import { wouldMisread } from '../options/record_check.ts';
 import { parseTimestamp } from './columns.ts';
-import type { NamedFields, NamedLine } from './json_members.ts';
 import type { FileFlags, LinePut, LoadContext } from './plan.ts';
-import { TypedFields, type TypedSource } from './typed_fields.ts';
+import { TypedFields, type Encoder, type TypedSource } from './typed_fields.ts';
 import type { LoadedTypes } from './types.ts';
 
 /** Row keys that are remembered to find repeats. This bounds the memory of a load. */
 export const KEYS_MAX = 1_000_000;
+
+/** The fields of a line, by position. */
+export interface NamedLine {
+  /** Null for a field that is left out. */
+  readonly names: readonly (string | null)[];
+  /** Null is JSON's. */
+  readonly texts: readonly (string | null)[];
+  /** The names of those that are JSON other than a string. */
+  readonly literals?: ReadonlySet<string>;
+  /** The column of a line that has just one cell of its row. */
+  readonly column?: string;
+}
+
+/** Converts a field. Text stays a string. Throws IllegalArgumentException. */
+type Converter = (text: string, literals: NamedLine['literals']) => Uint8Array | string;
 
 interface NamedColumn {
   readonly family: string;
   readonly qualifier: Uint8Array;
   /** From --types. */
   readonly type: ValueType | undefined;
-  /** From the table, with --typed. */
-  readonly savedType: FieldType | undefined;
+  readonly convert: Converter;
+  /** The text for JSON's null; null for no cell. */
+  readonly nullText: string | null;
+  readonly keepsEmpty: boolean;
+}
+
+/** The positions that make cells, in all lines that have these names. */
+interface Layout {
+  readonly names: NamedLine['names'];
+  readonly columns: { readonly at: number; readonly column: NamedColumn }[];
+  readonly maps: { readonly at: number; readonly name: string; readonly map: string }[];
 }
 
 const isSameName = (a: string, b: string): boolean => a.toLowerCase() === b.trim().toLowerCase();
@@ -40,6 +63,9 @@ export class NamedRows {
   readonly #typed: TypedFields | null;
   /** The fields that make no cell. */
   readonly #notCells: readonly (string | undefined)[];
+  readonly #rowOf: (line: NamedLine) => Uint8Array | string;
+  /** That of the latest line. */
+  #layout: Layout = { names: [], columns: [], maps: [] };
   readonly #columns = new Map<string, NamedColumn>();
   readonly #maps = new Set<string>();
   readonly #lineOfKey = new Map<string, number>();
@@ -72,6 +98,7 @@ export class NamedRows {
     this.#notCells = [...this.key, this.#tsName].filter(
       (one) => one === undefined || this.#typed?.isField(one) !== true,
     );
+    this.#rowOf = this.#resolveKey();
   }
 
   /** The columns that lines have filled so far, as `family:qualifier`, and then the maps. */
@@ -104,51 +131,68 @@ export class NamedRows {
   }
 
   /** Returns the put of a line. Throws IllegalArgumentException, saying what is wrong with it. */
-  toPut({ fields, literals, column = '' }: NamedLine, line: number): LinePut {
-    const row = toRow(this.#row(fields, literals));
+  toPut(named: NamedLine, line: number): LinePut {
+    const { texts, literals } = named;
+    const row = toRow(this.#rowOf(named));
     const ts =
       this.#tsName === undefined
         ? this.#flags.ts
-        : parseTime(this.#tsName, required(fields, this.#tsName));
-    const names = [...fields.keys()].filter((one) => !this.#notCells.includes(one));
-    // A bad value must not hide the later columns from `checkTypes`.
-    const singles = names.filter((name) => this.#typed?.findMap(name) === undefined);
-    for (const name of singles) this.#column(name);
+        : parseTime(this.#tsName, required(named, this.#tsName));
+    const { columns, maps } = this.#resolve(named.names);
     const values: CellInput[] = [];
-    for (const name of singles.length === names.length ? [] : names) {
-      const map = this.#typed!.findMap(name);
-      if (map === undefined) continue;
+    for (const { at, name, map } of maps) {
       this.#maps.add(map);
-      const cells = this.#typed!.mapCells(name, fields.get(name) ?? '', literals?.has(name));
+      const cells = this.#typed!.mapCells(name, map, texts[at] ?? '', literals?.has(name));
       for (const cell of cells) values.push(cell);
     }
-    for (const name of singles) {
-      const { family, qualifier, type, savedType } = this.#column(name);
-      const text = fields.get(name) ?? this.#typed?.nullText(savedType!) ?? null;
-      const keepsEmpty = this.#typed?.keepsEmpty(savedType!) ?? (type ?? 'text') === 'text';
-      if (text === null || (text === '' && (this.#flags.skipEmpty === true || !keepsEmpty)))
-        continue;
-      const value = this.#encode(name, text, type, savedType, literals);
-      values.push({ family, qualifier, value });
+    for (const { at, column } of columns) {
+      const { family, qualifier } = column;
+      const text = texts[at] ?? column.nullText;
+      if (text === null || (text === '' && !column.keepsEmpty)) continue;
+      values.push({ family, qualifier, value: column.convert(text, literals) });
     }
     if (values.length === 0) throw new IllegalArgumentException('No value beside the row key');
-    if (this.#flags.duplicates !== true) this.#requireNew(row, `${ts}${column}`, line);
+    if (this.#flags.duplicates !== true)
+      this.#requireNew(row, `${ts ?? ''}${named.column ?? ''}`, line);
     return { put: row, values, options: ts === undefined ? {} : { ts } };
   }
 
-  #row(fields: NamedFields, literals: NamedLine['literals']): Uint8Array {
-    const saved = this.#typed?.keyTypes(this.key);
-    const parts = this.key.map((name, i) =>
-      this.#encode(name, required(fields, name), this.#typeOf(name), saved?.[i], literals),
-    );
-    const { key } = this.#context.saved;
-    if (saved === undefined || saved[0] === 'key' || key === null) {
-      const separator = fromStringBinary(this.#flags.rowSeparator);
-      return Buffer.concat(parts.flatMap((part) => [separator, part]).slice(1));
+  /** Returns the layout of these names. It is nearly always that of the line before. */
+  #resolve(names: NamedLine['names']): Layout {
+    const last = this.#layout.names;
+    if (names === last || (names.length === last.length && names.every((one, i) => one === last[i])))
+      return this.#layout;
+    const layout: Layout = { names, columns: [], maps: [] };
+    for (const [at, name] of names.entries()) {
+      if (name === null || this.#notCells.includes(name)) continue;
+      const map = this.#columns.has(name) ? undefined : this.#typed?.findMap(name);
+      if (map === undefined) layout.columns.push({ at, column: this.#column(name) });
+      else layout.maps.push({ at, name, map });
     }
+    return (this.#layout = layout);
+  }
+
+  /** Returns the function that makes the row key of a line. */
+  #resolveKey(): (line: NamedLine) => Uint8Array | string {
+    const saved = this.#typed?.keyTypes(this.key);
+    const types = this.key.map((name) => this.#typeOf(name));
+    const parts = this.key.map((name, i) => {
+      const convert = this.#converter(name, types[i], saved?.[i]);
+      return (line: NamedLine) => convert(required(line, name), line.literals);
+    });
+    const partsOf = (line: NamedLine): Uint8Array[] => parts.map((part) => toValueBytes(part(line)));
+    if (saved !== undefined && saved[0] !== 'key' && this.#context.saved.key !== null)
+      return (line) => this.#joinSavedKey(partsOf(line), types);
+    if (parts.length === 1) return parts[0]!;
+    const separator = fromStringBinary(this.#flags.rowSeparator);
+    return (line) => Buffer.concat(partsOf(line).flatMap((part) => [separator, part]).slice(1));
+  }
+
+  #joinSavedKey(parts: Uint8Array[], types: readonly (ValueType | undefined)[]): Uint8Array {
+    const key = this.#context.saved.key!;
     try {
       for (const [i, type] of key.types.entries()) {
-        const given = this.#typeOf(this.key[i]!) ?? type;
+        const given = types[i] ?? type;
         if (wouldMisread(parts[i]!, type, given))
           throw new RangeError(`the key has ${type}, not ${given}`);
       }
@@ -163,7 +207,7 @@ export class NamedRows {
 
   /** A first column that is not unique would silently keep one line of many. */
   #requireNew(row: Uint8Array, version: string, line: number): void {
-    const identity = `${version} ${Buffer.from(row).toString('latin1')}`;
+    const identity = `${version} ${mapKeyOf(row)}`;
     const earlier = this.#lineOfKey.get(identity);
     if (earlier !== undefined) {
       throw new IllegalArgumentException(
@@ -186,7 +230,15 @@ export class NamedRows {
     checkFamilyName(family);
     const type = this.#typeOf(name, `${family}:${qualifier.toString()}`);
     const savedType = this.#typed?.typeOf(columnName(family, qualifier));
-    const column = { family, qualifier, type, savedType };
+    const keepsEmpty = this.#typed?.keepsEmpty(savedType!) ?? (type ?? 'text') === 'text';
+    const column = {
+      family,
+      qualifier,
+      type,
+      convert: this.#converter(name, type, savedType),
+      nullText: this.#typed?.nullText(savedType!) ?? null,
+      keepsEmpty: keepsEmpty && this.#flags.skipEmpty !== true,
+    };
     this.#columns.set(name, column);
     return column;
   }
@@ -202,26 +254,24 @@ export class NamedRows {
     return { family, qualifier: Buffer.from(own?.[2] ?? name) };
   }
 
-  #encode(
-    name: string,
-    text: string,
-    type: ValueType | undefined,
-    savedType: FieldType | 'key' | undefined,
-    literals: NamedLine['literals'],
-  ): Uint8Array {
-    // Buffer's pool makes this much faster than the portable encoder, for nearly every field.
-    if (type === 'text' || (type ?? savedType) === undefined) return Buffer.from(text);
+  /** `type` is from --types, and `savedType` from the table, with --typed. */
+  #converter(name: string, type: ValueType | undefined, savedType: FieldType | 'key' | undefined): Converter {
+    if (type === 'text' || (type ?? savedType) === undefined) return (text) => text;
     const isNumber = type !== undefined && isNumberType(type);
-    try {
-      if (type === undefined)
-        return this.#typed!.encode(name, text, savedType!, literals?.has(name) === true);
-      return encodeValue(isNumber ? this.#plainNumber(text.trim(), type) : text, type);
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error;
-      const mayBeDecimal = isNumber && this.#flags.decimalComma !== true && /\d,\d+$/.test(text);
-      const hint = mayBeDecimal ? '; if its comma is a decimal mark, give --decimal-comma' : '';
-      throw new IllegalArgumentException(`column ${name}: ${error.message}${hint}`);
-    }
+    const encode: Encoder =
+      type === undefined
+        ? this.#typed!.encoderOf(name, savedType!)
+        : (text) => encodeValue(isNumber ? this.#plainNumber(text.trim(), type) : text, type);
+    return (text, literals) => {
+      try {
+        return encode(text, literals?.has(name) === true);
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error;
+        const mayBeDecimal = isNumber && this.#flags.decimalComma !== true && /\d,\d+$/.test(text);
+        const hint = mayBeDecimal ? '; if its comma is a decimal mark, give --decimal-comma' : '';
+        throw new IllegalArgumentException(`column ${name}: ${error.message}${hint}`);
+      }
+    };
   }
 
   #plainNumber(text: string, type: ValueType): string {
@@ -237,8 +287,8 @@ export class NamedRows {
   }
 }
 
-function required(fields: NamedFields, name: string): string {
-  const text = fields.get(name) ?? '';
+function required({ names, texts }: NamedLine, name: string): string {
+  const text = texts[names.indexOf(name)] ?? '';
   if (text === '')
     throw new IllegalArgumentException(`column ${name} is empty, but every row needs it`);
   return text;

@@ -17,13 +17,28 @@ export type Convention = keyof typeof RIVALS;
 
 /** The conventions that a file is seen to use. A first pass over the file collects them. */
 export class Conventions {
-  isSurveying: boolean = true;
+  #isSurveying = true;
+  #hasGuessed = false;
   readonly #ofFile = new Set<Convention>();
   readonly #ofColumns = new Map<string, Set<Convention>>();
 
+  /** The survey has met an ambiguous value, so its results from then on do not count. */
+  get hasGuessed(): boolean {
+    return this.#hasGuessed;
+  }
+
+  endSurvey(): void {
+    this.#isSurveying = this.#hasGuessed = false;
+  }
+
+  /** Returns whether it is too early to settle an ambiguous value, and if so notes the guess. */
+  mustGuess(): boolean {
+    return (this.#hasGuessed = this.#isSurveying);
+  }
+
   /** Notes a value that has a reading only under this convention. */
   note(column: string, convention: Convention): void {
-    if (!this.isSurveying) return;
+    if (!this.#isSurveying) return;
     this.#ofFile.add(convention);
     this.#ofColumns.set(
       column,
@@ -52,7 +67,7 @@ export class Conventions {
     const [first, second] = readings;
     if (first === undefined) return undefined;
     if (second === undefined) this.note(column, first[0]);
-    if (second === undefined || first[1] === second[1] || this.isSurveying) return first[1];
+    if (second === undefined || first[1] === second[1] || this.mustGuess()) return first[1];
     const [used = usual, other] = this.usedIn(column, first[0]);
     if (used !== undefined && other === undefined) return readings.get(used);
     throw new RangeError(

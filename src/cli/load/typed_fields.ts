@@ -33,6 +33,9 @@ export interface TypedSource {
   readonly separator: string | null;
 }
 
+/** Returns the value of a field. `isLiteral`: it is JSON other than a string. Throws RangeError. */
+export type Encoder = (text: string, isLiteral: boolean) => Uint8Array | string;
+
 /** Returns whether these are the names that `scan` and the console write. */
 export const isScanHeader = ([key, ...columns]: readonly string[]): boolean =>
   key === 'row' && columns.every((name) => /^[^:;|\t]+:/.test(name));
@@ -173,9 +176,8 @@ export class TypedFields {
   }
 
   /** Returns the cells of a map, which is a JSON object. Throws IllegalArgumentException. */
-  mapCells(name: string, text: string, isLiteral: boolean = false): CellInput[] {
+  mapCells(name: string, family: string, text: string, isLiteral: boolean = false): CellInput[] {
     if (text === '') return [];
-    const family = this.findMap(name)!;
     const type = this.#saved.maps.get(family)!;
     const unescaped = (one: string): Uint8Array =>
       this.#isTyped ? fromStringBinary(one) : Buffer.from(one);
@@ -187,6 +189,7 @@ export class TypedFields {
       source,
       false,
     ));
+    const encode = members.encoderOf(name, type);
     try {
       const { fields, literals } = parseMembers(
         isLiteral ? text : Buffer.from(unescaped(text)).toString(),
@@ -194,7 +197,7 @@ export class TypedFields {
       return [...fields].flatMap(([key, given]) => {
         const word = given ?? this.nullText(type);
         if (word === null) return [];
-        const value = members.encode(name, word, type, literals!.has(key));
+        const value = encode(word, literals.has(key));
         return [{ family, qualifier: unescaped(key), value }];
       });
     } catch (cause) {
@@ -213,45 +216,61 @@ export class TypedFields {
     return this.#source.separator === null && sizeOfType(shownTypeOf(type)) === null;
   }
 
-  /** Returns the bytes of a field. `isLiteral`: it is JSON other than a string. Throws RangeError. */
-  encode(name: string, text: string, type: FieldType | 'key', isLiteral: boolean): Uint8Array {
-    if (!this.#isTyped || isLiteral) return this.#convert(name, text, type, isLiteral);
+  /** Returns the encoder of all fields of this name. */
+  encoderOf(name: string, type: FieldType | 'key'): Encoder {
+    const encode = this.#unescapedEncoder(name, type);
+    if (!this.#isTyped) return encode;
     const isCsv = this.#source.separator !== null;
-    if (isCsv && text === EMPTY_TEXT) return new Uint8Array(0);
-    const bytes = fromStringBinary(text);
     const isDocument = type === 'json' || type === 'msgpack';
-    if (isOnlyEscapes(text) || ['text', 'binary', 'custom'].includes(type)) return bytes;
-    return this.#convert(
-      name,
-      isDocument && !isCsv ? text : Buffer.from(bytes).toString(),
-      type,
-      false,
-    );
+    const isBytes = ['text', 'binary', 'custom'].includes(type);
+    return (text, isLiteral) => {
+      if (isLiteral) return encode(text, true);
+      if (isCsv && text === EMPTY_TEXT) return new Uint8Array(0);
+      const bytes = fromStringBinary(text);
+      if (isBytes || isOnlyEscapes(text)) return bytes;
+      return encode(isDocument && !isCsv ? text : Buffer.from(bytes).toString(), false);
+    };
   }
 
-  #convert(name: string, text: string, type: FieldType | 'key', isLiteral: boolean): Uint8Array {
-    if (type === 'key') return this.#saved.key!.parse(text, 'row');
+  /** Returns the encoder of fields without the escapes of `scan --typed`. */
+  #unescapedEncoder(name: string, type: FieldType | 'key'): Encoder {
+    if (type === 'key') return (text) => this.#saved.key!.parse(text, 'row');
+    const encode = this.#wordsEncoder(name, type);
+    if (!this.isScanned) return encode;
     const shown = shownTypeOf(type);
-    if (sizeOfType(shown) !== null) {
-      if (isLiteral && isNumberType(shown)) return encodeValue(text.replace(/\.0+$/, ''), shown);
-      return this.isScanned && !isLiteral
-        ? this.#fromScan(name, text, shown)
-        : this.#fromWords(name, text.trim(), shown);
+    const mayBeWords = type === 'hex' || sizeOfType(shown) !== null;
+    return (text, isLiteral) => {
+      if (isLiteral) return encode(text, true);
+      if (!mayBeWords) return fromStringBinary(text);
+      return this.#fromScan(name, text, shown, encode);
+    };
+  }
+
+  /** Returns the encoder of values as people and other programs write them. */
+  #wordsEncoder(name: string, type: FieldType): Encoder {
+    if (isNumberType(type)) {
+      return (text, isLiteral) =>
+        isLiteral
+          ? encodeValue(text.replace(/\.0+$/, ''), type)
+          : encodeShown(this.#plainNumber(name, text.trim(), type), type);
     }
-    if (this.isScanned && !isLiteral)
-      return type === 'hex' ? this.#fromScan(name, text, type) : fromStringBinary(text);
+    if (type === 'text') return (text) => text;
+    if (type === 'date') return (text) => this.#encodeDate(name, text.trim());
     if (type === 'custom') {
-      throw new RangeError(`only its program knows its codec; say how it is stored with --types`);
+      return () => {
+        throw new RangeError(`only its program knows its codec; say how it is stored with --types`);
+      };
     }
-    if (type !== 'json' && type !== 'msgpack')
-      return type === 'text' ? Buffer.from(text) : encodeValue(text, type);
-    const source = this.#source.separator === null && !isLiteral ? JSON.stringify(text) : text;
-    const json = encodeValue(source, 'json');
-    return type === 'json' ? json : codecs.msgpack().encode(JSON.parse(source));
+    if (type !== 'json' && type !== 'msgpack') return (text) => encodeValue(text, type);
+    return (text, isLiteral) => {
+      const source = this.#source.separator === null && !isLiteral ? JSON.stringify(text) : text;
+      const json = encodeValue(source, 'json');
+      return type === 'json' ? json : codecs.msgpack().encode(JSON.parse(source));
+    };
   }
 
   /** `scan` writes the stored bytes, but `--as`, the console and a person's edit write words. */
-  #fromScan(name: string, text: string, type: ValueType): Uint8Array {
+  #fromScan(name: string, text: string, type: ValueType, fromWords: Encoder): Uint8Array | string {
     const bytes = fromStringBinary(text);
     // Undoes the escape of a sign that would begin a formula.
     const word = text
@@ -262,7 +281,7 @@ export class TypedFields {
       : fitsType(bytes, type);
     if (!mayBeBytes) {
       this.#conventions.note(name, 'words');
-      return this.#fromWords(name, word, type);
+      return fromWords(word, false);
     }
     const mayBeWords =
       type === 'hex'
@@ -273,26 +292,30 @@ export class TypedFields {
       return bytes;
     }
     // Other values that are bytes settle nothing, because this one may have been edited.
-    if (this.#conventions.isSurveying) return bytes;
+    if (this.#conventions.mustGuess()) return bytes;
     if (this.#conventions.usedIn(name, 'words').join() === 'words')
-      return this.#fromWords(name, word, type);
+      return fromWords(word, false);
     throw new RangeError(
       `'${text}' is ambiguous: it may be a value or its stored bytes; give --types ${name}=${type} or --types ${name}=binary` +
         (isNumberType(type) ? ', or write the number with a leading zero' : ''),
     );
   }
 
-  #fromWords(name: string, text: string, type: ValueType): Uint8Array {
-    if (isNumberType(type)) return encodeShown(this.#plainNumber(name, text, type), type);
-    if (type !== 'date') return encodeValue(text, type);
+  #encodeDate(name: string, text: string): Uint8Array {
     // Shorter numbers may be seconds, or the days of a spreadsheet.
     if (/^\d{13}$/.test(text)) return encodeValue(text, 'long');
     const usual = /^\d+\.\s?\d+\./.test(text) ? 'dayFirst' : undefined;
     const iso = this.#conventions.choose(name, text, readDate(text), 'write the year first', usual);
-    return encodeValue(iso ?? text, type);
+    return encodeValue(iso ?? text, 'date');
   }
 
   #plainNumber(name: string, text: string, type: NumberType): string {
+    // Most numbers have one of these forms, which have one reading.
+    if (/^-?\d+$/.test(text)) return text;
+    if (!this.#hasDecimalComma && isFloatType(type) && /^-?\d+\.(?:\d\d?|\d{4,})$/.test(text)) {
+      this.#conventions.note(name, 'point');
+      return text;
+    }
     const readings = readNumber(text);
     if (this.#hasDecimalComma && readings.size > 0) {
       const plain = readings.get('comma');

@@ -4,7 +4,6 @@ import {
   IllegalArgumentException,
   codecs,
   columnName,
-  decodeValue,
   fieldTypeIn,
   fitsType,
   shownTypeOf,
@@ -13,50 +12,72 @@ import {
 } from '../../model/index.ts';
 import type { CellInput, FieldType, SavedTypes, ValueType } from '../../model/index.ts';
 
-export interface RecordCheck {
-  readonly saved: SavedTypes;
-  /** Returns the type in which a column's value was encoded; undefined if it is plain input. */
-  readonly encodedAs: (column: string) => ValueType | undefined;
-  /** Ends each message. */
-  readonly remedy: string;
+type CellName = Pick<CellInput, 'family' | 'qualifier'>;
+
+interface CheckedColumn {
+  readonly family: string;
+  readonly name: string;
+  /** Undefined unless it is a field or in a map. */
+  readonly type: FieldType | undefined;
+  readonly given: ValueType | undefined;
+  readonly accepts: (value: CellInput['value']) => boolean;
 }
 
 const quoted = (bytes: Uint8Array): string => `'${exactText(bytes).slice(0, 40)}'`;
 
-/** Throws IllegalArgumentException if a field, or the key of a row with one, is not of its type. */
-export function checkRecord(
-  row: Uint8Array,
-  cells: readonly CellInput[],
-  { saved, encodedAs, remedy }: RecordCheck,
-): void {
-  let hasField = false;
-  for (const cell of cells) {
-    const column = columnName(cell.family, toValueBytes(cell.qualifier));
-    const type = fieldTypeIn(saved, column);
-    if (type === undefined) continue;
-    hasField = true;
-    const [value, given] = [toValueBytes(cell.value), encodedAs(column)];
-    if (canDecode(value, type) && !wouldMisread(value, shownTypeOf(type), given)) continue;
-    const what =
-      given === undefined || sizeOfType(given) === null
-        ? quoted(value)
-        : `a value of type ${given}`;
-    throw new IllegalArgumentException(
-      `column ${column}: the table's type ${type} cannot decode ${what}${remedy}`,
-    );
-  }
-  if (hasField) checkKey(row, saved, remedy);
-}
+/** Remembers each column that it meets, so it serves a limited number of rows. */
+export class RecordCheck {
+  readonly #saved: SavedTypes;
+  readonly #remedy: string;
+  readonly #encodedAs: (column: string) => ValueType | undefined;
+  /** By the identity of the qualifier, which the lines of a file share. */
+  readonly #columns = new Map<CellName['qualifier'], CheckedColumn>();
 
-/** Returns the required fields that these cells lack; none if they have no field at all. */
-export function missingFields(
-  cells: readonly Pick<CellInput, 'family' | 'qualifier'>[],
-  saved: SavedTypes,
-): string[] {
-  if (saved.required.size === 0) return [];
-  const names = cells.map(({ family, qualifier }) => columnName(family, toValueBytes(qualifier)));
-  if (names.every((name) => fieldTypeIn(saved, name) === undefined)) return [];
-  return [...saved.required].filter((name) => !names.includes(name));
+  /**
+   * `remedy` ends each message. `encodedAs` returns the type in which a column's values were encoded,
+   * or undefined if they are plain input.
+   */
+  constructor(saved: SavedTypes, remedy: string = '', encodedAs: (column: string) => ValueType | undefined = () => 'binary') {
+    this.#saved = saved;
+    this.#remedy = remedy;
+    this.#encodedAs = encodedAs;
+  }
+
+  /** Throws IllegalArgumentException if a field, or the key of a row with one, is not of its type. */
+  checkValues(row: Uint8Array, cells: readonly CellInput[]): void {
+    let hasField = false;
+    for (const cell of cells) {
+      const { name, type, given, accepts } = this.#columnOf(cell);
+      hasField ||= type !== undefined;
+      if (accepts(cell.value)) continue;
+      const what =
+        given === undefined || sizeOfType(given) === null
+          ? quoted(toValueBytes(cell.value))
+          : `a value of type ${given}`;
+      throw new IllegalArgumentException(
+        `column ${name}: the table's type ${type} cannot decode ${what}${this.#remedy}`,
+      );
+    }
+    if (hasField) checkKey(row, this.#saved, this.#remedy);
+  }
+
+  /** Returns the required fields that these cells lack; none if they have no field at all. */
+  missingFields(cells: readonly CellName[]): string[] {
+    const missing: string[] = [];
+    for (const name of this.#saved.required)
+      if (!cells.some((cell) => this.#columnOf(cell).name === name)) missing.push(name);
+    return missing.length > 0 && cells.every((cell) => this.#columnOf(cell).type === undefined) ? [] : missing;
+  }
+
+  #columnOf({ family, qualifier }: CellName): CheckedColumn {
+    const known = this.#columns.get(qualifier);
+    if (known?.family === family) return known;
+    const name = columnName(family, toValueBytes(qualifier));
+    const [type, given] = [fieldTypeIn(this.#saved, name), this.#encodedAs(name)];
+    const column = { family, name, type, given, accepts: valueTest(type ?? 'binary', given) };
+    this.#columns.set(qualifier, column);
+    return column;
+  }
 }
 
 export const lacksField = (column: string): Error =>
@@ -70,11 +91,26 @@ export function checkKey(row: Uint8Array, saved: SavedTypes, remedy: string): vo
   throw new IllegalArgumentException(`row ${quoted(row)} is not a key ${saved.key.name}${remedy}`);
 }
 
-function canDecode(value: Uint8Array, type: FieldType): boolean {
+/** Returns the test of whether a codec reads a value as it is meant. */
+function valueTest(type: FieldType, given: ValueType | undefined): CheckedColumn['accepts'] {
+  if (type === 'text') return (value) => typeof value === 'string' || canDecode(codecs.text, value);
+  if (type === 'json' || type === 'msgpack') {
+    const codec = codecs[type]();
+    return (value) => canDecode(codec, value);
+  }
+  const shown = shownTypeOf(type);
+  const size = sizeOfType(shown);
+  if (size === null) return () => true;
+  return (value) => {
+    const bytes = toValueBytes(value);
+    const isDecodable = type === 'date' ? fitsType(bytes, type) : bytes.length === size;
+    return isDecodable && !wouldMisread(bytes, shown, given);
+  };
+}
+
+function canDecode(codec: { decode(bytes: Uint8Array): unknown }, value: CellInput['value']): boolean {
   try {
-    if (type === 'json' || type === 'msgpack') codecs[type]().decode(value);
-    else if (type === 'text') codecs.text.decode(value);
-    else if (type !== 'custom' && sizeOfType(type) !== null) decodeValue(value, type);
+    codec.decode(toValueBytes(value));
     return true;
   } catch {
     return false;
@@ -87,7 +123,7 @@ export function wouldMisread(
   type: ValueType,
   given: ValueType = 'text',
 ): boolean {
-  if (sizeOfType(type) === null || given === 'binary' || given === 'hex') return false;
+  if (given === 'binary' || given === 'hex' || sizeOfType(type) === null) return false;
   if (sizeOfType(given) === null) return !fitsType(value, type);
   return given !== type && !(given === 'long' && type === 'date');
 }

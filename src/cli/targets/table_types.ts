@@ -22,7 +22,7 @@ import {
 import type { BoundSides, CellInput, KeyRole, SavedTypes, TypesHolder } from '../../model/index.ts';
 import type { IndexHolder, PortableTable, ScanOptions } from '../../model/index.ts';
 import { parseColumn } from '../options/arguments.ts';
-import { checkKey, checkRecord, lacksField, missingFields } from '../options/record_check.ts';
+import { RecordCheck, checkKey, lacksField } from '../options/record_check.ts';
 import { withConditions } from '../options/where.ts';
 import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';
@@ -103,7 +103,7 @@ export class TableTypes {
     }
     const cell = { family, qualifier, value };
     const remedy = isWord && isBytes ? '; write its bytes as \\xNN, or use load --typed' : '';
-    checkRecord(row, [cell], { saved: this.saved, encodedAs: () => 'binary', remedy });
+    new RecordCheck(this.saved, remedy).checkValues(row, [cell]);
     if (isWord && isBytes && !fitsType(value, type)) {
       this.#warn(`column ${column}: '${text}' is stored as text, not as that ${type}${remedy}`);
     }
@@ -138,7 +138,7 @@ export class TableTypes {
     row: Uint8Array,
     cells: readonly Pick<CellInput, 'family' | 'qualifier'>[],
   ): Promise<void> {
-    for (const name of missingFields(cells, this.saved)) {
+    for (const name of new RecordCheck(this.saved).missingFields(cells)) {
       if (!(await table.exists(row, { columns: [parseColumn(name)] }))) throw lacksField(name);
     }
   }

@@ -60,15 +60,18 @@ export function sizeOfType(type: ValueType): number | null {
   return isNumberType(type) ? NUMBER_SIZES[type] : null;
 }
 
+/** Asking a new small array for its buffer would move it out of V8's heap, which is slow. */
+const SCRATCH = new DataView(new ArrayBuffer(8));
+
 /** Returns the bytes of a number, which the caller has checked to be of the type. */
 export function numberBytes(number: bigint | number, type: NumberType): Uint8Array {
   const bytes = new Uint8Array(NUMBER_SIZES[type]);
-  const view = new DataView(bytes.buffer);
-  if (type === 'double') view.setFloat64(0, Number(number));
-  else if (type === 'float') view.setFloat32(0, Number(number));
-  else if (type === 'long') view.setBigInt64(0, BigInt(number));
-  else if (type === 'int') view.setInt32(0, Number(number));
-  else view.setInt16(0, Number(number));
+  if (type === 'double') SCRATCH.setFloat64(0, Number(number));
+  else if (type === 'float') SCRATCH.setFloat32(0, Number(number));
+  else if (type === 'long') SCRATCH.setBigInt64(0, BigInt(number));
+  else if (type === 'int') SCRATCH.setInt32(0, Number(number));
+  else SCRATCH.setInt16(0, Number(number));
+  for (let i = 0; i < bytes.length; i++) bytes[i] = SCRATCH.getUint8(i);
   return bytes;
 }
 
@@ -123,9 +126,9 @@ function encodeNumber(text: string, type: NumberType): Uint8Array {
     const number = type === 'float' ? Math.fround(Number(text)) : Number(text);
     if (DECIMAL.test(text) && Number.isFinite(number)) return numberBytes(number, type);
   } else if (/^[+-]?\d+$/.test(text)) {
-    const integer = BigInt(text);
-    const fits = BigInt.asIntN(NUMBER_SIZES[type] * 8, integer) === integer;
-    if (fits) return numberBytes(integer, type);
+    const integer = type === 'long' ? BigInt(text) : Number(text);
+    const limit = 2 ** (NUMBER_SIZES[type] * 8 - 1);
+    if (integer >= -limit && integer < limit) return numberBytes(integer, type);
   }
   throw new RangeError(`'${text.slice(0, 40)}' is not a number of type ${type}`);
 }
