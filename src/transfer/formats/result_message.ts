@@ -6,7 +6,8 @@
  *     Cell:   1 row  2 family  3 qualifier  4 timestamp  5 cell_type  6 value  7 tags
  */
 import type { Result } from '../../model/index.ts';
-import { highOf, joinHalves, keyValueSize, lowOf, writeKeyValue } from '../../cell/index.ts';
+import { LATEST_HIGH, joinHalves, keyValueSize, writeKeyValue } from '../../cell/index.ts';
+import type { KeyValueParts } from '../../cell/index.ts';
 import {
   CellWriter,
   MalformedMessageException,
@@ -56,10 +57,7 @@ export function readResult(buf: Uint8Array, take: (keyValue: Uint8Array) => void
     }
     while (result.next()) {
       if (result.field !== FIELD_CELL) result.skip();
-      else {
-        const cell = readCell(result.message());
-        take(keyValueOf({ ...cell, timestamp: joinHalves(cell.timestampHigh, cell.timestampLow) }));
-      }
+      else take(keyValueOf(readCell(result.message())));
     }
   } catch (error) {
     if (!(error instanceof MalformedMessageException)) throw error;
@@ -68,33 +66,17 @@ export function readResult(buf: Uint8Array, take: (keyValue: Uint8Array) => void
 }
 
 /** The parts of a cell as a KeyValue; lengths that no cell can have throw MessageFault. */
-export function keyValueOf(cell: {
-  readonly row: Uint8Array;
-  readonly family: Uint8Array;
-  readonly qualifier: Uint8Array;
-  readonly timestamp: bigint;
-  readonly type: number;
-  readonly value: Uint8Array;
-  readonly tags: Uint8Array;
-}): Uint8Array {
-  const { row, family, qualifier, value, tags, timestamp, type } = cell;
+export function keyValueOf(cell: KeyValueParts): Uint8Array {
+  const { row, family, qualifier, value, tags, timestampHigh, timestampLow, type } = cell;
   if (row.length === 0 || row.length > 0x7fff)
     throw new MessageFault(`a row of ${row.length} bytes`);
   if (family.length > 127) throw new MessageFault(`a family of ${family.length} bytes`);
   if (tags.length > 0xffff) throw new MessageFault(`tags of ${tags.length} bytes`);
-  if (timestamp >> 63n !== 0n) throw new MessageFault(`timestamp ${timestamp} is out of range`);
+  if (timestampHigh > LATEST_HIGH)
+    throw new MessageFault(`timestamp ${joinHalves(timestampHigh, timestampLow)} is out of range`);
   if (type < 0 || type > 255) throw new MessageFault(`cell type ${type}`);
   const size = keyValueSize(row.length, family.length, qualifier.length, value.length, tags.length);
   const buf = Buffer.allocUnsafe(size);
-  writeKeyValue(buf, 0, {
-    row,
-    family,
-    qualifier,
-    value,
-    tags,
-    type,
-    timestampHigh: highOf(timestamp),
-    timestampLow: lowOf(timestamp),
-  });
+  writeKeyValue(buf, 0, cell);
   return buf;
 }

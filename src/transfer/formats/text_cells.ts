@@ -7,7 +7,7 @@
  *     csv     row,family,qualifier,ts,type,value,tags     a header line; RFC 4180 quotes where a field needs them
  *             a character that would begin a spreadsheet formula is `\xNN` too, also in `family`
  */
-import { fromStringBinary } from '../../cell/index.ts';
+import { fromStringBinary, highOf, lowOf } from '../../cell/index.ts';
 import { closest, type Cell, type CellType } from '../../model/index.ts';
 import { escapeFormulas } from '../../text/index.ts';
 import { keyValueOf, MessageFault } from './result_message.ts';
@@ -181,7 +181,8 @@ function buildCell(textOfField: (name: Name) => string): Uint8Array {
     // A family's name is ASCII without backslashes, so no literal name reads as an escape.
     family: fromStringBinary(textOfField('family')),
     qualifier: fromStringBinary(textOfField('qualifier')),
-    timestamp: BigInt(ts),
+    timestampHigh: highOf(BigInt(ts)),
+    timestampLow: lowOf(BigInt(ts)),
     type,
     value: fromStringBinary(textOfField('value')),
     tags: fromStringBinary(textOfField('tags')),

@@ -5,7 +5,7 @@ import { OutcomeUnknownException } from '../../client/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
 import { TAG_TTL, TIMESTAMP_SIZE, toStringBinary, u16, u32, u64 } from '../../cell/index.ts';
 import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
-import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT } from '../../cell/index.ts';
+import { NO_BYTES, TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, compareRanges } from '../../cell/index.ts';
 import type {
   CellInput,
   DeleteSpec,
@@ -20,18 +20,14 @@ import { byRow, type DeferredRows } from './deferred_rows.ts';
 
 const ATTEMPTS_MAX = 5;
 
-interface CellParts {
-  readonly row: Uint8Array;
-  readonly type: number;
-  readonly input: CellInput;
-}
-
 export class CellWriter {
   readonly #table: PortableTable;
   readonly #durability: Durability | undefined;
   readonly #renameFamilies: ReadonlyMap<string, string>;
   readonly #deferred: DeferredRows | null;
   readonly #view = new PackedCell();
+  /** That of the latest cell, with its name in the table. */
+  #family = { bytes: NO_BYTES, name: '' };
   puts = 0;
   deletes = 0;
   /** Tags other than TTL, which clients cannot write. */
@@ -63,19 +59,24 @@ export class CellWriter {
       if (row !== null && values.length > 0) mutations.push(this.#putOf(row, values));
       values = [];
     };
+    const view = this.#view;
     for (const cell of cells) {
-      const parts = this.#partsOf(cell);
-      if (row === null || Buffer.compare(row, parts.row) !== 0) {
+      view.setKeyValue(cell, 0, cell.length);
+      const [type, input] = [cell[view.timestampAt + TIMESTAMP_SIZE]!, this.#inputOf(cell)];
+      if (
+        row === null ||
+        compareRanges(cell, view.rowAt, view.rowLength, row, 0, row.length) !== 0
+      ) {
         endRow();
-        row = parts.row;
+        row = cell.subarray(view.rowAt, view.rowAt + view.rowLength);
       }
-      if (parts.type === TYPE_PUT) {
-        values.push(parts.input);
+      if (type === TYPE_PUT) {
+        values.push(input);
         this.puts++;
       } else {
         // With NEW_VERSION_BEHAVIOR a marker hides only what was written before it.
         endRow();
-        mutations.push({ delete: parts.row, spec: this.#deleteOf(parts) });
+        mutations.push({ delete: row, spec: this.#deleteOf(row, type, input) });
         this.deletes++;
       }
     }
@@ -106,23 +107,28 @@ export class CellWriter {
     return { put: row, values, ...(durability === undefined ? {} : { options: { durability } }) };
   }
 
-  #partsOf(cell: Uint8Array): CellParts {
+  /** Converts the cell that `#view` is on. */
+  #inputOf(cell: Uint8Array): CellInput {
     const view = this.#view;
-    view.setKeyValue(cell, 0, cell.length);
-    const familyAt = view.rowAt + view.rowLength + 1;
-    const name = Buffer.from(cell.subarray(familyAt, view.qualifierAt)).toString('latin1');
     const ttl = this.#ttlOf(cell);
-    return {
-      row: cell.subarray(view.rowAt, view.rowAt + view.rowLength),
-      type: cell[view.timestampAt + TIMESTAMP_SIZE]!,
-      input: {
-        family: this.#renameFamilies.get(name) ?? name,
-        qualifier: cell.subarray(view.qualifierAt, view.timestampAt),
-        value: cell.subarray(view.valueAt, view.valueAt + view.valueLength),
-        ts: u64(cell, view.timestampAt),
-        ...(ttl === null ? {} : { ttl }),
-      },
+    const input = {
+      family: this.#familyOf(cell),
+      qualifier: cell.subarray(view.qualifierAt, view.timestampAt),
+      value: cell.subarray(view.valueAt, view.valueAt + view.valueLength),
+      ts: u64(cell, view.timestampAt),
     };
+    return ttl === null ? input : Object.assign(input, { ttl });
+  }
+
+  #familyOf(cell: Uint8Array): string {
+    const { rowAt, rowLength, qualifierAt } = this.#view;
+    const [at, last] = [rowAt + rowLength + 1, this.#family.bytes];
+    if (compareRanges(cell, at, qualifierAt - at, last, 0, last.length) !== 0) {
+      const bytes = Buffer.from(cell.subarray(at, qualifierAt));
+      const name = bytes.toString('latin1');
+      this.#family = { bytes, name: this.#renameFamilies.get(name) ?? name };
+    }
+    return this.#family.name;
   }
 
   #ttlOf(cell: Uint8Array): number | null {
@@ -138,7 +144,7 @@ export class CellWriter {
     return ttl;
   }
 
-  #deleteOf({ row, type, input }: CellParts): DeleteSpec {
+  #deleteOf(row: Uint8Array, type: number, input: CellInput): DeleteSpec {
     const durability = this.#durability;
     const { family, qualifier, ts } = input;
     const common = { ts: ts!, ...(durability === undefined ? {} : { durability }) };

@@ -11,7 +11,7 @@ import {
   SequenceFileWriter,
   readSequenceFile,
 } from '../../../src/transfer/formats/sequence_file.ts';
-import { toStringBinary, u64 } from '../../../src/cell/index.ts';
+import { highOf, lowOf, toStringBinary, u64 } from '../../../src/cell/index.ts';
 import { StoreException, memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
 import { CellBatch, PackedCell } from '../../../src/region/index.ts';
@@ -105,7 +105,8 @@ test('a Result comes back from its message, at every length where a varint or a 
         row: filled(length || 1),
         family: filled(1),
         tags: filled(length),
-        timestamp,
+        timestampHigh: highOf(timestamp),
+        timestampLow: lowOf(timestamp),
         type: 4,
       };
       const cells = lengths.map((other, i) =>
