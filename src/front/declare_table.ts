@@ -161,22 +161,29 @@ export async function declareTable(
   if (declared.length > 0) await requireIndexSupport(db, name);
   const maps = schema.maps.map(({ column }) => column);
   const request = { name, family, maps, expiry, ttl, versions, hasIndexes: declared.length > 0 };
+  const familiesFor = (table: TableSchema, types: RecordTypes): Required<TypesChange>['families'] =>
+    familyChanges(table, [family, ...maps], retention, types.expiry !== null);
   const plan = (table: TableSchema, types: RecordTypes): Required<TypesChange> => ({
     METADATA: attributesFor(table, { family, maps, isHBase }, types),
-    families: familyChanges(table, [family, ...maps], retention, types.expiry !== null),
+    families: familiesFor(table, types),
   });
+  let created: TableSchema | null = null;
   if (!(await isReady(db, name))) {
     const empty = { ...NO_SETTINGS, name, families: [] };
-    const change = plan(empty, { ...schema.types(), expiry: await planExpiry(db, null, request) });
-    const spec = withIndexes(withFamilies(empty, [family, ...maps]), change, {
+    const types = { ...schema.types(), expiry: await planExpiry(db, null, request) };
+    const spec = withIndexes(withFamilies(empty, [family, ...maps]), plan(empty, types), {
       declared,
       isHBase,
       isNew: true,
     });
     await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
+    // Another program may have created it first, with another declaration.
+    const table = await db.admin.describeTable(name);
+    const hasOwnTypes = table.attributes[TYPES_ATTRIBUTE] === spec.METADATA[TYPES_ATTRIBUTE];
+    if (hasOwnTypes && familiesFor(table, types).length === 0) created = table;
   }
   const indexNames = declared.map((index) => index.name);
-  const saved = await settle(db, { name, indexNames, onProgress }, async (table) => {
+  const planChange = async (table: TableSchema): Promise<TypesChange> => {
     const types = await checkDeclaration(db.table(name), table, family, schema, signal);
     signal?.throwIfAborted();
     const { METADATA, families } = plan(table, {
@@ -184,8 +191,12 @@ export async function declareTable(
       expiry: await planExpiry(db, table, request),
     });
     return planIndexes(db, table, { METADATA, families }, declared);
-  });
-  const described = await db.admin.describeTable(name);
+  };
+  const saved =
+    created === null
+      ? await settle(db, { name, indexNames, onProgress }, planChange)
+      : readIndexes(created);
+  const described = created ?? (await db.admin.describeTable(name));
   if (ttl !== undefined) await expireEntries(db, described, onProgress);
   const rule = readExpiryRule(described);
   const records = recordsOf(schema, {

@@ -133,10 +133,14 @@ interface Stored extends Partial<Readonly<Record<(typeof MEMBERS_BY_NAME)[number
 export const columnName = (family: string, qualifier: Uint8Array): string =>
   `${family}:${toStringBinary(qualifier)}`;
 
-export const familyOfName = (name: string): string => name.split(':', 1)[0]!;
+export function familyOfName(name: string): string {
+  const colon = name.indexOf(':');
+  return colon < 0 ? name : name.slice(0, colon);
+}
 
 /** Returns the one spelling of a name whose qualifier may mix UTF-8 and `\xNN`. */
 export function canonicalName(name: string): string {
+  if (/^[\w:]*$/.test(name)) return name;
   const family = familyOfName(name);
   return name === family ? name : columnName(family, unescapedBytes(name.slice(family.length + 1)));
 }
@@ -171,9 +175,26 @@ export function readColumnTypes(table: TypesHolder): ColumnTypes {
   return new Map(entries.filter((entry): entry is [string, ValueType] => isKnown(entry[1])));
 }
 
+/**
+ * The latest text that was parsed, and the types that it gives in a table of these families. One
+ * declaration, or the refusals of one batch, ask for the same many times.
+ */
+let latest: {
+  readonly text: string;
+  readonly stored: Stored | null;
+  families?: string;
+  types?: SavedTypes;
+} = { text: '', stored: null };
+
 /** Returns the table's types, codecs and key; none for null. Never throws. */
 export function readSavedTypes(given: TypesHolder | null): SavedTypes {
   const table = given ?? { attributes: {}, families: [] };
+  const [parsed, families] = [parseOnce(table), table.families.map(({ name }) => name).join(':')];
+  if (parsed.families !== families) Object.assign(parsed, { families, types: toSavedTypes(table) });
+  return parsed.types!;
+}
+
+function toSavedTypes(table: TypesHolder): SavedTypes {
   const { fields, key, declared, ...stored }: Partial<Stored> = parse(table) ?? {};
   const isKey =
     Array.isArray(key) && key.length > 0 && key.every((one) => partFormOf(one) !== null);
@@ -383,10 +404,18 @@ export function withCurrentTypes(
 }
 
 /** Returns null if the attribute is absent or damaged. */
-function parse({ attributes }: TypesHolder): Stored | null {
+const parse = (table: TypesHolder): Stored | null => parseOnce(table).stored;
+
+function parseOnce({ attributes }: TypesHolder): typeof latest {
+  const text = attributes[TYPES_ATTRIBUTE] ?? 'null';
+  if (text !== latest.text) latest = { text, stored: parseText(text) };
+  return latest;
+}
+
+function parseText(text: string): Stored | null {
   let value: unknown;
   try {
-    value = JSON.parse(attributes[TYPES_ATTRIBUTE] ?? 'null');
+    value = JSON.parse(text);
   } catch {
     return null;
   }
