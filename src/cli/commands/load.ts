@@ -165,7 +165,8 @@ async function run(
   };
   const errorsMax = flags.maxErrors ?? (isChecked ? 0 : Infinity);
   const reading = { defaultFamily, saved, conventions: new Conventions() };
-  const newIndexCheck = (): IndexCheck | null => schema && new IndexCheck(store.table(table), schema);
+  const newIndexCheck = (): IndexCheck | null =>
+    schema && new IndexCheck(store.table(table), schema);
   const checked = isChecked ? await checkLines(file, reading, errorsMax, newIndexCheck) : null;
   const indexes = checked?.indexes;
   if (flags.strict === true && indexes?.isIncomplete === true) {

@@ -91,7 +91,11 @@ async function* checkRecords(
   const remedy = typed ? '' : "; --typed converts a file to the table's types";
   for await (const lines of plan.lines) {
     const given = plan.types?.();
-    const check = new RecordCheck(saved, remedy, (column) => given?.get(column) ?? (typed ? 'binary' : undefined));
+    const check = new RecordCheck(
+      saved,
+      remedy,
+      (column) => given?.get(column) ?? (typed ? 'binary' : undefined),
+    );
     yield lines.map((one) =>
       'fault' in one
         ? one

@@ -122,5 +122,8 @@ function nameFields(
         : `field ${stray + 1} has a value, but no name in the header`,
     );
   }
-  return { names: fields.length < names.length ? names.slice(0, fields.length) : names, texts: fields };
+  return {
+    names: fields.length < names.length ? names.slice(0, fields.length) : names,
+    texts: fields,
+  };
 }

@@ -31,7 +31,7 @@ export function planJson(reader: TextReader, flags: FileFlags, context: LoadCont
       yield batch.map(({ line, text }) =>
         loadLine(line, () => {
           const { fields, literals } = parseMembers(text);
-const members = { names: [...fields.keys()], texts: [...fields.values()], literals };
+          const members = { names: [...fields.keys()], texts: [...fields.values()], literals };
           const named = flags.typed === true ? (asCell(members) ?? members) : members;
           hasCellLines &&= named !== members;
           rows ??= new NamedRows(

@@ -1,6 +1,11 @@
 /** Turns fields that have names, from a header or a JSON object, into puts. */
 import { exactText, fromStringBinary, mapKeyOf } from '../../cell/index.ts';
-import { IllegalArgumentException, checkFamilyName, toRow, toValueBytes } from '../../model/index.ts';
+import {
+  IllegalArgumentException,
+  checkFamilyName,
+  toRow,
+  toValueBytes,
+} from '../../model/index.ts';
 import {
   ROW_KEY_NAME,
   columnName,
@@ -160,7 +165,10 @@ export class NamedRows {
   /** Returns the layout of these names. It is nearly always that of the line before. */
   #resolve(names: NamedLine['names']): Layout {
     const last = this.#layout.names;
-    if (names === last || (names.length === last.length && names.every((one, i) => one === last[i])))
+    if (
+      names === last ||
+      (names.length === last.length && names.every((one, i) => one === last[i]))
+    )
       return this.#layout;
     const layout: Layout = { names, columns: [], maps: [] };
     for (const [at, name] of names.entries()) {
@@ -180,12 +188,18 @@ export class NamedRows {
       const convert = this.#converter(name, types[i], saved?.[i]);
       return (line: NamedLine) => convert(required(line, name), line.literals);
     });
-    const partsOf = (line: NamedLine): Uint8Array[] => parts.map((part) => toValueBytes(part(line)));
+    const partsOf = (line: NamedLine): Uint8Array[] =>
+      parts.map((part) => toValueBytes(part(line)));
     if (saved !== undefined && saved[0] !== 'key' && this.#context.saved.key !== null)
       return (line) => this.#joinSavedKey(partsOf(line), types);
     if (parts.length === 1) return parts[0]!;
     const separator = fromStringBinary(this.#flags.rowSeparator);
-    return (line) => Buffer.concat(partsOf(line).flatMap((part) => [separator, part]).slice(1));
+    return (line) =>
+      Buffer.concat(
+        partsOf(line)
+          .flatMap((part) => [separator, part])
+          .slice(1),
+      );
   }
 
   #joinSavedKey(parts: Uint8Array[], types: readonly (ValueType | undefined)[]): Uint8Array {
@@ -255,7 +269,11 @@ export class NamedRows {
   }
 
   /** `type` is from --types, and `savedType` from the table, with --typed. */
-  #converter(name: string, type: ValueType | undefined, savedType: FieldType | 'key' | undefined): Converter {
+  #converter(
+    name: string,
+    type: ValueType | undefined,
+    savedType: FieldType | 'key' | undefined,
+  ): Converter {
     if (type === 'text' || (type ?? savedType) === undefined) return (text) => text;
     const isNumber = type !== undefined && isNumberType(type);
     const encode: Encoder =

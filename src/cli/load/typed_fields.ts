@@ -293,8 +293,7 @@ export class TypedFields {
     }
     // Other values that are bytes settle nothing, because this one may have been edited.
     if (this.#conventions.mustGuess()) return bytes;
-    if (this.#conventions.usedIn(name, 'words').join() === 'words')
-      return fromWords(word, false);
+    if (this.#conventions.usedIn(name, 'words').join() === 'words') return fromWords(word, false);
     throw new RangeError(
       `'${text}' is ambiguous: it may be a value or its stored bytes; give --types ${name}=${type} or --types ${name}=binary` +
         (isNumberType(type) ? ', or write the number with a leading zero' : ''),

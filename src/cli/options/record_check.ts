@@ -37,7 +37,11 @@ export class RecordCheck {
    * `remedy` ends each message. `encodedAs` returns the type in which a column's values were encoded,
    * or undefined if they are plain input.
    */
-  constructor(saved: SavedTypes, remedy: string = '', encodedAs: (column: string) => ValueType | undefined = () => 'binary') {
+  constructor(
+    saved: SavedTypes,
+    remedy: string = '',
+    encodedAs: (column: string) => ValueType | undefined = () => 'binary',
+  ) {
     this.#saved = saved;
     this.#remedy = remedy;
     this.#encodedAs = encodedAs;
@@ -66,7 +70,9 @@ export class RecordCheck {
     const missing: string[] = [];
     for (const name of this.#saved.required)
       if (!cells.some((cell) => this.#columnOf(cell).name === name)) missing.push(name);
-    return missing.length > 0 && cells.every((cell) => this.#columnOf(cell).type === undefined) ? [] : missing;
+    return missing.length > 0 && cells.every((cell) => this.#columnOf(cell).type === undefined)
+      ? []
+      : missing;
   }
 
   #columnOf({ family, qualifier }: CellName): CheckedColumn {
@@ -108,7 +114,10 @@ function valueTest(type: FieldType, given: ValueType | undefined): CheckedColumn
   };
 }
 
-function canDecode(codec: { decode(bytes: Uint8Array): unknown }, value: CellInput['value']): boolean {
+function canDecode(
+  codec: { decode(bytes: Uint8Array): unknown },
+  value: CellInput['value'],
+): boolean {
   try {
     codec.decode(toValueBytes(value));
     return true;

@@ -95,6 +95,8 @@ test.each([
     ['01.02.2024', '1-Feb-2024', 'February 1, 2024', '2024/2/1', '2024-02-01 01:00+01:00'],
     dates(...Array(5).fill('2024-02-01')),
   ],
+  ['long', ['-9223372036854775808', '9223372036854775807'], [-(2n ** 63n), 2n ** 63n - 1n]],
+  ['int', ['-2147483648', '2147483647', '-0'], [-(2 ** 31), 2 ** 31 - 1, 0]],
   ['boolean', ['TRUE', 'no'], [true, false]],
   ['text', ['007', 'C:\\x41'], ['007', 'C:\\x41']],
   ['msgpack', ['[1]'], [[1]]],
@@ -110,6 +112,7 @@ test.each([
   [column('int', ['1.500'], ','), ':2: column int'],
   [column('int', ['5', '1.000'], ','), /:3: column int: .*ambiguous/],
   [column('int', ['2147483648']), ':2: column int'],
+  [column('long', ['9223372036854775808']), ':2: column long'],
   [column('long', ['1.23457E+15']), ':2: column long'],
   [column('date', ['01/02/2024', '2024-02-13']), /:2: column date: .*ambiguous/],
   [column('date', ['13/02/2024', '02/13/2024', '01/02/2024']), /:4: column date: .*ambiguous/],
@@ -147,6 +150,25 @@ test.each([
   const { load, records } = await store();
   expect(await load(content, flags)).toMatchObject({ status: 0, stderr: '' });
   expect(await records()).toMatchObject([{ row: 'r', values }]);
+});
+
+test('the last line of a long file settles the first, or refuses the file', async () => {
+  const { load, records } = await store();
+  const ending = (last) => column('double', ['1.234', ...Array(4000).fill('7'), last]);
+  expect((await load(ending('x'))).stderr).toMatch(/:2: .*ambiguous.*\n.*:4003: column double/);
+  expect(await records()).toEqual([]);
+  expect(await load(ending('2,5'))).toMatchObject({ status: 0 });
+  expect((await records())[0]).toMatchObject({ row: 'r0', values: { double: 1234 } });
+});
+
+test('the members of JSON lines may change their order and number', async () => {
+  const { load, records } = await store();
+  await load('{"id":"a","int":1,"text":"2"}\n{"text":"3","id":"b","int":4}\n{"text":"5","id":"c"}');
+  expect((await records()).map(({ row, values }) => [row, values])).toEqual([
+    ['a', { int: 1, text: '2' }],
+    ['b', { int: 4, text: '3' }],
+    ['c', { text: '5' }],
+  ]);
 });
 
 test('--key names a column for each part, which may also be a field', async () => {
