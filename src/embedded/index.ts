@@ -16,6 +16,8 @@ export {
 export type { ServerBackups } from './served.ts';
 export { grantBackups, inheritBackups } from './backup_start.ts';
 export { copySnapshots } from './copy_snapshots.ts';
+export { Fixtures } from './fixtures.ts';
+export type { FixtureClock, StoreTime } from './fixtures.ts';
 export { StoreConnection, open, openStore } from './open.ts';
 export type { StoreOptions } from './open.ts';
 export {

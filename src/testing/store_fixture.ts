@@ -1,9 +1,8 @@
 /** An embedded store for the tests of one file, under any runner that has hooks. */
-import { open } from '../embedded/index.ts';
+import { Fixtures, open } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { folderlessEnv } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
-import { Fixtures } from '../server/admin/fixtures.ts';
 import type { TestHooks } from '../server/index.ts';
 import type { TestClock } from './test_clock.ts';
 

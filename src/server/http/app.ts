@@ -15,7 +15,7 @@ import { addAdvertiseRoutes } from './advertise.ts';
 import type { Advertiser } from './advertise.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
-import type { Fixtures } from '../admin/fixtures.ts';
+import type { Fixtures } from '../../embedded/index.ts';
 import { ProcessWatch } from '../metrics/process_metrics.ts';
 import { RequestLog } from '../metrics/request_log.ts';
 import { logIfTlsHello } from '../net/tls.ts';

@@ -12,7 +12,7 @@ import type { HolderRecord } from '../../io/index.ts';
 import type { LocalPurpose } from '../../wire/extension/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import { DirectSession } from '../extension/direct.ts';
-import { Fixtures } from '../admin/fixtures.ts';
+import { Fixtures } from '../../embedded/index.ts';
 import { LazyHttpServer } from '../http/lazy.ts';
 import { HTTP_LIMITS } from '../http/limits.ts';
 import { ServerPlace, uuidOf } from '../net/place.ts';

@@ -3,11 +3,10 @@
  * so a reset to an earlier time opens a new store, which takes over the old one's snapshots.
  */
 import { copySnapshots } from '../../embedded/index.ts';
-import type { StoreConnection } from '../../embedded/index.ts';
+import type { FixtureClock, StoreTime, StoreConnection } from '../../embedded/index.ts';
 import { folderlessEnv } from '../../io/index.ts';
 import type { Clock, Env } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import type { FixtureClock, StoreTime } from '../admin/fixtures.ts';
 import { forwarding } from './forwarding.ts';
 
 /** Region ids are times, and HBase's clients find only those of 13 digits, before the year 2286. */

@@ -3,13 +3,12 @@
  * same ports: it has a new start code, and none of the earlier connections and scanners.
  */
 import type { RequestMemory } from '../../budget/index.ts';
-import { StoreConnection } from '../../embedded/index.ts';
+import { Fixtures, StoreConnection } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import type { UserClasses } from '../../wire/index.ts';
 import { ClusterFiles } from '../access/cluster_files.ts';
 import type { ClusterFolders } from '../access/cluster_files.ts';
-import { Fixtures } from '../admin/fixtures.ts';
 import { parseHostPort } from '../net/place.ts';
 import type { MovableStore } from './movable_store.ts';
 import { startServerWithin } from './server.ts';

@@ -1,7 +1,7 @@
 /** Starts and stops the listeners that serve one store. */
 import type { Socket } from 'node:net';
 import type { RequestMemory } from '../../budget/index.ts';
-import { StoreConnection, open } from '../../embedded/index.ts';
+import { Fixtures, StoreConnection, open } from '../../embedded/index.ts';
 import type { Logger } from '../../engine/index.ts';
 import { checkSlowRequestMs } from '../../front/index.ts';
 import { checkGatewayLimits, resolveGatewayLimits } from '../../gateway/index.ts';
@@ -15,7 +15,6 @@ import type { ClusterFiles } from '../access/cluster_files.ts';
 import { checkZnodeParent } from '../zookeeper/index.ts';
 import { announce } from './announce.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
-import { Fixtures } from '../admin/fixtures.ts';
 import { GATEWAYS } from '../gateway/gateways.ts';
 import type { GatewayName } from '../gateway/gateways.ts';
 import { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from '../http/limits.ts';

@@ -97,7 +97,7 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
 
   test('loads each part of the library at its first use', async () => {
     const { out } = await node(['parts.cjs']);
-    expect(out).toMatch(/^store:\nfilter:filters\nserver:client,.*server/);
+    expect(out).toMatch(/^store:\nfilter:filters\nfixture:filters,memory\nserver:client,.*server/);
   });
 
   test('works in Vitest', async () => {

@@ -97,3 +97,12 @@ test('a split policy in CONFIGURATION is not overridden', async () => {
   await db.admin.split(name, key.encode(['abc', 1]));
   expect((await db.regions(name))[1].startKey).toHaveLength(2);
 });
+
+test('a declaration that loses the race to create its table is checked and applied', async () => {
+  await using db = await open();
+  const declare = (more) => declareTable(db, { name, fields: { n: codecs.int }, ...more });
+  const changes = [{}, { versions: 3 }, { fields: { n: codecs.text } }];
+  const outcomes = await Promise.allSettled(changes.map(declare));
+  expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected']);
+  expect((await db.admin.describeTable(name)).families[0].attributes.VERSIONS).toBe('3');
+});

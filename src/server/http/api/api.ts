@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import type { RequestMemory } from '../../../budget/index.ts';
 import type { Env } from '../../../io/index.ts';
-import type { Fixtures } from '../../admin/fixtures.ts';
+import type { Fixtures } from '../../../embedded/index.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
 import type { ServerTls } from '../../net/tls.ts';
 import { addResponseHook } from '../large_responses.ts';

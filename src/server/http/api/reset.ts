@@ -7,7 +7,7 @@
  * A store in a folder is refused unless the server has `allowReset`.
  */
 import type { FastifyRequest } from 'fastify';
-import type { Fixtures } from '../../admin/fixtures.ts';
+import type { Fixtures } from '../../../embedded/index.ts';
 import { HttpRefusal, ok } from './answers.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, readParameters } from './request.ts';

@@ -25,6 +25,11 @@ async function main() {
     .toArray();
   report('filter');
   await db.close();
+  const hooks = [];
+  const add = (hook) => hooks.push(hook);
+  require('cellardb/testing').storeFixture({ beforeAll: add, beforeEach: add, afterAll: add });
+  for (const hook of hooks) await hook();
+  report('fixture');
   await (await startServer()).close();
   report('server');
 }

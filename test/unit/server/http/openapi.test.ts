@@ -2,9 +2,8 @@
 import { fastify } from 'fastify';
 import { expect, onTestFinished, test } from 'vitest';
 import { RequestMemory } from '../../../../src/budget/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { Fixtures, open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
-import { Fixtures } from '../../../../src/server/admin/fixtures.ts';
 import { HttpServer } from '../../../../src/server/http/app.ts';
 import { HTTP_LIMITS } from '../../../../src/server/http/limits.ts';
 import { ROUTES, addRoute } from '../../../../src/server/http/routes.ts';

@@ -3,11 +3,10 @@
  * all tables, so saving and restoring it copies nothing and takes milliseconds.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { Mutex } from '../../io/index.ts';
-import { StoreConnection } from '../../embedded/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import type { Connection } from '../../model/index.ts';
-import type { ClusterFiles } from '../access/cluster_files.ts';
+import { Mutex } from '../io/index.ts';
+import { IllegalArgumentException } from '../model/index.ts';
+import type { Connection } from '../model/index.ts';
+import { StoreConnection } from './open.ts';
 
 const RESERVED: ReadonlySet<string> = new Set(['default', 'hbase']);
 
@@ -24,6 +23,11 @@ export interface FixtureClock {
    * Restores the clock's offset. This may replace the store, keeping only namespaces and snapshots.
    */
   returnTo(time: StoreTime): Promise<void>;
+}
+
+/** The copies of snapshots that a server keeps for HBase's tools. */
+interface SnapshotFiles {
+  withdrawSnapshot(name: string): Promise<void>;
 }
 
 const REAL_TIME: StoreTime = { aheadMs: 0, tso: 0n };
@@ -43,12 +47,12 @@ interface Fixture {
 /** Runs its operations one at a time. No other caller may create or drop tables meanwhile. */
 export class Fixtures {
   readonly #connection: Connection;
-  readonly #files: ClusterFiles | undefined;
+  readonly #files: SnapshotFiles | undefined;
   readonly #clock: FixtureClock | undefined;
   readonly #byName = new Map<string, Fixture>();
   readonly #mutex = new Mutex();
 
-  constructor(connection: Connection, files?: ClusterFiles, clock?: FixtureClock) {
+  constructor(connection: Connection, files?: SnapshotFiles, clock?: FixtureClock) {
     this.#connection = connection;
     this.#files = files;
     this.#clock = clock;
