@@ -140,11 +140,7 @@ export async function declareTable(
   db: PortableConnection,
   declaration: TableDeclaration<Fields, unknown, unknown>,
 ): Promise<unknown> {
-  if (db?.admin === undefined) {
-    throw new IllegalArgumentException(
-      'The first argument of declareTable must be an open connection',
-    );
-  }
+  checkConnection(db);
   checkOptionNames(declaration, MEMBERS, 'declareTable');
   const { name, key, fields, family = 'd', versions, ttl, expiry } = declaration;
   checkFamilyName(family);
@@ -273,6 +269,13 @@ type OnlyCodecs =
 type TableOf<D extends PortableConnection> = 0 extends 1 & D
   ? PortableTable
   : ReturnType<D['table']>;
+
+function checkConnection(db: PortableConnection): void {
+  if (db?.admin !== undefined) return;
+  throw new IllegalArgumentException(
+    'The first argument of declareTable must be an open connection',
+  );
+}
 
 function checkFieldNames(fields: object, table: string): void {
   requireObject(fields, `The fields of table ${table}`);
