@@ -67,14 +67,14 @@ interface StoredRecord {
 const isOfRecord = ({ family, maps }: ExpiryRule, name: string): boolean =>
   name === family || maps.includes(name);
 
-/** Returns whether a write needs `rewrite`. A delete does only if it might leave just the deadline. */
+/** Returns whether a write needs `rewrite`. A removal does, or it might leave just the deadline. */
 export function needsRewrite(rule: ExpiryRule, mutation: CallerMutation): boolean {
   if (isReplacement(mutation)) return true;
   const cells = cellKeysOf(mutation);
   if (!cells.some(({ family }) => isOfRecord(rule, family))) return false;
   const isRemoval = ({ ts, code }: CellKey): boolean =>
     ts === LATEST && (code === TYPE_DELETE_COLUMN || code === TYPE_DELETE_FAMILY);
-  return mutation.type !== MUTATE_DELETE || (rule.required.length === 0 && cells.every(isRemoval));
+  return mutation.type !== MUTATE_DELETE || cells.every(isRemoval);
 }
 
 /** Returns the change of a write; a put or a replace `renews`. Throws IllegalArgumentException. */

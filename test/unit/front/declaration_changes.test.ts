@@ -102,6 +102,15 @@ test.each(['a start', 'a restore'])('an older handle is still checked after %s',
   await expect(declare(FULL)).rejects.toThrow("'late' lacks");
 });
 
+test('no deadline remains when an older version removes the last value of its record', async () => {
+  const { declare } = await start();
+  await declare(FULL, { expiry: 'record' });
+  const older = await declare({ note: text });
+  await older.put('a', { note: 'n' });
+  await older.delete('a', { columns: ['note'] });
+  expect(await older.raw.count()).toBe(0);
+});
+
 test('a writer that gives its optional field causes no check', async () => {
   const { declare, leaveValueBehind } = await start();
   await declare(FULL);
