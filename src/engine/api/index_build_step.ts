@@ -23,8 +23,10 @@ import { EmbeddedScanner } from './scanner.ts';
 
 const STEP_ROWS = 1000;
 const STEP_BYTES = 256 * 1024;
-/** The rows that one commit locks. Writers of those rows wait for some milliseconds. */
-const LOCKED_ROWS = 125;
+/** The rows of a commit that locks them, or that runs beside writers. These wait some milliseconds. */
+const SHORT_ROWS = 125;
+/** A writer that waits for its sync does not commit in every step. */
+const SHORT_STEPS = 8;
 const REST_MS_MAX = 50;
 const COMMIT_OPTIONS = { durability: ASYNC_WAL, nonce: null, label: null, timing: NATIVE_TIMING };
 
@@ -92,7 +94,7 @@ export class BuildStep {
     await engine.reads.moment({ ...READ_DEFAULT, asOf: table.describedTso }, undefined);
     // Only the entries of a ready index can be scanned.
     if (among === 'entries' && entries.index.state !== 'ready') return [];
-    const limit = among === 'records' ? STEP_ROWS : LOCKED_ROWS;
+    const limit = among === 'records' && table.shortBuildSteps === 0 ? STEP_ROWS : SHORT_ROWS;
     const request = toScan({
       ...(among === 'records'
         ? { columns: entries.columns.map(({ name }) => name) }
@@ -129,9 +131,9 @@ export class BuildStep {
       if (!(error instanceof DuplicateValueException || error instanceof IllegalArgumentException))
         throw error;
     }
-    for (let at = 0; at < all.length; at += LOCKED_ROWS)
+    for (let at = 0; at < all.length; at += SHORT_ROWS)
       await this.#commit({
-        ...workOn(all.slice(at, at + LOCKED_ROWS)),
+        ...workOn(all.slice(at, at + SHORT_ROWS)),
         ...(duplicates && { duplicates }),
       });
   }
@@ -187,10 +189,17 @@ export class BuildStep {
 
   /** While others write, the build leaves them half of the thread's time. */
   async #rest(): Promise<void> {
-    const { env, queue } = this.#engine;
+    const { env, queue, readPoint } = this.#engine;
     const restMs = Math.min(env.clock.monotonicMs() - this.#rested.atMs, REST_MS_MAX);
+    if (this.table.shortBuildSteps > 0) {
+      this.table.shortBuildSteps--;
+      await readPoint.whenAllApplied();
+    }
     await env.timers.sleep(0);
-    if (queue.commits > this.#rested.commits + 1) await env.timers.sleep(restMs);
+    if (queue.commits > this.#rested.commits + 1) {
+      this.table.shortBuildSteps = SHORT_STEPS;
+      await env.timers.sleep(restMs);
+    }
     this.#rested = { atMs: env.clock.monotonicMs(), commits: queue.commits };
   }
 }

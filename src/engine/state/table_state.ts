@@ -24,6 +24,8 @@ export class TableState {
   regionTruncations = 0;
   /** The steps of the table's index builds run one at a time, so that none repeats another's work. */
   readonly buildSteps: Mutex = new Mutex();
+  /** The steps that are still to be short, because a build has seen other writers. */
+  shortBuildSteps = 0;
   /** The running build step gets the cells of each commit here. It must not throw. */
   onWrite: ((mutation: MutationBuffer) => void) | null = null;
   #current: TableVersion;

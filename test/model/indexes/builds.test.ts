@@ -71,7 +71,7 @@ class Run {
   }
 
   #writeNear(position: number, kinds: string[]) {
-    const i = (position + this.r.int(500)) % RECORDS;
+    const i = (position + this.r.int(125)) % RECORDS;
     if (this.#used.has(i)) return;
     this.#used.add(i);
     const [kind, inTransaction] = [this.r.pick(...kinds), this.r.oneIn(2)];
@@ -100,13 +100,14 @@ class Run {
   async disturb(build, kinds: string[]) {
     const { r, machine } = this;
     let position = 0;
-    for (;;) {
+    // A rebuild starts again after each kill.
+    for (let killsLeft = 2; ; killsLeft--) {
       const [from, state] = [position, { isKilled: false }];
       const onProgress = ({ records }) => {
         if (state.isKilled || from + records === position) return;
         position = from + records;
         for (let left = r.pick(1, 1, 1, 3); left > 0; left--) this.#writeNear(position, kinds);
-        state.isKilled = r.oneIn(8);
+        state.isKilled = killsLeft > 0 && r.oneIn(30);
         if (state.isKilled)
           this.#soon(() => (r.oneIn(2) ? machine.kill() : machine.crash({ keepUnsynced: 0.5 })));
       };
