@@ -101,6 +101,16 @@ export class Store {
     return this.files.some(isAbove) || this.history.some(({ file }) => isAbove(file));
   }
 
+  /** Returns false only if no memstore or store file has a delete marker at or after this timestamp. */
+  mayHaveMarkerSince(ts: number): boolean {
+    const reaches = (times: { maxTimestampHigh: number; maxTimestampLow: number }): boolean =>
+      times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow >= ts;
+    return (
+      this.memstores.some(({ stats }) => stats.deleteCount > 0 && reaches(stats)) ||
+      this.files.some(({ info }) => reaches(info))
+    );
+  }
+
   /** Returns whether a reader at this TSO must read history files. */
   needsHistory(high: number, low: number): boolean {
     return this.history.some((file) => isDroppedAfter(file, high, low));

@@ -194,6 +194,7 @@ export class Attempt {
         Array.from(rows.values(), (row) => ({ table, region: table.regionOf(row), row })),
       ),
       ownsIntents: false,
+      readsOwnWrites: true,
       isThrottledAfter: true,
       prepare: () => (this.#isCurrent() ? this.#encode() : []),
       obstacle: () => test.update(),

@@ -68,15 +68,15 @@ export function storedVersion(record: Result, { keyBytes }: WatchedColumn): Vers
 }
 
 /**
- * `edits` are those of `buffer` that cover the column in one row, in order. `maxVersions` is that of
- * the column's family.
+ * `edits` are those of `buffer` that cover the column in one row, in order. Without `mayErase`, a
+ * delete of the newest version is a fault.
  */
 export function changeOf(
   buffer: MutationBuffer,
   edits: readonly number[],
   column: WatchedColumn,
   old: Version | null,
-  maxVersions: number,
+  mayErase: boolean,
 ): ColumnChange {
   let next = old;
   let hiddenTs = -1;
@@ -103,7 +103,7 @@ export function changeOf(
     // not hold for a value that this commit puts.
     const ownTimes = putTimes.slice(old === null ? 0 : 1);
     const losesPut = ownTimes.some((one) => one > hiddenTs && !deletedTimes.includes(one));
-    const fault = maxVersions > 1 || losesPut ? VERSION_DELETE : null;
+    const fault = !mayErase || losesPut ? VERSION_DELETE : null;
     return { next: null, leastMs: usesCommitTime ? leastMs : ts, eraseTs: ts, fault };
   }
   const fault = ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value) ? TTL_OVERWRITE : null;
@@ -133,6 +133,15 @@ function versionOf(
   const ttlMs = tagsLength > 0 ? ttlOfTags(buffer.buf, tagsAt, tagsLength) : 0;
   return { value: buffer.valueOfCell(edit, buffer.findCell(edit, qualifier)), ts, ttlMs };
 }
+
+/** Returns whether one of the edits puts a later version than `visible`. */
+export const hasPutAbove = (
+  buffer: MutationBuffer,
+  edits: readonly number[],
+  visible: Version | null,
+): boolean =>
+  visible !== null &&
+  edits.some((edit) => buffer.typeOf(edit) === TYPE_PUT && timeOf(buffer, edit) > visible.ts);
 
 /** Adds the marker that deletes a column's versions up to `eraseTs`, or a marker of another `type`. */
 export function addErasure(

@@ -21,7 +21,7 @@ import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/tabl
 import type { TableState } from '../state/table_state.ts';
 import { newCellFields } from './encode_cells.ts';
 import { scanRow } from './scan_row.ts';
-import { AT_COMMIT, addErasure, changeOf, storedVersion } from './index_values.ts';
+import { AT_COMMIT, addErasure, changeOf, hasPutAbove, storedVersion } from './index_values.ts';
 import type { Version } from './index_values.ts';
 
 /** A write waits for a cell that is this far ahead of the clock, as a replace does. */
@@ -83,7 +83,7 @@ export class IndexWriter {
    * Adds the entries for a part's cells, and may add markers to it. Throws DoNotRetryIOException
    * for a write that would bypass an index, and as `IndexEntries#rowOf` does.
    */
-  *maintain(part: CommitPart): Steps<void> {
+  *maintain(part: CommitPart, readsOwnWrites: boolean = false): Steps<void> {
     const { table, region, mutation } = part;
     const indexes = table.current.indexes!;
     for (const [key, edits] of editsByRow(indexes, mutation)) {
@@ -91,15 +91,21 @@ export class IndexWriter {
       const nexts = [...olds];
       const isWritten = olds.map(() => false);
       for (const [at, column] of indexes.columns.entries()) {
-        let own = edits.filter((edit) => covers(mutation, edit, column));
+        const given = edits.filter((edit) => covers(mutation, edit, column));
+        let own = given;
         if (own.length === 0) continue;
-        const { versions } = table.families[column.familyIndex]!.settings;
+        const { versions, keepDeletedCells } = table.families[column.familyIndex]!.settings;
         if (olds[at] !== null || own.length > 1)
           own = yield* this.#withoutDeletedPuts(part, key, column, own, olds[at]?.ts ?? -1);
-        const change = changeOf(mutation, own, column, olds[at]!, versions);
+        // A transaction may have read the older value that its delete of a version uncovered.
+        const mayErase = versions === 1 && !readsOwnWrites;
+        const change = changeOf(mutation, own, column, olds[at]!, mayErase);
         const { next, leastMs, eraseTs, fault } = change;
         const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
         if (fault !== null) throw indexes.bypass(entries, fault.way, fault.remedy);
+        // A flush would keep the deleted put in place of the visible value, and uncover an older one.
+        if (keepDeletedCells !== 'FALSE' && hasPutAbove(mutation, given, next))
+          throw indexes.bypass(entries, 'A put of a deleted version', 'Give it a later timestamp');
         this.#waitFor(mutation, leastMs, { entries }, key);
         if (eraseTs >= 0) addErasure(mutation, table, key, column, eraseTs);
         nexts[at] = next;
@@ -118,7 +124,7 @@ export class IndexWriter {
    * these leave an older value visible. The commit repeats the marker, which a compaction may drop.
    */
   *#withoutDeletedPuts(
-    { table, mutation }: CommitPart,
+    { table, region, mutation }: CommitPart,
     key: Uint8Array,
     column: WatchedColumn,
     edits: number[],
@@ -128,7 +134,8 @@ export class IndexWriter {
       mutation.typeOf(edit) === TYPE_PUT &&
       !mutation.isLatest(edit) &&
       mutation.timestampOf(edit) > oldTs &&
-      Number.isSafeInteger(mutation.timestampOf(edit));
+      Number.isSafeInteger(mutation.timestampOf(edit)) &&
+      region.stores[column.familyIndex]!.mayHaveMarkerSince(mutation.timestampOf(edit));
     if (!edits.some(isDated)) return edits;
     const times = new Set(edits.filter(isDated).map((edit) => mutation.timestampOf(edit)));
     const sinceMs = [...times].reduce((a, b) => Math.min(a, b));

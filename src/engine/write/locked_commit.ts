@@ -67,6 +67,8 @@ export interface WritePlan<T> extends Omit<AdmitOptions, 'control'> {
   readonly rows: readonly LockedRow[];
   /** The caller checks write intents itself, because some of them are its own. */
   readonly ownsIntents: boolean;
+  /** The caller may have read the rows with these writes applied. */
+  readonly readsOwnWrites?: boolean;
   /** These records get their entries in an index that is being built. */
   readonly fill?: Fill | undefined;
   /** Runs under the row locks. Returns the cells by region, or no parts if nothing is written. */
@@ -178,7 +180,8 @@ async function addEntries(
   const { writer } = indexing;
   const isCurrent = (): boolean => plan.tables.every(hasSameVersion);
   try {
-    for (const part of parts.filter(changesIndex)) await drive(writer.maintain(part));
+    for (const part of parts.filter(changesIndex))
+      await drive(writer.maintain(part, plan.readsOwnWrites));
     if (plan.fill !== undefined) await drive(writer.fill(plan.fill));
     if (!isCurrent()) return null;
     if (plan.fill?.scanned === undefined) indexing.rows = distinctRows(writer.claims);

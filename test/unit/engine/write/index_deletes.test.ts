@@ -51,20 +51,26 @@ test('a put right after the delete wins', async () => {
   }
 });
 
-test('a transaction deletes the newest version too', async () => {
+test('a transaction, which would read the older value, cannot delete the newest version', async () => {
   await using s = await setUp();
-  await s.db.transact(async (tx) => {
+  const undo = s.db.transact(async (tx) => {
     tx.table('t').delete('a', { ...NEWEST, ts: 20 });
+    return tx.table('t').get('a');
   });
-  await s.expectSerial(undefined);
-});
-
-test('a put that a marker of its version hides leaves the stored value in the index', async () => {
-  await using s = await setUp();
-  await s.raw.delete('a', { ...NEWEST, ts: 30 });
-  await s.raw.put('a', { 'd:serial': 'hidden' }, { ts: 30 });
+  await expect(undo).rejects.toThrow('bySerial of table t. Delete all versions');
   await s.expectSerial('new');
 });
+
+test.each(['memstore', 'file'])(
+  'a put that a marker in a %s hides moves no entry',
+  async (place) => {
+    await using s = await setUp();
+    await s.raw.delete('a', { ...NEWEST, ts: 30 });
+    if (place === 'file') await s.db.admin.flush('t');
+    await s.raw.put('a', { 'd:serial': 'hidden' }, { ts: 30 });
+    await s.expectSerial('new');
+  },
+);
 
 test.each([
   ['a kept version', { versions: 2 }, []],
@@ -75,4 +81,14 @@ test.each([
     'bySerial of table t. Delete all versions',
   );
   await s.expectSerial('new');
+});
+
+test('with KEEP_DELETED_CELLS, a hidden put cannot push the indexed value out', async () => {
+  await using s = await setUp();
+  await s.db.admin.modifyFamily('t', { name: 'd', KEEP_DELETED_CELLS: true });
+  await s.raw.delete('a', { ...NEWEST, ts: 30 });
+  await s.raw.put('a', { 'd:serial': 'newer' }, { ts: 25 });
+  await expect(s.raw.put('a', { 'd:serial': 'hidden' }, { ts: 30 })).rejects.toThrow('bySerial');
+  await s.db.admin.flush('t');
+  await s.expectSerial('newer');
 });
