@@ -3,6 +3,7 @@
  * them, and without them a cluster would show or delete cells that it should protect.
  */
 import { DoNotRetryIOException } from '../../model/index.ts';
+import type { PortableAdmin } from '../../model/index.ts';
 import { BINARY, TEXT, field, list, map, optional, struct } from './codecs.ts';
 import type { Codec } from './codecs.ts';
 import type { Reader } from './protocols.ts';
@@ -37,9 +38,17 @@ export const AUTHORIZATION: Codec<unknown, never> = noting(
   ({ labels }) => labels.length > 0,
 );
 
-/** Throws DoNotRetryIOException if the request that `reader` has read has a protection. */
-export function refuseProtections(reader: Reader): void {
-  if (!protectedRequests.has(reader)) return;
+/** Returns whether the request that `reader` has read has a protection. */
+export const isProtected = (reader: Reader): boolean => protectedRequests.has(reader);
+
+const READ_METHODS = /^(?:get|exists|scannerOpen|openScanner)/;
+
+/**
+ * Throws DoNotRetryIOException for a protected call of `method`, unless it reads a cluster without
+ * labels, where authorizations change no result.
+ */
+export async function checkProtected(method: string, admin: PortableAdmin): Promise<void> {
+  if (READ_METHODS.test(method) && !(await admin.tableExists('hbase:labels'))) return;
   throw new DoNotRetryIOException(
     "cellar gateway cannot pass visibility labels, authorizations or cell ACLs on to the cluster: send this call to HBase's own gateway",
   );

@@ -9,7 +9,7 @@ import { UNKNOWN_METHOD, malformed } from './errors.ts';
 import { IO_ERROR_ID } from './method.ts';
 import type { CallContext, Method, Methods } from './method.ts';
 import { Pace } from './pace.ts';
-import { refuseProtections } from './protections.ts';
+import { checkProtected, isProtected } from './protections.ts';
 import type { Reader, Writer } from './protocols.ts';
 import { Output } from './transports.ts';
 import type { Input } from './transports.ts';
@@ -97,8 +97,10 @@ export class Session {
       if (typeof args['table'] === 'string') table = args['table'];
       else if (typeof args['id'] === 'number')
         table = this.#options.context.scanners.peek(args['id'])?.table ?? null;
+      const { server, connection } = this.#options.context;
       // A store of our own ignores them, as HBase does without its security coprocessors.
-      if (this.#options.context.server === null) refuseProtections(reader);
+      if (server === null && isProtected(reader))
+        await checkProtected(header.name, connection.admin);
       const value = await method.run(args as never, this.#options.context);
       const bytes = this.#reply(header, 0, method.result, value as never);
       return { bytes, operation: header.name, table, hasFailed: false };
