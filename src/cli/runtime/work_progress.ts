@@ -163,14 +163,17 @@ export async function guarded<T>(
   progress: WorkProgress,
   work: () => Promise<T>,
 ): Promise<T | null> {
+  let note: string | null = null;
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof InterruptedIOException)) throw error;
     context.exitStatus = EXIT_INTERRUPTED;
+    // A push or a pull adds a sentence that names its snapshots.
+    note = /^interrupted(\. .*)/.exec(error.message)?.[1] ?? '';
     return null;
   } finally {
     await progress.stop();
-    if (context.exitStatus === EXIT_INTERRUPTED) await context.io.stderr.write('Interrupted\n');
+    if (note !== null) await context.io.stderr.write(`Interrupted${note}\n`);
   }
 }

@@ -57,9 +57,11 @@ type Shown = [Record<string, unknown>, string] | null;
 async function push(url: string, flags: PushFlags, context: CliContext): Promise<Shown> {
   const shared = await copyOptionsOf(url, flags, context.io);
   const options = { ...shared, cutover: flags.cutover, ...(flags.dryRun && { dryRun: true }) };
+  let isServed = false;
   const prepare = async (
     target: Target,
   ): Promise<{ task: 'push'; url: string; options: typeof options }> => {
+    isServed = target.kind !== 'folder';
     for (const index of await uniqueIndexesOf(target, options.tables)) {
       await context.io.stderr.write(
         `warning: index ${index} is unique, and Apache HBase has no unique indexes: declareTable will refuse it there\n`,
@@ -68,7 +70,15 @@ async function push(url: string, flags: PushFlags, context: CliContext): Promise
     return { task: 'push', url, options };
   };
   const report = await runOrAsk(context, storeFlagsOf(flags), prepare, 'pushing:');
-  return report === null ? null : [{ ...report }, reportText(report)];
+  if (report !== null) return [{ ...report }, reportText(report)];
+  if (isServed) await nameSnapshots(flags, context);
+  return null;
+}
+
+/** Ctrl-C hangs up on a server, so the error that names the snapshots does not arrive. */
+async function nameSnapshots(flags: PushFlags, context: CliContext): Promise<void> {
+  const done = await runOrAsk(context, storeFlagsOf(flags), { task: 'push-status' }, 'pushing:');
+  if (done?.push?.snapshots.length) await context.io.stderr.write(`${snapshotsText(done.push)}\n`);
 }
 
 async function manage(flags: PushFlags, context: CliContext): Promise<Shown> {
@@ -109,10 +119,11 @@ function reportText(report: PushReport): string {
   return `Copied ${copiedCells} cell(s) and sent ${fedCells} from the change feed${again}\n${statusText(report)}`;
 }
 
+const snapshotsText = ({ snapshots }: PushStatus): string =>
+  `The cluster has snapshots of the replaced tables: ${snapshots.join(', ')}`;
+
 function statusText(status: PushStatus): string {
-  const { snapshots } = status;
-  const kept = `\nThe cluster has snapshots of the replaced tables: ${snapshots.join(', ')}`;
-  return positionText(status) + (snapshots.length === 0 ? '' : kept);
+  return positionText(status) + (status.snapshots.length === 0 ? '' : `\n${snapshotsText(status)}`);
 }
 
 function positionText({ url, tables, tso, isCutOver, frozen, cutOver }: PushStatus): string {
