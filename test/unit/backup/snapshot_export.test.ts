@@ -1,4 +1,7 @@
 /** Snapshots in HBase's layout, read back by our reader of it. HBase reads them in test/interop. */
+import { readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { exportSnapshot } from '../../../src/transfer/index.ts';
 import { open } from '../../../src/embedded/index.ts';
@@ -7,6 +10,7 @@ import { memoryEnv, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../src/io/index.ts';
 import { codecs, declareTable } from '../../../src/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import { CliHarness } from '../../support/cli.ts';
 import { MIXED_OPTIONS, snapshotMixedTable } from '../../support/mixed_table.ts';
 import { contentOf, crashesOf, start } from '../../support/store.ts';
 
@@ -85,10 +89,26 @@ test('the entries of an index, which HBase would scan as rows, are left out', as
   await (await declareTable(store, declaration)).put('r', { a: 'x' });
   await store.admin.snapshot('s', 't');
   await exportSnapshot(store.engine, env, 's', '/out');
-  expect((await readHBaseTable(env.fs, '/out/.hbase-snapshot/s'))?.files).toHaveLength(1);
+  expect((await treeOf(env, '/out')).join()).not.toContain('/_x');
   await using copy = await open('/copy', { env, logSegmentBytes: 65_536 });
   await copy.backups.import('/out', { create: true });
   expect(await (await declareTable(copy, declaration)).index('byA').count()).toBe(1);
+});
+
+test('an export of 0.5.0, which has the entries of an index, imports without them', async () => {
+  // The files that `cellar snapshot export` wrote for the table of the test above, in base64.
+  const archive = new URL('../../release/indexed-snapshot-0.5.0.json.gz', import.meta.url);
+  const files = JSON.parse(gunzipSync(readFileSync(archive)).toString());
+  expect(Object.keys(files).join()).toContain('/_x');
+  const cli = new CliHarness();
+  for (const path of Object.keys(files)) {
+    await cli.env.fs.ensureFolder(dirname(`/out/${path}`));
+    await cli.writeFile(`/out/${path}`, Buffer.from(files[path], 'base64'));
+  }
+  await using copy = await open('/copy', { env: cli.env, logSegmentBytes: 65_536 });
+  const [{ builtIndexes }] = await copy.backups.import('/out', { create: true });
+  expect(builtIndexes).toEqual(['byA']);
+  expect((await copy.table('t').scan().toArray()).map(({ rowText }) => rowText)).toEqual(['r']);
 });
 
 test('a repeat restores a lost file; another snapshot of the name is refused', async () => {
