@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { declareTable, verifyIndex } from '../../../src/front/index.ts';
 import { codecs } from '../../../src/model/index.ts';
 import { CellarSide } from './cellar.ts';
+import { sameAnswer } from './commands.ts';
 import { stepsUpTo } from './round.ts';
 import type { Difference, Round } from './round.ts';
 
@@ -31,10 +32,12 @@ export const takesIndex = ({ families: [f], events }: Round): boolean =>
   !('MIN_VERSIONS' in f || 'NEW_VERSION_BEHAVIOR' in f) &&
   events.every(({ op }) => op !== 'load' && op !== 'alter');
 
+const partsOf = (step) =>
+  (step.mutations ?? step.operations ?? step.checks)?.flatMap(partsOf) ?? [step];
+const rowsOf = (step) => partsOf(step).flatMap(({ row, rows }) => rows ?? row);
+
 /** Returns whether a step may erase older versions of f:a, by a TTL or by a delete of one version. */
 function mayErase(step, keepsOne: boolean): boolean {
-  const inner = step.mutations ?? step.operations ?? step.checks;
-  if (inner !== undefined) return inner.some((one) => mayErase(one, keepsOne));
   const names = (columns = []) => columns.some(([f, q]) => f === 'f' && q === 'a');
   if (step.op === 'delete')
     return keepsOne && (names(step.versions) || step.familyVersions?.includes('f') === true);
@@ -42,16 +45,27 @@ function mayErase(step, keepsOne: boolean): boolean {
   return step.ttl !== undefined && names(written);
 }
 
-/** Returns the differences without those of cases that first differ by a refusal or after an erasure. */
+/** Returns whether other cells in these rows can account for the difference. */
+function isDueTo(rows: readonly string[], { command, want, got }: Difference): boolean {
+  if (command.op !== 'scan') return rowsOf(command).some((row) => rows.includes(row));
+  // With a limit or a filter, one row can decide whether the next is returned.
+  if ('limit' in command || 'filter' in command) return rows.length > 0;
+  const rest = (answer) =>
+    Array.isArray(answer) ? answer.filter(([[row]]) => !rows.includes(row)) : answer;
+  return sameAnswer(rest(want), rest(got));
+}
+
+/** Returns the differences that are not due to a row with a refused write or an erasure. */
 export function unexplained(round: Round, differences: readonly Difference[]): Difference[] {
   const keepsOne = round.families[0].VERSIONS === '1';
-  // A raw scan may show a version's marker twice.
-  const others = differences.filter(
-    (one) => !('raw' in one.command) || !stepsUpTo(round, one).some((step) => mayErase(step, true)),
-  );
-  return others.filter(({ caseIndex }) => {
-    const first = others.find((one) => one.caseIndex === caseIndex);
-    if (JSON.stringify(first.got).includes('index byA')) return false;
-    return !stepsUpTo(round, first).some((step) => mayErase(step, keepsOne));
+  const refusedRows = round.cases.map((): string[] => []);
+  return differences.filter((one) => {
+    const refused = refusedRows[one.caseIndex];
+    if (JSON.stringify(one.got).includes('index byA')) refused.push(...rowsOf(one.command));
+    // In any family, a raw scan may show a version's marker twice.
+    const erasures = stepsUpTo(round, one)
+      .flatMap(partsOf)
+      .filter((step) => mayErase(step, keepsOne || 'raw' in one.command));
+    return !isDueTo([...refused, ...erasures.flatMap(rowsOf)], one);
   });
 }

@@ -123,7 +123,7 @@ export class DiffRun {
       `seeds ${seed} to ${number - 1}: ${comparisons} comparisons in ${seconds.toFixed(0)} s, ` +
         `${this.#differences} differences`,
     );
-    if (this.#options.isIndexed) this.#print(`${this.#explained} more are due to the index`);
+    if (this.#options.isIndexed) this.#print(`${this.#explained} more are excused by the index`);
     await Promise.all(this.#drops);
     return this.#differences === 0 ? 0 : 1;
   }
