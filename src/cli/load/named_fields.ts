@@ -42,8 +42,6 @@ type Converter = (text: string, literals: NamedLine['literals']) => Uint8Array |
 interface NamedColumn {
   readonly family: string;
   readonly qualifier: Uint8Array;
-  /** From --types. */
-  readonly type: ValueType | undefined;
   readonly convert: Converter;
   /** The text for JSON's null; null for no cell. */
   readonly nullText: string | null;
@@ -72,6 +70,7 @@ export class NamedRows {
   /** That of the latest line. */
   #layout: Layout = { names: [], columns: [], maps: [] };
   readonly #columns = new Map<string, NamedColumn>();
+  readonly #types = new Map<string, ValueType | undefined>();
   readonly #maps = new Set<string>();
   readonly #lineOfKey = new Map<string, number>();
 
@@ -103,7 +102,10 @@ export class NamedRows {
     this.#notCells = [...this.key, this.#tsName].filter(
       (one) => one === undefined || this.#typed?.isField(one) !== true,
     );
-    this.#rowOf = this.#resolveKey();
+    const parts = this.key.map((one) => this.#typeOf(one));
+    const joined = parts.every((type) => (type ?? 'text') === 'text') ? undefined : 'binary';
+    this.#types.set(ROW_KEY_NAME, parts.length === 1 ? parts[0] : joined);
+    this.#rowOf = this.#resolveKey(parts);
   }
 
   /** The columns that lines have filled so far, as `family:qualifier`, and then the maps. */
@@ -116,13 +118,7 @@ export class NamedRows {
 
   /** The types of the row key and of the columns that lines have filled so far. */
   get types(): LoadedTypes {
-    const parts = this.key.map((name) => this.#typeOf(name));
-    const isText = parts.every((type) => type === undefined || type === 'text');
-    const joined = isText ? undefined : 'binary';
-    const columns = [...this.#columns.values()].map(
-      ({ family, qualifier, type }) => [columnName(family, qualifier), type] as const,
-    );
-    return new Map([[ROW_KEY_NAME, parts.length === 1 ? parts[0] : joined], ...columns]);
+    return this.#types;
   }
 
   /** Throws UnreadableFileException if --types names a field that no line had. */
@@ -181,9 +177,8 @@ export class NamedRows {
   }
 
   /** Returns the function that makes the row key of a line. */
-  #resolveKey(): (line: NamedLine) => Uint8Array | string {
+  #resolveKey(types: readonly (ValueType | undefined)[]): (line: NamedLine) => Uint8Array | string {
     const saved = this.#typed?.keyTypes(this.key);
-    const types = this.key.map((name) => this.#typeOf(name));
     const parts = this.key.map((name, i) => {
       const convert = this.#converter(name, types[i], saved?.[i]);
       return (line: NamedLine) => convert(required(line, name), line.literals);
@@ -243,17 +238,18 @@ export class NamedRows {
     const { family, qualifier } = this.#findColumn(name);
     checkFamilyName(family);
     const type = this.#typeOf(name, `${family}:${qualifier.toString()}`);
-    const savedType = this.#typed?.typeOf(columnName(family, qualifier));
+    const canonical = columnName(family, qualifier);
+    const savedType = this.#typed?.typeOf(canonical);
     const keepsEmpty = this.#typed?.keepsEmpty(savedType!) ?? (type ?? 'text') === 'text';
     const column = {
       family,
       qualifier,
-      type,
       convert: this.#converter(name, type, savedType),
       nullText: this.#typed?.nullText(savedType!) ?? null,
       keepsEmpty: keepsEmpty && this.#flags.skipEmpty !== true,
     };
     this.#columns.set(name, column);
+    this.#types.set(canonical, type);
     return column;
   }
 
