@@ -1,16 +1,21 @@
 /** Runs programs on the sources beside this file, and reports as the simulator does for its mutants. */
 import { parseArgs } from 'node:util';
 import { useClock } from '../programs/clock.ts';
+import { runBuild } from './builds.ts';
 import * as library from './library.ts';
 import { IndexRunner } from './runner.ts';
 
 export async function main(args: string[], print: (line: string) => void): Promise<number> {
-  const { values } = parseArgs({ args, options: { seeds: { type: 'string' } }, strict: false });
+  const { values } = parseArgs({
+    args,
+    options: { seeds: { type: 'string' }, theme: { type: 'string' } },
+    strict: false,
+  });
   const runner = new IndexRunner('open', library, null);
   useClock('frozen');
   for (let seed = 1; seed <= Number(values.seeds); seed++) {
     try {
-      await runner.run(seed);
+      await (values.theme === 'builds' ? runBuild(seed) : runner.run(seed));
     } catch (error) {
       if (error.code !== 'ERR_ASSERTION') throw error;
       const steps = error.message.split('after: ').at(-1).split(', ');

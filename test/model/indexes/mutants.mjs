@@ -1,4 +1,4 @@
-// One-line faults that the programs of program.ts must find; see ../sim/mutants.mjs.
+// One-line faults that the programs of program.ts or builds.ts must find; see ../sim/mutants.mjs.
 export const INDEX_MUTANTS = [
   {
     name: 'indexes: a value that changes gets no new entry',
@@ -66,4 +66,22 @@ export const INDEX_MUTANTS = [
     from: 'isNew ? rule.ttlMs : deadlineMs - nowMs',
     to: 'rule.ttlMs',
   },
-].map((mutant) => ({ ...mutant, theme: 'indexes' }));
+  {
+    name: 'builds: a step ignores the writes since its scan',
+    file: 'src/engine/api/index_build_step.ts',
+    from: 'written.has(mapKeyOf(row)) ||',
+    to: '',
+  },
+  {
+    name: 'builds: a step skips its records after a conflict',
+    file: 'src/engine/api/index_build_step.ts',
+    from: 'if (await this.#commit({ ...workOn(all), scanned })) return;',
+    to: 'if (!(await this.#commit({ ...workOn(all), scanned }))) await this.#commit({ ...workOn(all), keys: [] }); return;',
+  },
+  {
+    name: 'builds: the versions beneath a value with a ttl stay',
+    file: 'src/engine/write/index_writer.ts',
+    from: 'version !== null && version.ttlMs > 0 && version.ts > 0',
+    to: 'false',
+  },
+].map((mutant) => ({ ...mutant, theme: mutant.name.split(':')[0] }));

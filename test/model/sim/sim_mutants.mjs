@@ -17,6 +17,7 @@ import { failedCheck } from './verdict.mjs';
 const MUTANTS = [...ENGINE_MUTANTS, ...OPERATOR_MUTANTS, ...INDEX_MUTANTS, ...CONDITION_MUTANTS];
 const MAINS = {
   indexes: 'test/model/indexes/mutant_main.js',
+  builds: 'test/model/indexes/mutant_main.js',
   conditions: 'test/model/region/conditions/mutant_main.js',
 };
 
