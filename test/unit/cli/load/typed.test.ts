@@ -154,7 +154,8 @@ test.each([
 
 test('the last line of a long file settles the first, or refuses the file', async () => {
   const { load, records } = await store();
-  const ending = (last) => column('double', ['1.234', ...Array(4000).fill('7'), last]);
+  const ending = (last) =>
+    column('double', ['1.234', ...Array(4000).fill('777'), last]).replaceAll('"', '');
   expect((await load(ending('x'))).stderr).toMatch(/:2: .*ambiguous.*\n.*:4003: column double/);
   expect(await records()).toEqual([]);
   expect(await load(ending('2,5'))).toMatchObject({ status: 0 });
