@@ -9,6 +9,7 @@
 import { NO_BYTES, compareBytes } from '../cell/index.ts';
 import { StoreException, realEnv, untilAborted } from '../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
+import type { WatchEvent } from '../model/index.ts';
 import { KnownKeys } from './known_keys.ts';
 
 const PAGE_ROWS = 1000;
@@ -31,17 +32,11 @@ export interface RowWatch<T> {
   readonly read: ScanOptions;
   /** Returns null if the row is no record. An error ends the watch. */
   decode(result: Result): T | null;
+  /** Returns the `row` of an event. An error ends the watch if the row is a record. */
+  rowOf(key: Uint8Array): unknown;
 }
 
-export type RowEvent<T> =
-  /** A current record, or one that was written. It may equal the last `put` of its key. */
-  | { readonly kind: 'put'; readonly key: Uint8Array; readonly values: T }
-  /** The record was deleted, or no longer matches. */
-  | { readonly kind: 'delete'; readonly key: Uint8Array }
-  /** All current records have been yielded. */
-  | { readonly kind: 'ready' }
-  /** The reader must forget all records: the watch begins again, and `ready` follows again. */
-  | { readonly kind: 'reset' };
+type RowEvent<T> = WatchEvent<unknown, T>;
 
 /** The rows of a table from `start` up to `stop`, which is exclusive. Empty bytes are no bound. */
 export interface WatchedRows {
@@ -89,7 +84,7 @@ export async function* watchRows<T>(
     try {
       const pass = new Pass(db.table(watch.table), watch, rows, signal);
       for await (const events of pass.run(touched)) {
-        if (owesReset) events.unshift({ kind: 'reset' });
+        if (owesReset && !signal.aborted) yield { kind: 'reset' };
         owesReset = false;
         for (const event of events) {
           if (signal.aborted) return;
@@ -136,7 +131,9 @@ class Pass<T> {
     this.#signal = signal;
   }
 
-  async *run(touched: AsyncGenerator<Uint8Array[], void, void>): AsyncGenerator<RowEvent<T>[]> {
+  async *run(
+    touched: AsyncGenerator<Uint8Array[], void, void>,
+  ): AsyncGenerator<Iterable<RowEvent<T>>> {
     if ((await untilAborted(this.#signal, () => touched.next())).done === true) return;
     let next = new Pending(touched.next());
     for (let last: Uint8Array | null = null; ;) {
@@ -169,7 +166,7 @@ class Pass<T> {
     return await scanner.nextBatch(PAGE_ROWS);
   }
 
-  async *#changesOf(touched: readonly Uint8Array[]): AsyncGenerator<RowEvent<T>[]> {
+  async *#changesOf(touched: readonly Uint8Array[]): AsyncGenerator<Iterable<RowEvent<T>>> {
     for (let at = 0; at < touched.length;) {
       const keys = touched.slice(at, at + this.#getRows);
       at += keys.length;
@@ -186,17 +183,24 @@ class Pass<T> {
     }
   }
 
-  #eventsOf(keys: readonly Uint8Array[], results: readonly (Result | null)[]): RowEvent<T>[] {
-    const events: RowEvent<T>[] = [];
+  *#eventsOf(
+    keys: readonly Uint8Array[],
+    results: readonly (Result | null)[],
+  ): Iterable<RowEvent<T>> {
     for (const [i, key] of keys.entries()) {
       const result = results[i] ?? null;
       const values = result === null ? null : this.#watch.decode(result);
       if (values !== null) {
         this.#known.add(key);
-        events.push({ kind: 'put', key, values });
-      } else if (this.#known.delete(key)) events.push({ kind: 'delete', key });
+        yield { kind: 'put', key, values, row: this.#watch.rowOf(key) };
+      } else if (this.#known.delete(key)) {
+        try {
+          yield { kind: 'delete', key, row: this.#watch.rowOf(key) };
+        } catch {
+          // A large watch reports every written row that is no record, also one of another program.
+        }
+      }
     }
-    return events;
   }
 }
 

@@ -4,9 +4,8 @@ import { hiddenMembersOf } from '../../model/argument_copy.ts';
 import { IllegalArgumentException, checkOptionNames, justAfter } from '../../model/index.ts';
 import { normalizeScan, toRow } from '../../model/index.ts';
 import type { PortableConnection, WatchEvent, WatchOptions } from '../../model/index.ts';
-import type { RecordSchema } from './record_schema.ts';
 import type { Records } from './records.ts';
-import { watchRows, type RowEvent } from '../watch_rows.ts';
+import { watchRows, type RowWatch } from '../watch_rows.ts';
 
 const BOUNDS = ['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive'];
 const OPTION_NAMES: ReadonlySet<string> = new Set([...BOUNDS, 'row', 'where', 'select', 'signal']);
@@ -32,24 +31,12 @@ export function watchRecords(
     const start = Buffer.from(toRow(schema.row(row)));
     range = { start, stop: justAfter(start) };
   }
-  const watch = { table, range, read: options, decode: decoder.toValues };
-  return interruptible(signal, (stopped) => named(watchRows(db, watch, stopped), schema));
-}
-
-async function* named(events: AsyncIterable<RowEvent<object>>, { key }: RecordSchema): Events {
-  for await (const event of events) {
-    if (!('key' in event)) {
-      yield event;
-      continue;
-    }
-    let row: unknown;
-    try {
-      row = key === undefined ? Buffer.from(event.key).toString() : key.decode(event.key);
-    } catch (error) {
-      // A large watch reports every written row that is no record, also one of another program.
-      if (event.kind === 'delete') continue;
-      throw error;
-    }
-    yield { ...event, row };
-  }
+  const watch: RowWatch<object> = {
+    table,
+    range,
+    read: options,
+    decode: decoder.toValues,
+    rowOf: (key) => schema.key?.decode(key) ?? Buffer.from(key).toString(),
+  };
+  return interruptible(signal, (stopped) => watchRows(db, watch, stopped));
 }
