@@ -90,7 +90,7 @@ function toCondition(spec: FilterSpec, needsAllFamilies: boolean): RowCondition 
       else byColumn.set(key, [column]);
     }
   }
-  const columns = [...byColumn.values()].map(allOf);
+  const columns = [...byColumn.values()].map((members) => join(members, false));
   return columns.length === 0 ? null : { columns, onlyFamily, dropsValues, needsAllFamilies };
 }
 
@@ -108,8 +108,7 @@ function reduce(spec: FilterSpec): ColumnCondition | null {
       if (member === null || !isSameColumn(member, members[0] ?? member)) return null;
       members.push(member);
     }
-    if (members.length === 0) return null;
-    return spec.operator === 'MUST_PASS_ALL' ? allOf(members) : oneOf(members);
+    return members.length === 0 ? null : join(members, spec.operator === 'MUST_PASS_ONE');
   }
   if (spec.type !== 'SingleColumnValueFilter' || !COMPARATORS.includes(spec.comparator.type))
     return null;
@@ -127,44 +126,23 @@ function reduce(spec: FilterSpec): ColumnCondition | null {
 const isSameColumn = (a: ColumnCondition, b: ColumnCondition): boolean =>
   equalBytes(a.family, b.family) && equalBytes(a.qualifier, b.qualifier);
 
-const allOf = (members: ColumnCondition[]): ColumnCondition =>
-  join(
-    members,
-    false,
-    members.every((one) => one.ifAbsent),
-  );
-
-function oneOf(members: ColumnCondition[]): ColumnCondition {
-  const values: Uint8Array[] = [];
-  const others: ColumnCondition[] = [];
-  for (const member of members) {
-    const value = member.test instanceof Comparison ? member.test.soleValue : null;
-    if (value === null) others.push(member);
-    else values.push(value);
-  }
-  if (values.length > 0)
-    others.push({
-      ...members[0]!,
-      test: new Comparison('EQUAL', new SetComparator(values)),
-      cost: 1,
-    });
-  return join(
-    others,
-    true,
-    members.some((one) => one.ifAbsent),
-  );
-}
-
-function join(members: ColumnCondition[], needsOne: boolean, ifAbsent: boolean): ColumnCondition {
+/** Returns the condition that all members hold or, with `needsOne`, that any does. */
+function join(members: ColumnCondition[], needsOne: boolean): ColumnCondition {
   const { family, qualifier } = members[0]!;
-  const tests = members.map((one) => one.test).filter((one) => one !== null);
-  const takesAny = tests.length < (needsOne ? members.length : 1);
-  const test = takesAny ? null : joinTests(tests, needsOne);
-  return {
-    family,
-    qualifier,
-    test,
-    ifAbsent,
-    cost: members.reduce((sum, one) => sum + one.cost, 0),
-  };
+  const ifAbsent = needsOne
+    ? members.some((one) => one.ifAbsent)
+    : members.every((one) => one.ifAbsent);
+  const tests: (ValueTest | null)[] = [];
+  const listed: Uint8Array[] = [];
+  let cost = 0;
+  for (const { test, cost: own } of members) {
+    const value = needsOne && test instanceof Comparison ? test.soleValue : null;
+    if (value === null || listed.length === 0) cost += own;
+    if (value === null) tests.push(test);
+    else listed.push(value);
+  }
+  if (listed.length > 0) tests.push(new Comparison('EQUAL', new SetComparator(listed)));
+  const some = tests.filter((one) => one !== null);
+  const takesAny = needsOne ? some.length < tests.length : some.length === 0;
+  return { family, qualifier, test: takesAny ? null : joinTests(some, needsOne), ifAbsent, cost };
 }

@@ -19,6 +19,12 @@ export const CONDITION_MUTANTS = [
     to: 'members.every((one) => one.ifAbsent)',
   },
   {
+    name: 'conditions: a range begins after its edge',
+    file: 'src/filter/value_tests.ts',
+    from: 'buf, at, length) > 0',
+    to: 'buf, at, length) >= 0',
+  },
+  {
     name: 'conditions: a plain row passes without its column',
     file: 'src/region/scan/rows/row_judge.ts',
     from: 'cell < 0 ? !ifAbsent',
