@@ -3,7 +3,7 @@ import { mapKeyOf } from '../../cell/index.ts';
 import { overriding } from '../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith, failed } from '../../model/conveniences.ts';
-import { canonicalTableName } from '../../model/index.ts';
+import { canonicalTableName, isOnHBase, readIndexes } from '../../model/index.ts';
 import type {
   Column,
   Operation,
@@ -44,11 +44,12 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Reco
     return queue.run(key, after === undefined ? send : () => after.then(send));
   };
   const runAll = (operations: readonly Operation[]): Promise<OperationOutcome[]> => {
-    // A batch takes unique values in the order of its operations.
-    const lanes = writer.rule.hasUniqueIndex ? 1 : BATCH_LANES;
+    let lanes: Promise<number> | undefined;
     const outcomes: Promise<OperationOutcome>[] = [];
     for (const operation of operations) {
-      const before = outcomes.at(-lanes);
+      const at = outcomes.length;
+      if (at === 1) lanes = lanesOf(writer.indexes);
+      const before = lanes?.then((count) => outcomes[at - count]);
       outcomes.push(
         run(operation, before)
           .catch(failed)
@@ -60,6 +61,21 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Reco
   const batch: PortableTable['batch'] = (all, options = {}) =>
     batchWith(options, () => runAll(all));
   return overriding<PortableTable>(table, { ...writesThrough(run), batch }) as T;
+}
+
+/**
+ * Returns how many operations of a batch may run at once. It takes unique values in their order, and
+ * another process may have added a unique index since the declaration. Never rejects.
+ */
+async function lanesOf({ db, table }: KnownIndexes): Promise<number> {
+  if (isOnHBase(db)) return BATCH_LANES;
+  try {
+    const indexes = readIndexes(await db.admin.describeTable(table));
+    return indexes.some(({ isUnique }) => isUnique) ? 1 : BATCH_LANES;
+  } catch {
+    // The operations meet the error themselves, if it lasts.
+    return 1;
+  }
 }
 
 /** Checks and copies an operation. Throws IllegalArgumentException. */

@@ -15,7 +15,6 @@ export interface ExpiryRule extends SavedExpiry {
   readonly maps: readonly string[];
   /** The shortest TTL of the record's families, which would cut off a longer life. */
   readonly ttlMsMax: number;
-  readonly hasUniqueIndex: boolean;
   /** The saved names of the required fields. */
   readonly required: readonly string[];
 }
@@ -44,7 +43,6 @@ export function readExpiryRule(table: IndexHolder): ExpiryRule | null {
     maps,
     ttlMs: Math.min(ttlMs, ttlMsMax),
     ttlMsMax,
-    hasUniqueIndex: readIndexes(table).some(({ isUnique }) => isUnique),
     required: [...saved.required].filter((name) => name.startsWith(`${family}:`)),
   };
 }

@@ -111,6 +111,16 @@ test('no deadline remains when an older version removes the last value of its re
   expect(await older.raw.count()).toBe(0);
 });
 
+test("a batch of expiring records keeps its order under another declaration's unique index", async () => {
+  const { declare } = await start();
+  const older = await declare(OPTIONAL, { expiry: 'record' });
+  await declare(OPTIONAL, { indexes: { byNote: { on: ['note'], unique: true } } });
+  const outcomes = await older.batch(
+    ['ax', 'ay', 'bx', 'cy'].map(([put, note]) => ({ put, values: { note } })),
+  );
+  expect(outcomes.map(({ ok }) => ok)).toEqual([true, true, true, false]);
+});
+
 test('a writer that gives its optional field causes no check', async () => {
   const { declare, leaveValueBehind } = await start();
   await declare(FULL);
