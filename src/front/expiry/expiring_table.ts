@@ -125,7 +125,7 @@ async function commit(
     const result = written !== null && columns.length > 0 ? await tx.get(row, { columns }) : null;
     return {
       done: { ok: true, tso: null, result, processed: written !== null },
-      mutations: written === null ? [] : [written.replacement],
+      mutations: written?.mutations ?? [],
     };
   };
   if (indexes.maintained.length > 0) return transactIndexed(indexes, row, work, RETRIES);

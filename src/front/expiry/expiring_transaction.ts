@@ -41,7 +41,7 @@ export function expiringTransaction(
     const { row } = change;
     const written = await rewrite(backend, rule, change);
     if (written === null) return null;
-    const expires = written.replacement.ttlMs > 0;
+    const expires = written.mutations.some(({ ttlMs }) => ttlMs > 0);
     const lateMs = backend.nowMs() + DELAY_MS_MAX;
     list.atEnd(`${backend.name} ${mapKeyOf(row)}`, async () => {
       if (expires && backend.nowMs() > lateMs)

@@ -33,7 +33,7 @@ import {
   isReplacement,
 } from '../../mutation/index.ts';
 import { selects, toReplacement, ttlOfTags, withoutCells } from '../../mutation/index.ts';
-import type { CallerMutation, CellKey, Replacement } from '../../mutation/index.ts';
+import type { CallerMutation, CellKey } from '../../mutation/index.ts';
 import type { TransactionBackend } from '../transaction_table.ts';
 import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
 
@@ -51,7 +51,7 @@ export interface RecordChange {
 }
 
 export interface Rewritten {
-  readonly replacement: Replacement;
+  readonly mutations: readonly CallerMutation[];
   /** The new values of an increment or append. */
   readonly sums: Uint8Array[];
 }
@@ -114,6 +114,16 @@ export async function rewrite(
   const { values, families, deadlineMs } = readRecord(rule, found, nowMs);
   const isNew = values.size === 0;
   if (isRecord !== null && (isNew || !isRecord(found!))) return null;
+  if (
+    isNew &&
+    found !== null &&
+    mutations.length > 0 &&
+    mutations.every(({ type }) => type === MUTATE_DELETE)
+  ) {
+    // The row may be an older version's record from before the option, which keeps its other values.
+    for (const mutation of mutations) backend.write(mutation);
+    return { mutations, sums: [] };
+  }
   let sums: Uint8Array[] = [];
   for (const mutation of mutations) {
     if (isDelta(mutation)) {
@@ -138,7 +148,7 @@ export async function rewrite(
   const replacement = Object.assign(toReplacement(row, cells, options), { durability, nonce });
   const isIdle = found === null && cells.length === 0;
   if (!isIdle || backend.checksOnlyColumns !== true) await backend.replace(replacement);
-  return { replacement, sums };
+  return { mutations: [replacement], sums };
 }
 
 /** Returns what the cell of a deadline says. `deadlineMs` is null for text of another form. */

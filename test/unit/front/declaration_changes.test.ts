@@ -121,6 +121,15 @@ test("a batch of expiring records keeps its order under another declaration's un
   expect(outcomes.map(({ ok }) => ok)).toEqual([true, true, true, false]);
 });
 
+test('a removal keeps the other values of a row from before record expiry', async () => {
+  const { declare } = await start();
+  const { raw } = await declare(FULL, { expiry: 'record' });
+  await raw.put('a', { 'd:note': 'n', 'd:city': 'Bern' });
+  const older = await declare({ note: text, city: text });
+  await older.delete('a', { columns: ['note'] });
+  expect(await older.get('a')).toEqual({ city: 'Bern' });
+});
+
 test('a writer that gives its optional field causes no check', async () => {
   const { declare, leaveValueBehind } = await start();
   await declare(FULL);
