@@ -41,6 +41,8 @@ interface Row {
 
 export class Model {
   rows = new Map<string, Row>();
+  /** By row and column: all values that were ever written. */
+  written: Record<string, Written[]> = {};
   nowMs = 0;
   /** The table's. */
   ttl = Infinity;
@@ -92,6 +94,7 @@ export class Model {
       const addend = kind === 'increment' ? old : undefined;
       const value = addend === undefined ? given : (addend.value as bigint) + given;
       stored.values[column] = { value, atMs: this.nowMs, ttl: ttl ?? addend?.ttl ?? Infinity };
+      (this.written[`${row} ${column}`] ??= []).push(stored.values[column]);
     }
     if (this.isWhole) {
       const keeps = !isPut && ttl === undefined && before !== undefined;
@@ -133,8 +136,18 @@ export class Model {
     for (const { earlier } of ttl > this.ttl && indexes.length > 0 ? this.rows.values() : [])
       for (const column in earlier)
         earlier[column] = earlier[column].filter((one) => this.#isLive(one));
+    if (ttl > this.ttl && indexes.length === 0 && !this.isWhole) this.#forgetExpiredDeletes();
     this.ttl = ttl;
     this.expire(indexes);
+  }
+
+  /** As in HBase, a delete marker expires too, and a flush may drop it before the value beneath. */
+  #forgetExpiredDeletes() {
+    for (const [name, all] of Object.entries(this.written)) {
+      const [row, column] = name.split(' ');
+      const { earlier = {} } = this.rows.get(row) ?? {};
+      (earlier[column] ??= []).push(...all.filter(({ atMs }) => atMs + this.ttl <= this.nowMs));
+    }
   }
 
   /**

@@ -32,6 +32,19 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
   }
   const kinds = backend.name === 'Cellar server, native' ? [] : [{ byUser: { on: ['user'] } }];
 
+  test('without an index, a longer ttl uncovers a value whose delete has expired', async () => {
+    await using store = await start();
+    const plain = { fields: { user: text }, expiry: 'value' };
+    const table = await store.declare(plain);
+    const ts = Date.now() - 2 * LONG.ttl;
+    await table.put('deleted', { user: 'ada' }, { ts });
+    await table.put('live', { user: 'bo' });
+    await store.declare({ ...plain, ...LONG });
+    await table.delete('deleted', { ts });
+    await store.declare({ ...plain, ttl: Infinity });
+    expect(await table.get('deleted')).toEqual({ user: 'ada' });
+  });
+
   test.for([{}, ...kinds])('a record is whole, and then gone, with indexes %j', async (indexes) => {
     await using store = await start();
     const table = await store.declare({ indexes, ...SHORT });
