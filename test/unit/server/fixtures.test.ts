@@ -5,7 +5,7 @@ import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { Fixtures } from '../../../src/server/admin/fixtures.ts';
+import { Fixtures } from '../../../src/embedded/fixtures.ts';
 import { MovableStore } from '../../../src/server/start/movable_store.ts';
 import { CliHarness } from '../../support/cli.ts';
 import { FrameClient } from './rpc/frame_client.ts';
