@@ -118,14 +118,15 @@ export class Model {
   /** Removes what has expired. In a table without indexes, a longer ttl may bring it back. */
   expire(indexes: string[]) {
     const indexed = indexes.flatMap(fieldsOf);
-    for (const stored of this.rows.values()) {
+    for (const [row, stored] of this.rows) {
       for (const [column, written] of Object.entries(stored.values)) {
         if (this.#isLive(written)) continue;
         delete stored.values[column];
         stored.byOlder &&= 'changed';
-        const earlier = (stored.earlier[column] ?? []).filter(
-          (one) => !indexed.includes(column) || !this.#isLive(one),
-        );
+        const since = stored.earlier[column] ?? [];
+        // As in HBase, a flush drops a delete marker together with the surplus versions above it.
+        const all = since.length < this.versions ? since : this.written[`${row} ${column}`];
+        const earlier = all.filter((one) => !indexed.includes(column) || !this.#isLive(one));
         stored.earlier[column] = [...earlier, written];
       }
       if (this.isWhole) stored.earlier = {};

@@ -26,6 +26,7 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
     const { db, close } = await backend.open();
     const name = uniqueName();
     return {
+      flush: () => db.admin.flush(name),
       declare: (more = {}) => declareTable(db, { name, fields, expiry: 'record', ...more }),
       [Symbol.asyncDispose]: () => dropAll(db, name).finally(close),
     };
@@ -44,6 +45,21 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
     await store.declare({ ...plain, ttl: Infinity });
     expect(await table.get('deleted')).toEqual({ user: 'ada' });
   });
+
+  test.for(['value', 'record'])(
+    'a flush of surplus versions, with expiry by %s',
+    async (expiry) => {
+      await using store = await start();
+      const table = await store.declare({ fields: { user: text }, expiry });
+      await table.put('a', { user: 'deleted' });
+      await store.flush();
+      await table.delete('a', { columns: ['user'] });
+      for (const user of ['bo', 'cy']) await sleep(5).then(() => table.put('a', { user }, SHORT));
+      await store.flush();
+      const left = expiry === 'value' ? { user: 'deleted' } : null;
+      await until(async () => expect(await table.get('a')).toEqual(left));
+    },
+  );
 
   test.for([{}, ...kinds])('a record is whole, and then gone, with indexes %j', async (indexes) => {
     await using store = await start();
