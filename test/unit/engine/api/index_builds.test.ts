@@ -27,8 +27,9 @@ const MEETINGS = {
     await step();
   },
   async "has its locks at the step's commit"({ queue }, step, write) {
-    let stepped;
-    const admit = vi.spyOn(queue.admission, 'admit').mockImplementationOnce(async () => {
+    let stepped = Promise.resolve();
+    const admission: { admit(): Promise<void> } = queue.admission;
+    const admit = vi.spyOn(admission, 'admit').mockImplementationOnce(async () => {
       stepped = step();
       // It may fail before the write has ended, and is awaited then.
       stepped.catch(() => undefined);
@@ -43,7 +44,9 @@ describe.each(Object.entries(MEETINGS))('a write that %s', (_, meet) => {
   async function buildBeside(db, change) {
     const table = await declareTable(db, PLAIN);
     await table.put('b', { n: 1 }, { ttl: 60_000 });
-    const prototype = Object.getPrototypeOf(db.table('t'));
+    const prototype: { fillIndex: (family) => Promise<unknown> } = Object.getPrototypeOf(
+      db.table('t'),
+    );
     const { fillIndex } = prototype;
     const spy = vi.spyOn(prototype, 'fillIndex').mockImplementation(async (family) => {
       if (family === '') return null;
