@@ -70,8 +70,8 @@ export {
   required,
   withDefault,
 } from './model/index.ts';
-export { declareTable, typedTable } from './front/index.ts';
-export type { TableDeclaration } from './front/index.ts';
+export { declareTable, typedTable } from './records/index.ts';
+export type { TableDeclaration } from './records/index.ts';
 export type {
   AbortReason,
   Admin,

@@ -6,7 +6,7 @@ import { CommentTag, Converter, ReflectionKind } from 'typedoc';
 
 /** An export's topic is the first whose pattern matches the path of its file under src. */
 const TOPICS = Object.entries({
-  'Typed records': /^model\/(records|column_types|indexes)|^front\/(declare|typed)_table/,
+  'Typed records': /^model\/(records|column_types|indexes)|^records\//,
   Filters: /filter|^cell\/cell_source/,
   Transactions: /transactions|txn|exactly_once/,
   Backups: /backup|^transfer|^embedded\/served/,

@@ -21,7 +21,7 @@ import {
 } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { toTransact } from '../front/index.ts';
-import type { WatchedRows } from '../front/index.ts';
+import type { WatchedRows } from '../records/index.ts';
 import { FolderLockedException, RealFs, overriding, realEnv } from '../io/index.ts';
 import { settingsUnder } from '../manifest/index.ts';
 import { IllegalArgumentException, requireObject } from '../model/index.ts';

@@ -1,6 +1,6 @@
-/** The keys of the rows that commits write, for a watch (front/watch_rows.ts). */
+/** The keys of the rows that commits write, for a watch (records/watch_rows.ts). */
 import type { FeedHost } from '../engine/index.ts';
-import type { WatchedRows } from '../front/index.ts';
+import type { WatchedRows } from '../records/index.ts';
 import { interruptible } from '../io/index.ts';
 
 /** Implements `WatchSource#touchedRows`. Throws StoreClosedException, and the failure of the WAL. */

@@ -5,25 +5,13 @@
  */
 export * from './batch.ts';
 export * from './changes.ts';
-export * from './declare_table.ts';
 export * from './delete_range.ts';
-export { parseDeadline } from './expiry/rewrite.ts';
-export { maintaining } from './indexes/hbase_indexes.ts';
-export * from './indexes/index_admin.ts';
-export * from './indexes/index_verify.ts';
-export { checkedRecords, steadyReadsOf } from './indexes/index_walk.ts';
-export { KnownIndexes } from './indexes/known_indexes.ts';
-export * from './indexes/untyped_index.ts';
 export * from './loads.ts';
 export * from './operation_list.ts';
 export * from './reads.ts';
 export * from './scanner.ts';
-export * from './tool_table.ts';
 export * from './transact_options.ts';
 export * from './transaction_table.ts';
-export * from './typed_table.ts';
-export * from './value_filters.ts';
-export * from './watch_rows.ts';
 export * from './write_queue.ts';
 export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';

@@ -1,7 +1,7 @@
 /** Copies tables of a cluster into a store, and makes the store a replication peer for them. */
 import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
-import { buildUnready, type CopiedIndexes } from '../front/index.ts';
+import { buildUnready, type CopiedIndexes } from '../records/index.ts';
 import { isError } from '../io/index.ts';
 import {
   TableNotFoundException,

@@ -2,7 +2,7 @@
 import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import { parseClusterUrl } from '../client/index.ts';
-import { buildUnready } from '../front/index.ts';
+import { buildUnready } from '../records/index.ts';
 import { isError } from '../io/index.ts';
 import type { PortableConnection } from '../model/index.ts';
 import { TableNotEnabledException, TableNotFoundException } from '../model/index.ts';

@@ -224,7 +224,7 @@ if (declareTable !== undefined) {
 }
 
 // After 0.5.0: version 4 of the types, a record's deadline, and version 2 of an indexed descriptor.
-if (fs.existsSync(path.join(checkout, 'src/front/expiry'))) {
+if (fs.existsSync(path.join(checkout, 'src/records/expiry'))) {
   const expiring = await open(at('expiring'), options);
   const table = await declareTable(expiring, {
     name: 't',

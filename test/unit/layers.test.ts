@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest';
 
 /** The wings from the bottom up, each with its folders from the bottom up. */
 const WINGS: Readonly<Record<string, readonly string[]>> = {
-  base: ['io', 'cell', 'codec', 'model', 'text', 'filter', 'mutation', 'front'],
+  base: ['io', 'cell', 'codec', 'model', 'text', 'filter', 'mutation', 'front', 'records'],
   protocol: ['wire', 'client', 'budget', 'gateway'],
   storage: ['wal', 'hfile', 'manifest', 'rootdir', 'check', 'tso', 'region'],
   core: ['engine', 'txn', 'feed'],

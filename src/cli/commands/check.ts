@@ -7,7 +7,7 @@ import { checkFolder, repairFolder } from '../../check/index.ts';
 import type { CheckContext, Loss, RepairReport } from '../../check/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import type { OpenOptions } from '../../engine/index.ts';
-import { buildUnready } from '../../front/index.ts';
+import { buildUnready } from '../../records/index.ts';
 import { FileNotFoundException, FolderLockedException, ReadOnlyException } from '../../io/index.ts';
 import { type FolderLock, isDamage } from '../../io/index.ts';
 import { DataLayout, readManifest } from '../../manifest/index.ts';

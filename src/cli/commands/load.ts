@@ -1,7 +1,7 @@
 /** `cellar load`: CSV, TSV and JSON lines into a table. */
 import { Mutex } from '../../io/index.ts';
 import { Option, type Command } from 'commander';
-import { openToolTable } from '../../front/index.ts';
+import { openToolTable } from '../../records/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,

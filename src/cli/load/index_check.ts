@@ -4,7 +4,7 @@
  * kept in the form of `mapKeyOf`, which takes the least memory.
  */
 import { LATEST, equalBytes, mapKeyOf } from '../../cell/index.ts';
-import { checkedRecords, steadyReadsOf } from '../../front/index.ts';
+import { checkedRecords, steadyReadsOf } from '../../records/index.ts';
 import { IndexEntries, readIndexes, toArgumentBytes } from '../../model/index.ts';
 import { toTimestamp, toValueBytes } from '../../model/index.ts';
 import type { IndexedColumn, PortableTable, SteadyReads, TableSchema } from '../../model/index.ts';

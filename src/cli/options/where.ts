@@ -2,8 +2,8 @@
 import { Option } from 'commander';
 import { fromStringBinary } from '../../cell/index.ts';
 import { singleColumnValueExcludeFilter } from '../../filter/index.ts';
-import { ANY_VALUE, NO_VALUE, hasSeveralProperties, passesIfAbsent } from '../../front/index.ts';
-import { prefixRanges, rangeFilter, withFilters } from '../../front/index.ts';
+import { ANY_VALUE, NO_VALUE, hasSeveralProperties, passesIfAbsent } from '../../records/index.ts';
+import { prefixRanges, rangeFilter, withFilters } from '../../records/index.ts';
 import {
   canonicalName,
   closest,

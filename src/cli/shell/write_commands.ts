@@ -1,7 +1,8 @@
 /** The shell's commands that write data: put, delete, deleteall, incr and append. */
 import { isUtf8 } from 'node:buffer';
 import { InterruptedIOException } from '../../work/index.ts';
-import { deleteScanned, maintaining } from '../../front/index.ts';
+import { deleteScanned } from '../../front/index.ts';
+import { maintaining } from '../../records/index.ts';
 import { IllegalArgumentException, isOnHBase } from '../../model/index.ts';
 import { describe } from '../targets/table_types.ts';
 import type { Column, DeleteSpec, PortableTable, MutationOptions } from '../../model/index.ts';

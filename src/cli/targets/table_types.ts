@@ -1,8 +1,8 @@
 /** The types that a command's table has saved, and the rows and values that are given in them. */
-import type { CopiedIndexes } from '../../front/index.ts';
+import type { CopiedIndexes } from '../../records/index.ts';
 import { fromStringBinary } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
-import { openToolTable } from '../../front/index.ts';
+import { openToolTable } from '../../records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   canonicalName,

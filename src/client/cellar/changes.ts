@@ -1,6 +1,6 @@
 /** The change feed of a Cellar server or a shared folder, read by long polls. */
 import { selectRows, toChanges } from '../../front/index.ts';
-import type { WatchedRows } from '../../front/index.ts';
+import type { WatchedRows } from '../../records/index.ts';
 import { interruptible, untilAborted } from '../../io/index.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
 import type { ReadyFeeds } from '../../wire/extension/index.ts';

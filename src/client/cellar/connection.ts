@@ -6,7 +6,7 @@ import {
   toScan,
   toTransact,
 } from '../../front/index.ts';
-import type { WatchedRows } from '../../front/index.ts';
+import type { WatchedRows } from '../../records/index.ts';
 import { withOption } from '../../model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';

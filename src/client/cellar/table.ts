@@ -6,7 +6,6 @@ import {
   deleteRange,
   failed,
   sendBatch,
-  steadyReadsOf,
   toCheckedWrite,
   toRead,
   toRegionTransact,
@@ -18,6 +17,7 @@ import {
   toScan,
   toWrite,
 } from '../../front/index.ts';
+import { steadyReadsOf } from '../../records/index.ts';
 import type { BatchRequest, WriteRequest } from '../../front/index.ts';
 import { toError } from '../../io/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';

@@ -3,7 +3,8 @@
  * expire. Their deadlines are in cells of their own, from which a copy gets the TTLs again.
  */
 import { equalBytes, toUtf8 } from '../../cell/index.ts';
-import { PagedScanner, parseDeadline } from '../../front/index.ts';
+import { PagedScanner } from '../../front/index.ts';
+import { parseDeadline } from '../../records/index.ts';
 import { EXPIRY_QUALIFIER, normalizeScan, readSavedTypes } from '../../model/index.ts';
 import type {
   Cell,

@@ -1,6 +1,6 @@
-/** The watches of one store, by table. `front/watch_rows.ts` turns their row keys into events. */
+/** The watches of one store, by table. `records/watch_rows.ts` turns their row keys into events. */
 import { mapKeyOf } from '../../cell/index.ts';
-import type { WatchedRows } from '../../front/index.ts';
+import type { WatchedRows } from '../../records/index.ts';
 import { canonicalTableName } from '../../model/index.ts';
 import { checkUserTable } from '../state/catalog.ts';
 import { NO_STOP } from './range_index.ts';

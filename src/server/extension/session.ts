@@ -2,7 +2,7 @@
 import { LeaseTable } from '../../budget/index.ts';
 import type { Lease } from '../../budget/index.ts';
 import { toRegionTransact, toScan, toTransact } from '../../front/index.ts';
-import type { WatchedRows } from '../../front/index.ts';
+import type { WatchedRows } from '../../records/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
 import { Caller } from '../../engine/index.ts';

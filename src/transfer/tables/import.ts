@@ -13,7 +13,7 @@
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { TIMESTAMP_SIZE, TYPE_PUT, equalBytes, rowIn } from '../../cell/index.ts';
-import { KnownIndexes, buildUnready } from '../../front/index.ts';
+import { KnownIndexes, buildUnready } from '../../records/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection, withoutFaults } from '../../engine/index.ts';
 import { filterMaker, isIncluded } from '../../filter/index.ts';

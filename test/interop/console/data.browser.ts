@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { declareTable, typedTable } from '../../../src/front/index.ts';
+import { declareTable, typedTable } from '../../../src/records/index.ts';
 import { codecs, mapOf, orderedKey, readColumnTypes } from '../../../src/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';

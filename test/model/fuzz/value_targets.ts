@@ -6,7 +6,7 @@ import {
   partFormOf,
   splitKeyInPlace,
 } from '../../../src/model/column_types/key_parts.ts';
-import { parseDeadline } from '../../../src/front/index.ts';
+import { parseDeadline } from '../../../src/records/index.ts';
 import {
   Result,
   lapsedTypesText,

@@ -20,7 +20,7 @@ export const INDEX_MUTANTS = [
   },
   {
     name: 'indexes: an entry is not checked against its record',
-    file: 'src/front/indexes/index_walk.ts',
+    file: 'src/records/indexes/index_walk.ts',
     from: 'return entries.isEntryOf(rows[i]!, record, keys[i]!);',
     to: 'return true;',
   },
@@ -62,7 +62,7 @@ export const INDEX_MUTANTS = [
   },
   {
     name: 'indexes: an update forgets the deadline of its record',
-    file: 'src/front/expiry/rewrite.ts',
+    file: 'src/records/expiry/rewrite.ts',
     from: 'isNew ? rule.ttlMs : deadlineMs - nowMs',
     to: 'rule.ttlMs',
   },

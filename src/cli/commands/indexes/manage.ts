@@ -1,7 +1,7 @@
 /** `cellar index`: lists, verifies, rebuilds and drops the indexes that a program has declared. */
 import { Option, type Command } from 'commander';
-import { KnownIndexes, dropIndex, resumeOrRebuild, verifyIndex } from '../../../front/index.ts';
-import type { OnProgress } from '../../../front/index.ts';
+import { KnownIndexes, dropIndex, resumeOrRebuild, verifyIndex } from '../../../records/index.ts';
+import type { OnProgress } from '../../../records/index.ts';
 import { partNamesOf, readIndexes } from '../../../model/index.ts';
 import type { SavedIndex } from '../../../model/index.ts';
 import { InterruptedIOException } from '../../../work/index.ts';

@@ -1,6 +1,6 @@
 /** `--index` of `scan` and `count`. */
 import { Option } from 'commander';
-import { UntypedIndex } from '../../../front/index.ts';
+import { UntypedIndex } from '../../../records/index.ts';
 import type { Scanner } from '../../../model/index.ts';
 import { scanOptionsOf, type ScanFlags } from '../../options/read_options.ts';
 import type { WhereFlags } from '../../options/where.ts';

@@ -5,7 +5,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { makeFilter } from '../../../../src/filter/build.ts';
 import * as filters from '../../../../src/filter/builders.ts';
-import { typedTable } from '../../../../src/front/typed_table.ts';
+import { typedTable } from '../../../../src/records/typed_table.ts';
 import { seeded } from '../../../../src/io/index.ts';
 import { codecs } from '../../../../src/model/index.ts';
 import { TestMachine } from '../../../../src/testing/test_machine.ts';

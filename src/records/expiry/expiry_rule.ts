@@ -1,0 +1,119 @@
+/** The option `expiry` of a declaration: what it saves in the table, and what writers take from that. */
+import { IllegalArgumentException, TTL_FOREVER } from '../../model/index.ts';
+import { isOnHBase, mapsOfFamily, readIndexes, readSavedTypes, shown } from '../../model/index.ts';
+import type {
+  IndexHolder,
+  PortableConnection,
+  Result,
+  SavedExpiry,
+  TransactionalConnection,
+} from '../../model/index.ts';
+import { LACKS_STORE_TIME } from '../../front/transaction_table.ts';
+
+export interface ExpiryRule extends SavedExpiry {
+  /** The families of the record's maps, as far as this writer knows them. */
+  readonly maps: readonly string[];
+  /** The shortest TTL of the record's families, which would cut off a longer life. */
+  readonly ttlMsMax: number;
+  /** The saved names of the required fields. */
+  readonly required: readonly string[];
+}
+
+/** Tells whether a whole row is a record. */
+export type IsRecord = (row: Result) => boolean;
+
+const attributeOf = (table: IndexHolder, family: string, name: string): string | undefined =>
+  table.families.find((one) => one.name === family)?.attributes?.[name];
+
+/** Returns Infinity for a family that has no TTL, or does not exist. */
+export function familyTtlMs(table: IndexHolder, family: string): number {
+  const seconds = Number(attributeOf(table, family, 'TTL') ?? TTL_FOREVER);
+  return seconds >= TTL_FOREVER ? Infinity : seconds * 1000;
+}
+
+/** Returns null for a table whose values expire one by one. */
+export function readExpiryRule(table: IndexHolder): ExpiryRule | null {
+  const saved = readSavedTypes(table);
+  if (saved.expiry === null) return null;
+  const { family, ttlMs } = saved.expiry;
+  const maps = mapsOfFamily(saved, family);
+  const ttlMsMax = Math.min(...[family, ...maps].map((one) => familyTtlMs(table, one)));
+  return {
+    family,
+    maps,
+    ttlMs: Math.min(ttlMs, ttlMsMax),
+    ttlMsMax,
+    required: [...saved.required].filter((name) => name.startsWith(`${family}:`)),
+  };
+}
+
+/** The parts of a declaration that bear on expiry. */
+export interface ExpiryRequest {
+  readonly name: string;
+  readonly family: string;
+  readonly maps: readonly string[];
+  readonly expiry: unknown;
+  readonly ttl: number | undefined;
+  readonly versions: number | undefined;
+  readonly hasIndexes: boolean;
+}
+
+/**
+ * Returns the expiry to save; null if the values of this family expire one by one. `table` is null
+ * if it is about to be created. If a family's TTL must grow, it compacts the table, because the
+ * expired records from before the option would come back. Throws IllegalArgumentException.
+ */
+export async function planExpiry(
+  db: PortableConnection,
+  table: IndexHolder | null,
+  { name, family, maps, expiry, ttl, versions, hasIndexes }: ExpiryRequest,
+): Promise<SavedExpiry | null> {
+  const refuse = (reason: string): never => {
+    throw new IllegalArgumentException(`Cannot declare table ${name}: ${reason}`);
+  };
+  if (expiry !== undefined && expiry !== 'record' && expiry !== 'value')
+    refuse(`expiry is 'value' or 'record', not ${shown(expiry)}`);
+  const described = table ?? { attributes: {}, families: [] };
+  const saved = readSavedTypes(described);
+  const old = saved.expiry;
+  if (old === null && expiry !== 'record') return null;
+  // An earlier release cannot read these types, and so would not maintain the indexes in them.
+  if ((hasIndexes || readIndexes(described).length > 0) && (await isEarlierRelease(db)))
+    refuse(
+      "its server, or the holder of its folder, is of an earlier release, which cannot index a table with expiry: 'record'. Upgrade that first",
+    );
+  if (old !== null && old.family !== family) {
+    const sharesMap = maps.some((map) => saved.owners.get(map) === old.family);
+    if (expiry !== 'record' && !sharesMap) return null;
+    refuse(
+      `family ${old.family} has expiry: 'record', so no other family can have that option or one of its maps. Use a table of its own`,
+    );
+  }
+  if (expiry === 'value')
+    refuse(
+      'its records expire as a whole. To go back, declare a table of another name, and copy the records',
+    );
+  const families = [family, ...maps, ...mapsOfFamily(saved, family)];
+  if (
+    families.some((one) => (versions ?? Number(attributeOf(described, one, 'VERSIONS') ?? 1)) > 1)
+  )
+    refuse("with expiry: 'record', each write replaces its record, so versions must be 1");
+  const familyMs = familyTtlMs(described, family);
+  const isUnbounded = old === null && table !== null && isOnHBase(db) && familyMs === Infinity;
+  if (isUnbounded && (await db.table(name).count({ families: [family], limit: 1 })) > 0)
+    refuse(
+      'Apache HBase does not tell when its records expire. First declare it with the longest ttl that they have, and then add expiry',
+    );
+  const ttlMs = ttl ?? old?.ttlMs ?? familyMs;
+  if (ttl !== undefined && families.some((one) => familyTtlMs(described, one) < ttl)) {
+    await db.admin.flush(name);
+    await db.admin.compact(name, { major: true });
+  }
+  return { family, ttlMs: ttlMs >= TTL_FOREVER * 1000 ? Infinity : ttlMs };
+}
+
+async function isEarlierRelease(db: PortableConnection): Promise<boolean> {
+  if (isOnHBase(db)) return false;
+  const store = db as PortableConnection & TransactionalConnection;
+  return (await store.transact(async (tx) => LACKS_STORE_TIME in tx)).value;
+}

@@ -1,0 +1,213 @@
+/**
+ * One write of a record that expires as a whole. It reads the record and replaces it, so that all
+ * cells have one timestamp and one TTL, and no older version lies beneath them. Reads, indexes and
+ * compactions therefore need to know nothing of it.
+ *
+ * Apache HBase returns no TTL to its clients, so a further cell in the fields' family has the deadline
+ * in Unix milliseconds, or `never`. It then names the maps that have keys, for a writer that was
+ * declared before one of them. No family's name has a slash.
+ *
+ *     d::expiry = 1798761600000/cart
+ */
+import {
+  LATEST,
+  TIMESTAMP_SIZE,
+  TYPE_DELETE_COLUMN,
+  TYPE_DELETE_FAMILY,
+  timestampAt,
+  toUtf8,
+  u32,
+} from '../../cell/index.ts';
+import {
+  EXPIRY_QUALIFIER,
+  IllegalArgumentException,
+  READ_DEFAULT,
+  columnName,
+} from '../../model/index.ts';
+import type { Cell, Result } from '../../model/index.ts';
+import {
+  MUTATE_DELETE,
+  cellKeysOf,
+  columnKey,
+  isDelta,
+  isReplacement,
+} from '../../mutation/index.ts';
+import { selects, toReplacement, ttlOfTags, withoutCells } from '../../mutation/index.ts';
+import type { CallerMutation, CellKey } from '../../mutation/index.ts';
+import type { TransactionBackend } from '../../front/transaction_table.ts';
+import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
+
+const QUALIFIER = toUtf8(EXPIRY_QUALIFIER);
+
+type Value = Pick<Cell, 'family' | 'qualifier' | 'value'>;
+
+export interface RecordChange {
+  readonly row: Uint8Array;
+  readonly mutations: readonly CallerMutation[];
+  /** The record's life from now on; null to keep its deadline. */
+  readonly ttlMs: number | null;
+  /** Null if the change may create its record. */
+  readonly isRecord: IsRecord | null;
+}
+
+export interface Rewritten {
+  readonly mutations: readonly CallerMutation[];
+  /** The new values of an increment or append. */
+  readonly sums: Uint8Array[];
+}
+
+interface StoredRecord {
+  /** By `columnKey`. Empty if there is no record. */
+  readonly values: Map<string, Value>;
+  readonly deadlineMs: number;
+  /** The record's families that have cells, if only those of an expired record. */
+  readonly families: Set<string>;
+}
+
+const isOfRecord = ({ family, maps }: ExpiryRule, name: string): boolean =>
+  name === family || maps.includes(name);
+
+/** Returns whether a write needs `rewrite`. A removal does, or it might leave just the deadline. */
+export function needsRewrite(rule: ExpiryRule, mutation: CallerMutation): boolean {
+  if (isReplacement(mutation)) return true;
+  const cells = cellKeysOf(mutation);
+  if (!cells.some(({ family }) => isOfRecord(rule, family))) return false;
+  const isRemoval = ({ ts, code }: CellKey): boolean =>
+    ts === LATEST && (code === TYPE_DELETE_COLUMN || code === TYPE_DELETE_FAMILY);
+  return mutation.type !== MUTATE_DELETE || cells.every(isRemoval);
+}
+
+/** Returns the change of a write; a put or a replace `renews`. Throws IllegalArgumentException. */
+export function toChange(
+  rule: ExpiryRule,
+  mutations: readonly CallerMutation[],
+  renews: boolean,
+  isRecord: IsRecord | null,
+): RecordChange {
+  if (
+    mutations.some(
+      (one) => !one.timeRange.isAllTime || cellKeysOf(one).some(({ ts }) => ts !== LATEST),
+    )
+  ) {
+    throw new IllegalArgumentException(
+      "With expiry: 'record', a write takes no ts or timeRange, because all values of a record share one timestamp",
+    );
+  }
+  const ownMs = Math.max(...mutations.map(({ ttlMs }) => ttlMs));
+  if (ownMs > rule.ttlMsMax) {
+    throw new IllegalArgumentException(
+      `Cannot give a record a ttl of ${ownMs} ms: the TTL of its column families would end it after ${rule.ttlMsMax} ms. To raise that limit, declare the table once with a longer ttl`,
+    );
+  }
+  const ttlMs = ownMs > 0 ? ownMs : renews ? rule.ttlMs : null;
+  return { row: mutations[0]!.row, mutations, ttlMs, isRecord };
+}
+
+/** Adds a change to a transaction. Returns null if it lacks its record. Throws as `backend` does. */
+export async function rewrite(
+  backend: TransactionBackend,
+  rule: ExpiryRule,
+  { row, mutations, ttlMs, isRecord }: RecordChange,
+): Promise<Rewritten | null> {
+  const found = await backend.get(row, READ_DEFAULT);
+  const nowMs = backend.nowMs();
+  const { values, families, deadlineMs } = readRecord(rule, found, nowMs);
+  const isNew = values.size === 0;
+  if (isRecord !== null && (isNew || !isRecord(found!))) return null;
+  if (
+    isNew &&
+    found !== null &&
+    mutations.length > 0 &&
+    mutations.every(({ type }) => type === MUTATE_DELETE)
+  ) {
+    // The row may be an older version's record from before the option, which keeps its other values.
+    for (const mutation of mutations) backend.write(mutation);
+    return { mutations, sums: [] };
+  }
+  let sums: Uint8Array[] = [];
+  for (const mutation of mutations) {
+    if (isDelta(mutation)) {
+      // A counter of an expired record starts at 0 again.
+      if (isNew && families.size > 0)
+        await backend.replace(toReplacement(row, {}, { columns: [...families] }));
+      sums = await backend.change(mutation);
+    }
+    if (applyTo(values, rule, mutation, sums)) continue;
+    backend.write(withoutCells(mutation, ({ family }) => isOfRecord(rule, family)));
+  }
+  values.delete(columnKey(rule.family, QUALIFIER));
+  const leftMs = ttlMs ?? (isNew ? rule.ttlMs : deadlineMs - nowMs);
+  const cells = [...values.values()];
+  const maps = new Set(cells.map(({ family }) => family).filter((one) => one !== rule.family));
+  const text = [leftMs === Infinity ? 'never' : nowMs + leftMs, ...maps].join('/');
+  if (cells.length > 0)
+    cells.push({ family: rule.family, qualifier: QUALIFIER, value: toUtf8(text) });
+  const columns = [...new Set([rule.family, ...families, ...maps])];
+  const options = leftMs === Infinity ? { columns } : { columns, ttl: Math.max(1, leftMs) };
+  const { durability = 0, nonce = null } = mutations[0] ?? {};
+  const replacement = Object.assign(toReplacement(row, cells, options), { durability, nonce });
+  const isIdle = found === null && cells.length === 0;
+  if (!isIdle || backend.checksOnlyColumns !== true) await backend.replace(replacement);
+  return { mutations: [replacement], sums };
+}
+
+/** Returns what the cell of a deadline says. `deadlineMs` is null for text of another form. */
+export function parseDeadline(text: string): { deadlineMs: number | null; maps: string[] } {
+  const [time = '', ...maps] = text.split('/');
+  if (time === 'never') return { deadlineMs: Infinity, maps };
+  return /^\d{1,16}$/.test(time)
+    ? { deadlineMs: Number(time), maps }
+    : { deadlineMs: null, maps: [] };
+}
+
+function readRecord(rule: ExpiryRule, found: Result | null, nowMs: number): StoredRecord {
+  const { deadlineMs: savedMs, maps } = parseDeadline(found?.text([rule.family, QUALIFIER]) ?? '');
+  const cells = (found?.cells ?? []).filter(
+    ({ family }) => isOfRecord(rule, family) || maps.includes(family),
+  );
+  const deadlineMs = savedMs ?? deadlineOfValues(rule, cells);
+  const values = new Map<string, Value>();
+  for (const { family, qualifier, value } of deadlineMs < nowMs ? [] : cells)
+    values.set(columnKey(family, qualifier), { family, qualifier, value });
+  values.delete(columnKey(rule.family, QUALIFIER));
+  return { values, deadlineMs, families: new Set(cells.map(({ family }) => family)) };
+}
+
+/** Returns when a record from before the option ends: with its first required field, or its last value. */
+function deadlineOfValues({ required, ttlMsMax }: ExpiryRule, cells: readonly Cell[]): number {
+  const endOf = ({ ts, tags }: Cell): number =>
+    Number(ts) + Math.min(ttlMsMax, ttlOfTags(tags, 0, tags.length) || Infinity);
+  if (required.length === 0) return cells.reduce((ms, cell) => Math.max(ms, endOf(cell)), 0);
+  const needed = cells.filter(({ family, qualifier }) =>
+    required.includes(columnName(family, qualifier)),
+  );
+  return needed.length < required.length ? 0 : Math.min(...needed.map(endOf));
+}
+
+/** Changes a record's values. Returns false if the mutation also has cells of other families. */
+function applyTo(
+  values: Map<string, Value>,
+  rule: ExpiryRule,
+  mutation: CallerMutation,
+  sums: readonly Uint8Array[],
+): boolean {
+  const remove = (test: (value: Value) => boolean): void => {
+    for (const [key, value] of values) if (test(value)) values.delete(key);
+  };
+  if (isReplacement(mutation)) remove((value) => selects(mutation.scope.families, value));
+  let isWhole = true;
+  for (const [i, cell] of cellKeysOf(mutation).entries()) {
+    const { family, qualifier, code } = cell;
+    const key = columnKey(family, qualifier);
+    if (!isOfRecord(rule, family)) isWhole = false;
+    else if (code === TYPE_DELETE_FAMILY) remove((value) => value.family === family);
+    else if (mutation.type === MUTATE_DELETE) values.delete(key);
+    else values.set(key, { family, qualifier, value: sums[i] ?? valueOf(mutation, cell) });
+  }
+  return isWhole;
+}
+
+function valueOf({ cells }: CallerMutation, { from }: CellKey): Uint8Array {
+  const at = timestampAt(cells, from + 4) + TIMESTAMP_SIZE + 1;
+  return cells.subarray(at, at + u32(cells, from + 8));
+}

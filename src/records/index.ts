@@ -1,0 +1,16 @@
+/**
+ * Typed tables: declarations, records, queries, expiry, secondary indexes and watches. They are built
+ * on the interfaces `Table` and `Admin`, so that every kind of connection has them.
+ */
+export * from './declare_table.ts';
+export { parseDeadline } from './expiry/rewrite.ts';
+export { maintaining } from './indexes/hbase_indexes.ts';
+export * from './indexes/index_admin.ts';
+export * from './indexes/index_verify.ts';
+export { checkedRecords, steadyReadsOf } from './indexes/index_walk.ts';
+export { KnownIndexes } from './indexes/known_indexes.ts';
+export * from './indexes/untyped_index.ts';
+export * from './tool_table.ts';
+export * from './typed_table.ts';
+export * from './value_filters.ts';
+export * from './watch_rows.ts';

@@ -1,0 +1,74 @@
+/**
+ * Decides whether a row is a record: it has all required fields or, in a table without any, at least
+ * one field. Each kind of read and write needs that rule in another form.
+ */
+import { familyFilter, firstKeyOnlyFilter, mustPassOne, qualifierFilter } from '../filter/index.ts';
+import { splitColumn } from '../model/index.ts';
+import type { Condition, FilterSpec, ReadOptions, Result, RowShape } from '../model/index.ts';
+import { prepareCondition } from '../mutation/index.ts';
+import { allOf, presenceFilter } from './value_filters.ts';
+
+export class RecordPresence {
+  /** Tests a result that was read with the required columns. Null if every result is a record. */
+  readonly keeps: ((result: Result) => boolean) | null;
+  readonly #required: readonly string[];
+  readonly #columns: readonly string[];
+  #condition: Condition | null = null;
+
+  /** `columns` has the columns of all fields, with a family for each map. */
+  constructor(required: readonly string[], columns: readonly string[]) {
+    this.#required = required;
+    this.#columns = columns;
+    this.keeps = required.length === 0 ? null : hasAll(required);
+  }
+
+  /** Tests a whole row. */
+  readonly isRecord = (row: Result): boolean =>
+    this.keeps?.(row) ??
+    this.#columns.some((column) =>
+      column.includes(':') ? row.has(column) : row.cells.some(({ family }) => family === column),
+    );
+
+  /** The filters by which a server does what `keeps` does. */
+  get filters(): FilterSpec[] {
+    return this.#required.map((column) => presenceFilter(column, true));
+  }
+
+  /** The condition of a write. It reads at most one key of a map. */
+  get condition(): Condition {
+    const [first] = this.#required;
+    return (this.#condition ??= prepareCondition({
+      filter: allOf(
+        first === undefined
+          ? [mustPassOne(...this.#columns.map(columnFilter)), firstKeyOnlyFilter()]
+          : [columnFilter(splitColumn(first).family), ...this.filters],
+      ),
+    }));
+  }
+
+  /** Reads that must all find the row. A transaction on Apache HBase takes no filter. */
+  get needs(): ReadOptions[] {
+    if (this.#required.length === 0) return [{ columns: this.#columns }];
+    return this.#required.map((column) => ({ columns: [column] }));
+  }
+}
+
+function columnFilter(column: string): FilterSpec {
+  const { family, qualifier } = splitColumn(column);
+  const ofFamily = familyFilter('EQUAL', family);
+  return column === family ? ofFamily : allOf([ofFamily, qualifierFilter('EQUAL', qualifier)]);
+}
+
+function hasAll(names: readonly string[]): (result: Result) => boolean {
+  const columns = names.map((name) => splitColumn(name));
+  // Most rows of a table share one shape, which answers without a look at their cells.
+  let whole: RowShape | null = null;
+  return (result) => {
+    const { shape } = result;
+    if (shape === null) return names.every((name) => result.has(name));
+    if (shape !== whole && columns.some((one) => shape.indexOf(one.family, one.qualifier) < 0))
+      return false;
+    whole = shape;
+    return true;
+  };
+}
