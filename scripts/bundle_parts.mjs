@@ -7,28 +7,30 @@ const under = (...paths) => new RegExp(`(?:^|/)(?:${paths.join('|')})(?:/(?!erro
 export const PROGRAM_PARTS = {
   shell: under('dist/cli/shell/(?!ruby)\\w+'),
   load: under('dist/cli/load'),
-  cluster: under('dist/client/cluster'),
-  schedule: under('dist/backup/schedule/(?!settings)\\w+'),
+  cluster: under('dist/protocol/client/cluster'),
+  schedule: under('dist/tools/backup/schedule/(?!settings)\\w+'),
   // A server's health check asks whether replication is stalled.
   tools: under(
-    'dist/(?:check|rootdir|transfer)',
+    'dist/storage/(?:check|rootdir)',
+    'dist/tools/transfer',
     'dist/io/bucket/s3_\\w+',
-    'dist/migration/(?!shipment|following)\\w+',
-    'dist/backup/(?!common|schedule)\\w+',
+    'dist/tools/migration/(?!shipment|following)\\w+',
+    'dist/tools/backup/(?!common|schedule)\\w+',
   ),
 };
 
 /** The parts of the library. A store in a folder needs none to read, write, flush and close. */
 export const LIBRARY_PARTS = {
-  server: under('dist/(?:server|gateway|budget|shared|text)'),
-  client: under('dist/(?:client|wire)'),
+  server: under('dist/(?:server|shared)', 'dist/protocol/(?:gateway|budget)', 'dist/base/text'),
+  client: under('dist/protocol/(?:client|wire)'),
   tools: under(
-    'dist/backup(?!/schedule/settings)',
-    'dist/(?:migration|check|rootdir|tasks|transfer)',
+    'dist/tools/backup(?!/schedule/settings)',
+    'dist/tools/(?:migration|tasks|transfer)',
+    'dist/storage/(?:check|rootdir)',
     'dist/io/bucket/s3_\\w+',
   ),
-  filters: under('dist/filter'),
-  feed: under('dist/feed/(?!leased_pins)\\w+'),
+  filters: under('dist/base/filter'),
+  feed: under('dist/core/feed/(?!leased_pins)\\w+'),
   memory: under('dist/io/sim', 'dist/testing'),
   trees: under('node_modules/(?:fs-extra|graceful-fs|jsonfile|universalify)'),
 };

@@ -114,7 +114,7 @@ export {
   withModifiedFamily,
   /** @deprecated Internal. */
   withoutFamily,
-} from './model/index.ts';
+} from './base/model/index.ts';
 export type {
   /** @deprecated Internal. */
   Attribute,
@@ -134,4 +134,4 @@ export type {
   TableSettings,
   /** @deprecated Internal. */
   TimeRangeSpec,
-} from './model/index.ts';
+} from './base/model/index.ts';

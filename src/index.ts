@@ -10,8 +10,8 @@ export { StoreConnection, open } from './embedded/index.ts';
 export type { BackupScheduleOptions, StoreOptions } from './embedded/index.ts';
 export { openShared } from './shared/index.ts';
 export type { SharedOptions } from './shared/index.ts';
-export { EmbeddedConnection } from './engine/index.ts';
-export type { Logger, OpenOptions, RecoverySummary } from './engine/index.ts';
+export { EmbeddedConnection } from './core/engine/index.ts';
+export type { Logger, OpenOptions, RecoverySummary } from './core/engine/index.ts';
 export {
   COMPARE_OPERATORS,
   ConstraintException,
@@ -69,9 +69,9 @@ export {
   orderedKey,
   required,
   withDefault,
-} from './model/index.ts';
-export { declareTable, typedTable } from './records/index.ts';
-export type { TableDeclaration } from './records/index.ts';
+} from './base/model/index.ts';
+export { declareTable, typedTable } from './base/records/index.ts';
+export type { TableDeclaration } from './base/records/index.ts';
 export type {
   AbortReason,
   Admin,
@@ -265,7 +265,7 @@ export type {
   XaResource,
   XaStartOptions,
   Xid,
-} from './model/index.ts';
+} from './base/model/index.ts';
 export {
   bigDecimalComparator,
   binaryComparator,
@@ -304,16 +304,16 @@ export {
   timestampsFilter,
   valueFilter,
   whileMatchFilter,
-} from './filter/builders.ts';
-export type { ColumnName, Comparable, SingleColumnOptions } from './filter/builders.ts';
+} from './base/filter/builders.ts';
+export type { ColumnName, Comparable, SingleColumnOptions } from './base/filter/builders.ts';
 export {
   BaseFilter,
   describeFilter,
   filterFromJson,
   filterToJson,
   parseFilter,
-} from './filter/index.ts';
-export type { CellView, SeekKey } from './cell/index.ts';
+} from './base/filter/index.ts';
+export type { CellView, SeekKey } from './base/cell/index.ts';
 export {
   CorruptionException,
   CrossDeviceException,
@@ -326,7 +326,7 @@ export {
   ReadOnlyException,
   StoreException,
 } from './io/index.ts';
-export { fromStringBinary, toStringBinary } from './cell/index.ts';
+export { fromStringBinary, toStringBinary } from './base/cell/index.ts';
 export type {
   Change,
   ChangeCell,
@@ -335,22 +335,22 @@ export type {
   CommitChange,
   GapChange,
   WatermarkChange,
-} from './feed/index.ts';
-export type { TransactionKnobs } from './txn/index.ts';
-export { ExactlyOnceException, ExactlyOnceWriter } from './client/exactly_once_writer.ts';
+} from './core/feed/index.ts';
+export type { TransactionKnobs } from './core/txn/index.ts';
+export { ExactlyOnceException, ExactlyOnceWriter } from './protocol/client/exactly_once_writer.ts';
 export type {
   Committable,
   ExactlyOnceOptions,
   RestoredState,
   WriteMode,
-} from './client/exactly_once_writer.ts';
+} from './protocol/client/exactly_once_writer.ts';
 export {
   ApiClient,
   ApiException,
   NoAnswerException,
   RemoteTransactions,
-} from './client/txn/index.ts';
-export type { ApiClientOptions, ApiCredentials } from './client/txn/index.ts';
+} from './protocol/client/txn/index.ts';
+export type { ApiClientOptions, ApiCredentials } from './protocol/client/txn/index.ts';
 export {
   AuthenticationException,
   BufferedWriteException,
@@ -361,7 +361,7 @@ export {
   TimeoutException,
   UnsupportedOperationException,
   connect,
-} from './client/index.ts';
+} from './protocol/client/index.ts';
 export type {
   BufferedWriterOptions,
   ClusterConnection,
@@ -378,9 +378,9 @@ export type {
   ServerSnapshotTable,
   ServerTable,
   SharedConnection,
-} from './client/index.ts';
+} from './protocol/client/index.ts';
 export { realEnv } from './io/index.ts';
-export type { GatewayLimits } from './gateway/index.ts';
+export type { GatewayLimits } from './protocol/gateway/index.ts';
 export { BindException, serverFixture, startServer } from './server/index.ts';
 export type {
   DoorOptions,
@@ -394,9 +394,9 @@ export type {
   TlsOptions,
   TestHooks,
 } from './server/index.ts';
-export { BackupException, ExportFormatException } from './backup/index.ts';
-export { diffMoments, diffStores } from './transfer/index.ts';
-export { InterruptedIOException } from './work/index.ts';
+export { BackupException, ExportFormatException } from './tools/backup/index.ts';
+export { diffMoments, diffStores } from './tools/transfer/index.ts';
+export { InterruptedIOException } from './tools/work/index.ts';
 export {
   listBackups,
   mergeBackups,
@@ -411,7 +411,7 @@ export type {
   RestoreOptions,
   RestoreReport,
   VerifyReport,
-} from './backup/index.ts';
+} from './tools/backup/index.ts';
 export type {
   Difference,
   ExportManifest,
@@ -422,8 +422,8 @@ export type {
   ImportedTable,
   ReadOnlyOptions,
   TableDifference,
-} from './transfer/index.ts';
+} from './tools/transfer/index.ts';
 export { Backups } from './embedded/index.ts';
 export type { ServerBackups } from './embedded/index.ts';
-export { UnsupportedFormatException } from './codec/index.ts';
+export { UnsupportedFormatException } from './base/codec/index.ts';
 export * from './deprecated.ts';

@@ -15,9 +15,9 @@ import { rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import type * as BackupModule from '../../src/backup/index.ts';
-import type * as TransferModule from '../../src/transfer/index.ts';
-import type * as EngineModule from '../../src/engine/index.ts';
+import type * as BackupModule from '../../src/tools/backup/index.ts';
+import type * as TransferModule from '../../src/tools/transfer/index.ts';
+import type * as EngineModule from '../../src/core/engine/index.ts';
 import type * as IoModule from '../../src/io/index.ts';
 import { ROOT } from '../common/peers.ts';
 import { product } from '../txn/product.ts';
@@ -100,10 +100,10 @@ export const rowsOf = (megabytes: number): number =>
 /** Runs one step; answers its figures. */
 export async function runStep(config: StepConfig): Promise<StepResult> {
   const backup = {
-    ...(await built<typeof BackupModule>('backup')),
-    ...(await built<typeof TransferModule>('transfer')),
+    ...(await built<typeof BackupModule>('tools/backup')),
+    ...(await built<typeof TransferModule>('tools/transfer')),
   };
-  const { openEngine: open } = await built<typeof EngineModule>('engine');
+  const { openEngine: open } = await built<typeof EngineModule>('core/engine');
   const { realEnv } = await built<typeof IoModule>('io');
   const env = realEnv();
   const at = (name: string): string => path.join(config.dir, name);

@@ -9,8 +9,8 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
-import { Work } from '../../src/work/index.ts';
-import { checkFolder } from '../../src/check/index.ts';
+import { Work } from '../../src/tools/work/index.ts';
+import { checkFolder } from '../../src/storage/check/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 

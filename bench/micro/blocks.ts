@@ -1,15 +1,15 @@
 /** Blocks of store files: decoding and checking one, asking a Bloom chunk. */
 import type Benchmark from 'benchmark';
 import { CELL_LENGTH, cellBuffer, writeRow, keysOf } from './rows.ts';
-import { READY } from '../../src/cell/index.ts';
-import { BloomChunk, addToBits } from '../../src/hfile/bloom.ts';
-import { HASH_MURMUR, hashBytes } from '../../src/hfile/hashes.ts';
-import { BlockCache, HFileReader, HFileWriter } from '../../src/hfile/index.ts';
-import type { EncodingName } from '../../src/hfile/index.ts';
-import { convertBlock } from '../../src/hfile/rows/convert_block.ts';
-import { SpareBlocks } from '../../src/hfile/rows/row_block.ts';
+import { READY } from '../../src/base/cell/index.ts';
+import { BloomChunk, addToBits } from '../../src/storage/hfile/bloom.ts';
+import { HASH_MURMUR, hashBytes } from '../../src/storage/hfile/hashes.ts';
+import { BlockCache, HFileReader, HFileWriter } from '../../src/storage/hfile/index.ts';
+import type { EncodingName } from '../../src/storage/hfile/index.ts';
+import { convertBlock } from '../../src/storage/hfile/rows/convert_block.ts';
+import { SpareBlocks } from '../../src/storage/hfile/rows/row_block.ts';
 import { memoryEnv } from '../../src/io/index.ts';
-import { Memstore } from '../../src/region/memstore/index.ts';
+import { Memstore } from '../../src/storage/region/memstore/index.ts';
 
 const ENCODINGS: readonly EncodingName[] = ['NONE', 'ROW_INDEX_V1', 'PREFIX', 'DIFF', 'FAST_DIFF'];
 const CELLS = 2000;

@@ -1,10 +1,10 @@
 /** Comparing cells and ranges of bytes; checksums. */
 import type Benchmark from 'benchmark';
 import { cellBuffer, writeRow, shuffled, writeKey } from './rows.ts';
-import { compareRanges, crc32c, rowStart } from '../../src/cell/index.ts';
-import type { SeekKey } from '../../src/cell/index.ts';
-import { compareCellToKey } from '../../src/hfile/data_block.ts';
-import { loadChecksums } from '../../src/hfile/index.ts';
+import { compareRanges, crc32c, rowStart } from '../../src/base/cell/index.ts';
+import type { SeekKey } from '../../src/base/cell/index.ts';
+import { compareCellToKey } from '../../src/storage/hfile/data_block.ts';
+import { loadChecksums } from '../../src/storage/hfile/index.ts';
 
 const ROW_LENGTH = 16;
 const CELLS = 1024;

@@ -1,8 +1,8 @@
 /** Answers on the wire: the frame of a get of one cell, and of a scan of a hundred, as the server encodes them. */
 import type Benchmark from 'benchmark';
 import { open } from '../../src/embedded/index.ts';
-import type { Result } from '../../src/model/index.ts';
-import { ProtoWriter, ResultWriter, writeResponseHeader } from '../../src/wire/index.ts';
+import type { Result } from '../../src/base/model/index.ts';
+import { ProtoWriter, ResultWriter, writeResponseHeader } from '../../src/protocol/wire/index.ts';
 
 const ROWS = 100;
 const FIELD_RESULT = 1;

@@ -1,7 +1,7 @@
 /** Group commit of the log on the real disk: W writers, each awaiting its own 180-byte record. */
 import { realEnv } from '../../src/io/index.ts';
-import { commitSizeMax, KIND_COMMIT, LogWriter, recoverLog } from '../../src/wal/index.ts';
-import { ASYNC_WAL, FSYNC_WAL, SYNC_WAL } from '../../src/mutation/index.ts';
+import { commitSizeMax, KIND_COMMIT, LogWriter, recoverLog } from '../../src/storage/wal/index.ts';
+import { ASYNC_WAL, FSYNC_WAL, SYNC_WAL } from '../../src/base/mutation/index.ts';
 
 const CELL_LENGTH = 104; // 180 bytes with header, nonce and group.
 

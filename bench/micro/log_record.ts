@@ -1,10 +1,10 @@
 /** Encoding a log record of one cell, and sealing it with its checksum. */
 import type Benchmark from 'benchmark';
 import { CELL_LENGTH, cellBuffer } from './rows.ts';
-import { Batch } from '../../src/wal/batch.ts';
-import { KIND_COMMIT, sealRecords } from '../../src/wal/index.ts';
-import { FSYNC_WAL } from '../../src/mutation/index.ts';
-import { RecordWriter } from '../../src/wal/record_writer.ts';
+import { Batch } from '../../src/storage/wal/batch.ts';
+import { KIND_COMMIT, sealRecords } from '../../src/storage/wal/index.ts';
+import { FSYNC_WAL } from '../../src/base/mutation/index.ts';
+import { RecordWriter } from '../../src/storage/wal/record_writer.ts';
 
 const SIZE_MAX = 512;
 

@@ -1,8 +1,8 @@
 /** Pieces of the memstore: insert, seek, next. Whole loads, their memory and pauses: `npm run bench`, memstore-1m. */
 import type Benchmark from 'benchmark';
 import { CELL_LENGTH, cellBuffer, writeRow, shuffled, writeKey } from './rows.ts';
-import { READY } from '../../src/cell/index.ts';
-import { Memstore } from '../../src/region/memstore/index.ts';
+import { READY } from '../../src/base/cell/index.ts';
+import { Memstore } from '../../src/storage/region/memstore/index.ts';
 import { seekKeyOf } from './cells.ts';
 
 const CELLS = 200_000;

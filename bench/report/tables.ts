@@ -1,6 +1,6 @@
 /** Turns saved results into the Markdown of docs/bench.md. */
 import { formatRatio } from '../common/stats.ts';
-import { groupBy } from '../../src/backup/common/group_by.ts';
+import { groupBy } from '../../src/tools/backup/common/group_by.ts';
 import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';

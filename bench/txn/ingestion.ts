@@ -1,6 +1,6 @@
 /** Rows a second through begin, load, prepare, commit, beside plain batches; commit latency beside 1,000 prepared ones. */
 import type { StoreConnection } from '../../src/embedded/index.ts';
-import type { LoadOperation } from '../../src/model/index.ts';
+import type { LoadOperation } from '../../src/base/model/index.ts';
 import { product } from './product.ts';
 
 const BATCH = 1000;

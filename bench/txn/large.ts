@@ -9,7 +9,7 @@ import path from 'node:path';
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
 import type { StoreConnection } from '../../src/embedded/index.ts';
-import type { LoadOperation } from '../../src/model/index.ts';
+import type { LoadOperation } from '../../src/base/model/index.ts';
 import { product } from './product.ts';
 
 const ROWS = 1000;

@@ -7,8 +7,8 @@ import {
   toStringBinary,
   toUtf8,
   unescapedBytes,
-} from '../../src/cell/string_binary.ts';
-import type { KeyText } from '../../src/model/column_types/key_text.ts';
+} from '../../src/base/cell/string_binary.ts';
+import type { KeyText } from '../../src/base/model/column_types/key_text.ts';
 
 /** Spaces that are not alone between other characters, and characters without a glyph of their own. */
 const UNSEEN = /^ | $| {2,}|(?! )[\p{Z}\p{C}\p{Default_Ignorable_Code_Point}\u2800]/gu;

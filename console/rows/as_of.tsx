@@ -1,7 +1,7 @@
 /** Chooses the time as of which the rows are read: with a slider, or typed as a time or TSO. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { parseTime } from '../../src/model/times.ts';
+import { parseTime } from '../../src/base/model/times.ts';
 import type { HistoryJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
 import { time, tsoMs } from '../common/format.ts';

@@ -1,9 +1,9 @@
 /** Saves a cell, or the whole result of a scan, as a file. */
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { unescapedBytes } from '../../src/cell/string_binary.ts';
-import { hasCodecs } from '../../src/model/column_types/attribute.ts';
-import { TypedText } from '../../src/model/column_types/typed_text.ts';
+import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
+import { hasCodecs } from '../../src/base/model/column_types/attribute.ts';
+import { TypedText } from '../../src/base/model/column_types/typed_text.ts';
 import type { RowJson, RowsJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';

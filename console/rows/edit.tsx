@@ -1,10 +1,15 @@
 /** The dialogs with which an administrator puts and deletes. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { unescapedBytes } from '../../src/cell/string_binary.ts';
-import { canonicalName, typeOfColumn } from '../../src/model/column_types/attribute.ts';
-import { DECIMAL, VALUE_TYPES, fitsType, sizeOfType } from '../../src/model/column_types/values.ts';
-import type { ValueType } from '../../src/model/column_types/values.ts';
+import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
+import { canonicalName, typeOfColumn } from '../../src/base/model/column_types/attribute.ts';
+import {
+  DECIMAL,
+  VALUE_TYPES,
+  fitsType,
+  sizeOfType,
+} from '../../src/base/model/column_types/values.ts';
+import type { ValueType } from '../../src/base/model/column_types/values.ts';
 import type { CellJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import { plural, size, tsoMs } from '../common/format.ts';

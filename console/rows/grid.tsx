@@ -1,9 +1,9 @@
 /** A page of rows as a grid, with the most common columns first. */
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import { unescapedBytes } from '../../src/cell/string_binary.ts';
-import { familyOfName } from '../../src/model/column_types/attribute.ts';
-import { decodeValue } from '../../src/model/column_types/values.ts';
+import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
+import { familyOfName } from '../../src/base/model/column_types/attribute.ts';
+import { decodeValue } from '../../src/base/model/column_types/values.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { count } from '../common/format.ts';
 import { distinctKeys, visibleKey } from '../common/keys.ts';

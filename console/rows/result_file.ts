@@ -2,7 +2,7 @@
  * Rows as CSV or JSON lines, in the forms of `cellar scan --format`. No byte is lost: what is not
  * text, or does not fit its column's type, is written with `\xNN`.
  */
-import { reversibleText, unescapedBytes } from '../../src/cell/string_binary.ts';
+import { reversibleText, unescapedBytes } from '../../src/base/cell/string_binary.ts';
 import {
   decodeValue,
   fitsType,
@@ -10,13 +10,13 @@ import {
   misfitText,
   sizeOfType,
   valueText,
-} from '../../src/model/column_types/values.ts';
-import type { TypedValue } from '../../src/model/column_types/values.ts';
-import { canonicalName } from '../../src/model/column_types/attribute.ts';
-import { TYPED_KEY, typedJsonLine } from '../../src/model/column_types/typed_text.ts';
-import type { ShownRow, TypedText } from '../../src/model/column_types/typed_text.ts';
+} from '../../src/base/model/column_types/values.ts';
+import type { TypedValue } from '../../src/base/model/column_types/values.ts';
+import { canonicalName } from '../../src/base/model/column_types/attribute.ts';
+import { TYPED_KEY, typedJsonLine } from '../../src/base/model/column_types/typed_text.ts';
+import type { ShownRow, TypedText } from '../../src/base/model/column_types/typed_text.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
-import { csvLine } from '../../src/text/csv_line.ts';
+import { csvLine } from '../../src/base/text/csv_line.ts';
 import { columnOf } from './values.ts';
 import type { Format } from './values.ts';
 

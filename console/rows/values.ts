@@ -1,5 +1,5 @@
 /** Shows and enters cell values. The API sends and takes them as text with `\xNN` for other bytes. */
-import { asText, toStringBinary, unescapedBytes } from '../../src/cell/string_binary.ts';
+import { asText, toStringBinary, unescapedBytes } from '../../src/base/cell/string_binary.ts';
 import {
   DECIMAL,
   VALUE_TYPES,
@@ -11,8 +11,8 @@ import {
   misfitText,
   sizeOfType,
   valueText,
-} from '../../src/model/column_types/values.ts';
-import type { ValueType } from '../../src/model/column_types/values.ts';
+} from '../../src/base/model/column_types/values.ts';
+import type { ValueType } from '../../src/base/model/column_types/values.ts';
 import type { CellJson } from '../../src/server/http/api/shapes.ts';
 import { size } from '../common/format.ts';
 import { visibleValue } from '../common/keys.ts';

@@ -1,14 +1,14 @@
 /** Writes the `CREATE TABLE` with which Cellar's Flink connector reads and writes a table. */
-import { asText, unescapedBytes } from '../../src/cell/string_binary.ts';
+import { asText, unescapedBytes } from '../../src/base/cell/string_binary.ts';
 import {
   ROW_KEY_NAME,
   canonicalName,
   familyOfName,
   readColumnTypes,
   typeOfColumn,
-} from '../../src/model/column_types/attribute.ts';
-import { fitsType } from '../../src/model/column_types/values.ts';
-import type { ValueType } from '../../src/model/column_types/values.ts';
+} from '../../src/base/model/column_types/attribute.ts';
+import { fitsType } from '../../src/base/model/column_types/values.ts';
+import type { ValueType } from '../../src/base/model/column_types/values.ts';
 import type { RowJson, TableJson } from '../../src/server/http/api/shapes.ts';
 
 /** The SQL types that the connector's FieldDecoder reads from the bytes of each type. */

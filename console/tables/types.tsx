@@ -6,9 +6,9 @@ import {
   TYPES_ATTRIBUTE,
   hasUnreadableTypes,
   readSavedTypes,
-} from '../../src/model/column_types/attribute.ts';
-import { VALUE_TYPES } from '../../src/model/column_types/values.ts';
-import type { ValueType } from '../../src/model/column_types/values.ts';
+} from '../../src/base/model/column_types/attribute.ts';
+import { VALUE_TYPES } from '../../src/base/model/column_types/values.ts';
+import type { ValueType } from '../../src/base/model/column_types/values.ts';
 import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath, useApi } from '../common/api.ts';
 import { visibleKey } from '../common/keys.ts';

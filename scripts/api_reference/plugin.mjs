@@ -6,15 +6,15 @@ import { CommentTag, Converter, ReflectionKind } from 'typedoc';
 
 /** An export's topic is the first whose pattern matches the path of its file under src. */
 const TOPICS = Object.entries({
-  'Typed records': /^model\/(records|column_types|indexes)|^records\//,
-  Filters: /filter|^cell\/cell_source/,
+  'Typed records': /^base\/model\/(records|column_types|indexes)|^base\/records\//,
+  Filters: /filter|^base\/cell\/cell_source/,
   Transactions: /transactions|txn|exactly_once/,
-  Backups: /backup|^transfer|^embedded\/served/,
-  'Change feed': /^model\/change/,
-  'Explaining reads': /^model\/explain/,
-  'Opening a store': /^(embedded|engine|shared|io)\/|^client\/cellar\/shared/,
-  Client: /^client\//,
-  Server: /^(server|gateway)\//,
+  Backups: /backup|^tools\/transfer|^embedded\/served/,
+  'Change feed': /^base\/model\/change/,
+  'Explaining reads': /^base\/model\/explain/,
+  'Opening a store': /^(embedded|core\/engine|shared|io)\/|^protocol\/client\/cellar\/shared/,
+  Client: /^protocol\/client\//,
+  Server: /^(server|protocol\/gateway)\//,
   'Tables and rows': /./,
 });
 const SRC = path.resolve(import.meta.dirname, '../../src');

@@ -8,8 +8,8 @@
  * the part of Ruby that HBase scripts use, and knows no store.
  */
 import { Command, CommanderError } from 'commander';
-import { ApiException } from '../client/txn/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
+import { ApiException } from '../protocol/client/txn/index.ts';
+import { IllegalArgumentException } from '../base/model/index.ts';
 import { addBackupCommands } from './commands/backup.ts';
 import {
   CliContext,

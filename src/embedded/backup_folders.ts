@@ -2,8 +2,8 @@
  * The public functions that work on folders of backups and exports, without an open store. The
  * overload with an `Env` comes last, because `Parameters<typeof f>` describes the last one.
  */
-import * as backup from '../backup/index.ts';
-import * as transfer from '../transfer/index.ts';
+import * as backup from '../tools/backup/index.ts';
+import * as transfer from '../tools/transfer/index.ts';
 import type {
   Backup,
   BackupSet,
@@ -11,12 +11,16 @@ import type {
   RestoreReport,
   VerifyOptions,
   VerifyReport,
-} from '../backup/index.ts';
-import type { ExportManifest, ReadOnlyConnection, ReadOnlyOptions } from '../transfer/index.ts';
+} from '../tools/backup/index.ts';
+import type {
+  ExportManifest,
+  ReadOnlyConnection,
+  ReadOnlyOptions,
+} from '../tools/transfer/index.ts';
 import { isDate, isPlainObject } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
-import { DataLayout } from '../manifest/index.ts';
-import { IllegalArgumentException, shown } from '../model/index.ts';
+import { DataLayout } from '../storage/manifest/index.ts';
+import { IllegalArgumentException, shown } from '../base/model/index.ts';
 import { callWithEnv, folderParameter, optionsParameter } from './optional_env.ts';
 import type { OptionRule } from './optional_env.ts';
 

@@ -1,10 +1,10 @@
 /** The option `backup` of `open` and `openShared`. */
 import path from 'node:path';
-import { absoluteDest } from '../backup/index.ts';
-import type { ScheduleSettings } from '../backup/index.ts';
+import { absoluteDest } from '../tools/backup/index.ts';
+import type { ScheduleSettings } from '../tools/backup/index.ts';
 import { isBucketUrl } from '../io/index.ts';
 import type { FileSystem, S3Options } from '../io/index.ts';
-import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
+import { IllegalArgumentException, checkOptionNames, shown } from '../base/model/index.ts';
 import { parseAmount } from './named_options.ts';
 
 /**

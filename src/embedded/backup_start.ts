@@ -5,10 +5,10 @@ import {
   loadSchedule,
   saveSchedule,
   warnOfNoSchedule,
-} from '../backup/index.ts';
-import type { ScheduleSettings } from '../backup/index.ts';
-import type { RegionServer } from '../engine/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
+} from '../tools/backup/index.ts';
+import type { ScheduleSettings } from '../tools/backup/index.ts';
+import type { RegionServer } from '../core/engine/index.ts';
+import { IllegalArgumentException } from '../base/model/index.ts';
 
 interface Holder {
   readonly engine: RegionServer;

@@ -1,14 +1,14 @@
 /** Exports, imports, backups, restores and forks of an open store, on its connection. */
-import { createBackup, restoreIntoServer, summaryOf } from '../backup/index.ts';
-import { warnOwner } from '../engine/index.ts';
-import { exportTables, forkStore, importTables } from '../transfer/index.ts';
-import { managerOf, syncBackups } from '../tasks/index.ts';
+import { createBackup, restoreIntoServer, summaryOf } from '../tools/backup/index.ts';
+import { warnOwner } from '../core/engine/index.ts';
+import { exportTables, forkStore, importTables } from '../tools/transfer/index.ts';
+import { managerOf, syncBackups } from '../tools/tasks/index.ts';
 import type {
   BackupOptions,
   BackupSummary,
   RestoreOptions,
   RestoreReport,
-} from '../backup/index.ts';
+} from '../tools/backup/index.ts';
 import type {
   ExportManifest,
   ExportOptions,
@@ -16,8 +16,8 @@ import type {
   ForkReport,
   ImportOptions,
   ImportedTable,
-} from '../transfer/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
+} from '../tools/transfer/index.ts';
+import type { EmbeddedConnection } from '../core/engine/index.ts';
 import { machineOf } from '../io/index.ts';
 
 /**

@@ -1,6 +1,6 @@
 /** Carries table snapshots from one store in memory to another, whose clock may be earlier. */
 import { parentOf } from '../io/index.ts';
-import { put } from '../manifest/index.ts';
+import { put } from '../storage/manifest/index.ts';
 import type { StoreConnection } from './open.ts';
 
 const ID_KINDS = ['table', 'family', 'region', 'file'] as const;

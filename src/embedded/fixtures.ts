@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../io/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
-import type { Connection } from '../model/index.ts';
+import { IllegalArgumentException } from '../base/model/index.ts';
+import type { Connection } from '../base/model/index.ts';
 import { StoreConnection } from './open.ts';
 
 const RESERVED: ReadonlySet<string> = new Set(['default', 'hbase']);

@@ -2,11 +2,11 @@
  * The settings of the oracle and of transactions in one list. docs/settings.md has their sources
  * and is generated from it.
  */
-import { IllegalArgumentException, shown } from '../model/index.ts';
-import { MASTER_ONLY_KNOBS, TSO_KNOB_DEFAULTS, checkKnobs } from '../tso/index.ts';
-import type { TsoKnobs } from '../tso/index.ts';
-import { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from '../txn/index.ts';
-import type { TransactionKnobs } from '../txn/index.ts';
+import { IllegalArgumentException, shown } from '../base/model/index.ts';
+import { MASTER_ONLY_KNOBS, TSO_KNOB_DEFAULTS, checkKnobs } from '../storage/tso/index.ts';
+import type { TsoKnobs } from '../storage/tso/index.ts';
+import { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from '../core/txn/index.ts';
+import type { TransactionKnobs } from '../core/txn/index.ts';
 
 /** Describes a setting of the timestamp oracle or of transactions. */
 export interface KnobDescription {

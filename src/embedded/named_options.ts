@@ -2,9 +2,9 @@
  * The options of `open` under the names that flags, config files and the environment use:
  * `memstoreBytes` is `memstore_bytes`, `--memstore-bytes` and `CELLAR_MEMSTORE_BYTES`.
  */
-import { settingsOf } from '../engine/index.ts';
-import type { OpenOptions, Settings } from '../engine/index.ts';
-import { IllegalArgumentException, shown } from '../model/index.ts';
+import { settingsOf } from '../core/engine/index.ts';
+import type { OpenOptions, Settings } from '../core/engine/index.ts';
+import { IllegalArgumentException, shown } from '../base/model/index.ts';
 
 /** `oracle` holds knobs, a server sets `address` itself, and the other two are objects. */
 export type NamedOption = Exclude<

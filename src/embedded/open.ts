@@ -5,11 +5,11 @@ import {
   restoreIfMissing,
   warnAtFirstWrite,
   warnOfNoSchedule,
-} from '../backup/index.ts';
-import type { LeaseWait } from '../backup/index.ts';
-import type { ScheduleSettings } from '../backup/index.ts';
-import { LeasedPins, changesOf, followRows, touchedRows } from '../feed/index.ts';
-import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
+} from '../tools/backup/index.ts';
+import type { LeaseWait } from '../tools/backup/index.ts';
+import type { ScheduleSettings } from '../tools/backup/index.ts';
+import { LeasedPins, changesOf, followRows, touchedRows } from '../core/feed/index.ts';
+import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../core/feed/index.ts';
 import {
   EmbeddedConnection,
   SILENT,
@@ -18,13 +18,13 @@ import {
   saveProgramOptions,
   settingsOf,
   transact,
-} from '../engine/index.ts';
-import type { OpenOptions, RegionServer } from '../engine/index.ts';
-import { toTransact } from '../front/index.ts';
-import type { WatchedRows } from '../records/index.ts';
+} from '../core/engine/index.ts';
+import type { OpenOptions, RegionServer } from '../core/engine/index.ts';
+import { toTransact } from '../base/front/index.ts';
+import type { WatchedRows } from '../base/records/index.ts';
 import { FolderLockedException, RealFs, overriding, realEnv } from '../io/index.ts';
-import { settingsUnder } from '../manifest/index.ts';
-import { IllegalArgumentException, requireObject } from '../model/index.ts';
+import { settingsUnder } from '../storage/manifest/index.ts';
+import { IllegalArgumentException, requireObject } from '../base/model/index.ts';
 import type {
   Nonce,
   StoreStatus,
@@ -36,15 +36,15 @@ import type {
   WideTransaction,
   WorkOptions,
   XaResource,
-} from '../model/index.ts';
-import { nonceBytes } from '../mutation/index.ts';
+} from '../base/model/index.ts';
+import { nonceBytes } from '../base/mutation/index.ts';
 import { parseBackupOption } from './backup_option.ts';
 import type { BackupScheduleOptions } from './backup_option.ts';
 import { Backups } from './backups.ts';
 import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './knobs.ts';
 import type { KnobSet, KnobValue } from './knobs.ts';
-import { TransactionHandle, TransactionManager, XaVerbs } from '../txn/index.ts';
-import type { TransactionKnobs } from '../txn/index.ts';
+import { TransactionHandle, TransactionManager, XaVerbs } from '../core/txn/index.ts';
+import type { TransactionKnobs } from '../core/txn/index.ts';
 
 /** The options of {@link open}. */
 export interface StoreOptions extends OpenOptions {

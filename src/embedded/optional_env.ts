@@ -1,7 +1,7 @@
 /** Lets users call a function without its first argument, the `Env`. */
 import { isDate, realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
-import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
+import { IllegalArgumentException, checkOptionNames, shown } from '../base/model/index.ts';
 
 /** Checks one argument of `operation` and returns it, or its default. */
 export type Parameter<T> = (given: unknown, operation: string) => T;

@@ -1,7 +1,7 @@
 /** How a command reaches the holder of a shared folder: as it reaches a server, by HTTP and RPC. */
-import { ConnectionException, connect, dialHolder } from '../client/index.ts';
-import type { ConnectOptions, LocalSocket, RemoteConnection } from '../client/index.ts';
-import { ApiClient } from '../client/txn/index.ts';
+import { ConnectionException, connect, dialHolder } from '../protocol/client/index.ts';
+import type { ConnectOptions, LocalSocket, RemoteConnection } from '../protocol/client/index.ts';
+import { ApiClient } from '../protocol/client/txn/index.ts';
 import { readHolderRecord } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 

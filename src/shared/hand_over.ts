@@ -1,5 +1,5 @@
 /** How a server gets a folder that programs share. They go on through its local socket. */
-import { dialHolder } from '../client/index.ts';
+import { dialHolder } from '../protocol/client/index.ts';
 import { StoreConnection, inheritBackups } from '../embedded/index.ts';
 import { FolderLockedException, SHARED_ADDRESS, readHolderRecord, setWanted } from '../io/index.ts';
 import type { Env } from '../io/index.ts';

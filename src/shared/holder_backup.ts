@@ -1,10 +1,10 @@
 /** Passes a caller's option `backup` to the folder's holder, which takes the backups. */
-import { dialHolder } from '../client/index.ts';
-import type { SharedConnection } from '../client/index.ts';
+import { dialHolder } from '../protocol/client/index.ts';
+import type { SharedConnection } from '../protocol/client/index.ts';
 import type { BackupScheduleOptions } from '../embedded/index.ts';
 import type { HolderRecord } from '../io/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
-import { readLine } from '../wire/extension/index.ts';
+import { IllegalArgumentException } from '../base/model/index.ts';
+import { readLine } from '../protocol/wire/extension/index.ts';
 
 /** Returns the holder's reason against the backups; null if it takes them or does not respond. */
 export async function askForBackups(

@@ -5,12 +5,12 @@
  * A search keeps no process alive by itself, so that an idle caller can exit. Whoever waits for it
  * does.
  */
-import { BACKUP_WARNING } from '../backup/index.ts';
-import { ConnectionException, TimeoutException, dialHolder } from '../client/index.ts';
-import type { LocalCall, LocalSocket, SharedFolder } from '../client/index.ts';
+import { BACKUP_WARNING } from '../tools/backup/index.ts';
+import { ConnectionException, TimeoutException, dialHolder } from '../protocol/client/index.ts';
+import type { LocalCall, LocalSocket, SharedFolder } from '../protocol/client/index.ts';
 import { inheritBackups, openStore } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
-import { SILENT, warnOwner } from '../engine/index.ts';
+import { SILENT, warnOwner } from '../core/engine/index.ts';
 import { FolderLockedException, IoException, SHARED_ADDRESS } from '../io/index.ts';
 import { RUNTIME, isWanted, readHolderRecord } from '../io/index.ts';
 import type { Env, HolderRecord, Timer } from '../io/index.ts';

@@ -1,15 +1,15 @@
 /** `openShared`: one folder for several processes. */
-import { FolderConnection, parseTimeout } from '../client/index.ts';
-import type { SharedConnection } from '../client/index.ts';
+import { FolderConnection, parseTimeout } from '../protocol/client/index.ts';
+import type { SharedConnection } from '../protocol/client/index.ts';
 import { parseBackupOption } from '../embedded/index.ts';
 import type { StoreOptions } from '../embedded/index.ts';
-import { settingsOf } from '../engine/index.ts';
+import { settingsOf } from '../core/engine/index.ts';
 import { realEnv } from '../io/index.ts';
-import { IllegalArgumentException, requireObject, shown } from '../model/index.ts';
-import { checkTransactionKnobs } from '../txn/index.ts';
+import { IllegalArgumentException, requireObject, shown } from '../base/model/index.ts';
+import { checkTransactionKnobs } from '../core/txn/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
-import { refuseStoreInBucket } from '../manifest/index.ts';
+import { refuseStoreInBucket } from '../storage/manifest/index.ts';
 
 /** They describe one open, and a takeover could come at any time. */
 const ONLY_FOR_OPEN = ['address', 'env', 'salvage', 'tsoFloor'] as const;

@@ -2,7 +2,7 @@
 import { Fixtures, open } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { folderlessEnv } from '../io/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
+import { IllegalArgumentException } from '../base/model/index.ts';
 import type { TestHooks } from '../server/index.ts';
 import type { TestClock } from './test_clock.ts';
 

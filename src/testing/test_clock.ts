@@ -1,7 +1,7 @@
 /** A clock that stands still until a test advances it. */
 import { isDate, realEnv } from '../io/index.ts';
 import type { Clock } from '../io/index.ts';
-import { IllegalArgumentException, shown } from '../model/index.ts';
+import { IllegalArgumentException, shown } from '../base/model/index.ts';
 
 /** A clock that a test moves with `advance`, so that TTLs and history expire without waiting. */
 export class TestClock implements Clock {

@@ -6,7 +6,7 @@ import { open } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { InlineExecutor, SeededRandom, SimFs, realEnv } from '../io/index.ts';
 import type { Env, FsFault, FsOp } from '../io/index.ts';
-import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
+import { IllegalArgumentException, checkOptionNames, shown } from '../base/model/index.ts';
 import { TestClock, checkMs } from './test_clock.ts';
 
 /** The options of a {@link TestMachine}. */

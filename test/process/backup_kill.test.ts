@@ -9,10 +9,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { listBackups, restoreBackup, verifyBackups } from '../../src/backup/index.ts';
-import { openEngine } from '../../src/engine/index.ts';
+import { listBackups, restoreBackup, verifyBackups } from '../../src/tools/backup/index.ts';
+import { openEngine } from '../../src/core/engine/index.ts';
 import { realEnv } from '../../src/io/index.ts';
-import type { Connection } from '../../src/model/index.ts';
+import type { Connection } from '../../src/base/model/index.ts';
 
 const KILLS = Number(process.env['CELLAR_KILLS'] ?? 2);
 const WRITER = path.join(import.meta.dirname, 'fixtures/backup_writer.mjs');

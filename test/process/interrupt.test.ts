@@ -9,8 +9,8 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { verifyBackups } from '../../src/backup/index.ts';
-import { verifyExport } from '../../src/transfer/index.ts';
+import { verifyBackups } from '../../src/tools/backup/index.ts';
+import { verifyExport } from '../../src/tools/transfer/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';

@@ -9,8 +9,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openEngine } from '../../src/engine/index.ts';
-import type { EmbeddedConnection } from '../../src/engine/index.ts';
+import { openEngine } from '../../src/core/engine/index.ts';
+import type { EmbeddedConnection } from '../../src/core/engine/index.ts';
 
 const KILLS = Number(process.env['CELLAR_KILLS'] ?? 8);
 const WRITER = path.join(import.meta.dirname, 'fixtures/writer.mjs');

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { loadChecksums } from '../../src/hfile/index.ts';
+import { loadChecksums } from '../../src/storage/hfile/index.ts';
 import { open } from '../../src/index.ts';
 import type { Connection } from '../../src/index.ts';
 import { realEnv } from '../../src/io/index.ts';

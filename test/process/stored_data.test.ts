@@ -20,10 +20,10 @@ import {
   verifyExport,
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
-import { decodeLease } from '../../src/backup/chain/lease_note.ts';
-import { mergeBackups, pruneBackups } from '../../src/backup/index.ts';
+import { decodeLease } from '../../src/tools/backup/chain/lease_note.ts';
+import { mergeBackups, pruneBackups } from '../../src/tools/backup/index.ts';
 import { MemoryBuckets } from '../../src/io/index.ts';
-import { readColumnTypes, readSavedTypes } from '../../src/model/index.ts';
+import { readColumnTypes, readSavedTypes } from '../../src/base/model/index.ts';
 import { repair } from '../support/check.ts';
 import {
   BACKED_UP,

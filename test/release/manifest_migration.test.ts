@@ -1,11 +1,11 @@
 /** The migration of a store of 0.1.0 from manifest format 1 to 2, on the simulated disk. */
 import { describe, expect, test } from 'vitest';
-import { openReadOnly } from '../../src/transfer/index.ts';
-import { Work } from '../../src/work/index.ts';
-import { crc32c, putU32 } from '../../src/cell/index.ts';
-import { checkFolder, repairFolder } from '../../src/check/index.ts';
+import { openReadOnly } from '../../src/tools/transfer/index.ts';
+import { Work } from '../../src/tools/work/index.ts';
+import { crc32c, putU32 } from '../../src/base/cell/index.ts';
+import { checkFolder, repairFolder } from '../../src/storage/check/index.ts';
 import { simEnv, type SimEnv } from '../../src/io/index.ts';
-import { logBoundsOf, readManifest } from '../../src/manifest/index.ts';
+import { logBoundsOf, readManifest } from '../../src/storage/manifest/index.ts';
 import { describeManifest } from '../support/describe_manifest.ts';
 import { createFilled, on, rowsOf, session } from '../support/machine.ts';
 import { cellsOf, dataOf, LAST } from './fixture.ts';

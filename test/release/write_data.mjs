@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
+import { builtModule } from './built_module.mjs';
 
 const [checkout, archive] = process.argv.slice(2).map((given) => path.resolve(given));
 const library = pathToFileURL(path.join(checkout, 'dist/bundle/library.js'));
@@ -126,9 +127,9 @@ await holder.close();
 fs.rmSync(at('shared'), { recursive: true });
 
 // The repair is interrupted at its end, when only the journal still knows of the loss.
-const load = (file) => import(pathToFileURL(path.join(checkout, 'dist', file)).href);
-const { repairFolder } = await load('check/index.js');
-const { Work } = await load('work/index.js');
+const load = (file) => import(pathToFileURL(builtModule(checkout, file)).href);
+const { repairFolder } = await load('storage/check/index.js');
+const { Work } = await load('tools/work/index.js');
 const { realEnv: unbundledEnv } = await load('io/index.js');
 fs.cpSync(at('rows'), at('repairing'), { recursive: true });
 fs.rmSync(path.join(at('repairing'), lost.path));
@@ -224,7 +225,7 @@ if (declareTable !== undefined) {
 }
 
 // After 0.5.0: version 4 of the types, a record's deadline, and version 2 of an indexed descriptor.
-if (fs.existsSync(path.join(checkout, 'src/records/expiry'))) {
+if (fs.existsSync(path.join(checkout, 'src/base/records/expiry'))) {
   const expiring = await open(at('expiring'), options);
   const table = await declareTable(expiring, {
     name: 't',

@@ -11,12 +11,13 @@ import os from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
+import { builtModule } from './built_module.mjs';
 
 const [checkout, archive] = process.argv.slice(2).map((given) => path.resolve(given));
-const load = (file) => import(pathToFileURL(path.join(checkout, 'dist', file)).href);
+const load = (file) => import(pathToFileURL(builtModule(checkout, file)).href);
 const { open, realEnv, startServer } = await load('index.js');
-const { pullTables, pushStore } = await load('migration/index.js');
-const { saveFollowing } = await load('migration/following.js');
+const { pullTables, pushStore } = await load('tools/migration/index.js');
+const { saveFollowing } = await load('tools/migration/following.js');
 
 // A fixed date lets the test open the data before its history expires.
 const offsetMs = Date.UTC(2024, 0, 1) - Date.now();

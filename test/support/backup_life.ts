@@ -4,7 +4,7 @@ import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../src/embedded/index.ts';
 import { seeded, simEnv } from '../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../src/io/index.ts';
-import type { LoadOperation, TransactionPhase } from '../../src/model/index.ts';
+import type { LoadOperation, TransactionPhase } from '../../src/base/model/index.ts';
 import { SMALL, codeOf, contentOf } from './transactions.ts';
 
 /** Above it a transaction is staged. */

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import type { CliIo } from '../../src/cli/runtime/context.ts';
 import { runCli } from '../../src/cli/run.ts';
 import { processHost } from '../../src/cli/server/serve.ts';
-import { openEngine } from '../../src/engine/index.ts';
+import { openEngine } from '../../src/core/engine/index.ts';
 import { memoryEnv, type Env } from '../../src/io/index.ts';
 
 export interface Ran {

@@ -1,6 +1,6 @@
 /** Stores with `restoreIfMissing` on one simulated machine, whose time passes only while all wait. */
-import { listBackups } from '../../src/backup/index.ts';
-import { loadCrc32c } from '../../src/codec/index.ts';
+import { listBackups } from '../../src/tools/backup/index.ts';
+import { loadCrc32c } from '../../src/base/codec/index.ts';
 import { openStore } from '../../src/embedded/index.ts';
 import type { BackupScheduleOptions, StoreConnection } from '../../src/embedded/index.ts';
 import { MemoryBuckets, overriding, simEnv } from '../../src/io/index.ts';

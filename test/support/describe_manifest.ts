@@ -1,14 +1,14 @@
 /** Describes a manifest's records in JSON's types. Reads only; the store may be open or damaged. */
 import { isBytes } from '../../src/io/index.ts';
-import { toStringBinary } from '../../src/cell/index.ts';
+import { toStringBinary } from '../../src/base/cell/index.ts';
 import type { Env } from '../../src/io/index.ts';
-import { KIND_CHECKPOINT } from '../../src/manifest/format.ts';
-import { decodeEdits } from '../../src/manifest/journal.ts';
-import { DataLayout } from '../../src/manifest/layout.ts';
-import { Packer } from '../../src/manifest/pack.ts';
-import { findCurrent, type FoundFile } from '../../src/manifest/record_file.ts';
-import type { CollectionName } from '../../src/manifest/records.ts';
-import { type AnyEdit, COLLECTION_NAMES, ManifestState } from '../../src/manifest/state.ts';
+import { KIND_CHECKPOINT } from '../../src/storage/manifest/format.ts';
+import { decodeEdits } from '../../src/storage/manifest/journal.ts';
+import { DataLayout } from '../../src/storage/manifest/layout.ts';
+import { Packer } from '../../src/storage/manifest/pack.ts';
+import { findCurrent, type FoundFile } from '../../src/storage/manifest/record_file.ts';
+import type { CollectionName } from '../../src/storage/manifest/records.ts';
+import { type AnyEdit, COLLECTION_NAMES, ManifestState } from '../../src/storage/manifest/state.ts';
 
 /** TSOs and other 64-bit values as decimal text, bytes as `toStringBinary` shows them. */
 export type Described =

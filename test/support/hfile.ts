@@ -10,8 +10,8 @@ import {
   type SourceState,
   u32,
   writeKeyValue,
-} from '../../src/cell/index.ts';
-import { BloomProbe, type HFileReader } from '../../src/hfile/index.ts';
+} from '../../src/base/cell/index.ts';
+import { BloomProbe, type HFileReader } from '../../src/storage/hfile/index.ts';
 import { memoryEnv, type FileSystem } from '../../src/io/index.ts';
 
 const GOLDEN = path.resolve(import.meta.dirname, 'golden/hfile');

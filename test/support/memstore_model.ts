@@ -1,6 +1,6 @@
 /** The slow, obvious memstore that the fast one is checked against, and cells to fill both with. */
-import { compareBytes, keyValueSize, writeKeyValue } from '../../src/cell/index.ts';
-import type { CellView, SeekKey } from '../../src/cell/index.ts';
+import { compareBytes, keyValueSize, writeKeyValue } from '../../src/base/cell/index.ts';
+import type { CellView, SeekKey } from '../../src/base/cell/index.ts';
 
 export interface ModelCell {
   readonly row: Buffer;

@@ -1,9 +1,9 @@
 /** Stops work at a chosen place, so that something else can happen just then. */
-import { restoreBackup } from '../../src/backup/index.ts';
-import { LATEST, TYPE_PUT } from '../../src/cell/index.ts';
+import { restoreBackup } from '../../src/tools/backup/index.ts';
+import { LATEST, TYPE_PUT } from '../../src/base/cell/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
-import { HFileWriter } from '../../src/hfile/index.ts';
+import { HFileWriter } from '../../src/storage/hfile/index.ts';
 import type { SimEnv } from '../../src/io/index.ts';
 import { viewOf } from './hfile.ts';
 import { SMALL, contentOf } from './transactions.ts';

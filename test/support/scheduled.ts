@@ -1,7 +1,7 @@
 /** A store with automatic backups on a test machine, whose schedule the test steps. */
 import { onTestFinished } from 'vitest';
-import { listBackups, restoreBackup } from '../../src/backup/index.ts';
-import type { RestoreOptions } from '../../src/backup/index.ts';
+import { listBackups, restoreBackup } from '../../src/tools/backup/index.ts';
+import type { RestoreOptions } from '../../src/tools/backup/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import type { BackupScheduleOptions, StoreConnection } from '../../src/embedded/index.ts';
 import { MemoryBuckets, overriding } from '../../src/io/index.ts';

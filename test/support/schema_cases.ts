@@ -1,5 +1,5 @@
 /** Parts of table specs, each with its refusal or null. The suite `snapshot-export` asks HBase. */
-import type { TableSpec } from '../../src/model/index.ts';
+import type { TableSpec } from '../../src/base/model/index.ts';
 
 export const FIFO = {
   'hbase.hstore.defaultengine.compactionpolicy.class':

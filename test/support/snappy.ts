@@ -1,7 +1,7 @@
 /** Runs each of our two Snappy decoders alone. */
-import { decodeSnappyInScript } from '../../src/codec/chunk_decoders.ts';
-import { FormatFault } from '../../src/codec/index.ts';
-import { decodeSnappyInWasm } from '../../src/codec/snappy_wasm.ts';
+import { decodeSnappyInScript } from '../../src/base/codec/chunk_decoders.ts';
+import { FormatFault } from '../../src/base/codec/index.ts';
+import { decodeSnappyInWasm } from '../../src/base/codec/snappy_wasm.ts';
 
 /** Returns the output of each decoder, or null if it refuses the chunk. Sizes are cut to 256 KiB. */
 export function decodeInBothWays(chunk: Uint8Array) {

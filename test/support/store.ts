@@ -1,8 +1,8 @@
 /** What the engine suites share: a store on a simulated machine, its content as text, and crashes at every step. */
-import { openEngine } from '../../src/engine/index.ts';
-import type { EmbeddedConnection, OpenOptions } from '../../src/engine/index.ts';
+import { openEngine } from '../../src/core/engine/index.ts';
+import type { EmbeddedConnection, OpenOptions } from '../../src/core/engine/index.ts';
 import type { SimEnv } from '../../src/io/index.ts';
-import type { AsOf, Result, Scanner } from '../../src/model/index.ts';
+import type { AsOf, Result, Scanner } from '../../src/base/model/index.ts';
 
 /** Opens the store in /data of the machine. */
 export function start(env: SimEnv, options: OpenOptions = {}): Promise<EmbeddedConnection> {

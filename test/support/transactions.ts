@@ -3,8 +3,8 @@ import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../src/embedded/index.ts';
 import { simEnv } from '../../src/io/index.ts';
 import type { SimEnv } from '../../src/io/index.ts';
-import { TransactionException } from '../../src/model/index.ts';
-import type { AsOf } from '../../src/model/index.ts';
+import { TransactionException } from '../../src/base/model/index.ts';
+import type { AsOf } from '../../src/base/model/index.ts';
 
 export const SMALL: StoreOptions = { blockingSync: false, logSegmentBytes: 65_536 };
 

@@ -106,8 +106,10 @@ function relativeImports(): Import[] {
   );
 }
 
-const layerOf = (file: string): string => file.split('/')[0]!;
-const partOf = (file: string): string => file.split('/')[1]!;
+const inWing = (file: string): string[] =>
+  file.split('/').slice(file.split('/')[0]! in WINGS ? 1 : 0);
+const layerOf = (file: string): string => inWing(file)[0]!;
+const partOf = (file: string): string => inWing(file)[1]!;
 const codeOf = (file: string): string => textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
 
 describe('layers', () => {
@@ -174,8 +176,8 @@ describe('layers', () => {
       /\.(?:replaceVersion|closeGate)\(/.test(codeOf(file)),
     );
     expect(changers.sort()).toEqual([
-      'engine/install/installer.ts',
-      'engine/install/version_swap.ts',
+      'core/engine/install/installer.ts',
+      'core/engine/install/version_swap.ts',
     ]);
   });
 
@@ -185,10 +187,10 @@ describe('layers', () => {
     );
     // These name regions and date snapshots, or run before the oracle. Nothing expires by them.
     expect(files.filter((file) => /clock\)?\.nowMs\b/i.test(codeOf(file))).sort()).toEqual([
-      'engine/admin/region_changes.ts',
-      'engine/admin/table_edits.ts',
-      'engine/admin/table_snapshots.ts',
-      'engine/open/open.ts',
+      'core/engine/admin/region_changes.ts',
+      'core/engine/admin/table_edits.ts',
+      'core/engine/admin/table_snapshots.ts',
+      'core/engine/open/open.ts',
     ]);
   });
 
@@ -229,7 +231,9 @@ describe('layers', () => {
     );
     for (const file of sourceFiles().filter((name) => layerOf(name) === 'server')) {
       const text = textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
-      for (const [, names, target] of text.matchAll(/\{([^{}]*)\} from '[./]+\/engine\/(.*)'/g)) {
+      for (const [, names, target] of text.matchAll(
+        /\{([^{}]*)\} from '[./]+\/core\/engine\/(.*)'/g,
+      )) {
         expect(target, file).toBe('index.ts');
         for (const name of names!.match(/\w+/g)!) expect(allowed, file).toContain(name);
       }

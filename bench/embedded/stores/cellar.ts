@@ -1,8 +1,8 @@
 /** Cellar as its users get it: the built package, through its public API, at FSYNC_WAL. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type * as filters from '../../../src/filter/builders.ts';
-import type { Connection, ReadOptions, Result } from '../../../src/model/index.ts';
+import type * as filters from '../../../src/base/filter/builders.ts';
+import type { Connection, ReadOptions, Result } from '../../../src/base/model/index.ts';
 import { splitKeys } from '../../common/rows.ts';
 import type { OpenStore, Sink, Store, StoreOptions } from '../store.ts';
 

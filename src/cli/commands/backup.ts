@@ -12,13 +12,13 @@ import {
   storeText,
   summaryOf,
   verifyBackups,
-} from '../../backup/index.ts';
-import type { BackupSummary, RestoreOptions, RestoreReport } from '../../backup/index.ts';
-import { EmbeddedConnection } from '../../engine/index.ts';
-import type { RegionServer } from '../../engine/index.ts';
+} from '../../tools/backup/index.ts';
+import type { BackupSummary, RestoreOptions, RestoreReport } from '../../tools/backup/index.ts';
+import { EmbeddedConnection } from '../../core/engine/index.ts';
+import type { RegionServer } from '../../core/engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
-import type { AsOf, Connection } from '../../model/index.ts';
-import { physicalMsOf } from '../../tso/index.ts';
+import type { AsOf, Connection } from '../../base/model/index.ts';
+import { physicalMsOf } from '../../storage/tso/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';

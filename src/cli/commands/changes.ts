@@ -1,12 +1,12 @@
 /** `cellar changes`: the change feed of a folder or a server, a line a change. */
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../feed/index.ts';
-import type { FeedEncoding, FeedFormat, FeedMode } from '../../feed/index.ts';
-import { notOnHBase } from '../../client/index.ts';
-import { tsoFrom } from '../../tso/index.ts';
-import { isOnHBase } from '../../model/index.ts';
-import type { TypedText } from '../../model/index.ts';
+import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../core/feed/index.ts';
+import type { FeedEncoding, FeedFormat, FeedMode } from '../../core/feed/index.ts';
+import { notOnHBase } from '../../protocol/client/index.ts';
+import { tsoFrom } from '../../storage/tso/index.ts';
+import { isOnHBase } from '../../base/model/index.ts';
+import type { TypedText } from '../../base/model/index.ts';
 import { typedTextOf } from '../results/cell_output.ts';
 import { typedChange } from '../results/typed_changes.ts';
 import { escapeJsonControls } from '../runtime/output.ts';

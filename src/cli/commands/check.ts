@@ -1,18 +1,18 @@
 /** `cellar check`: verifies a data folder or a running server, and with `--repair` salvages a folder. */
 import type { Command } from 'commander';
-import { throwForFolder, viewOfFolder } from '../../transfer/index.ts';
-import { Work } from '../../work/index.ts';
-import { toStringBinary } from '../../cell/index.ts';
-import { checkFolder, repairFolder } from '../../check/index.ts';
-import type { CheckContext, Loss, RepairReport } from '../../check/index.ts';
+import { throwForFolder, viewOfFolder } from '../../tools/transfer/index.ts';
+import { Work } from '../../tools/work/index.ts';
+import { toStringBinary } from '../../base/cell/index.ts';
+import { checkFolder, repairFolder } from '../../storage/check/index.ts';
+import type { CheckContext, Loss, RepairReport } from '../../storage/check/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
-import type { OpenOptions } from '../../engine/index.ts';
-import { buildUnready } from '../../records/index.ts';
+import type { OpenOptions } from '../../core/engine/index.ts';
+import { buildUnready } from '../../base/records/index.ts';
 import { FileNotFoundException, FolderLockedException, ReadOnlyException } from '../../io/index.ts';
 import { type FolderLock, isDamage } from '../../io/index.ts';
-import { DataLayout, readManifest } from '../../manifest/index.ts';
-import { type CheckLine, checkLines, engineLines } from '../../tasks/index.ts';
-import { plannedRepair } from '../../tso/index.ts';
+import { DataLayout, readManifest } from '../../storage/manifest/index.ts';
+import { type CheckLine, checkLines, engineLines } from '../../tools/tasks/index.ts';
+import { plannedRepair } from '../../storage/tso/index.ts';
 import { addTargetOptions, type TargetOptions } from '../targets/target.ts';
 import { parseInteger } from '../options/arguments.ts';
 import { type CliContext, EXIT_FAILED, UsageError } from '../runtime/context.ts';

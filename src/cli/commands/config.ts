@@ -8,7 +8,7 @@ import {
   parseOptions,
 } from '../../embedded/index.ts';
 import type { KnobValue, OptionDescription, OptionValue } from '../../embedded/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
 import { LISTENER_SETTINGS } from '../server/config_file.ts';
 import { describeGatewaySettings } from '../server/gateway_options.ts';
 import { describeRpcSettings } from '../server/rpc_options.ts';

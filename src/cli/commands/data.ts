@@ -1,8 +1,8 @@
 /** Commands on data: put, incr, append, get, scan, count, delete. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary } from '../../cell/index.ts';
-import { splitColumn } from '../../model/index.ts';
-import type { DeleteSpec, Durability, MutationOptions } from '../../model/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import { splitColumn } from '../../base/model/index.ts';
+import type { DeleteSpec, Durability, MutationOptions } from '../../base/model/index.ts';
 import { parseColumn, parseCount, parseInteger } from '../options/arguments.ts';
 import { CellStyle } from '../results/cell_output.ts';
 import { EXIT_OK, UsageError, type CliContext } from '../runtime/context.ts';
@@ -18,7 +18,7 @@ import {
 import { WHERE_HELP, whereOption } from '../options/where.ts';
 import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
-import { resultsOf, type Task } from '../../tasks/index.ts';
+import { resultsOf, type Task } from '../../tools/tasks/index.ts';
 import { addTargetOptions, targetCommand, withStore } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { countIndexed, indexOption, printIndexed, type IndexFlags } from './indexes/reads.ts';

@@ -1,10 +1,10 @@
 /** `cellar diff`: what changed in a table between two moments, or what differs between two stores or backups. */
 import type { Command } from 'commander';
-import { diffStores, openReadOnly } from '../../transfer/index.ts';
-import { Work, scanBytes } from '../../work/index.ts';
-import type { Difference, TableDifference } from '../../transfer/index.ts';
-import type { EmbeddedConnection } from '../../engine/index.ts';
-import type { AsOf } from '../../model/index.ts';
+import { diffStores, openReadOnly } from '../../tools/transfer/index.ts';
+import { Work, scanBytes } from '../../tools/work/index.ts';
+import type { Difference, TableDifference } from '../../tools/transfer/index.ts';
+import type { EmbeddedConnection } from '../../core/engine/index.ts';
+import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseVersions } from '../options/arguments.ts';

@@ -1,6 +1,6 @@
 /** `cellar explain`: what a get or scan looks at, what it leaves alone, and why; on a folder or the server that has it open. */
 import type { Command } from 'commander';
-import { toStringBinary } from '../../cell/index.ts';
+import { toStringBinary } from '../../base/cell/index.ts';
 import type {
   BlockCounts,
   BlocksRead,
@@ -11,14 +11,14 @@ import type {
   ReadExplanation,
   RegionExplanation,
   SourceExplanation,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { addScanOptions, readOptionsOf, scanOptionsOf } from '../options/read_options.ts';
 import type { ScanFlags } from '../options/read_options.ts';
-import type { Task } from '../../tasks/index.ts';
+import type { Task } from '../../tools/tasks/index.ts';
 import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 

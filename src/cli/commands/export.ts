@@ -1,15 +1,15 @@
 /** `cellar export`, `cellar import` and `cellar verify`, in the words of HBase's Export and Import. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary } from '../../cell/index.ts';
-import { EXPORT_FORMATS } from '../../transfer/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import { EXPORT_FORMATS } from '../../tools/transfer/index.ts';
 import type {
   ExportFormat,
   ExportManifest,
   ExportOptions,
   ImportedTable,
   ImportOptions,
-} from '../../transfer/index.ts';
-import type { AsOf } from '../../model/index.ts';
+} from '../../tools/transfer/index.ts';
+import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseColumn, parseCount, parseVersions } from '../options/arguments.ts';

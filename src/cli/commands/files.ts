@@ -1,12 +1,12 @@
 /** Commands on store files: flush, compact, bulkload, hfile dump, and the list of `stats --files`. */
 import path from 'node:path';
 import type { Command } from 'commander';
-import { READY, TIMESTAMP_SIZE, WAIT, toStringBinary, u64 } from '../../cell/index.ts';
-import type { CellSource, CellView } from '../../cell/index.ts';
-import { BlockCache, HFileReader, describeHFile, hfileText } from '../../hfile/index.ts';
-import { isOnHBase } from '../../model/index.ts';
-import type { BulkLoadResult, FileDescription } from '../../model/index.ts';
-import { physicalMsOf } from '../../tso/index.ts';
+import { READY, TIMESTAMP_SIZE, WAIT, toStringBinary, u64 } from '../../base/cell/index.ts';
+import type { CellSource, CellView } from '../../base/cell/index.ts';
+import { BlockCache, HFileReader, describeHFile, hfileText } from '../../storage/hfile/index.ts';
+import { isOnHBase } from '../../base/model/index.ts';
+import type { BulkLoadResult, FileDescription } from '../../base/model/index.ts';
+import { physicalMsOf } from '../../storage/tso/index.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { JsonInteger, toJson, type Printer } from '../runtime/output.ts';
 import { requireCellar } from '../targets/hbase.ts';

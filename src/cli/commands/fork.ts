@@ -1,10 +1,10 @@
 /** `cellar fork`: a writable copy of a store; `cellar at`: a command on a folder or backup that is only read. */
 import type { Command } from 'commander';
-import { openReadOnly } from '../../transfer/index.ts';
-import type { ForkOptions } from '../../transfer/index.ts';
-import type { EmbeddedConnection } from '../../engine/index.ts';
+import { openReadOnly } from '../../tools/transfer/index.ts';
+import type { ForkOptions } from '../../tools/transfer/index.ts';
+import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
-import type { AsOf } from '../../model/index.ts';
+import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';

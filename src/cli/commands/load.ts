@@ -1,7 +1,7 @@
 /** `cellar load`: CSV, TSV and JSON lines into a table. */
 import { Mutex } from '../../io/index.ts';
 import { Option, type Command } from 'commander';
-import { openToolTable } from '../../records/index.ts';
+import { openToolTable } from '../../base/records/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
@@ -14,9 +14,9 @@ import {
   saveColumnTypes,
   unreadyIndexesOf,
   whileDisabled,
-} from '../../model/index.ts';
-import type { PortableConnection, TableSchema, ValueType } from '../../model/index.ts';
-import { separatorName } from '../../text/index.ts';
+} from '../../base/model/index.ts';
+import type { PortableConnection, TableSchema, ValueType } from '../../base/model/index.ts';
+import { separatorName } from '../../base/text/index.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, UsageError, type CliContext } from '../runtime/context.ts';
 import { familiesOf, parseColumns, type FieldRole } from '../load/columns.ts';

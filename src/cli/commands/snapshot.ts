@@ -1,7 +1,7 @@
 /** `cellar snapshot`: create, list, delete, clone, restore and export snapshots of tables. */
 import type { Command } from 'commander';
-import type { Task, TaskResults } from '../../tasks/index.ts';
-import type { PortableSnapshot, SnapshotDescription } from '../../model/index.ts';
+import type { Task, TaskResults } from '../../tools/tasks/index.ts';
+import type { PortableSnapshot, SnapshotDescription } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { UsageError, type CliContext } from '../runtime/context.ts';

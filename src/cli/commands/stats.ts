@@ -1,7 +1,7 @@
 /** `cellar stats`: figures of the store. */
 import type { Command } from 'commander';
-import { isOnHBase } from '../../model/index.ts';
-import type { BackupStatus, PendingTransactions, StoreStatus } from '../../model/index.ts';
+import { isOnHBase } from '../../base/model/index.ts';
+import type { BackupStatus, PendingTransactions, StoreStatus } from '../../base/model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { fileLines } from './files.ts';
 import { describeChore, describeDiskUse } from './space/maintain.ts';

@@ -1,6 +1,6 @@
 /** Commands on tables and namespaces: create, list, describe, alter, drop, disable, enable, truncate, exists, … */
 import type { Command } from 'commander';
-import { fromStringBinary } from '../../cell/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
 import {
   ROW_KEY_NAME,
   TYPES_ATTRIBUTE,
@@ -13,9 +13,9 @@ import {
   splitKeysOf,
   toValueType,
   whileDisabled,
-} from '../../model/index.ts';
-import type { ValueType } from '../../model/index.ts';
-import type { PortableConnection, FamilySpec, TableDescription } from '../../model/index.ts';
+} from '../../base/model/index.ts';
+import type { ValueType } from '../../base/model/index.ts';
+import type { PortableConnection, FamilySpec, TableDescription } from '../../base/model/index.ts';
 import { parseDescription } from './table_description.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../runtime/context.ts';
 import { readSplitKeys } from '../options/split_file.ts';

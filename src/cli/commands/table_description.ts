@@ -1,7 +1,7 @@
 /** Parses the words of `create` and `alter` that describe a table. */
-import { fromStringBinary } from '../../cell/index.ts';
-import { SPLIT_KEYS, TABLE_ATTRIBUTES, findAttribute } from '../../model/index.ts';
-import type { FamilySpec, TableSpec } from '../../model/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import { SPLIT_KEYS, TABLE_ATTRIBUTES, findAttribute } from '../../base/model/index.ts';
+import type { FamilySpec, TableSpec } from '../../base/model/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import { constantValue, isHash, parseProgram } from '../shell/ruby/index.ts';
 import { hashObject } from '../shell/table_arguments.ts';

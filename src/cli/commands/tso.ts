@@ -1,7 +1,7 @@
 /** `cellar tso`: the oracle of a folder or a server; `--allocate N` takes a run of stamps; `--of` explains one. */
 import type { Command } from 'commander';
-import { formatTso, logicalOf, physicalMsOf } from '../../tso/index.ts';
-import type { OracleSnapshot } from '../../tso/index.ts';
+import { formatTso, logicalOf, physicalMsOf } from '../../storage/tso/index.ts';
+import type { OracleSnapshot } from '../../storage/tso/index.ts';
 import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';

@@ -3,8 +3,8 @@
  * line, on standard error and in the log of the server.
  */
 import type { Command } from 'commander';
-import { RemoteTransactions } from '../../client/txn/index.ts';
-import type { TransactionPhase, TransactionStatus, Transactions } from '../../model/index.ts';
+import { RemoteTransactions } from '../../protocol/client/txn/index.ts';
+import type { TransactionPhase, TransactionStatus, Transactions } from '../../base/model/index.ts';
 import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';

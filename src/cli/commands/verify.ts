@@ -1,8 +1,8 @@
 /** `cellar verify`: checks an export, or a folder of backups. */
 import type { Command } from 'commander';
-import { holdsBackups, verifyBackups } from '../../backup/index.ts';
-import { readExportManifest, verifyExport } from '../../transfer/index.ts';
-import type { VerifyOptions, VerifyReport } from '../../backup/index.ts';
+import { holdsBackups, verifyBackups } from '../../tools/backup/index.ts';
+import { readExportManifest, verifyExport } from '../../tools/transfer/index.ts';
+import type { VerifyOptions, VerifyReport } from '../../tools/backup/index.ts';
 import type { Env } from '../../io/index.ts';
 import { EXIT_FAILED } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';

@@ -1,21 +1,21 @@
 /** `cellar wal`: look into the log, check it, keep it, replay it. */
 import type { Command } from 'commander';
-import { replayToHFiles, withLogSource } from '../../transfer/index.ts';
-import type { LogKeeping } from '../../backup/index.ts';
-import type { ReplayOptions, ReplayReport } from '../../transfer/index.ts';
+import { replayToHFiles, withLogSource } from '../../tools/transfer/index.ts';
+import type { LogKeeping } from '../../tools/backup/index.ts';
+import type { ReplayOptions, ReplayReport } from '../../tools/transfer/index.ts';
 import { FileNotFoundException, FolderLockedException, StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { DataLayout, logBoundsOf, readManifest } from '../../manifest/index.ts';
-import type { AsOf } from '../../model/index.ts';
-import { tsoAsOf, tsoFrom } from '../../tso/index.ts';
+import { DataLayout, logBoundsOf, readManifest } from '../../storage/manifest/index.ts';
+import type { AsOf } from '../../base/model/index.ts';
+import { tsoAsOf, tsoFrom } from '../../storage/tso/index.ts';
 import {
   LogReader,
   describeRecord,
   summarizeRecord,
   verifyLog,
   withKnownEnd,
-} from '../../wal/index.ts';
-import type { LogPlace, LogRecord, SegmentVerdict } from '../../wal/index.ts';
+} from '../../storage/wal/index.ts';
+import type { LogPlace, LogRecord, SegmentVerdict } from '../../storage/wal/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseCount } from '../options/arguments.ts';

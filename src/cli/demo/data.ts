@@ -13,7 +13,7 @@
  * time is counted down (9999999999999 minus milliseconds) so that the newest quake of an area is met first. The id
  * keeps apart what happened at once.
  */
-import type { CellInput, ColumnTypes, FamilySpec, Operation } from '../../model/index.ts';
+import type { CellInput, ColumnTypes, FamilySpec, Operation } from '../../base/model/index.ts';
 import { geohash } from './geohash.ts';
 
 /** The demo's table. */

@@ -3,9 +3,13 @@ import { gunzip } from 'node:zlib';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Env } from '../../io/index.ts';
-import { DoNotRetryIOException, TableExistsException, saveColumnTypes } from '../../model/index.ts';
-import { readIndexes, recordFamiliesOf } from '../../model/index.ts';
-import type { Connection, Operation, Table } from '../../model/index.ts';
+import {
+  DoNotRetryIOException,
+  TableExistsException,
+  saveColumnTypes,
+} from '../../base/model/index.ts';
+import { readIndexes, recordFamiliesOf } from '../../base/model/index.ts';
+import type { Connection, Operation, Table } from '../../base/model/index.ts';
 import {
   DEMO_FAMILIES,
   DEMO_TABLE,

@@ -8,15 +8,15 @@
  *     -                     the field is left out (Cellar's own)
  *     HBASE_ATTRIBUTES_KEY, HBASE_CELL_VISIBILITY   refused: there is nothing here that they could do
  */
-import { fromStringBinary } from '../../cell/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
 import {
   IllegalArgumentException,
   checkFamilyName,
   parseIsoTime,
   toRow,
   toTimestamp,
-} from '../../model/index.ts';
-import type { CellInput } from '../../model/index.ts';
+} from '../../base/model/index.ts';
+import type { CellInput } from '../../base/model/index.ts';
 import type { LinePut } from './plan.ts';
 
 export type FieldRole =

@@ -3,10 +3,10 @@
  * reading that may be meant stays, with a warning that names the flag for the other reading.
  */
 import { isUtf8 } from 'node:buffer';
-import { fromStringBinary } from '../../cell/index.ts';
-import { SEPARATORS, announcedSeparator, isBlank, readRecords } from '../../text/index.ts';
-import { sampleAs, separatorName } from '../../text/index.ts';
-import type { Dialect, Sampled, TextReader, TextRecord } from '../../text/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import { SEPARATORS, announcedSeparator, isBlank, readRecords } from '../../base/text/index.ts';
+import { sampleAs, separatorName } from '../../base/text/index.ts';
+import type { Dialect, Sampled, TextReader, TextRecord } from '../../base/text/index.ts';
 import { lineToPut, type FieldRole } from './columns.ts';
 import { TOTAL, isMarkedAsComment } from './header_row.ts';
 import { givenDialect, loadLine, type FileFlags, type LoadLine, type LoadPlan } from './plan.ts';

@@ -1,6 +1,6 @@
 /** The input of a load: opens it for a pass in the form that fits, and checks it before the load. */
-import { hasCodecs } from '../../model/index.ts';
-import { TextReader, UnreadableFileException } from '../../text/index.ts';
+import { hasCodecs } from '../../base/model/index.ts';
+import { TextReader, UnreadableFileException } from '../../base/text/index.ts';
 import { RecordCheck, lacksField } from '../options/record_check.ts';
 import type { CliIo } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';

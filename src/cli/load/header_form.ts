@@ -1,7 +1,12 @@
 /** `cellar load` of a CSV or TSV file whose header names the columns. */
-import { IllegalArgumentException, TYPED_KEY } from '../../model/index.ts';
-import { UnreadableFileException, detectDialect, isBlank, readRecords } from '../../text/index.ts';
-import type { TextReader, TextRecord } from '../../text/index.ts';
+import { IllegalArgumentException, TYPED_KEY } from '../../base/model/index.ts';
+import {
+  UnreadableFileException,
+  detectDialect,
+  isBlank,
+  readRecords,
+} from '../../base/text/index.ts';
+import type { TextReader, TextRecord } from '../../base/text/index.ts';
 import { TOTAL, findHeaderRow } from './header_row.ts';
 import { NamedRows, type NamedLine } from './named_fields.ts';
 import {

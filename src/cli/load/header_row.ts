@@ -1,6 +1,6 @@
 /** Finds the header of a table below the titles and export details that may stand above it. */
-import { UnreadableFileException, isBlank, separatorName } from '../../text/index.ts';
-import type { Sampled, TextRecord } from '../../text/index.ts';
+import { UnreadableFileException, isBlank, separatorName } from '../../base/text/index.ts';
+import type { Sampled, TextRecord } from '../../base/text/index.ts';
 import type { FileFlags } from './plan.ts';
 
 /** Records among which the header is looked for. */

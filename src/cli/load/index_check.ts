@@ -3,11 +3,16 @@
  * lines in their order, so a value that one record gives up is free for the later lines. Bytes are
  * kept in the form of `mapKeyOf`, which takes the least memory.
  */
-import { LATEST, equalBytes, mapKeyOf } from '../../cell/index.ts';
-import { checkedRecords, steadyReadsOf } from '../../records/index.ts';
-import { IndexEntries, readIndexes, toArgumentBytes } from '../../model/index.ts';
-import { toTimestamp, toValueBytes } from '../../model/index.ts';
-import type { IndexedColumn, PortableTable, SteadyReads, TableSchema } from '../../model/index.ts';
+import { LATEST, equalBytes, mapKeyOf } from '../../base/cell/index.ts';
+import { checkedRecords, steadyReadsOf } from '../../base/records/index.ts';
+import { IndexEntries, readIndexes, toArgumentBytes } from '../../base/model/index.ts';
+import { toTimestamp, toValueBytes } from '../../base/model/index.ts';
+import type {
+  IndexedColumn,
+  PortableTable,
+  SteadyReads,
+  TableSchema,
+} from '../../base/model/index.ts';
 import { KEYS_MAX } from './named_fields.ts';
 import { loadLine, type LinePut, type LoadLine } from './plan.ts';
 

@@ -1,6 +1,6 @@
 /** `cellar load` of JSON lines: an object a row, a member a column. */
-import { IllegalArgumentException } from '../../model/index.ts';
-import { UnreadableFileException, readLines, type TextReader } from '../../text/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import { UnreadableFileException, readLines, type TextReader } from '../../base/text/index.ts';
 import { parseMembers } from './json_members.ts';
 import { NamedRows, type NamedLine } from './named_fields.ts';
 import {

@@ -1,5 +1,5 @@
 /** Splits a JSON object into its members, for a line of a file and for a map in it. */
-import { IllegalArgumentException } from '../../model/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
 
 /** A string, or a character that structures JSON. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;

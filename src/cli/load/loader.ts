@@ -3,8 +3,8 @@ import {
   DoNotRetryIOException,
   DuplicateValueException,
   IllegalArgumentException,
-} from '../../model/index.ts';
-import type { PortableTable } from '../../model/index.ts';
+} from '../../base/model/index.ts';
+import type { PortableTable } from '../../base/model/index.ts';
 import type { LinePut, LoadLine } from './plan.ts';
 
 export interface LoadOptions {

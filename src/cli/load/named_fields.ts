@@ -1,20 +1,20 @@
 /** Turns fields that have names, from a header or a JSON object, into puts. */
-import { exactText, fromStringBinary, mapKeyOf } from '../../cell/index.ts';
+import { exactText, fromStringBinary, mapKeyOf } from '../../base/cell/index.ts';
 import {
   IllegalArgumentException,
   checkFamilyName,
   toRow,
   toValueBytes,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import {
   ROW_KEY_NAME,
   columnName,
   encodeValue,
   familyOfName,
   isNumberType,
-} from '../../model/index.ts';
-import type { CellInput, FieldType, ValueType } from '../../model/index.ts';
-import { UnreadableFileException } from '../../text/index.ts';
+} from '../../base/model/index.ts';
+import type { CellInput, FieldType, ValueType } from '../../base/model/index.ts';
+import { UnreadableFileException } from '../../base/text/index.ts';
 import { wouldMisread } from '../options/record_check.ts';
 import { parseTimestamp } from './columns.ts';
 import type { FileFlags, LinePut, LoadContext } from './plan.ts';

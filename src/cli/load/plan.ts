@@ -1,8 +1,8 @@
 /** What the forms of `cellar load` have in common: their flags, and the lines that they yield. */
-import { fromStringBinary } from '../../cell/index.ts';
-import { IllegalArgumentException, type CellInput } from '../../model/index.ts';
-import type { MutationOptions, SavedTypes, ValueType } from '../../model/index.ts';
-import type { Dialect } from '../../text/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import { IllegalArgumentException, type CellInput } from '../../base/model/index.ts';
+import type { MutationOptions, SavedTypes, ValueType } from '../../base/model/index.ts';
+import type { Dialect } from '../../base/text/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { Conventions } from './spellings.ts';
 import type { LoadedTypes } from './types.ts';

@@ -1,5 +1,5 @@
 /** The bytes of an input: a file or standard input, unpacked when its first bytes say that it is gzip. */
-import { gunzipChunks } from '../../codec/index.ts';
+import { gunzipChunks } from '../../base/codec/index.ts';
 import { FileNotFoundException, IoException, type FileSystem } from '../../io/index.ts';
 
 const CHUNK_SIZE = 256 * 1024;

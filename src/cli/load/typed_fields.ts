@@ -1,5 +1,5 @@
 /** `cellar load --typed`: converts the fields of a file by the types that the table has saved. */
-import { fromStringBinary } from '../../cell/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
 import {
   EMPTY_TEXT,
   IllegalArgumentException,
@@ -18,9 +18,15 @@ import {
   shownTypeOf,
   sizeOfType,
   typeOfColumn,
-} from '../../model/index.ts';
-import type { CellInput, FieldType, NumberType, SavedTypes, ValueType } from '../../model/index.ts';
-import { UnreadableFileException } from '../../text/index.ts';
+} from '../../base/model/index.ts';
+import type {
+  CellInput,
+  FieldType,
+  NumberType,
+  SavedTypes,
+  ValueType,
+} from '../../base/model/index.ts';
+import { UnreadableFileException } from '../../base/text/index.ts';
 import { parseMembers } from './json_members.ts';
 import { readDate, readNumber, type Conventions } from './spellings.ts';
 

@@ -1,6 +1,6 @@
 /** The column types that a load records in its table. */
-import { ROW_KEY_NAME, fieldTypeIn, sizeOfType, typeOfColumn } from '../../model/index.ts';
-import type { SavedTypes, ValueType } from '../../model/index.ts';
+import { ROW_KEY_NAME, fieldTypeIn, sizeOfType, typeOfColumn } from '../../base/model/index.ts';
+import type { SavedTypes, ValueType } from '../../base/model/index.ts';
 
 /** The columns that a file fills, and the row key, with their types from --types, if any. */
 export type LoadedTypes = ReadonlyMap<string, ValueType | undefined>;

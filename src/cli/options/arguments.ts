@@ -1,8 +1,8 @@
 /** Words of the command line as values: numbers, columns, times and time ranges. */
-import { fromStringBinary } from '../../cell/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
 import { realEnv } from '../../io/index.ts';
-import { TIME_FORMS, parseTime } from '../../model/index.ts';
-import type { AsOf, Column, TimeRange } from '../../model/index.ts';
+import { TIME_FORMS, parseTime } from '../../base/model/index.ts';
+import type { AsOf, Column, TimeRange } from '../../base/model/index.ts';
 import { UsageError } from '../runtime/context.ts';
 
 /** A 64-bit number in decimal digits. */

@@ -1,6 +1,6 @@
 /** Options that get, scan and count share, and what they become. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary } from '../../cell/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
 import type {
   AsOf,
   BoundSides,
@@ -9,7 +9,7 @@ import type {
   ReadOptions,
   ScanOptions,
   TimeRange,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import {
   parseAsOf,
   parseColumn,

@@ -1,5 +1,5 @@
 /** Keeps `put` and `load` from writing what the program of a typed table could not read. */
-import { exactText } from '../../cell/index.ts';
+import { exactText } from '../../base/cell/index.ts';
 import {
   IllegalArgumentException,
   codecs,
@@ -9,8 +9,8 @@ import {
   shownTypeOf,
   sizeOfType,
   toValueBytes,
-} from '../../model/index.ts';
-import type { CellInput, FieldType, SavedTypes, ValueType } from '../../model/index.ts';
+} from '../../base/model/index.ts';
+import type { CellInput, FieldType, SavedTypes, ValueType } from '../../base/model/index.ts';
 
 type CellName = Pick<CellInput, 'family' | 'qualifier'>;
 

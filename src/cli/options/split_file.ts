@@ -1,8 +1,8 @@
 /** SPLITS_FILE: a text file with one split key a line, `\xNN` for bytes, as HBase's shell reads it. */
-import { fromStringBinary } from '../../cell/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
 import type { FileSystem } from '../../io/index.ts';
-import type { TableSpec } from '../../model/index.ts';
-import { decodeText } from '../../text/index.ts';
+import type { TableSpec } from '../../base/model/index.ts';
+import { decodeText } from '../../base/text/index.ts';
 
 /** The spec with SPLITS in place of SPLITS_FILE. Throws FileNotFoundException. */
 export async function readSplitKeys(spec: TableSpec, fs: FileSystem): Promise<TableSpec> {

@@ -1,6 +1,6 @@
 /** Types of cell values as arguments of the command line. */
-import { IllegalArgumentException, VALUE_TYPES, toValueType } from '../../model/index.ts';
-import type { ValueType } from '../../model/index.ts';
+import { IllegalArgumentException, VALUE_TYPES, toValueType } from '../../base/model/index.ts';
+import type { ValueType } from '../../base/model/index.ts';
 
 /** Splits `NAME=TYPE` at its last `=`. Throws IllegalArgumentException. */
 export function splitType(item: string): [name: string, type: string] {

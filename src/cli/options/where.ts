@@ -1,9 +1,14 @@
 /** `--where` of `scan` and `count`: conditions on values, by the types that the table has saved. */
 import { Option } from 'commander';
-import { fromStringBinary } from '../../cell/index.ts';
-import { singleColumnValueExcludeFilter } from '../../filter/index.ts';
-import { ANY_VALUE, NO_VALUE, hasSeveralProperties, passesIfAbsent } from '../../records/index.ts';
-import { prefixRanges, rangeFilter, withFilters } from '../../records/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import { singleColumnValueExcludeFilter } from '../../base/filter/index.ts';
+import {
+  ANY_VALUE,
+  NO_VALUE,
+  hasSeveralProperties,
+  passesIfAbsent,
+} from '../../base/records/index.ts';
+import { prefixRanges, rangeFilter, withFilters } from '../../base/records/index.ts';
 import {
   canonicalName,
   closest,
@@ -18,10 +23,10 @@ import {
   splitColumn,
   splitParts,
   typeOfColumn,
-} from '../../model/index.ts';
-import type { ByteRanges, FieldType, Relation } from '../../model/index.ts';
-import type { SavedTypes, ScanOptions } from '../../model/index.ts';
-import { selects } from '../../mutation/index.ts';
+} from '../../base/model/index.ts';
+import type { ByteRanges, FieldType, Relation } from '../../base/model/index.ts';
+import type { SavedTypes, ScanOptions } from '../../base/model/index.ts';
+import { selects } from '../../base/mutation/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import { parseColumn } from './arguments.ts';
 

@@ -1,7 +1,13 @@
 /** Prints the results of gets and scans in each of the command line's formats. */
-import { exactText, toStringBinary } from '../../cell/index.ts';
-import { columnName, decodeValue, fitsType, misfitText, typeOfColumn } from '../../model/index.ts';
-import { TypedText, codecs, hasCodecs, valueText } from '../../model/index.ts';
+import { exactText, toStringBinary } from '../../base/cell/index.ts';
+import {
+  columnName,
+  decodeValue,
+  fitsType,
+  misfitText,
+  typeOfColumn,
+} from '../../base/model/index.ts';
+import { TypedText, codecs, hasCodecs, valueText } from '../../base/model/index.ts';
 import type {
   Cell,
   ColumnTypes,
@@ -10,7 +16,7 @@ import type {
   SavedTypes,
   TypedValue,
   ValueType,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import { JsonInteger, cellJson, twoColumns, type Printer } from '../runtime/output.ts';
 
 export const FORMATS = ['cells', 'table', 'csv', 'jsonl', 'value'] as const;

@@ -1,7 +1,7 @@
 /** `--format`, `--typed` and `--as` of `get` and `scan`. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary, reversibleText } from '../../cell/index.ts';
-import { VALUE_TYPES, type ValueType } from '../../model/index.ts';
+import { fromStringBinary, reversibleText } from '../../base/cell/index.ts';
+import { VALUE_TYPES, type ValueType } from '../../base/model/index.ts';
 import { FORMATS, cellPrinter } from './cell_output.ts';
 import type { CellPrinter, CellStyle, Format } from './cell_output.ts';
 import { UsageError } from '../runtime/context.ts';

@@ -1,8 +1,8 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
-import { exactText, reversibleText } from '../../cell/index.ts';
-import { TYPED_KEY, canonicalName, typedJsonLine } from '../../model/index.ts';
-import type { Cell, Result, ShownRow } from '../../model/index.ts';
-import { csvLine } from '../../text/index.ts';
+import { exactText, reversibleText } from '../../base/cell/index.ts';
+import { TYPED_KEY, canonicalName, typedJsonLine } from '../../base/model/index.ts';
+import type { Cell, Result, ShownRow } from '../../base/model/index.ts';
+import { csvLine } from '../../base/text/index.ts';
 import { jsonValue, type CellPrinter, type CellStyle } from './cell_output.ts';
 import { UsageError } from '../runtime/context.ts';
 import { escapeControls, escapeJsonControls, toJson, type Printer } from '../runtime/output.ts';

@@ -2,9 +2,9 @@
  * `cellar changes --typed`: rewrites the keys and values in lines of the feed by the saved types.
  * It works on lines in base64, because a server of any release sends those.
  */
-import { reversibleText, toUtf8 } from '../../cell/index.ts';
-import { columnName, familyOfName } from '../../model/index.ts';
-import type { TypedText } from '../../model/index.ts';
+import { reversibleText, toUtf8 } from '../../base/cell/index.ts';
+import { columnName, familyOfName } from '../../base/model/index.ts';
+import type { TypedText } from '../../base/model/index.ts';
 
 type Columns = Readonly<Record<string, string | null>>;
 

@@ -1,8 +1,8 @@
 /** What a run of the command line has to do with the world: parameters, so that tests run it in process. */
-import type { OpenOptions } from '../../engine/index.ts';
-import type { RemoteConnection } from '../../client/index.ts';
+import type { OpenOptions } from '../../core/engine/index.ts';
+import type { RemoteConnection } from '../../protocol/client/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { Printer, type Output } from './output.ts';
 import type { ServeHost } from './host.ts';
 

@@ -1,10 +1,10 @@
 /** The process around `cellar serve`, as a parameter, so that tests run the command in process. */
 import { createInterface } from 'node:readline';
-import type { LeaseWait } from '../../backup/index.ts';
+import type { LeaseWait } from '../../tools/backup/index.ts';
 import type { KnobSet, StoreOptions } from '../../embedded/index.ts';
 import { blockingExchange } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { programName } from './program_name.ts';
 import { onHangup } from './hangup.ts';
 

@@ -4,9 +4,9 @@
  * strings because common readers round them. Only `ts` of a cell is a number.
  */
 import { isUtf8 } from 'node:buffer';
-import { toStringBinary } from '../../cell/index.ts';
+import { toStringBinary } from '../../base/cell/index.ts';
 import { StoreException } from '../../io/index.ts';
-import type { Cell } from '../../model/index.ts';
+import type { Cell } from '../../base/model/index.ts';
 
 /** Where text goes. */
 export interface Output {

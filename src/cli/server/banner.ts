@@ -1,6 +1,6 @@
 /** The banner that `cellar serve` prints when it is ready, and the same facts as a line of JSON. */
 import type { SyncMeasure } from '../../io/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import type { RunningServer } from '../../server/index.ts';
 import { describeHoldings } from '../demo/demo.ts';
 import { describeGateways } from './gateway_options.ts';

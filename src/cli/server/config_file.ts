@@ -12,11 +12,11 @@ import {
   parseOptions,
 } from '../../embedded/index.ts';
 import type { KnobSet } from '../../embedded/index.ts';
-import type { OpenOptions } from '../../engine/index.ts';
+import type { OpenOptions } from '../../core/engine/index.ts';
 import type { Env } from '../../io/index.ts';
-import { closest, IllegalArgumentException } from '../../model/index.ts';
+import { closest, IllegalArgumentException } from '../../base/model/index.ts';
 import type { ApiOptions, RpcLimits } from '../../server/index.ts';
-import { decodeText } from '../../text/index.ts';
+import { decodeText } from '../../base/text/index.ts';
 import { GATEWAY_SETTINGS, parseGatewayConfig } from './gateway_options.ts';
 import type { GatewayConfig } from './gateway_options.ts';
 import { parseHttpConfig } from './http_config.ts';

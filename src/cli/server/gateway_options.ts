@@ -1,12 +1,12 @@
 /** The settings that `cellar serve` and `cellar gateway` share: gateways and request memory. */
 import type { Command } from 'commander';
-import { REQUEST_MEMORY_BYTES } from '../../budget/index.ts';
-import type { RequestMemory } from '../../budget/index.ts';
+import { REQUEST_MEMORY_BYTES } from '../../protocol/budget/index.ts';
+import type { RequestMemory } from '../../protocol/budget/index.ts';
 import { parseAmount } from '../../embedded/index.ts';
 import type { OptionDescription } from '../../embedded/index.ts';
-import { GATEWAY_LIMITS, checkGatewayLimits } from '../../gateway/index.ts';
-import type { GatewayLimits } from '../../gateway/index.ts';
-import { IllegalArgumentException, shown } from '../../model/index.ts';
+import { GATEWAY_LIMITS, checkGatewayLimits } from '../../protocol/gateway/index.ts';
+import type { GatewayLimits } from '../../protocol/gateway/index.ts';
+import { IllegalArgumentException, shown } from '../../base/model/index.ts';
 import { GATEWAYS, createRequestMemory } from '../../server/index.ts';
 import type { GatewayName, GatewayOptions, ServerOptions } from '../../server/index.ts';
 

@@ -5,7 +5,7 @@
  *       "tokens": [{ "token": "…", "name": "job" }],
  *       "doris_status_codes": false, "tso_master_url": "http://host:16030" }
  */
-import { IllegalArgumentException, closest } from '../../model/index.ts';
+import { IllegalArgumentException, closest } from '../../base/model/index.ts';
 import { parsePasswordHash } from '../../server/index.ts';
 import type { ApiOptions, ApiToken, ApiUser } from '../../server/index.ts';
 

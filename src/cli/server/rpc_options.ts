@@ -1,6 +1,6 @@
 /** The limits of HBase's RPC as settings of `cellar serve`: `frameBytesMax` is `rpc_frame_bytes_max`. */
 import { parseAmount } from '../../embedded/index.ts';
-import { IllegalArgumentException, shown } from '../../model/index.ts';
+import { IllegalArgumentException, shown } from '../../base/model/index.ts';
 import { RPC_LIMITS } from '../../server/index.ts';
 import type { RpcLimits } from '../../server/index.ts';
 import { limitsBySetting, unitOf } from './gateway_options.ts';

@@ -1,10 +1,10 @@
 /** `cellar serve`: opens a store, prints a banner, and listens until it is stopped. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { Logger } from '../../engine/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
 import { DiskFullException, RealFs, measureSync } from '../../io/index.ts';
 import type { Env, SyncMeasure } from '../../io/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import type { Connection, Durability } from '../../model/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import type { Connection, Durability } from '../../base/model/index.ts';
 import {
   HTTP_HOST,
   HTTP_PORT,

@@ -2,7 +2,7 @@
 import { pino, type Logger } from 'pino';
 import { openStore } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { readConfig } from './config_file.ts';
 import type { StoreAccess } from '../runtime/context.ts';
 import { escapeJsonControls } from '../runtime/output.ts';

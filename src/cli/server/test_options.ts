@@ -4,11 +4,11 @@ import type { Command } from 'commander';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { Mutex, toError } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { IllegalArgumentException, shown } from '../../model/index.ts';
-import type { Connection } from '../../model/index.ts';
+import { IllegalArgumentException, shown } from '../../base/model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { MovableStore, REPLY_PREFIX, classesOfJvm } from '../../server/index.ts';
 import type { ClusterFolders, MountedFs, RestartableServer } from '../../server/index.ts';
-import type { UserClasses } from '../../wire/index.ts';
+import type { UserClasses } from '../../protocol/wire/index.ts';
 import type { ServeHost } from '../runtime/host.ts';
 
 export interface TestFlags extends ClusterFolders {

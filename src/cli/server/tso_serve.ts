@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { HTTP_HOST, TSO_LEASE_MS, TSO_PORT, TSO_TABLE } from '../../server/index.ts';
 import { startTsoServer } from '../../server/index.ts';
 import type { HostPort } from '../../server/index.ts';
-import { PHYSICAL_LIMIT_MS, tsoFrom } from '../../tso/index.ts';
+import { PHYSICAL_LIMIT_MS, tsoFrom } from '../../storage/tso/index.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import { readConfig } from './config_file.ts';
 import { connectTo } from '../targets/connect_options.ts';

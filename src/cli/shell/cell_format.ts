@@ -1,5 +1,5 @@
 /** How the shell shows cells: FORMATTER, MAXLENGTH and formatters such as `f:q:toInt`. */
-import { IllegalArgumentException, type Cell } from '../../model/index.ts';
+import { IllegalArgumentException, type Cell } from '../../base/model/index.ts';
 import { CellStyle } from '../results/cell_output.ts';
 import { escapeControls, type Printer } from '../runtime/output.ts';
 import { numberOf, type ShellRead } from './read_arguments.ts';

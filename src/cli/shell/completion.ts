@@ -1,5 +1,5 @@
 /** What the Tab key offers: commands at the start of a line, tables within quotes, constants elsewhere. */
-import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES } from '../../model/index.ts';
+import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES } from '../../base/model/index.ts';
 import { SHELL_COMMANDS } from './interpreter.ts';
 import { SCAN_NAMES } from './read_arguments.ts';
 

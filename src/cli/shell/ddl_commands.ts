@@ -1,11 +1,11 @@
 /** The shell's commands on tables and namespaces. */
-import { toStringBinary } from '../../cell/index.ts';
+import { toStringBinary } from '../../base/cell/index.ts';
 import {
   IllegalArgumentException,
   describeLines,
   whileDisabled,
   withoutEntries,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import { readSplitKeys } from '../options/split_file.ts';
 import { META_TABLE } from './meta_table.ts';
 import { TableReference, inspect, textOf } from './ruby/index.ts';

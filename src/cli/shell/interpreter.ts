@@ -1,6 +1,6 @@
 /** Runs lines of the shell: evaluates them, times their commands and prints their errors. */
 import { errorText, toJson } from '../runtime/output.ts';
-import { closest, isOnHBase } from '../../model/index.ts';
+import { closest, isOnHBase } from '../../base/model/index.ts';
 import { DDL_COMMANDS } from './ddl_commands.ts';
 import { FILE_COMMANDS } from './file_commands.ts';
 import { READ_COMMANDS } from './read_commands.ts';

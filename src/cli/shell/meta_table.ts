@@ -2,12 +2,17 @@
  * hbase:meta for the shell: a copy in memory, built for each read from the regions and table
  * states that the connection reports. It has no columns that name a server.
  */
-import { toStringBinary } from '../../cell/index.ts';
+import { toStringBinary } from '../../base/cell/index.ts';
 import { open } from '../../embedded/index.ts';
-import { mapExistingTables } from '../../model/existing_tables.ts';
-import type { PortableConnection, PortableRegion, Result, ScanOptions } from '../../model/index.ts';
+import { mapExistingTables } from '../../base/model/existing_tables.ts';
+import type {
+  PortableConnection,
+  PortableRegion,
+  Result,
+  ScanOptions,
+} from '../../base/model/index.ts';
 import { compareMetaRows } from '../../server/meta/row_order.ts';
-import { encodeTableState } from '../../wire/index.ts';
+import { encodeTableState } from '../../protocol/wire/index.ts';
 
 export const META_TABLE = 'hbase:meta';
 

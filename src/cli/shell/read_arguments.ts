@@ -1,7 +1,7 @@
 /** Turns the arguments of `get`, `scan` and `count` into options, as HBase's `table.rb` does. */
-import { compareBytes } from '../../cell/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import type { Column, ReadOptions, ScanOptions, TimeRange } from '../../model/index.ts';
+import { compareBytes } from '../../base/cell/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import type { Column, ReadOptions, ScanOptions, TimeRange } from '../../base/model/index.ts';
 import { FilterPart, isHash, isList, rubyString, textOf } from './ruby/index.ts';
 import type { ShellHash, ShellValue } from './ruby/index.ts';
 import { integerArgument, requireOptionNames, type ShellArguments } from './session.ts';

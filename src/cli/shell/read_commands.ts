@@ -1,6 +1,6 @@
 /** The shell's commands that read data: get, scan, count and get_counter. */
-import { recordedTypes } from '../../model/index.ts';
-import type { Cell, Result, ScanOptions } from '../../model/index.ts';
+import { recordedTypes } from '../../base/model/index.ts';
+import type { Cell, Result, ScanOptions } from '../../base/model/index.ts';
 import { cellPrinter, type CellStyle } from '../results/cell_output.ts';
 import { ShellStyle } from './cell_format.ts';
 import { META_TABLE, scanMeta } from './meta_table.ts';

@@ -1,7 +1,7 @@
 /** The shell's commands on regions: split, merge_region, list_regions, normalize and the switches. */
-import { toStringBinary } from '../../cell/index.ts';
-import { IllegalArgumentException, UnknownRegionException } from '../../model/index.ts';
-import type { RegionSwitch } from '../../model/index.ts';
+import { toStringBinary } from '../../base/cell/index.ts';
+import { IllegalArgumentException, UnknownRegionException } from '../../base/model/index.ts';
+import type { RegionSwitch } from '../../base/model/index.ts';
 import { normalize as normalizeOnce } from '../targets/hbase.ts';
 import { bytesArgument, requireArgumentCount, textArgument, type ShellCommand } from './session.ts';
 

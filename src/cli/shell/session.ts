@@ -1,5 +1,5 @@
 /** State that the shell's commands share, and checks of their arguments. */
-import { IllegalArgumentException, closest } from '../../model/index.ts';
+import { IllegalArgumentException, closest } from '../../base/model/index.ts';
 import type { CliIo, TargetConnection } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import { isHash, isInteger, isList, rubyString, textOf } from './ruby/index.ts';

@@ -1,7 +1,7 @@
 /** Arguments of `create` and `alter` as descriptions of tables. */
-import { fromStringBinary } from '../../cell/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import type { FamilySpec, TableSpec } from '../../model/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import type { FamilySpec, TableSpec } from '../../base/model/index.ts';
 import { Float, isHash, isList, textOf, type ShellValue } from './ruby/index.ts';
 import type { ShellArguments } from './session.ts';
 

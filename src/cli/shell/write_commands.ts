@@ -1,11 +1,11 @@
 /** The shell's commands that write data: put, delete, deleteall, incr and append. */
 import { isUtf8 } from 'node:buffer';
-import { InterruptedIOException } from '../../work/index.ts';
-import { deleteScanned } from '../../front/index.ts';
-import { maintaining } from '../../records/index.ts';
-import { IllegalArgumentException, isOnHBase } from '../../model/index.ts';
+import { InterruptedIOException } from '../../tools/work/index.ts';
+import { deleteScanned } from '../../base/front/index.ts';
+import { maintaining } from '../../base/records/index.ts';
+import { IllegalArgumentException, isOnHBase } from '../../base/model/index.ts';
 import { describe } from '../targets/table_types.ts';
-import type { Column, DeleteSpec, PortableTable, MutationOptions } from '../../model/index.ts';
+import type { Column, DeleteSpec, PortableTable, MutationOptions } from '../../base/model/index.ts';
 import { parseScan, parseShellColumn, parseShellColumns } from './read_arguments.ts';
 import { isHash, rubyString, type ShellHash } from './ruby/index.ts';
 import {

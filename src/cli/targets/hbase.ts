@@ -1,8 +1,8 @@
 /** The differences between Cellar and Apache HBase that the commands and the shell share. */
-import { notOnHBase } from '../../client/index.ts';
-import type { ClusterConnection, ServerConnection } from '../../client/index.ts';
-import { isOnHBase } from '../../model/index.ts';
-import type { Connection, NormalizeResult } from '../../model/index.ts';
+import { notOnHBase } from '../../protocol/client/index.ts';
+import type { ClusterConnection, ServerConnection } from '../../protocol/client/index.ts';
+import { isOnHBase } from '../../base/model/index.ts';
+import type { Connection, NormalizeResult } from '../../base/model/index.ts';
 import type { TargetConnection } from '../runtime/context.ts';
 
 /** Returns the store. Throws UnsupportedOperationException if it is Apache HBase. */

@@ -1,9 +1,9 @@
 /** Removes the store that a command has created, if it fails before it has put a table there. */
 import { StoreException, removeIfEmpty } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { DataLayout, readManifest, STORE_ENTRIES } from '../../manifest/index.ts';
-import { readFollowing } from '../../migration/index.ts';
-import { isHiddenTable } from '../../model/index.ts';
+import { DataLayout, readManifest, STORE_ENTRIES } from '../../storage/manifest/index.ts';
+import { readFollowing } from '../../tools/migration/index.ts';
+import { isHiddenTable } from '../../base/model/index.ts';
 
 /**
  * Returns the result of `work`, which may create a store in `folder` and closes it again. If it

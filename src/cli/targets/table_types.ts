@@ -1,8 +1,8 @@
 /** The types that a command's table has saved, and the rows and values that are given in them. */
-import type { CopiedIndexes } from '../../records/index.ts';
-import { fromStringBinary } from '../../cell/index.ts';
-import type { RemoteConnection } from '../../client/index.ts';
-import { openToolTable } from '../../records/index.ts';
+import type { CopiedIndexes } from '../../base/records/index.ts';
+import { fromStringBinary } from '../../base/cell/index.ts';
+import type { RemoteConnection } from '../../protocol/client/index.ts';
+import { openToolTable } from '../../base/records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   canonicalName,
@@ -18,9 +18,15 @@ import {
   shownTypeOf,
   sizeOfType,
   splitColumn,
-} from '../../model/index.ts';
-import type { BoundSides, CellInput, KeyRole, SavedTypes, TypesHolder } from '../../model/index.ts';
-import type { IndexHolder, PortableTable, ScanOptions } from '../../model/index.ts';
+} from '../../base/model/index.ts';
+import type {
+  BoundSides,
+  CellInput,
+  KeyRole,
+  SavedTypes,
+  TypesHolder,
+} from '../../base/model/index.ts';
+import type { IndexHolder, PortableTable, ScanOptions } from '../../base/model/index.ts';
 import { parseColumn } from '../options/arguments.ts';
 import { RecordCheck, checkKey, lacksField } from '../options/record_check.ts';
 import { withConditions } from '../options/where.ts';

@@ -8,13 +8,17 @@
  */
 import { Option, type Command } from 'commander';
 
-import { UnsupportedOperationException, connectOverHttp, notOnHBase } from '../../client/index.ts';
-import type { RemoteConnection } from '../../client/index.ts';
-import { ApiClient, ApiException } from '../../client/txn/index.ts';
+import {
+  UnsupportedOperationException,
+  connectOverHttp,
+  notOnHBase,
+} from '../../protocol/client/index.ts';
+import type { RemoteConnection } from '../../protocol/client/index.ts';
+import { ApiClient, ApiException } from '../../protocol/client/txn/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { FolderLockedException, SHARED_ADDRESS } from '../../io/index.ts';
-import { ONLY, readManifest } from '../../manifest/index.ts';
-import type { Connection } from '../../model/index.ts';
+import { ONLY, readManifest } from '../../storage/manifest/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { servedCertificatePath } from '../../server/index.ts';
 import { followHolder } from '../../shared/index.ts';
 import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect_options.ts';

@@ -1,13 +1,13 @@
 /** Runs a task on any target: in this process, or on the server through its task route. */
-import { plainOf, richOf } from '../../codec/index.ts';
-import { InterruptedIOException } from '../../work/index.ts';
-import type { WorkFigures } from '../../work/index.ts';
-import type { RemoteConnection } from '../../client/index.ts';
-import { ApiException, NoAnswerException } from '../../client/txn/index.ts';
-import type { ApiClient } from '../../client/txn/index.ts';
-import { EmbeddedConnection } from '../../engine/index.ts';
-import { TASKS, resolvePaths, runPortableTask, runTask } from '../../tasks/index.ts';
-import type { Task, TaskResults, TaskWork } from '../../tasks/index.ts';
+import { plainOf, richOf } from '../../base/codec/index.ts';
+import { InterruptedIOException } from '../../tools/work/index.ts';
+import type { WorkFigures } from '../../tools/work/index.ts';
+import type { RemoteConnection } from '../../protocol/client/index.ts';
+import { ApiException, NoAnswerException } from '../../protocol/client/txn/index.ts';
+import type { ApiClient } from '../../protocol/client/txn/index.ts';
+import { EmbeddedConnection } from '../../core/engine/index.ts';
+import { TASKS, resolvePaths, runPortableTask, runTask } from '../../tools/tasks/index.ts';
+import type { Task, TaskResults, TaskWork } from '../../tools/tasks/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, StoreAccess } from '../runtime/context.ts';
 import { apiOf, withTarget } from './target.ts';

@@ -4,12 +4,12 @@
  * a root and swaps a link in between.
  */
 import { posix } from 'node:path';
-import { absoluteDest } from '../../backup/index.ts';
-import { readHBaseTable } from '../../rootdir/index.ts';
+import { absoluteDest } from '../../tools/backup/index.ts';
+import { readHBaseTable } from '../../storage/rootdir/index.ts';
 import { IoException, isBucketUrl } from '../../io/index.ts';
 import type { FileSystem } from '../../io/index.ts';
-import { IllegalArgumentException, requireArray, requireText } from '../../model/index.ts';
-import type { Task } from '../../tasks/index.ts';
+import { IllegalArgumentException, requireArray, requireText } from '../../base/model/index.ts';
+import type { Task } from '../../tools/tasks/index.ts';
 import { AccessDeniedException } from '../errors.ts';
 
 const isBelow = (path: string, root: string): boolean =>

@@ -3,12 +3,12 @@
  * the default file system, from which bulk loads take files, and the snapshots in `hbase.rootdir`.
  */
 import { posix } from 'node:path';
-import { exportSnapshot } from '../../transfer/index.ts';
+import { exportSnapshot } from '../../tools/transfer/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { Mutex } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { SnapshotExistsException } from '../../model/index.ts';
-import { SNAPSHOTS } from '../../rootdir/index.ts';
+import { SnapshotExistsException } from '../../base/model/index.ts';
+import { SNAPSHOTS } from '../../storage/rootdir/index.ts';
 
 /** A Hadoop file system whose files are those of a local folder. */
 export interface MountedFs {

@@ -1,15 +1,15 @@
 /** AdminService: the calls that clients, tools and replication sources make to a region server. */
-import type { RegionService, TableState } from '../../engine/index.ts';
-import { DoNotRetryIOException } from '../../model/index.ts';
-import { middleRow, splitPolicyOf } from '../../engine/index.ts';
-import type { Region } from '../../region/index.ts';
+import type { RegionService, TableState } from '../../core/engine/index.ts';
+import { DoNotRetryIOException } from '../../base/model/index.ts';
+import { middleRow, splitPolicyOf } from '../../core/engine/index.ts';
+import type { Region } from '../../storage/region/index.ts';
 import {
   decodeRegionSpecifier,
   decodeTableName,
   encodeRegionInfo,
   encodeServerName,
-} from '../../wire/index.ts';
-import type { RegionInfo } from '../../wire/index.ts';
+} from '../../protocol/wire/index.ts';
+import type { RegionInfo } from '../../protocol/wire/index.ts';
 import { nested, schemaService } from '../master/service.ts';
 import type { AdminHandlers } from '../master/service.ts';
 import { nothing } from '../meta/handlers.ts';

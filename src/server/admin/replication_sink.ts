@@ -2,14 +2,22 @@
  * ReplicateWALEntry: applies the edits that a cluster ships to its peer (HBase: ReplicationSink).
  * Cells have their final timestamps, so a batch that is shipped again changes nothing.
  */
-import { KEY_AT, ROW_AT, TYPE_PUT, equalBytes, keyValueFault, u16, u32 } from '../../cell/index.ts';
-import { Shipment } from '../../migration/index.ts';
-import { DoNotRetryIOException, canonicalTableName } from '../../model/index.ts';
-import { isEntryFamily, isEntryRow, recordFamiliesOf } from '../../model/index.ts';
-import { ASYNC_WAL, mutationOfBlock } from '../../mutation/index.ts';
-import type { ByteMutation } from '../../mutation/index.ts';
-import type { Decoded } from '../../wire/admin/schema.ts';
-import { CellBlock, MalformedMessageException } from '../../wire/index.ts';
+import {
+  KEY_AT,
+  ROW_AT,
+  TYPE_PUT,
+  equalBytes,
+  keyValueFault,
+  u16,
+  u32,
+} from '../../base/cell/index.ts';
+import { Shipment } from '../../tools/migration/index.ts';
+import { DoNotRetryIOException, canonicalTableName } from '../../base/model/index.ts';
+import { isEntryFamily, isEntryRow, recordFamiliesOf } from '../../base/model/index.ts';
+import { ASYNC_WAL, mutationOfBlock } from '../../base/mutation/index.ts';
+import type { ByteMutation } from '../../base/mutation/index.ts';
+import type { Decoded } from '../../protocol/wire/admin/schema.ts';
+import { CellBlock, MalformedMessageException } from '../../protocol/wire/index.ts';
 import type { AdminHandler } from '../master/service.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 

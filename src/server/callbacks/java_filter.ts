@@ -7,11 +7,11 @@ import {
   isStoredType,
   keyValueFault,
   u32,
-} from '../../cell/index.ts';
-import type { CellView, SeekKey } from '../../cell/index.ts';
-import { FILTER_SEEK_NEXT_USING_HINT, FILTER_SKIP, isIncluded } from '../../filter/index.ts';
-import type { CellFilter, FilterCode, RowCells } from '../../filter/index.ts';
-import { PackedCell, compareCellToKey } from '../../region/index.ts';
+} from '../../base/cell/index.ts';
+import type { CellView, SeekKey } from '../../base/cell/index.ts';
+import { FILTER_SEEK_NEXT_USING_HINT, FILTER_SKIP, isIncluded } from '../../base/filter/index.ts';
+import type { CellFilter, FilterCode, RowCells } from '../../base/filter/index.ts';
+import { PackedCell, compareCellToKey } from '../../storage/region/index.ts';
 import {
   FILTER_CELL,
   FILTER_ROW,

@@ -21,7 +21,7 @@
  *
  * From OPEN_FILTER on, one more byte ends the result: `filterAllRemaining` after the call.
  */
-import { DoNotRetryIOException } from '../../model/index.ts';
+import { DoNotRetryIOException } from '../../base/model/index.ts';
 import { JavaException } from '../rpc/exceptions.ts';
 
 export const REPLY_PREFIX = 'reply ';

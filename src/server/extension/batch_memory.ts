@@ -5,8 +5,8 @@
  * actions end. These actions may be waiting for a later call on their own connection, such as a
  * commit. So they only delay other batches, and only for a limited time.
  */
-import { SMALL_REQUEST_BYTES } from '../../budget/index.ts';
-import type { Pool, RequestMemory } from '../../budget/index.ts';
+import { SMALL_REQUEST_BYTES } from '../../protocol/budget/index.ts';
+import type { Pool, RequestMemory } from '../../protocol/budget/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { CALL_OVERHEAD_BYTES } from '../rpc/budget.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Runs the calls of a shared folder's holder as a client's, but without a socket or an encoding.
  */
-import type { LocalCall } from '../../client/index.ts';
+import type { LocalCall } from '../../protocol/client/index.ts';
 import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';
 import { TABLE, callMethod } from './methods.ts';

@@ -1,7 +1,7 @@
 /** Runs one call of the embedded API for a client. Only the listed methods can be called. */
 import type { StoreConnection } from '../../embedded/index.ts';
-import { IllegalArgumentException, requireText, shown } from '../../model/index.ts';
-import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../model/index.ts';
+import { IllegalArgumentException, requireText, shown } from '../../base/model/index.ts';
+import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../base/model/index.ts';
 import { AccessDeniedException } from '../errors.ts';
 import { TABLE, callMethod, methodNames } from './methods.ts';
 import type { ClientSession, SessionDependencies } from './session.ts';

@@ -1,7 +1,7 @@
 /** The `onHidden` option for clients, which send it as `{ listener }` and get its calls back. */
 import { isBytes } from '../../io/index.ts';
-import type { HiddenPut } from '../../model/index.ts';
-import type { HiddenReport } from '../../wire/extension/index.ts';
+import type { HiddenPut } from '../../base/model/index.ts';
+import type { HiddenReport } from '../../protocol/wire/extension/index.ts';
 
 /** Replaces each such option within `value` by a function that adds to `reports`. */
 export function listenForHidden(value: unknown, reports: HiddenReport[]): void {

@@ -3,17 +3,17 @@
  * the server has users or tokens, they guard the same things as over HTTP: the oracle, settings,
  * backups, vacuum, the change feed and two-phase transactions.
  */
-import { AuthenticationException } from '../../client/index.ts';
+import { AuthenticationException } from '../../protocol/client/index.ts';
 import { StoreException, andThen, currentScope, runInScope } from '../../io/index.ts';
 import type { WorkScope } from '../../io/index.ts';
-import { requireArray, shown } from '../../model/index.ts';
+import { requireArray, shown } from '../../base/model/index.ts';
 import {
   EXTENSION_METHOD,
   EXTENSION_SERVICE,
   encodeValues,
   attachSignal,
   isLongRead,
-} from '../../wire/extension/index.ts';
+} from '../../protocol/wire/extension/index.ts';
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';
 import { isLoopback } from '../net/place.ts';

@@ -1,10 +1,10 @@
 /** Runs a table call of very many rows in parts, and serves other clients between them. */
-import type { Caller } from '../../engine/index.ts';
-import { toRead, toRows } from '../../front/index.ts';
+import type { Caller } from '../../core/engine/index.ts';
+import { toRead, toRows } from '../../base/front/index.ts';
 import { nextTurn, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
-import { batchWith } from '../../model/conveniences.ts';
-import { DoNotRetryIOException } from '../../model/index.ts';
+import { batchWith } from '../../base/model/conveniences.ts';
+import { DoNotRetryIOException } from '../../base/model/index.ts';
 import type {
   BatchOptions,
   Bytes,
@@ -12,7 +12,7 @@ import type {
   OperationOutcome,
   ReadOptions,
   Result,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
 import { PART_WAIT_MS } from './batch_memory.ts';

@@ -1,7 +1,11 @@
 /** Decodes the requests of `connect()` and encodes its responses, long ones over several turns. */
 import { nextTurn } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
-import { ValueReader, encodeListInSteps, encodeValues } from '../../wire/extension/index.ts';
+import {
+  ValueReader,
+  encodeListInSteps,
+  encodeValues,
+} from '../../protocol/wire/extension/index.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
 
 /** Values that are decoded in one turn: about 10 ms. A small put has seven. */

@@ -1,5 +1,5 @@
 /** Calls methods by name, from a fixed list. */
-import { IllegalArgumentException, shown } from '../../model/index.ts';
+import { IllegalArgumentException, shown } from '../../base/model/index.ts';
 
 export const methodNames = (names: string): ReadonlySet<unknown> => new Set(names.split(/\s+/));
 

@@ -1,5 +1,5 @@
 /** Stops the long reads of one client when it cancels them, stops waiting or disconnects. */
-import { TimeoutException } from '../../client/index.ts';
+import { TimeoutException } from '../../protocol/client/index.ts';
 import type { Env } from '../../io/index.ts';
 
 /** Aborts a read with an error that the server does not log. */

@@ -1,19 +1,19 @@
 /** The scanners, pins, feeds, tasks and transactions of one client socket. They end with it. */
-import { LeaseTable } from '../../budget/index.ts';
-import type { Lease } from '../../budget/index.ts';
-import { toRegionTransact, toScan, toTransact } from '../../front/index.ts';
-import type { WatchedRows } from '../../records/index.ts';
+import { LeaseTable } from '../../protocol/budget/index.ts';
+import type { Lease } from '../../protocol/budget/index.ts';
+import { toRegionTransact, toScan, toTransact } from '../../base/front/index.ts';
+import type { WatchedRows } from '../../base/records/index.ts';
 import type { Timers } from '../../io/index.ts';
-import { ConnectionException } from '../../client/index.ts';
-import { Caller } from '../../engine/index.ts';
-import type { EmbeddedScanner } from '../../engine/index.ts';
-import type { Change, ChangesOptions } from '../../feed/index.ts';
+import { ConnectionException } from '../../protocol/client/index.ts';
+import { Caller } from '../../core/engine/index.ts';
+import type { EmbeddedScanner } from '../../core/engine/index.ts';
+import type { Change, ChangesOptions } from '../../core/feed/index.ts';
 import {
   DoNotRetryIOException,
   RegionTooBusyException,
   requireObject,
   toArgumentBytes,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import type {
   Durability,
   Nonce,
@@ -21,8 +21,8 @@ import type {
   SnapshotOptions,
   TransactOptions,
   TransactTarget,
-} from '../../model/index.ts';
-import { toDurability } from '../../mutation/index.ts';
+} from '../../base/model/index.ts';
+import { toDurability } from '../../base/mutation/index.ts';
 import type {
   HiddenReport,
   QueuedWrite,
@@ -31,7 +31,7 @@ import type {
   TableShapes,
   TaskStep,
   TransactStep,
-} from '../../wire/extension/index.ts';
+} from '../../protocol/wire/extension/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { BatchMemory } from './batch_memory.ts';

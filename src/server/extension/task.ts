@@ -1,7 +1,7 @@
 /** Runs `admin.maintain` or a method of `backups` for a client that polls for progress and result. */
-import type { WorkFigures } from '../../work/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import { TASKS, runTask, taskOf } from '../../tasks/index.ts';
+import type { WorkFigures } from '../../tools/work/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import { TASKS, runTask, taskOf } from '../../tools/tasks/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 
 export class PolledTask {

@@ -1,19 +1,19 @@
 /** An embedded transaction whose work is done by a client, one call at a time. */
-import { withOption } from '../../model/argument_copy.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
+import { withOption } from '../../base/model/argument_copy.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
 import type {
   GroupTransaction,
   ScanOptions,
   TransactResult,
   WideTransaction,
-} from '../../model/index.ts';
-import type { RegionBounds } from '../../mutation/index.ts';
+} from '../../base/model/index.ts';
+import type { RegionBounds } from '../../base/mutation/index.ts';
 import type {
   HiddenReport,
   QueuedWrite,
   TransactStep,
   WorkStep,
-} from '../../wire/extension/index.ts';
+} from '../../protocol/wire/extension/index.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
 import { abandon } from './running_reads.ts';

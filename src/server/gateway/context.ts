@@ -1,8 +1,8 @@
-import type { Logger } from '../../engine/index.ts';
-import type { RequestMemory } from '../../budget/index.ts';
-import type { GatewayLimits } from '../../gateway/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
+import type { RequestMemory } from '../../protocol/budget/index.ts';
+import type { GatewayLimits } from '../../protocol/gateway/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { PortableConnection } from '../../model/index.ts';
+import type { PortableConnection } from '../../base/model/index.ts';
 import type { ApiAuth } from '../http/api/index.ts';
 import type { ServerPlace } from '../net/place.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';

@@ -7,8 +7,8 @@
  * It redirects all clients, so only an administrator may set it.
  */
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { ApiClient } from '../../client/txn/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
+import type { ApiClient } from '../../protocol/client/txn/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
 import { HttpRefusal } from './api/answers.ts';
 import type { Authenticator } from './api/index.ts';
 import { Router } from './router.ts';

@@ -5,12 +5,12 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import type { Logger } from '../../engine/index.ts';
-import type { RequestMemory } from '../../budget/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
+import type { RequestMemory } from '../../protocol/budget/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { StoreException, toError } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { addAdvertiseRoutes } from './advertise.ts';
 import type { Advertiser } from './advertise.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';

@@ -1,6 +1,6 @@
 /** Lets Fastify, which needs pino's interface, write to a logger of four methods. */
 import type { FastifyBaseLogger } from 'fastify';
-import type { Logger } from '../../engine/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
 import { isError } from '../../io/index.ts';
 
 const PINO_METHODS = ['child', 'fatal', 'trace'];

@@ -1,7 +1,7 @@
 /** `/live`, `/health` and `/metrics`. None asks for a user, and none shows rows. */
 import type { FastifyInstance } from 'fastify';
 import { StoreConnection } from '../../embedded/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { judgeHealth } from '../metrics/health.ts';
 import { METRICS_CONTENT_TYPE, renderMetrics } from '../metrics/metric.ts';
 import type { Metric } from '../metrics/metric.ts';

@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 import { grantBackups, parseBackupOption } from '../../embedded/index.ts';
 import type { BackupScheduleOptions } from '../../embedded/index.ts';
 import { toError } from '../../io/index.ts';
-import { StoreClosedException } from '../../model/index.ts';
-import { readLine } from '../../wire/extension/index.ts';
+import { StoreClosedException } from '../../base/model/index.ts';
+import { readLine } from '../../protocol/wire/extension/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 
 /**

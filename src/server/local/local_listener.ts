@@ -1,13 +1,13 @@
 /** The local socket of a shared folder. `wire/extension` describes its handshake. */
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import { readExactly } from '../../client/index.ts';
+import { readExactly } from '../../protocol/client/index.ts';
 import { IoException, connectionsAllowed, isAbstractName, socketPathsOf } from '../../io/index.ts';
 import { removeSocketAtExit } from '../../io/index.ts';
 import type { Env, HolderRecord } from '../../io/index.ts';
-import { CHALLENGE_SIZE, LOCAL_PURPOSES, PROOF_SIZE } from '../../wire/extension/index.ts';
-import { isProof, proofOf } from '../../wire/extension/index.ts';
-import type { LocalPurpose } from '../../wire/extension/index.ts';
+import { CHALLENGE_SIZE, LOCAL_PURPOSES, PROOF_SIZE } from '../../protocol/wire/extension/index.ts';
+import { isProof, proofOf } from '../../protocol/wire/extension/index.ts';
+import type { LocalPurpose } from '../../protocol/wire/extension/index.ts';
 
 const HANDSHAKES_MAX = 256;
 const HANDSHAKE_TIMEOUT_MS = 10_000;

@@ -3,13 +3,13 @@
  * that they may write the folder, so the users, tokens and TLS of network listeners do not apply.
  */
 import type { Socket } from 'node:net';
-import { RequestMemory } from '../../budget/index.ts';
-import type { LocalCall } from '../../client/index.ts';
+import { RequestMemory } from '../../protocol/budget/index.ts';
+import type { LocalCall } from '../../protocol/client/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { IoException, newHolderRecord } from '../../io/index.ts';
 import { removeHolderRecord, writeHolderRecord } from '../../io/index.ts';
 import type { HolderRecord } from '../../io/index.ts';
-import type { LocalPurpose } from '../../wire/extension/index.ts';
+import type { LocalPurpose } from '../../protocol/wire/extension/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import { DirectSession } from '../extension/direct.ts';
 import { Fixtures } from '../../embedded/index.ts';

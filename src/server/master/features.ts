@@ -2,8 +2,8 @@
  * MasterService's methods on procedures, and on features that a single server lacks: security,
  * quotas and replication. Those respond as HBase does with the feature turned off.
  */
-import { DoNotRetryIOException } from '../../model/index.ts';
-import type { Decoded } from '../../wire/admin/schema.ts';
+import { DoNotRetryIOException } from '../../base/model/index.ts';
+import type { Decoded } from '../../protocol/wire/admin/schema.ts';
 import { boolMessage, noLogEntries, nothing } from '../meta/handlers.ts';
 import type { Handler, Handlers } from '../meta/handlers.ts';
 import { RemoteException } from '../rpc/exceptions.ts';

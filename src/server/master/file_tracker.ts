@@ -3,8 +3,8 @@
  * says, but accepts and refuses changes of it as HBase does, so that a migration script that passes
  * here passes there. HBase: StoreFileTrackerValidationUtils, ModifyStoreFileTrackerProcedure.
  */
-import { DoNotRetryIOException, TableNotEnabledException } from '../../model/index.ts';
-import type { FamilySchema, TableSchema } from '../../model/index.ts';
+import { DoNotRetryIOException, TableNotEnabledException } from '../../base/model/index.ts';
+import type { FamilySchema, TableSchema } from '../../base/model/index.ts';
 
 /** HBase's master sets this in every new table. */
 export const FILE_TRACKER = 'hbase.store.file-tracker.impl';

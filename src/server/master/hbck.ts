@@ -2,15 +2,15 @@
  * HbckService, with which HBase's Hbck and HBCK2 repair a cluster. There is one server, whose
  * regions are open as long as their table is enabled, so most methods find nothing to repair.
  */
-import { DoNotRetryIOException, UnknownRegionException } from '../../model/index.ts';
-import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
+import { DoNotRetryIOException, UnknownRegionException } from '../../base/model/index.ts';
+import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
 import {
   TABLE_DISABLED,
   TABLE_ENABLED,
   decodeRegionSpecifier,
   decodeTableName,
   encodeTableState,
-} from '../../wire/index.ts';
+} from '../../protocol/wire/index.ts';
 import { nothing } from '../meta/handlers.ts';
 import type { RpcCall, RpcService } from '../rpc/service.ts';
 import { refuseSystemTable } from './master.ts';

@@ -5,10 +5,14 @@
  * server takes one.
  */
 import type { Env } from '../../io/index.ts';
-import { encodedRegionName } from '../../manifest/index.ts';
-import { IllegalArgumentException, checkNamespaceName, parseTableName } from '../../model/index.ts';
-import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
-import { decodeRegionInfo, decodeTableName } from '../../wire/index.ts';
+import { encodedRegionName } from '../../storage/manifest/index.ts';
+import {
+  IllegalArgumentException,
+  checkNamespaceName,
+  parseTableName,
+} from '../../base/model/index.ts';
+import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
+import { decodeRegionInfo, decodeTableName } from '../../protocol/wire/index.ts';
 import type { RpcService } from '../rpc/service.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { describeProcedure, nonceOf } from './procedures.ts';

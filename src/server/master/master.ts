@@ -5,10 +5,10 @@ import {
   TableExistsException,
   TableNotFoundException,
   isHiddenTable,
-} from '../../model/index.ts';
-import type { RegionService, TableState } from '../../engine/index.ts';
-import type { Region } from '../../region/index.ts';
-import { physicalMsOf } from '../../tso/index.ts';
+} from '../../base/model/index.ts';
+import type { RegionService, TableState } from '../../core/engine/index.ts';
+import type { Region } from '../../storage/region/index.ts';
+import { physicalMsOf } from '../../storage/tso/index.ts';
 import { FILES_TABLE, META_TABLE, NAMESPACE_TABLE } from '../meta/index.ts';
 import type { Cluster } from '../meta/index.ts';
 import type { RpcCall } from '../rpc/service.ts';

@@ -1,6 +1,10 @@
 /** MasterService's methods on namespaces. */
-import { ConstraintException, DoNotRetryIOException, parseTableName } from '../../model/index.ts';
-import { decodeNamespace, encodeNamespace } from '../../wire/index.ts';
+import {
+  ConstraintException,
+  DoNotRetryIOException,
+  parseTableName,
+} from '../../base/model/index.ts';
+import { decodeNamespace, encodeNamespace } from '../../protocol/wire/index.ts';
 import type { Master } from './master.ts';
 import { nested } from './service.ts';
 import type { AdminHandlers } from './service.ts';

@@ -1,12 +1,12 @@
 /**
  * MasterService's methods on regions. With one server, moves and assignments have nothing to do.
  */
-import { encodedRegionName } from '../../manifest/index.ts';
-import { ConstraintException, UnknownRegionException } from '../../model/index.ts';
-import type { Region } from '../../region/index.ts';
-import { decodeRegionInfo, decodeRegionSpecifier } from '../../wire/index.ts';
-import type { RegionInfo } from '../../wire/index.ts';
-import type { TableState } from '../../engine/index.ts';
+import { encodedRegionName } from '../../storage/manifest/index.ts';
+import { ConstraintException, UnknownRegionException } from '../../base/model/index.ts';
+import type { Region } from '../../storage/region/index.ts';
+import { decodeRegionInfo, decodeRegionSpecifier } from '../../protocol/wire/index.ts';
+import type { RegionInfo } from '../../protocol/wire/index.ts';
+import type { TableState } from '../../core/engine/index.ts';
 import { META_ENCODED_NAME, META_REGION_NAME } from '../meta/index.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { isSystemTable } from './master.ts';

@@ -1,6 +1,6 @@
 /** Converts the descriptor of a CreateTable request to the spec that the engine takes. */
-import { familySpecOf, omittedEntryFamilies } from '../../model/descriptors/changes.ts';
-import type { TableSchema, TableSpec } from '../../model/index.ts';
+import { familySpecOf, omittedEntryFamilies } from '../../base/model/descriptors/changes.ts';
+import type { TableSchema, TableSpec } from '../../base/model/index.ts';
 import { FILE_TRACKER } from './file_tracker.ts';
 
 /** Returns the spec that creates this table. Attributes are taken as they are, known or not. */

@@ -6,10 +6,10 @@ import {
   DoNotRetryIOException,
   SnapshotExistsException,
   TableNotFoundException,
-} from '../../model/index.ts';
-import { canonicalTableName } from '../../model/index.ts';
-import type { SnapshotDescription } from '../../model/index.ts';
-import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
+} from '../../base/model/index.ts';
+import { canonicalTableName } from '../../base/model/index.ts';
+import type { SnapshotDescription } from '../../base/model/index.ts';
+import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { checkNewTable } from './master.ts';

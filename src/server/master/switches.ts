@@ -2,9 +2,9 @@
  * MasterService's switches and chores. The switches for splits, merges and the normalizer control
  * the engine. The others only keep their value, since a single server has none of those chores.
  */
-import { parseTableName } from '../../model/index.ts';
-import type { Decoded } from '../../wire/admin/schema.ts';
-import { decodeTableName } from '../../wire/index.ts';
+import { parseTableName } from '../../base/model/index.ts';
+import type { Decoded } from '../../protocol/wire/admin/schema.ts';
+import { decodeTableName } from '../../protocol/wire/index.ts';
 import { namePattern } from '../meta/regex.ts';
 import type { SwitchName } from '../meta/index.ts';
 import type { Master } from './master.ts';

@@ -5,21 +5,21 @@ import {
   NoSuchColumnFamilyException,
   checkHasFamily,
   coprocessorsOf,
-} from '../../model/index.ts';
-import type { FamilySchema, TableSchema } from '../../model/index.ts';
+} from '../../base/model/index.ts';
+import type { FamilySchema, TableSchema } from '../../base/model/index.ts';
 import {
   TableNotDisabledException,
   alterSchema,
   parseTableName,
   withModifiedFamily,
-} from '../../model/index.ts';
+} from '../../base/model/index.ts';
 import {
   changeOf,
   familyChangeOf,
   familySpecOf,
   asSentByHBase,
-} from '../../model/descriptors/changes.ts';
-import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
+} from '../../base/model/descriptors/changes.ts';
+import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
 import {
   decodeFamily,
   decodeTable,
@@ -28,7 +28,7 @@ import {
   encodeTableName,
   encodeTableState,
   latin1,
-} from '../../wire/index.ts';
+} from '../../protocol/wire/index.ts';
 import { META_TABLE } from '../meta/index.ts';
 import { namePattern } from '../meta/regex.ts';
 import { checkTrackers, trackerChange } from './file_tracker.ts';

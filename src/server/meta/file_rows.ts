@@ -3,8 +3,8 @@
  * `<table>,<encoded region>,<family>,<file name>`. All columns are in family `info`. Numbers are
  * decimal text, so that a shell prints them readably.
  */
-import { mapKeyOf, toBytes } from '../../cell/index.ts';
-import type { FileDescription } from '../../model/index.ts';
+import { mapKeyOf, toBytes } from '../../base/cell/index.ts';
+import type { FileDescription } from '../../base/model/index.ts';
 import type { MetaRow } from './meta_rows.ts';
 
 /** Returns the row of a file. A value that is not known has no column. */

@@ -7,8 +7,8 @@
  *     ServerLoad   1 number_of_requests, 2 total_number_of_requests, 3 used_heap_MB, 4 max_heap_MB, 5 region_loads,
  *                  7 report_start_time, 8 report_end_time, 9 info_server_port
  */
-import type { RegionDescription } from '../../model/index.ts';
-import { MessageWriter, encodeRegionSpecifier } from '../../wire/index.ts';
+import type { RegionDescription } from '../../base/model/index.ts';
+import { MessageWriter, encodeRegionSpecifier } from '../../protocol/wire/index.ts';
 import type { Cluster } from './cluster.ts';
 import { fullName } from './system_tables.ts';
 

@@ -11,9 +11,9 @@
  * Replica n of a region (REGION_REPLICATION) repeats the columns from info:server on, with the
  * suffix `_` and n as four hexadecimal digits. All replicas name this server.
  */
-import { regionName } from '../../manifest/index.ts';
-import type { RegionService, TableState } from '../../engine/index.ts';
-import type { Region } from '../../region/index.ts';
+import { regionName } from '../../storage/manifest/index.ts';
+import type { RegionService, TableState } from '../../core/engine/index.ts';
+import type { Region } from '../../storage/region/index.ts';
 import {
   encodeRegionInfo,
   encodeTableState,
@@ -21,7 +21,7 @@ import {
   withMagic,
   type RegionInfo,
   type ServerName,
-} from '../../wire/index.ts';
+} from '../../protocol/wire/index.ts';
 
 /** Clients require this column. Its value has no meaning here. */
 const OPEN_SEQUENCE_NUMBER = 2;

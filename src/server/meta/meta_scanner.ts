@@ -3,10 +3,10 @@
  * range in which both orders agree takes one scan. They differ where one start key extends another
  * by a byte below the comma, and the range then takes several.
  */
-import { END, WAIT } from '../../cell/index.ts';
-import type { SourceState } from '../../cell/index.ts';
-import type { ScanSpec } from '../../model/index.ts';
-import type { BatchLimits, CellBatch } from '../../region/index.ts';
+import { END, WAIT } from '../../base/cell/index.ts';
+import type { SourceState } from '../../base/cell/index.ts';
+import type { ScanSpec } from '../../base/model/index.ts';
+import type { BatchLimits, CellBatch } from '../../storage/region/index.ts';
 import type { RowScanner } from '../rpc/service.ts';
 import { compareMetaRows } from './row_order.ts';
 

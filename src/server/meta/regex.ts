@@ -2,9 +2,9 @@
  * Matches names with Java's patterns. It uses the filters' regex engine, because JavaScript's own
  * may backtrack without bound.
  */
-import { Meter, comparatorOf } from '../../filter/index.ts';
-import type { Comparator } from '../../filter/index.ts';
-import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
+import { Meter, comparatorOf } from '../../base/filter/index.ts';
+import type { Comparator } from '../../base/filter/index.ts';
+import { DoNotRetryIOException, IllegalArgumentException } from '../../base/model/index.ts';
 
 /** Returns a function that matches whole names. Throws DoNotRetryIOException for a bad pattern. */
 export function namePattern(pattern: string): (name: string) => boolean {

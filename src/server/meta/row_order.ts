@@ -4,7 +4,7 @@
  * start key with bytes below the comma sorts where its region lies. A row with fewer parts comes
  * first.
  */
-import { compareRanges } from '../../cell/index.ts';
+import { compareRanges } from '../../base/cell/index.ts';
 
 const COMMA = 0x2c;
 

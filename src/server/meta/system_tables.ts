@@ -5,14 +5,14 @@
  * one copy of that table for each advertised address.
  */
 import { Mutex } from '../../io/index.ts';
-import { openEngine } from '../../engine/index.ts';
-import type { EmbeddedConnection, RegionService, TableState } from '../../engine/index.ts';
-import { encodedRegionName, regionName } from '../../manifest/index.ts';
-import { NoSuchColumnFamilyException, parseTable } from '../../model/index.ts';
-import type { Operation, ScanSpec, TableSchema, TableSpec } from '../../model/index.ts';
-import type { Region } from '../../region/index.ts';
-import { encodeNamespace, serverNameText } from '../../wire/index.ts';
-import type { RegionInfo, ServerName } from '../../wire/index.ts';
+import { openEngine } from '../../core/engine/index.ts';
+import type { EmbeddedConnection, RegionService, TableState } from '../../core/engine/index.ts';
+import { encodedRegionName, regionName } from '../../storage/manifest/index.ts';
+import { NoSuchColumnFamilyException, parseTable } from '../../base/model/index.ts';
+import type { Operation, ScanSpec, TableSchema, TableSpec } from '../../base/model/index.ts';
+import type { Region } from '../../storage/region/index.ts';
+import { encodeNamespace, serverNameText } from '../../protocol/wire/index.ts';
+import type { RegionInfo, ServerName } from '../../protocol/wire/index.ts';
 import { fileRowOf } from './file_rows.ts';
 import { metaRowsOf, regionInfosOf } from './meta_rows.ts';
 import type { MetaRow, TableRows } from './meta_rows.ts';

@@ -1,8 +1,8 @@
 /** Judges a store's health. `/health`, `/api/status` and the metrics all report this one judgement. */
 import { StoreConnection } from '../../embedded/index.ts';
-import { listStalls } from '../../migration/index.ts';
-import { FOR_SPACE, readIndexes } from '../../model/index.ts';
-import type { Chore, Connection, StoreStatus } from '../../model/index.ts';
+import { listStalls } from '../../tools/migration/index.ts';
+import { FOR_SPACE, readIndexes } from '../../base/model/index.ts';
+import type { Chore, Connection, StoreStatus } from '../../base/model/index.ts';
 
 export interface Health {
   /** `read-only`: writes are refused until an operator acts. `degraded`: it serves, with problems. */

@@ -1,6 +1,6 @@
 /** Metrics of a store's status. */
-import type { BackupStatus, HistoryStatus, StoreStatus } from '../../model/index.ts';
-import { physicalMsOf } from '../../tso/index.ts';
+import type { BackupStatus, HistoryStatus, StoreStatus } from '../../base/model/index.ts';
+import { physicalMsOf } from '../../storage/tso/index.ts';
 import type { Health } from './health.ts';
 import { counter, gauge } from './metric.ts';
 import type { Metric } from './metric.ts';

@@ -1,8 +1,8 @@
 /** Metrics of the timestamp oracle, under Doris's names, and of two-phase transactions. */
 import type { StoreConnection } from '../../embedded/index.ts';
-import { LATENCY_BOUNDS_MS, physicalMsOf } from '../../tso/index.ts';
-import type { OracleSnapshot, TsoMetrics } from '../../tso/index.ts';
-import { TXN_LATENCY_BOUNDS_MS } from '../../txn/index.ts';
+import { LATENCY_BOUNDS_MS, physicalMsOf } from '../../storage/tso/index.ts';
+import type { OracleSnapshot, TsoMetrics } from '../../storage/tso/index.ts';
+import { TXN_LATENCY_BOUNDS_MS } from '../../core/txn/index.ts';
 import { counter, gauge, histogram } from './metric.ts';
 import type { Metric, Sample } from './metric.ts';
 

@@ -2,9 +2,9 @@
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import type { ConnectionOptions, Server, TLSSocket } from 'node:tls';
 import type * as NodeTls from 'node:tls';
-import type { Logger } from '../../engine/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
 import { RUNTIME, isBytes, toError } from '../../io/index.ts';
-import { IllegalArgumentException, checkOptionNames } from '../../model/index.ts';
+import { IllegalArgumentException, checkOptionNames } from '../../base/model/index.ts';
 
 /** The certificate and key of a server. Give the contents of PEM files, not their paths. */
 export interface TlsOptions {

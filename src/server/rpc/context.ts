@@ -1,5 +1,5 @@
 import type { Env } from '../../io/index.ts';
-import type { Logger } from '../../engine/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
 import type { TrafficBudget } from './budget.ts';
 import type { RpcLimits } from './limits.ts';

@@ -9,7 +9,7 @@
  * another kind of socket), the socket is used as a plain stream.
  */
 import { Socket } from 'node:net';
-import { NO_BYTES } from '../../cell/index.ts';
+import { NO_BYTES } from '../../base/cell/index.ts';
 import { RUNTIME, offerBytes } from '../../io/index.ts';
 
 /** The size of one read. */

@@ -1,4 +1,4 @@
-import { u32 } from '../../cell/index.ts';
+import { u32 } from '../../base/cell/index.ts';
 import { READ_SIZE } from './direct_socket.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);

@@ -3,8 +3,8 @@
  * turn of the event loop take one write. Large pieces go to the socket without a copy.
  */
 import type { Socket } from 'node:net';
-import { putU32 } from '../../cell/index.ts';
-import { ProtoWriter, writeResponseHeader } from '../../wire/index.ts';
+import { putU32 } from '../../base/cell/index.ts';
+import { ProtoWriter, writeResponseHeader } from '../../protocol/wire/index.ts';
 import type { DirectSocket } from './direct_socket.ts';
 
 /** Pieces up to this size are copied. */

@@ -3,11 +3,17 @@
  * connection header. HBase: ServerRpcConnection.
  */
 import type { Socket } from 'node:net';
-import { AUTH_DIGEST, AUTH_KERBEROS, AUTH_SIMPLE, CALL_ID_NONE, MAGIC } from '../../wire/index.ts';
-import { PREAMBLE_REGISTRY, PREAMBLE_SECURITY, PREAMBLE_SIZE } from '../../wire/index.ts';
-import { ProtoWriter, RPC_VERSION, cellCodecOf, compressorOf } from '../../wire/index.ts';
-import { exceptionFrame, frameOf, readConnectionHeader } from '../../wire/index.ts';
-import type { CellCodec, Compressor } from '../../wire/index.ts';
+import {
+  AUTH_DIGEST,
+  AUTH_KERBEROS,
+  AUTH_SIMPLE,
+  CALL_ID_NONE,
+  MAGIC,
+} from '../../protocol/wire/index.ts';
+import { PREAMBLE_REGISTRY, PREAMBLE_SECURITY, PREAMBLE_SIZE } from '../../protocol/wire/index.ts';
+import { ProtoWriter, RPC_VERSION, cellCodecOf, compressorOf } from '../../protocol/wire/index.ts';
+import { exceptionFrame, frameOf, readConnectionHeader } from '../../protocol/wire/index.ts';
+import type { CellCodec, Compressor } from '../../protocol/wire/index.ts';
 import { TLS_IS_OFF, isTlsHello } from '../net/tls.ts';
 import type { ConnectionContext } from './context.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';

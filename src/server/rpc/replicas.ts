@@ -1,5 +1,5 @@
 /** Names of replicas of regions. With one server a replica is the region itself. */
-import { encodedRegionName } from '../../manifest/index.ts';
+import { encodedRegionName } from '../../storage/manifest/index.ts';
 
 export interface Replica {
   /** The encoded name of its region. */

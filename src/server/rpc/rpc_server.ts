@@ -1,9 +1,9 @@
 /** The server of HBase's native RPC. */
 import type { Socket } from 'node:net';
-import type { RequestMemory } from '../../budget/index.ts';
+import type { RequestMemory } from '../../protocol/budget/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Logger, RegionService } from '../../engine/index.ts';
+import type { Logger, RegionService } from '../../core/engine/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
 import { TrafficBudget } from './budget.ts';

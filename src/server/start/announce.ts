@@ -1,7 +1,7 @@
 /** Records in a data folder how its server is reached, for commands that find the folder locked. */
 import { StoreConnection } from '../../embedded/index.ts';
 import { DiskFullException } from '../../io/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import type { ServerTls } from '../net/tls.ts';
 
 /** A store whose folder lock can name the address of its server. */

@@ -6,7 +6,7 @@ import { copySnapshots } from '../../embedded/index.ts';
 import type { FixtureClock, StoreTime, StoreConnection } from '../../embedded/index.ts';
 import { folderlessEnv } from '../../io/index.ts';
 import type { Clock, Env } from '../../io/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
 import { forwarding } from './forwarding.ts';
 
 /** Region ids are times, and HBase's clients find only those of 13 digits, before the year 2286. */

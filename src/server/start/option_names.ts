@@ -2,7 +2,7 @@
  * Refuses a misspelt option of `startServer`, which could leave a guard off. Other unknown keys are
  * ignored, because programs pass objects that also hold their own settings.
  */
-import { IllegalArgumentException, closest } from '../../model/index.ts';
+import { IllegalArgumentException, closest } from '../../base/model/index.ts';
 import type { ServerOptions } from './server_api.ts';
 
 const NAMES = Object.keys({

@@ -1,15 +1,15 @@
 /** Starts and stops the listeners that serve one store. */
 import type { Socket } from 'node:net';
-import type { RequestMemory } from '../../budget/index.ts';
+import type { RequestMemory } from '../../protocol/budget/index.ts';
 import { Fixtures, StoreConnection, open } from '../../embedded/index.ts';
-import type { Logger } from '../../engine/index.ts';
-import { checkSlowRequestMs } from '../../front/index.ts';
-import { checkGatewayLimits, resolveGatewayLimits } from '../../gateway/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
+import { checkSlowRequestMs } from '../../base/front/index.ts';
+import { checkGatewayLimits, resolveGatewayLimits } from '../../protocol/gateway/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import type { Connection } from '../../model/index.ts';
-import type { UserClasses } from '../../wire/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
+import type { UserClasses } from '../../protocol/wire/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';
 import { checkZnodeParent } from '../zookeeper/index.ts';

@@ -1,9 +1,9 @@
 /** The public options and interface of a server. */
 import type { FastifyBaseLogger } from 'fastify';
-import type { Logger } from '../../engine/index.ts';
-import type { GatewayLimits } from '../../gateway/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
+import type { GatewayLimits } from '../../protocol/gateway/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Connection } from '../../model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import type { ApiAuth, ApiOptions } from '../http/api/index.ts';
 import type { HttpLimits } from '../http/limits.ts';
 import type { HostPort } from '../net/place.ts';

@@ -1,6 +1,6 @@
 /** A server for the tests of one file, under any runner that has hooks. */
-import { IllegalArgumentException } from '../../model/index.ts';
-import type { Connection } from '../../model/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import type { Connection } from '../../base/model/index.ts';
 import { startServer } from './server.ts';
 import type { RunningServer, ServerOptions } from './server_api.ts';
 

@@ -2,9 +2,9 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KNOBS, findKnob, knobValue } from '../../embedded/index.ts';
 import type { KnobValue } from '../../embedded/index.ts';
-import type { Logger } from '../../engine/index.ts';
-import { IllegalArgumentException } from '../../model/index.ts';
-import type { FailoverOracle, TsoKnobs } from '../../tso/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
+import type { FailoverOracle, TsoKnobs } from '../../storage/tso/index.ts';
 import { ok } from '../http/api/answers.ts';
 import type { Answer } from '../http/api/answers.ts';
 import { addApiScope } from '../http/api/api.ts';

@@ -1,12 +1,12 @@
 /** Starts and stops one process of an oracle that fails over: its table, its lease and its port. */
 import { hostname } from 'node:os';
 import type { FastifyBaseLogger } from 'fastify';
-import type { Logger } from '../../engine/index.ts';
-import { RequestMemory } from '../../budget/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
+import { RequestMemory } from '../../protocol/budget/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { PortableConnection, PortableTable } from '../../model/index.ts';
-import { FailoverOracle, LEASE_FAMILY } from '../../tso/index.ts';
-import type { TsoKnobs } from '../../tso/index.ts';
+import type { PortableConnection, PortableTable } from '../../base/model/index.ts';
+import { FailoverOracle, LEASE_FAMILY } from '../../storage/tso/index.ts';
+import type { TsoKnobs } from '../../storage/tso/index.ts';
 import { routeDependencies } from '../http/api/api.ts';
 import type { ApiOptions } from '../http/api/index.ts';
 import { Sockets, makeApp } from '../http/app.ts';

@@ -10,8 +10,8 @@
  *     /hbase/running               ClusterUp { 1 start_date }
  *     /hbase/backup-masters, /hbase/table/<table>, /hbase/namespace/<namespace>
  */
-import { IllegalArgumentException, shown } from '../../model/index.ts';
-import { EXTENSION_FIELD, EXTENSION_VERSION } from '../../wire/extension/index.ts';
+import { IllegalArgumentException, shown } from '../../base/model/index.ts';
+import { EXTENSION_FIELD, EXTENSION_VERSION } from '../../protocol/wire/extension/index.ts';
 import {
   MessageWriter,
   encodeNamespace,
@@ -19,7 +19,7 @@ import {
   encodeTableState,
   serverNameText,
   withMagic,
-} from '../../wire/index.ts';
+} from '../../protocol/wire/index.ts';
 import type { Cluster } from '../meta/index.ts';
 
 const OPEN = 3;

@@ -3,8 +3,8 @@
  * its connection; a client that returns with an old session is accepted.
  */
 import type { Socket } from 'node:net';
-import type { Pool, RequestMemory } from '../../budget/index.ts';
-import type { Logger } from '../../engine/index.ts';
+import type { Pool, RequestMemory } from '../../protocol/budget/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';

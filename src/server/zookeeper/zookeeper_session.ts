@@ -1,7 +1,7 @@
 /** One connection to the ZooKeeper endpoint: framing, the handshake and the session timeout. */
 import type { Socket } from 'node:net';
-import type { Hold } from '../../budget/index.ts';
-import type { Logger } from '../../engine/index.ts';
+import type { Hold } from '../../protocol/budget/index.ts';
+import type { Logger } from '../../core/engine/index.ts';
 import { StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import {
@@ -12,8 +12,8 @@ import {
   readZkRequest,
   zkConnectResponse,
   zkReply,
-} from '../../wire/index.ts';
-import type { ZkRequest } from '../../wire/index.ts';
+} from '../../protocol/wire/index.ts';
+import type { ZkRequest } from '../../protocol/wire/index.ts';
 import type { Cluster } from '../meta/index.ts';
 import { logIfTlsHello } from '../net/tls.ts';
 import { ZXID, respond } from './zookeeper_reads.ts';

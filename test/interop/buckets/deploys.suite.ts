@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { listBackups, open, realEnv, restoreBackup, verifyBackups } from '../../../src/index.ts';
-import { LeaseNote, handOver } from '../../../src/backup/chain/lease_note.ts';
+import { LeaseNote, handOver } from '../../../src/tools/backup/chain/lease_note.ts';
 import { kill } from '../../support/processes.ts';
 import { BUCKET } from './minio.ts';
 import { startCeph, startGarage, startSeaweed } from './servers.ts';

@@ -4,8 +4,8 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { declareTable, typedTable } from '../../../src/records/index.ts';
-import { codecs, mapOf, orderedKey, readColumnTypes } from '../../../src/model/index.ts';
+import { declareTable, typedTable } from '../../../src/base/records/index.ts';
+import { codecs, mapOf, orderedKey, readColumnTypes } from '../../../src/base/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
 

@@ -9,7 +9,7 @@ const ROOT = path.resolve(fileURLToPath(import.meta.url), '../../../..');
 const load = (name) => import(pathToFileURL(path.join(ROOT, 'dist', name, 'index.js')).href);
 const { open } = await load('embedded');
 const { memoryEnv, seeded } = await load('io');
-const { FeedFormatter } = await load('feed');
+const { FeedFormatter } = await load('core/feed');
 
 const COLUMNS = ['f:a', 'f:b', 'g:c'];
 const OPERATIONS = Number(process.argv[2] ?? 1000);

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { flinkTable } from '../../../console/tables/flink.ts';
-import { encodeValue, saveColumnTypes } from '../../../src/model/index.ts';
+import { encodeValue, saveColumnTypes } from '../../../src/base/model/index.ts';
 import { textOf } from '../../support/pages.ts';
 import { until, useCluster } from './cluster.ts';
 import { numbers, serveTables } from './tables.ts';

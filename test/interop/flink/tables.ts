@@ -1,8 +1,8 @@
 /** The Cellar server of a Flink test, and the SQL that declares tables. */
-import { connect } from '../../../src/client/index.ts';
-import type { RemoteConnection } from '../../../src/client/index.ts';
+import { connect } from '../../../src/protocol/client/index.ts';
+import type { RemoteConnection } from '../../../src/protocol/client/index.ts';
 import { open } from '../../../src/embedded/index.ts';
-import type { Result, TableSpec } from '../../../src/model/index.ts';
+import type { Result, TableSpec } from '../../../src/base/model/index.ts';
 import { scratchFolder, serve } from '../../support/processes.ts';
 
 /** Starts a server with these tables, in a process that ends with the test. */

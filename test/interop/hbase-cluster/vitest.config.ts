@@ -7,7 +7,7 @@ import { defineConfig } from 'vitest/config';
 const API = [
   'test/process/client/{parity,records,retries}.test.ts',
   'test/process/migration/follower.test.ts',
-  'test/unit/{client/docs,migration/pull}.test.ts',
+  'test/unit/{protocol/client/docs,tools/migration/pull}.test.ts',
 ];
 const FAULTS = ['test/interop/hbase-cluster/faults.cluster.ts'];
 const PAGES = 'test/interop/hbase-cluster/pages.cluster.ts';
@@ -19,8 +19,8 @@ const PROJECTS = {
     'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
     'test/process/{client/declared_tables,client/queries,client/indexes,cli/typed_tables}.test.ts',
     'test/process/client/record_expiry.test.ts',
-    'test/unit/client/copying.test.ts',
-    'test/unit/migration/cluster_schemas.test.ts',
+    'test/unit/protocol/client/copying.test.ts',
+    'test/unit/tools/migration/cluster_schemas.test.ts',
     KEYS,
   ],
   zk: [...API, PAGES],

@@ -7,8 +7,8 @@ import { pathToFileURL } from 'node:url';
 const [dist, folder] = process.argv.slice(2);
 const load = (name) => import(pathToFileURL(path.join(dist, name, 'index.js')).href);
 const { realEnv } = await load('io');
-const { writeKeyValue } = await load('cell');
-const { HFileWriter } = await load('hfile');
+const { writeKeyValue } = await load('base/cell');
+const { HFileWriter } = await load('storage/hfile');
 
 const TYPES = {
   4: 'Put',

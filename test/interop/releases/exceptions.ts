@@ -81,10 +81,22 @@ export const CORRECTIONS: readonly Correction[] = [
       "A test's driver imports an internal module, which has moved. The package never exported it.",
     edits: [
       {
-        releases: ['0.1.0', '0.1.0-2', '0.2.0', '0.3.0', '0.4.0'],
+        releases: ['0.1.0', '0.1.0-2', '0.2.0', '0.3.0', '0.4.0', '0.5.0'],
         file: '/backup_driver.mjs',
-        was: 'dist/backup/index.js',
-        now: 'dist/transfer/index.js',
+        was: /dist\/(backup|transfer)\//,
+        now: 'dist/tools/transfer/',
+      },
+      {
+        releases: ['0.1.0', '0.1.0-2', '0.2.0', '0.3.0', '0.4.0', '0.5.0'],
+        file: '/exactly_once_task.mjs',
+        was: /'client\//g,
+        now: "'protocol/client/",
+      },
+      {
+        releases: ['0.5.0'],
+        file: '/memstore_memory.test.ts',
+        was: 'dist/region/',
+        now: 'dist/storage/region/',
       },
     ],
   },

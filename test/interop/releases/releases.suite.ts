@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { builtModule } from '../../release/built_module.mjs';
 import { COMMITS } from '../../release/fixture.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
@@ -198,7 +199,7 @@ async function serve(release: string) {
 /** Returns a module that the package of a release does not export. */
 const internal = (release: string, folder: string) =>
   require(
-    path.join(release === 'current' ? ROOT : path.join(home, release), 'dist', folder, 'index.js'),
+    builtModule(release === 'current' ? ROOT : path.join(home, release), `${folder}/index.js`),
   );
 
 test.each([
@@ -223,9 +224,11 @@ test.each([
       );
     await source.table('users').put('a', { 'd:email': 'x' });
     await source.table('users').put('b', { 'd:email': kind === 'indexed' ? 'y' : 'x' });
-    const report = await internal(release, 'migration').pushStore(source, url, { replace: true });
+    const report = await internal(release, 'tools/migration').pushStore(source, url, {
+      replace: true,
+    });
     expect(report.isCutOver).toBe(true);
-    const saved = internal('current', 'model').readIndexes(
+    const saved = internal('current', 'base/model').readIndexes(
       await target.admin.describeTable('users'),
     );
     expect(saved.map(({ name, state }) => `${name} ${state}`)).toEqual(want);

@@ -10,13 +10,13 @@ import {
   restoreBackup,
   restoreIntoServer,
   verifyBackups,
-} from '../../../src/backup/index.ts';
-import type { Backup } from '../../../src/backup/index.ts';
-import { openEngine } from '../../../src/engine/index.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+} from '../../../src/tools/backup/index.ts';
+import type { Backup } from '../../../src/tools/backup/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
-import type { Connection } from '../../../src/model/index.ts';
+import type { Connection } from '../../../src/base/model/index.ts';
 import { SUM, Transfers, readState, setUp, sorted, sumOf } from '../../support/transfers.ts';
 
 let env: Env;
@@ -219,7 +219,7 @@ describe('what changes beside cells', () => {
     const donor = await openEngine('donor', { env });
     await donor.admin.createTable({ name: 't', families: ['f'] });
     for (const row of ['a', 'n', 'z']) await donor.table('t').put(row, { 'f:q': row }, { ts: 5 });
-    const { exportTables } = await import('../../../src/transfer/index.ts');
+    const { exportTables } = await import('../../../src/tools/transfer/index.ts');
     await exportTables(donor, env, ['t'], 'bulk', { format: 'hfile' });
     await donor.close();
     await store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['m'] });

@@ -1,6 +1,6 @@
 /** Automatic backups in a bucket: their number of requests, and requests that fail or go unanswered. */
 import { expect, test } from 'vitest';
-import { verifyBackups } from '../../../src/backup/index.ts';
+import { verifyBackups } from '../../../src/tools/backup/index.ts';
 import { SeededRandom } from '../../../src/io/index.ts';
 import { seeds } from '../../support/rounds.ts';
 import { BUCKET, DAY, Site } from '../../support/scheduled.ts';

@@ -10,10 +10,10 @@ import {
   restoreBackup,
   restoreIntoServer,
   verifyBackups,
-} from '../../../src/backup/index.ts';
-import { exportTables, importTables, verifyExport } from '../../../src/transfer/index.ts';
-import { openEngine } from '../../../src/engine/index.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+} from '../../../src/tools/backup/index.ts';
+import { exportTables, importTables, verifyExport } from '../../../src/tools/transfer/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { Transfers, readState, setUp, sorted } from '../../support/transfers.ts';

@@ -9,11 +9,11 @@ import {
   listBackups,
   restoreBackup,
   verifyBackups,
-} from '../../../src/backup/index.ts';
-import { exportTables, importTables, verifyExport } from '../../../src/transfer/index.ts';
-import type { ExportFormat, ExportManifest } from '../../../src/transfer/index.ts';
-import { openEngine } from '../../../src/engine/index.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+} from '../../../src/tools/backup/index.ts';
+import { exportTables, importTables, verifyExport } from '../../../src/tools/transfer/index.ts';
+import type { ExportFormat, ExportManifest } from '../../../src/tools/transfer/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import {

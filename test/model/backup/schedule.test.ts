@@ -1,6 +1,6 @@
 /** Automatic backups over a month of the test clock, and under crashes and a failing target. */
 import { expect, test } from 'vitest';
-import { verifyBackups } from '../../../src/backup/index.ts';
+import { verifyBackups } from '../../../src/tools/backup/index.ts';
 import { SeededRandom } from '../../../src/io/index.ts';
 import { scaled, seeds } from '../../support/rounds.ts';
 import { DAY, MINUTE, Site, TO } from '../../support/scheduled.ts';

@@ -9,7 +9,7 @@ import {
   restoreBackup,
   summaryOf,
   verifyBackups,
-} from '../../../src/backup/index.ts';
+} from '../../../src/tools/backup/index.ts';
 import { judge, onLife, openAt } from '../../support/backup_life.ts';
 
 describe('against a model', () => {

@@ -1,7 +1,7 @@
 /** Cellar as a side of the comparison: the embedded engine on a file system in memory, which outlives the connection. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openEngine } from '../../../src/engine/index.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { InlineExecutor, StoreException, memoryEnv } from '../../../src/io/index.ts';
 import type { Env, SimFs } from '../../../src/io/index.ts';
 import type {
@@ -17,7 +17,7 @@ import type {
   Result,
   ScanOptions,
   Table,
-} from '../../../src/model/index.ts';
+} from '../../../src/base/model/index.ts';
 import type {
   Answer,
   AnswerCell,

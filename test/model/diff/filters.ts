@@ -1,8 +1,8 @@
 /**
- * Filters in commands: the JSON of src/model/filter_spec.ts with bytes as strings (one character a byte), and how they are
+ * Filters in commands: the JSON of src/base/model/filter_spec.ts with bytes as strings (one character a byte), and how they are
  * given to each side: with the rows of a case, as HBase's filter language, as a spec of Cellar's.
  */
-import type { FilterSpec } from '../../../src/model/index.ts';
+import type { FilterSpec } from '../../../src/base/model/index.ts';
 
 export interface FilterJson {
   readonly type: string;

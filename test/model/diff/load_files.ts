@@ -1,6 +1,6 @@
 /** HFiles for bulk loads: the same bytes for both sides, written by Cellar's own writer. */
-import { CellFields, compareBytes, writeKeyValue } from '../../../src/cell/index.ts';
-import { HFileWriter } from '../../../src/hfile/index.ts';
+import { CellFields, compareBytes, writeKeyValue } from '../../../src/base/cell/index.ts';
+import { HFileWriter } from '../../../src/storage/hfile/index.ts';
 import type { Env } from '../../../src/io/index.ts';
 import type { LoadedCell } from './commands.ts';
 

@@ -1,7 +1,7 @@
 /** Bad names, descriptors and options: a typed error that names the thing, and nothing made or lost. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openEngine } from '../../../src/engine/index.ts';
-import type { EmbeddedConnection, OpenOptions } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
+import type { EmbeddedConnection, OpenOptions } from '../../../src/core/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { expectFault, faultOf, openAt } from './support.ts';
 

@@ -1,8 +1,8 @@
 /** Bad arguments of every operation: a typed error that names the thing, and nothing written or lost. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import type { Operation, Table } from '../../../src/model/index.ts';
+import type { Operation, Table } from '../../../src/base/model/index.ts';
 import { contentOf, expectFault, faultOf, openAt } from './support.ts';
 
 const env = memoryEnv();

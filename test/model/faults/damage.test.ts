@@ -1,6 +1,6 @@
 /** Files of each kind cut and flipped: a typed error that names file and offset, other data readable, nothing wrong answered. */
 import { describe, expect, test } from 'vitest';
-import { crc32c, putU32 } from '../../../src/cell/index.ts';
+import { crc32c, putU32 } from '../../../src/base/cell/index.ts';
 import { CorruptionException, seeded } from '../../../src/io/index.ts';
 import { Machine, contentOf, expectFault, putRows, rowName } from './support.ts';
 import { scaled } from '../../support/rounds.ts';

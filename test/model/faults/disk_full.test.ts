@@ -1,7 +1,7 @@
 /** A full disk, in every kind of work: a typed error, reads go on, nothing acknowledged is lost, and space heals all. */
 import { describe, expect, test } from 'vitest';
-import { RegionTooBusyException } from '../../../src/model/index.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+import { RegionTooBusyException } from '../../../src/base/model/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { Machine, contentOf, expectFault, faultOf, openAt, putRows, rowName } from './support.ts';
 
 const FULL = 'DiskFullException';

@@ -1,6 +1,6 @@
 /** Cellar deletes only what it made, and refuses a place where it would collide. */
 import { expect, test } from 'vitest';
-import { restoreBackup } from '../../../src/backup/index.ts';
+import { restoreBackup } from '../../../src/tools/backup/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
 import { createFilled, on, openOn, rowsOf, session } from '../../support/machine.ts';
 

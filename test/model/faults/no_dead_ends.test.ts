@@ -1,9 +1,9 @@
 /** A wrong clock and a full disk leave a way on. */
 import { expect, test } from 'vitest';
-import { restoreBackup } from '../../../src/backup/index.ts';
+import { restoreBackup } from '../../../src/tools/backup/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
-import { put } from '../../../src/manifest/index.ts';
-import { composeTso, physicalMsOf } from '../../../src/tso/index.ts';
+import { put } from '../../../src/storage/manifest/index.ts';
+import { composeTso, physicalMsOf } from '../../../src/storage/tso/index.ts';
 import { exerciseFullDisk } from './full_to_last_block.ts';
 import { createFilled, on, openOn, rowsOf, session } from '../../support/machine.ts';
 

@@ -1,7 +1,7 @@
 /** A store's whole life with names that some file system folds or forbids. */
-import { readExportManifest } from '../../../src/transfer/formats/export_manifest.ts';
+import { readExportManifest } from '../../../src/tools/transfer/formats/export_manifest.ts';
 import { expect } from 'vitest';
-import { restoreBackup } from '../../../src/backup/index.ts';
+import { restoreBackup } from '../../../src/tools/backup/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { Env } from '../../../src/io/index.ts';
 import { openOn, rowsOf } from '../../support/machine.ts';

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { seeded } from '../../../src/io/index.ts';
-import type { Durability } from '../../../src/model/index.ts';
+import type { Durability } from '../../../src/base/model/index.ts';
 import { Machine } from './support.ts';
 import { scaled } from '../../support/rounds.ts';
 

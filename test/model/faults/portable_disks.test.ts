@@ -1,8 +1,8 @@
 /** Stores on the simulated disks of macOS, Windows, exFAT and overlayfs. */
 import { expect, test } from 'vitest';
-import { deleteBackups } from '../../../src/backup/index.ts';
+import { deleteBackups } from '../../../src/tools/backup/index.ts';
 import { PERSONALITIES, simEnv } from '../../../src/io/index.ts';
-import { diskName, exchangeName, nameOnDisk } from '../../../src/manifest/index.ts';
+import { diskName, exchangeName, nameOnDisk } from '../../../src/storage/manifest/index.ts';
 import { createFilled, on, openOn, rowsOf, session } from '../../support/machine.ts';
 import { exerciseOddNames, expectOddTables } from './odd_names.ts';
 

@@ -1,8 +1,8 @@
 /** Failed syncs and media that may not be written: the store stops writing, reads on, says why, and recovers at the next open. */
 import { describe, expect, test } from 'vitest';
-import { LogFailedException } from '../../../src/model/index.ts';
+import { LogFailedException } from '../../../src/base/model/index.ts';
 import type { FsFault, FsOp } from '../../../src/io/index.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { Machine, expectFault, putRows } from './support.ts';
 import { scaled } from '../../support/rounds.ts';
 

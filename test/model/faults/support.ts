@@ -1,7 +1,7 @@
 /** What the tests of bad input and faults share: stores that can be reopened, errors checked by code and text. */
 import { expect } from 'vitest';
-import { openEngine } from '../../../src/engine/index.ts';
-import type { EmbeddedConnection, OpenOptions } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
+import type { EmbeddedConnection, OpenOptions } from '../../../src/core/engine/index.ts';
 import { StoreException, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../src/io/index.ts';
 

@@ -6,8 +6,8 @@
 import { describe, expect, test } from 'vitest';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
-import type { FamilySpec, TableSpec } from '../../../src/model/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
+import type { FamilySpec, TableSpec } from '../../../src/base/model/index.ts';
 import { openAt, rowName } from './support.ts';
 import { scaled } from '../../support/rounds.ts';
 

@@ -1,8 +1,8 @@
 /** Operations on tables that are disabled, dropped or read-only, and on a store that was closed. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import type { Scanner, Table } from '../../../src/model/index.ts';
+import type { Scanner, Table } from '../../../src/base/model/index.ts';
 import { contentOf, expectFault, faultOf, openAt } from './support.ts';
 
 const env = memoryEnv();

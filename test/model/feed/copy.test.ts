@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import type { ChangeCell, RowChanges } from '../../../src/feed/index.ts';
+import type { ChangeCell, RowChanges } from '../../../src/core/feed/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import { seeds } from '../../support/rounds.ts';

@@ -1,6 +1,6 @@
 /** A consumer that resumes from each watermark gets every commit once, on every route. */
 import { expect, onTestFinished, test } from 'vitest';
-import { FEED_FORMATS } from '../../../src/feed/index.ts';
+import { FEED_FORMATS } from '../../../src/core/feed/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
 import { connect, open, startServer } from '../../../src/index.ts';
 import { memoryEnv, realEnv } from '../../../src/io/index.ts';

@@ -1,11 +1,11 @@
 /** Seek hints: they change how far a scan moves, never what it finds. */
 import { describe, expect, test } from 'vitest';
-import { END, WAIT } from '../../../src/cell/index.ts';
+import { END, WAIT } from '../../../src/base/cell/index.ts';
 import {
   FILTER_SEEK_NEXT_USING_HINT,
   FILTER_SKIP,
   filterMaker,
-} from '../../../src/filter/index.ts';
+} from '../../../src/base/filter/index.ts';
 import {
   columnCountGetFilter,
   columnPaginationFilter,
@@ -34,18 +34,18 @@ import {
   timestampsFilter,
   valueFilter,
   whileMatchFilter,
-} from '../../../src/filter/index.ts';
-import { normalizeScan } from '../../../src/model/index.ts';
+} from '../../../src/base/filter/index.ts';
+import { normalizeScan } from '../../../src/base/model/index.ts';
 import type {
   CellFilter,
   FilterContext,
   FilterSpec,
   ScanOptions,
-} from '../../../src/model/index.ts';
-import { CellBatch, RegionScanner, openStores } from '../../../src/region/scan/index.ts';
-import { TestStore, runScan, TYPES } from '../../unit/region/scan/support.ts';
-import type { Random, TestCell } from '../../unit/region/scan/support.ts';
-import { NOW, pick, randomCase } from '../../unit/region/scan/random_cases.ts';
+} from '../../../src/base/model/index.ts';
+import { CellBatch, RegionScanner, openStores } from '../../../src/storage/region/scan/index.ts';
+import { TestStore, runScan, TYPES } from '../../unit/storage/region/scan/support.ts';
+import type { Random, TestCell } from '../../unit/storage/region/scan/support.ts';
+import { NOW, pick, randomCase } from '../../unit/storage/region/scan/random_cases.ts';
 import { scaled } from '../../support/rounds.ts';
 
 const ROUNDS = scaled(800);

@@ -1,13 +1,20 @@
 /** Fuzz targets for the decoders of one block. Each is compared with an independent decoder. */
 import assert from 'node:assert/strict';
 import snappyjs from 'snappyjs';
-import { KeptKey, wordsOf } from '../../../src/cell/index.ts';
-import { decodeSnappy } from '../../../src/codec/chunk_decoders.ts';
-import { FormatFault, PlainRow, varintSize } from '../../../src/codec/index.ts';
-import { ENCODING_IDS, decodeCells, type CellsShape } from '../../../src/hfile/block_decoding.ts';
-import { BlockCursor } from '../../../src/hfile/rows/block_cursor.ts';
-import { SpareBlocks, memoryOf, type RowBlock } from '../../../src/hfile/rows/row_block.ts';
-import { ROW_BLOCK_HEAD, RowBlockBuilder } from '../../../src/hfile/rows/row_block_builder.ts';
+import { KeptKey, wordsOf } from '../../../src/base/cell/index.ts';
+import { decodeSnappy } from '../../../src/base/codec/chunk_decoders.ts';
+import { FormatFault, PlainRow, varintSize } from '../../../src/base/codec/index.ts';
+import {
+  ENCODING_IDS,
+  decodeCells,
+  type CellsShape,
+} from '../../../src/storage/hfile/block_decoding.ts';
+import { BlockCursor } from '../../../src/storage/hfile/rows/block_cursor.ts';
+import { SpareBlocks, memoryOf, type RowBlock } from '../../../src/storage/hfile/rows/row_block.ts';
+import {
+  ROW_BLOCK_HEAD,
+  RowBlockBuilder,
+} from '../../../src/storage/hfile/rows/row_block_builder.ts';
 import { keyOf, plainOf, viewOf } from '../../support/hfile.ts';
 import { decodeInBothWays } from '../../support/snappy.ts';
 import type { FuzzTarget } from './target.ts';

@@ -2,16 +2,21 @@
  * Fuzz targets for the readers of files. Checksums are recomputed over each input: otherwise no
  * mutation would get past them to the parser.
  */
-import { readResult, MessageFault } from '../../../src/transfer/formats/result_message.ts';
-import { readSequenceFile } from '../../../src/transfer/formats/sequence_file.ts';
-import { crc32c } from '../../../src/cell/index.ts';
-import { Codecs } from '../../../src/codec/index.ts';
-import { BlockCache, HFileReader, describeHFile, verifyRange } from '../../../src/hfile/index.ts';
-import { KIND_EDITS, encodeRecord } from '../../../src/manifest/format.ts';
+import { readResult, MessageFault } from '../../../src/tools/transfer/formats/result_message.ts';
+import { readSequenceFile } from '../../../src/tools/transfer/formats/sequence_file.ts';
+import { crc32c } from '../../../src/base/cell/index.ts';
+import { Codecs } from '../../../src/base/codec/index.ts';
+import {
+  BlockCache,
+  HFileReader,
+  describeHFile,
+  verifyRange,
+} from '../../../src/storage/hfile/index.ts';
+import { KIND_EDITS, encodeRecord } from '../../../src/storage/manifest/format.ts';
 import { describeManifest } from '../../support/describe_manifest.ts';
-import { findCurrent } from '../../../src/manifest/record_file.ts';
+import { findCurrent } from '../../../src/storage/manifest/record_file.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import * as wal from '../../../src/wal/index.ts';
+import * as wal from '../../../src/storage/wal/index.ts';
 import { readAll } from '../../support/hfile.ts';
 import { NOW_MS, createTable, goldenFiles, unlessRefused, writeFile } from './target.ts';
 import type { FuzzTarget } from './target.ts';

@@ -15,10 +15,10 @@ import {
   filterFromJson,
   filterToJson,
   parseFilter,
-} from '../../../src/filter/index.ts';
-import { compileRegex } from '../../../src/filter/regex/index.ts';
+} from '../../../src/base/filter/index.ts';
+import { compileRegex } from '../../../src/base/filter/regex/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import { ProtoReader, readFilter } from '../../../src/wire/index.ts';
+import { ProtoReader, readFilter } from '../../../src/protocol/wire/index.ts';
 import { NOW_MS, createTable, goldenFiles, unlessRefused, type FuzzTarget } from './target.ts';
 
 const FILTER_TEXTS = [

@@ -1,12 +1,12 @@
 /** Fuzz targets for the decoders of values: those of `connect()` calls, and those of typed tables. */
 import assert from 'node:assert/strict';
-import { wordsOf } from '../../../src/cell/index.ts';
+import { wordsOf } from '../../../src/base/cell/index.ts';
 import {
   encodePart,
   partFormOf,
   splitKeyInPlace,
-} from '../../../src/model/column_types/key_parts.ts';
-import { parseDeadline } from '../../../src/records/index.ts';
+} from '../../../src/base/model/column_types/key_parts.ts';
+import { parseDeadline } from '../../../src/base/records/index.ts';
 import {
   Result,
   lapsedTypesText,
@@ -14,11 +14,15 @@ import {
   withCurrentTypes,
   codecs,
   orderedKey,
-} from '../../../src/model/index.ts';
-import { InPlaceReader } from '../../../src/model/records/in_place.ts';
-import { joinUsual, splitUsual } from '../../../src/model/records/usual_keys.ts';
+} from '../../../src/base/model/index.ts';
+import { InPlaceReader } from '../../../src/base/model/records/in_place.ts';
+import { joinUsual, splitUsual } from '../../../src/base/model/records/usual_keys.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import { decodeValues, encodeCall, encodeValues } from '../../../src/wire/extension/values.ts';
+import {
+  decodeValues,
+  encodeCall,
+  encodeValues,
+} from '../../../src/protocol/wire/extension/values.ts';
 import { NOW_MS, createTable, unlessRefused, type FuzzTarget } from './target.ts';
 
 class Options {

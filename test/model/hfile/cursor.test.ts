@@ -1,6 +1,6 @@
 /** Cursor moves at random against a sorted array, over files of several index levels and caches too small for them. */
 import { describe, expect, test } from 'vitest';
-import { END, READY, WAIT } from '../../../src/cell/index.ts';
+import { END, READY, WAIT } from '../../../src/base/cell/index.ts';
 import {
   BlockCache,
   HFileReader,
@@ -9,7 +9,7 @@ import {
   type FileStamp,
   type HFileReaderOptions,
   type HFileWriterOptions,
-} from '../../../src/hfile/index.ts';
+} from '../../../src/storage/hfile/index.ts';
 import {
   CorruptionException,
   memoryEnv,

@@ -1,13 +1,13 @@
 /** Damaged files: CorruptionException naming file and offset, or the right cells where no byte counts; never a crash or a hang. */
 import { describe, expect, test } from 'vitest';
-import { putU32, u32, crc32c } from '../../../src/cell/index.ts';
+import { putU32, u32, crc32c } from '../../../src/base/cell/index.ts';
 import {
   BlockCache,
   HFileReader,
   HFileWriter,
   type EncodingName,
-} from '../../../src/hfile/index.ts';
-import { Codecs, type CompressionName } from '../../../src/codec/index.ts';
+} from '../../../src/storage/hfile/index.ts';
+import { Codecs, type CompressionName } from '../../../src/base/codec/index.ts';
 import { CorruptionException, memoryEnv, seeded, type FileSystem } from '../../../src/io/index.ts';
 import {
   deleteFamilyProbe,

@@ -35,7 +35,7 @@ async function runSeeds(way: Way): Promise<boolean> {
   const urlOf = (file: string) => pathToFileURL(path.resolve('dist', file)).href;
   // As library.ts. The bundle does not export the functions of the commands.
   const library = {};
-  for (const folder of ['records', 'migration', 'model', 'testing', '.'])
+  for (const folder of ['base/records', 'tools/migration', 'base/model', 'testing', '.'])
     Object.assign(library, await import(urlOf(`${folder}/index.js`)));
   const holder = holderProcess(urlOf('bundle/library.js'));
   const runner = new IndexRunner(way, library, holder, values.expiry);

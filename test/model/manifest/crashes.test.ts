@@ -1,7 +1,7 @@
 /** The manifest on a disk that loses power or process at random: every acknowledged commit is there, each one whole. */
 import { expect, test } from 'vitest';
 import { seeded, simEnv } from '../../../src/io/index.ts';
-import { Manifest, put } from '../../../src/manifest/index.ts';
+import { Manifest, put } from '../../../src/storage/manifest/index.ts';
 import { seeds } from '../../support/rounds.ts';
 
 const DIR = '/store';

@@ -4,8 +4,8 @@ import {
   prunedIds,
   restoreBackup,
   verifyBackups,
-} from '../../../src/backup/index.ts';
-import type { RestoreOptions } from '../../../src/backup/index.ts';
+} from '../../../src/tools/backup/index.ts';
+import type { RestoreOptions } from '../../../src/tools/backup/index.ts';
 import { describe, differences, filtered, overlaid, readContent } from './content.ts';
 import type { Content } from './content.ts';
 import { together } from './machine.ts';

@@ -4,10 +4,10 @@ import {
   deleteBackups,
   describeOwner,
   mergeBackups,
-} from '../../../src/backup/index.ts';
-import { pruneBackups, prunedIds, restoreBackup } from '../../../src/backup/index.ts';
-import type { PruneRule } from '../../../src/backup/index.ts';
-import { entriesOf } from '../../../src/backup/chain/format.ts';
+} from '../../../src/tools/backup/index.ts';
+import { pruneBackups, prunedIds, restoreBackup } from '../../../src/tools/backup/index.ts';
+import type { PruneRule } from '../../../src/tools/backup/index.ts';
+import { entriesOf } from '../../../src/tools/backup/chain/format.ts';
 import { backingUp, expectNewestKept, noteRemovals, pickFolder } from './backups.ts';
 import { together, type Process } from './machine.ts';
 import { expectNoOlder, isIntact, list, newestStates } from './restorable.ts';

@@ -1,6 +1,6 @@
 /** What an operator does with cp and rm, what a disk does, and check and repair. */
-import { VERSION_LOW_AT } from '../../../src/wal/format.ts';
-import { SEGMENT_HEADER_SIZE } from '../../../src/wal/index.ts';
+import { VERSION_LOW_AT } from '../../../src/storage/wal/format.ts';
+import { SEGMENT_HEADER_SIZE } from '../../../src/storage/wal/index.ts';
 import { describe, differences, type Content, type Difference } from './content.ts';
 import { BACKUP_FOLDERS, check, isPlain, STORES } from './world.ts';
 import type { Command, Draw, Loss, Store, World } from './world.ts';

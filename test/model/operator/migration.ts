@@ -1,7 +1,7 @@
 /** Push and pull, with a far server that other people write to, and that may be replaced. */
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import { PULL_POSITION_PREFIX } from '../../../src/manifest/index.ts';
-import { cancelPush, pullTables, pushStore } from '../../../src/migration/index.ts';
+import { PULL_POSITION_PREFIX } from '../../../src/storage/manifest/index.ts';
+import { cancelPush, pullTables, pushStore } from '../../../src/tools/migration/index.ts';
 import { describe, differences, filtered, overlaid, readContent, type Content } from './content.ts';
 import { FAR_DIR, type Process } from './machine.ts';
 import { FAR_URL, serveFar } from './network.ts';

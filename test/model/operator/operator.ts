@@ -12,8 +12,8 @@
  * So that refusing everything does not pass, a command must succeed where the model knows no reason
  * against it. `npm run sim -- --operator` runs it. The theme `weeks` has a model of its own.
  */
-import { Codecs } from '../../../src/codec/index.ts';
-import { loadChecksums } from '../../../src/hfile/checksums.ts';
+import { Codecs } from '../../../src/base/codec/index.ts';
+import { loadChecksums } from '../../../src/storage/hfile/checksums.ts';
 import { Journal } from '../sim/journal.ts';
 import { createStore, truncateInShell, work } from './application.ts';
 import { backup, restore, restoreAfterPartial } from './backups.ts';

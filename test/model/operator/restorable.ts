@@ -1,5 +1,5 @@
 /** The invariant that no command makes a table's newest restorable state older. */
-import { listBackups, restoreBackup } from '../../../src/backup/index.ts';
+import { listBackups, restoreBackup } from '../../../src/tools/backup/index.ts';
 import { differences, filtered, readContent, type Content } from './content.ts';
 import { check, type BackupModel, type World } from './world.ts';
 

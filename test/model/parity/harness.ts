@@ -6,10 +6,10 @@
  * soon as its call has returned. A path that reads an argument later therefore fails every case.
  */
 import { vi } from 'vitest';
-import { toStringBinary } from '../../../src/cell/index.ts';
-import { ttlOfTags } from '../../../src/mutation/index.ts';
+import { toStringBinary } from '../../../src/base/cell/index.ts';
+import { ttlOfTags } from '../../../src/base/mutation/index.ts';
 import { startServer } from '../../../src/server/index.ts';
-import { ThriftClient } from '../../unit/gateway/thrift/client.ts';
+import { ThriftClient } from '../../unit/protocol/gateway/thrift/client.ts';
 import { served } from '../../unit/server/rpc/served.ts';
 
 /** Far ahead of the clock. */

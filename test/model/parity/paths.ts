@@ -3,8 +3,8 @@
  * `{ processed, cells }`. To add anything that offers a `Table`, such as a remote connection or a
  * gateway client, spread `tablePaths(name, open)` into `PATHS`.
  */
-import { splitColumn, toValueBytes } from '../../../src/model/index.ts';
-import { needsNewest } from '../../../src/mutation/index.ts';
+import { splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
+import { needsNewest } from '../../../src/base/mutation/index.ts';
 import { AHEAD, cellText, cellsOf, destroy, isDelta, kindOf } from './harness.ts';
 import { REST_PATH } from './rest_paths.ts';
 import { RPC_PATHS } from './rpc_paths.ts';

@@ -1,9 +1,9 @@
 /** The path through the REST gateway's resources, with JSON bodies. */
-import { RequestMemory } from '../../../src/budget/index.ts';
-import { GATEWAY_LIMITS } from '../../../src/gateway/index.ts';
-import { RestGateway } from '../../../src/gateway/rest/index.ts';
+import { RequestMemory } from '../../../src/protocol/budget/index.ts';
+import { GATEWAY_LIMITS } from '../../../src/protocol/gateway/index.ts';
+import { RestGateway } from '../../../src/protocol/gateway/rest/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { splitColumn, toValueBytes } from '../../../src/model/index.ts';
+import { splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
 import { cellText, kindOf, optionsOf } from './harness.ts';
 
 /** The options that the API can carry, by mutation. */

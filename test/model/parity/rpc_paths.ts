@@ -1,7 +1,7 @@
 /** The paths through HBase's RPC protocol: Mutate, and Multi with plain and atomic actions. */
-import { joinHalves, u16, u32 } from '../../../src/cell/index.ts';
-import { splitColumn, toValueBytes } from '../../../src/model/index.ts';
-import { toByteMutation } from '../../../src/mutation/index.ts';
+import { joinHalves, u16, u32 } from '../../../src/base/cell/index.ts';
+import { splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
+import { toByteMutation } from '../../../src/base/mutation/index.ts';
 import { fieldsOf, message, nested, region } from '../../unit/server/rpc/messages.ts';
 import { cellText } from './harness.ts';
 

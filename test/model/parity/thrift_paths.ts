@@ -1,6 +1,6 @@
 /** The paths through Thrift 1 and Thrift 2. Each supports the steps that its structs can express. */
-import { splitColumn, toValueBytes } from '../../../src/model/index.ts';
-import { toByteCondition, toByteMutation } from '../../../src/mutation/index.ts';
+import { splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
+import { toByteCondition, toByteMutation } from '../../../src/base/mutation/index.ts';
 import { cellText, isDelta, kindOf, optionsOf } from './harness.ts';
 
 const OPERATORS = 'LESS LESS_OR_EQUAL EQUAL NOT_EQUAL GREATER_OR_EQUAL GREATER NO_OP'.split(' ');

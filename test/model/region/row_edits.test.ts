@@ -1,8 +1,8 @@
 /** Cells that travel as row edits end up exactly as if each had travelled alone. */
 import { expect, test } from 'vitest';
 import { TestMachine } from '../../../src/testing/test_machine.ts';
-import { Memstore } from '../../../src/region/memstore/index.ts';
-import { rewrite } from '../../../src/region/rewrite.ts';
+import { Memstore } from '../../../src/storage/region/memstore/index.ts';
+import { rewrite } from '../../../src/storage/region/rewrite.ts';
 import { encodeEdit, high, low, seeded } from '../../support/memstore_model.ts';
 import { seeds } from '../../support/rounds.ts';
 

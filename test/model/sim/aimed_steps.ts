@@ -6,9 +6,9 @@ import {
   openEngine,
   type EmbeddedConnection,
   type OpenOptions,
-} from '../../../src/engine/index.ts';
+} from '../../../src/core/engine/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
-import type { Result } from '../../../src/model/index.ts';
+import type { Result } from '../../../src/base/model/index.ts';
 import { physicalMs } from './checker.ts';
 import { SimFailure } from './history.ts';
 import { runQueues } from './queues.ts';

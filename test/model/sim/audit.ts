@@ -1,8 +1,8 @@
 /** Reads everything that a store holds after an opening, as it is and as it was, and compares it with the model. */
-import type { RegionServer } from '../../../src/engine/region_server.ts';
-import { EmbeddedConnection } from '../../../src/engine/index.ts';
+import type { RegionServer } from '../../../src/core/engine/region_server.ts';
+import { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import type { SeededRandom } from '../../../src/io/index.ts';
-import type { Scanner } from '../../../src/model/index.ts';
+import type { Scanner } from '../../../src/base/model/index.ts';
 import { cellsText, resultText } from './cells.ts';
 import { expectedRows, explain, physicalMs } from './checker.ts';
 import { SimFailure } from './history.ts';

@@ -1,6 +1,6 @@
 /** Cells as the model keeps them: plain objects, bytes as latin1 text, so that they compare and print as they are. */
-import { u16, u32, u64 } from '../../../src/cell/index.ts';
-import type { Bytes, Cell, Column, Result, Value } from '../../../src/model/index.ts';
+import { u16, u32, u64 } from '../../../src/base/cell/index.ts';
+import type { Bytes, Cell, Column, Result, Value } from '../../../src/base/model/index.ts';
 
 export const PUT = 4;
 export const DELETE = 8;

@@ -3,7 +3,7 @@
  * at its moment. Strict serializability: each commit does exactly what its operation does on the state below its TSO, and
  * each read shows one state that was current between its call and its answer.
  */
-import type { Mutation } from '../../../src/model/index.ts';
+import type { Mutation } from '../../../src/base/model/index.ts';
 import { cellsText, cellText, type ModelCell } from './cells.ts';
 import {
   DataError,

@@ -10,7 +10,7 @@ import type {
   Mutation,
   TimeRange,
   Values,
-} from '../../../src/model/index.ts';
+} from '../../../src/base/model/index.ts';
 import {
   byKey,
   cellsText,

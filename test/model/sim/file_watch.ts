@@ -3,10 +3,10 @@
  * floor of the history, with the bytes of new files as they were then, and the background job that wrote each of them. The
  * ledger plays these events when the life is over.
  */
-import type { RegionServer } from '../../../src/engine/region_server.ts';
+import type { RegionServer } from '../../../src/core/engine/region_server.ts';
 import type { Job, SimEnv } from '../../../src/io/index.ts';
-import type { Edit, FileRecord } from '../../../src/manifest/index.ts';
-import type { RewriteInput } from '../../../src/region/index.ts';
+import type { Edit, FileRecord } from '../../../src/storage/manifest/index.ts';
+import type { RewriteInput } from '../../../src/storage/region/index.ts';
 import type { ModelCell } from './cells.ts';
 import type { FileCell } from './store_files.ts';
 

@@ -4,7 +4,7 @@ import type {
   Mutation,
   ReadOptions,
   ScanOptions,
-} from '../../../src/model/index.ts';
+} from '../../../src/base/model/index.ts';
 import type { Change, Read, Write } from './operations.ts';
 
 /** The state of the engine at the call of an operation or at its answer. */

@@ -7,8 +7,12 @@
  * leaves at the drop TSO, and goes from the history only below a floor that the retention and the pins allow. What is dropped
  * and kept is what HBase's rules say (rules.ts).
  */
-import type { FileRecord, RegionRecord, SnapshotRecord } from '../../../src/manifest/index.ts';
-import type { RegionServer } from '../../../src/engine/region_server.ts';
+import type {
+  FileRecord,
+  RegionRecord,
+  SnapshotRecord,
+} from '../../../src/storage/manifest/index.ts';
+import type { RegionServer } from '../../../src/core/engine/region_server.ts';
 import { byText, cellText, textOf, type ModelCell } from './cells.ts';
 import {
   filesPut,

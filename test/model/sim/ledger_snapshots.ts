@@ -1,5 +1,5 @@
 /** Snapshots of tables in the ledger: what they name, and tables made of them. */
-import type { SnapshotRecord } from '../../../src/manifest/index.ts';
+import type { SnapshotRecord } from '../../../src/storage/manifest/index.ts';
 import { cellText, type ModelCell } from './cells.ts';
 import type { Ledger } from './ledger.ts';
 import type { ModelTable, TableOrigin } from './model.ts';

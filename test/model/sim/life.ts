@@ -2,8 +2,8 @@
  * One life of a store: opened on a simulated machine, used by clients at once, ended by whoever drives it. Records what
  * happens for the checker; its clients stop when it is over, wherever they are.
  */
-import type { RegionServer } from '../../../src/engine/region_server.ts';
-import type { EmbeddedConnection } from '../../../src/engine/index.ts';
+import type { RegionServer } from '../../../src/core/engine/region_server.ts';
+import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { show } from './checker.ts';
 import { SimFailure } from './history.ts';
 import { BANK, BANK_TABLE, BankingLife } from './life_bank.ts';

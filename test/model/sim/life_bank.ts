@@ -7,7 +7,7 @@ import type {
   Mutation,
   ReadOptions,
   TableSpec,
-} from '../../../src/model/index.ts';
+} from '../../../src/base/model/index.ts';
 import { cellsText, counterOf, fromAnswer } from './cells.ts';
 import { SimFailure, type GroupRead } from './history.ts';
 import { WritingLife } from './life_writes.ts';

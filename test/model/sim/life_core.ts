@@ -1,6 +1,6 @@
 /** What a life of a store records, whoever uses it: its commits as the queue applied them, and moments. */
-import type { RegionServer } from '../../../src/engine/region_server.ts';
-import { EmbeddedConnection } from '../../../src/engine/index.ts';
+import type { RegionServer } from '../../../src/core/engine/region_server.ts';
+import { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import { textOf } from './cells.ts';
 import { physicalMs } from './checker.ts';

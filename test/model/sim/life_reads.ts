@@ -1,5 +1,5 @@
 /** How a life reads, and what is recorded of it. */
-import type { AsOf, ReadOptions, Result, ScanOptions } from '../../../src/model/index.ts';
+import type { AsOf, ReadOptions, Result, ScanOptions } from '../../../src/base/model/index.ts';
 import { resultText, textOf } from './cells.ts';
 import { physicalMs, show } from './checker.ts';
 import { SimFailure, type ReadRecord } from './history.ts';

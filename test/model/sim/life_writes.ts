@@ -1,5 +1,5 @@
 /** How a life writes: each request with what it asks for, what it was answered, and what could be said about that at once. */
-import type { Mutation, OperationOutcome, Result } from '../../../src/model/index.ts';
+import type { Mutation, OperationOutcome, Result } from '../../../src/base/model/index.ts';
 import { resultText } from './cells.ts';
 import { show } from './checker.ts';
 import { SimFailure, type GroupRead, type Intent } from './history.ts';

@@ -1,7 +1,7 @@
 /** HFiles for bulk loads, as HBase's tools would make them: no write numbers, LATEST where the load's time shall stand. */
-import { CellFields, LATEST, writeKeyValue } from '../../../src/cell/index.ts';
-import type { CellView } from '../../../src/cell/index.ts';
-import { HFileWriter } from '../../../src/hfile/index.ts';
+import { CellFields, LATEST, writeKeyValue } from '../../../src/base/cell/index.ts';
+import type { CellView } from '../../../src/base/cell/index.ts';
+import { HFileWriter } from '../../../src/storage/hfile/index.ts';
 import type { Env } from '../../../src/io/index.ts';
 import { byText } from './cells.ts';
 import type { LoadCell } from './file_watch.ts';

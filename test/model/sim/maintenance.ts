@@ -1,6 +1,6 @@
 /** Random work of maintenance, from the seed. */
 import type { SeededRandom } from '../../../src/io/index.ts';
-import type { RegionSwitch } from '../../../src/model/index.ts';
+import type { RegionSwitch } from '../../../src/base/model/index.ts';
 
 export type Maintenance =
   | { readonly kind: 'flush' | 'history' | 'vacuum' | 'normalize' }

@@ -3,7 +3,7 @@
  * commit. Reads follow HBase's visible rules by their definition: all cells of
  * the row are looked at each time, and nothing is remembered between them.
  */
-import type { TimeRange, ReadOptions, ScanOptions } from '../../../src/model/index.ts';
+import type { TimeRange, ReadOptions, ScanOptions } from '../../../src/base/model/index.ts';
 import {
   byKey,
   byText,

@@ -2,11 +2,11 @@
  * Watches the commit queue of an open store: which commits it applied, in which order, with which cells. The checker needs
  * it for operations whose outcome nobody heard of; everything it tells is compared with the answers and with the log.
  */
-import { LATER_HEADER_SIZE, laterCellEnd, laterCellsAt } from '../../../src/cell/index.ts';
-import type { RegionServer } from '../../../src/engine/region_server.ts';
-import type { MutationBuffer } from '../../../src/region/index.ts';
-import type { LogRecord } from '../../../src/wal/index.ts';
-import { KIND_COMMIT, KIND_CONTROL, LogReader } from '../../../src/wal/index.ts';
+import { LATER_HEADER_SIZE, laterCellEnd, laterCellsAt } from '../../../src/base/cell/index.ts';
+import type { RegionServer } from '../../../src/core/engine/region_server.ts';
+import type { MutationBuffer } from '../../../src/storage/region/index.ts';
+import type { LogRecord } from '../../../src/storage/wal/index.ts';
+import { KIND_COMMIT, KIND_CONTROL, LogReader } from '../../../src/storage/wal/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { fromKeyValue, textOf, type ModelCell } from './cells.ts';
 

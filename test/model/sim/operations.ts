@@ -20,7 +20,7 @@ import type {
   TableSpec,
   TimeRange,
   Values,
-} from '../../../src/model/index.ts';
+} from '../../../src/base/model/index.ts';
 
 export type Write =
   | { readonly kind: 'put' | 'delete' | 'increment' | 'append'; readonly mutation: Mutation }

@@ -1,5 +1,5 @@
 /** The pins of a run: moments that stay readable whatever happens, until they are released or their lease is over. */
-import type { PinnedSnapshot } from '../../../src/model/index.ts';
+import type { PinnedSnapshot } from '../../../src/base/model/index.ts';
 
 export interface Pin {
   /** Null: of one life. */

@@ -1,5 +1,5 @@
 /** What kind of run a seed gives: how much happens at once, how long lives are, what goes wrong. */
-import type { OpenOptions } from '../../../src/engine/index.ts';
+import type { OpenOptions } from '../../../src/core/engine/index.ts';
 import type { SeededRandom } from '../../../src/io/index.ts';
 import type { WorkloadOptions } from './operations.ts';
 

@@ -4,7 +4,7 @@
  * operations are too few for that. The model judges each read from a raw scan of the same TSO.
  */
 import { seeded, simEnv } from '../../../src/io/index.ts';
-import type { Result } from '../../../src/model/index.ts';
+import type { Result } from '../../../src/base/model/index.ts';
 import { openOn } from '../../support/transactions.ts';
 import { PUT, fromAnswer, type ModelCell } from './cells.ts';
 import { physicalMs, show } from './checker.ts';

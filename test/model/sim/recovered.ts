@@ -1,7 +1,7 @@
 /** What an opening has found, held against what the life before had done. */
-import type { RegionServer } from '../../../src/engine/region_server.ts';
-import { flushedRecordsOf } from '../../../src/manifest/index.ts';
-import { verifyLog } from '../../../src/wal/index.ts';
+import type { RegionServer } from '../../../src/core/engine/region_server.ts';
+import { flushedRecordsOf } from '../../../src/storage/manifest/index.ts';
+import { verifyLog } from '../../../src/storage/wal/index.ts';
 import { cellsText } from './cells.ts';
 import { floorsPut, type FileEvent } from './file_watch.ts';
 import { SimFailure } from './history.ts';

@@ -2,7 +2,7 @@
  * HBase's rules for what a flush or compaction may drop and must drop, said on lists and
  * with nothing of the engine's matcher. Where a rule is not definite, nothing is asked.
  */
-import type { FamilySettings } from '../../../src/model/index.ts';
+import type { FamilySettings } from '../../../src/base/model/index.ts';
 import {
   byKey,
   cellsText,

@@ -1,5 +1,5 @@
 /** Changes of schema on the model: what each does, and whether it is refused. */
-import type { FamilySpec } from '../../../src/model/index.ts';
+import type { FamilySpec } from '../../../src/base/model/index.ts';
 import { byText } from './cells.ts';
 import {
   ModelTable,

@@ -3,9 +3,9 @@
  * kill or a close at a random moment, with faults in between. After each life the checker replays it; after each opening the
  * store must hold what was promised: every commit up to the promise, no hole below the last one, nothing else.
  */
-import { type RegionServer } from '../../../src/engine/region_server.ts';
-import { openRegionServer } from '../../../src/engine/open/open.ts';
-import type { OpenOptions } from '../../../src/engine/index.ts';
+import { type RegionServer } from '../../../src/core/engine/region_server.ts';
+import { openRegionServer } from '../../../src/core/engine/open/open.ts';
+import type { OpenOptions } from '../../../src/core/engine/index.ts';
 import {
   seeded,
   simEnv,

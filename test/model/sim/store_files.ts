@@ -1,11 +1,11 @@
 /** What the simulator reads out of store files, beside the engine: a copy of the bytes, every cell of it. */
-import { READY, WAIT } from '../../../src/cell/index.ts';
-import type { CellSource } from '../../../src/cell/index.ts';
-import { BlockCache, HFileReader } from '../../../src/hfile/index.ts';
-import type { FileStamp as ReaderStamp } from '../../../src/hfile/index.ts';
+import { READY, WAIT } from '../../../src/base/cell/index.ts';
+import type { CellSource } from '../../../src/base/cell/index.ts';
+import { BlockCache, HFileReader } from '../../../src/storage/hfile/index.ts';
+import type { FileStamp as ReaderStamp } from '../../../src/storage/hfile/index.ts';
 import { seeded, SimFs } from '../../../src/io/index.ts';
-import type { FileRecord } from '../../../src/manifest/index.ts';
-import { CellCopy, dropHighOf, dropLowOf } from '../../../src/region/drop_tag.ts';
+import type { FileRecord } from '../../../src/storage/manifest/index.ts';
+import { CellCopy, dropHighOf, dropLowOf } from '../../../src/storage/region/drop_tag.ts';
 import { fromKeyValue, type ModelCell } from './cells.ts';
 import { joined } from './observe.ts';
 

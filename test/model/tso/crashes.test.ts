@@ -3,8 +3,8 @@
  * the process, and none in a synced log, is given twice, and order holds over all restarts.
  */
 import { expect, test } from 'vitest';
-import { joinHalves } from '../../../src/cell/index.ts';
-import { openEngine } from '../../../src/engine/index.ts';
+import { joinHalves } from '../../../src/base/cell/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
 import {
   memoryEnv,
   seeded,
@@ -13,9 +13,9 @@ import {
   simEnv,
   SimTimers,
 } from '../../../src/io/index.ts';
-import { Manifest, type OracleRecord } from '../../../src/manifest/index.ts';
-import { StoreClosedException } from '../../../src/model/index.ts';
-import { inManifest, Oracle, type OraclePersistence } from '../../../src/tso/index.ts';
+import { Manifest, type OracleRecord } from '../../../src/storage/manifest/index.ts';
+import { StoreClosedException } from '../../../src/base/model/index.ts';
+import { inManifest, Oracle, type OraclePersistence } from '../../../src/storage/tso/index.ts';
 import { crashesOf } from '../../support/store.ts';
 import { seeds } from '../../support/rounds.ts';
 

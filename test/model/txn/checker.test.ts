@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import type { Transaction, TransactionOptions } from '../../../src/model/index.ts';
+import type { Transaction, TransactionOptions } from '../../../src/base/model/index.ts';
 import { checkHistory } from './history.ts';
 import type { CheckedStore } from './history.ts';
 import { sampled, seeds } from '../../support/rounds.ts';

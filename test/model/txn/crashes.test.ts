@@ -6,8 +6,8 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
-import { TransactionException } from '../../../src/model/index.ts';
-import type { TransactionStatus } from '../../../src/model/index.ts';
+import { TransactionException } from '../../../src/base/model/index.ts';
+import type { TransactionStatus } from '../../../src/base/model/index.ts';
 import { crashesOf } from '../../support/store.ts';
 import { codeOf, contentOf, openOn } from '../../support/transactions.ts';
 import { simEnv } from '../../../src/io/index.ts';

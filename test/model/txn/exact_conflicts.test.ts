@@ -1,6 +1,6 @@
 /** A transaction conflicts if and only if one of its rows was written, wherever the cells are now. */
 import { expect, test } from 'vitest';
-import { ConflictTest, rowSetOf } from '../../../src/engine/index.ts';
+import { ConflictTest, rowSetOf } from '../../../src/core/engine/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { seeds } from '../../support/rounds.ts';
 import { onStore } from '../../support/transactions.ts';

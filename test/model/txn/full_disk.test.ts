@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';
 import { DiskFullException, StoreException, simEnv } from '../../../src/io/index.ts';
 import type { FsOp, SimEnv } from '../../../src/io/index.ts';
-import type { LoadOperation } from '../../../src/model/index.ts';
+import type { LoadOperation } from '../../../src/base/model/index.ts';
 import { codeOf, contentOf, openOn } from '../../support/transactions.ts';
 
 const NAME = { label: 'job' };

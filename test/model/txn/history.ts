@@ -6,7 +6,7 @@
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
-import type { Table } from '../../../src/model/index.ts';
+import type { Table } from '../../../src/base/model/index.ts';
 import { openOn } from '../../support/transactions.ts';
 
 const WORKERS = 12;

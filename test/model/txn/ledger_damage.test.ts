@@ -5,13 +5,13 @@
 import { describe, expect, test } from 'vitest';
 import { statusLines } from '../../../src/cli/commands/stats.ts';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';
-import { hiddenName } from '../../../src/engine/index.ts';
+import { hiddenName } from '../../../src/core/engine/index.ts';
 import { CorruptionException, simEnv } from '../../../src/io/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
-import { TransactionException } from '../../../src/model/index.ts';
-import type { LoadOperation } from '../../../src/model/index.ts';
+import { TransactionException } from '../../../src/base/model/index.ts';
+import type { LoadOperation } from '../../../src/base/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
-import { LEDGER_TABLE } from '../../../src/txn/ledger.ts';
+import { LEDGER_TABLE } from '../../../src/core/txn/ledger.ts';
 import { codeOf, contentOf, openOn } from '../../support/transactions.ts';
 
 const OPTIONS: StoreOptions = { transactions: { txn_spill_bytes: 200 } };

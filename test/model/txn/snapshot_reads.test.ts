@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { seeded } from '../../../src/io/index.ts';
-import type { Result } from '../../../src/model/index.ts';
+import type { Result } from '../../../src/base/model/index.ts';
 import { codeOf, contentOf, onStore } from '../../support/transactions.ts';
 import { seeds } from '../../support/rounds.ts';
 

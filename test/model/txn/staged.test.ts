@@ -1,9 +1,9 @@
 /** Large transactions: staged as files, made visible in one step, through flushes, splits, compactions and crashes. */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import { changesOf } from '../../../src/feed/index.ts';
-import type { LoadOperation } from '../../../src/model/index.ts';
-import { SPILLS_MAX } from '../../../src/txn/staging/spills.ts';
+import { changesOf } from '../../../src/core/feed/index.ts';
+import type { LoadOperation } from '../../../src/base/model/index.ts';
+import { SPILLS_MAX } from '../../../src/core/txn/staging/spills.ts';
 import { codeOf, contentOf, onStore, openOn } from '../../support/transactions.ts';
 
 const SMALL_SPILL = { transactions: { txn_spill_bytes: 200 } };

@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from 'vitest';
 import { seeded, type SeededRandom, type SimEnv } from '../../../src/io/index.ts';
-import { ASYNC_WAL, FSYNC_WAL, SYNC_WAL } from '../../../src/mutation/index.ts';
-import { lineOf, machine, openLog, type Log } from '../../unit/wal/harness.ts';
+import { ASYNC_WAL, FSYNC_WAL, SYNC_WAL } from '../../../src/base/mutation/index.ts';
+import { lineOf, machine, openLog, type Log } from '../../unit/storage/wal/harness.ts';
 import { seeds } from '../../support/rounds.ts';
 
 const OPTIONS = {

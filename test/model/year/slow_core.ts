@@ -4,8 +4,8 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Env, Job } from '../../../src/io/index.ts';
-import { RewriteControl } from '../../../src/region/index.ts';
-import type { RewriteInput } from '../../../src/region/index.ts';
+import { RewriteControl } from '../../../src/storage/region/index.ts';
+import type { RewriteInput } from '../../../src/storage/region/index.ts';
 
 const STEP_MS = 250;
 

@@ -11,7 +11,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import { SILENT } from '../../../src/engine/index.ts';
+import { SILENT } from '../../../src/core/engine/index.ts';
 import { SeededRandom } from '../../../src/io/index.ts';
 import type { FileSystem } from '../../../src/io/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';

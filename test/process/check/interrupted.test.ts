@@ -1,7 +1,7 @@
 /** A repair that is stopped at any I/O, by a kill or a loss of power, hides no loss. */
 import { expect, test } from 'vitest';
 import { type SimEnv, simEnv } from '../../../src/io/index.ts';
-import { readManifest } from '../../../src/manifest/index.ts';
+import { readManifest } from '../../../src/storage/manifest/index.ts';
 import { session } from '../../support/machine.ts';
 import { findings, keysIn, killedStore, loseManifest, offsetOf } from '../../support/sim_check.ts';
 import { fill, repair, unreported } from '../../support/sim_check.ts';

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, expect, test } from 'vitest';
-import type { Loss } from '../../../src/check/index.ts';
+import type { Loss } from '../../../src/storage/check/index.ts';
 import { check, filesIn, repair, rowsIn } from '../../support/check.ts';
 
 interface Commit {

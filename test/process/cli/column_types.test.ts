@@ -1,8 +1,8 @@
 /** Column types follow their table, on every target. Apache HBase takes part with CELLAR_HBASE. */
 import { expect, test } from 'vitest';
-import { pullTables, pushStore } from '../../../src/migration/index.ts';
-import { readColumnTypes, saveColumnTypes } from '../../../src/model/index.ts';
-import type { PortableConnection } from '../../../src/model/index.ts';
+import { pullTables, pushStore } from '../../../src/tools/migration/index.ts';
+import { readColumnTypes, saveColumnTypes } from '../../../src/base/model/index.ts';
+import type { PortableConnection } from '../../../src/base/model/index.ts';
 import { TARGETS, onFolder } from '../../support/cli_targets.ts';
 import { TIMEOUT, sides } from '../../support/migration.ts';
 

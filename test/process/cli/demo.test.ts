@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { openEngine } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { areaOf, parseQuakes, quakeRow } from '../../../src/cli/demo/data.ts';
 import { demoCommands, describeHoldings, loadDemo } from '../../../src/cli/demo/demo.ts';

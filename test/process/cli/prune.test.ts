@@ -1,7 +1,7 @@
 /** `backup prune` and `backup merge` on the real disk, where copies of a folder differ by inode. */
 import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ApiClient, ApiException } from '../../../src/client/txn/index.ts';
+import { ApiClient, ApiException } from '../../../src/protocol/client/txn/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 

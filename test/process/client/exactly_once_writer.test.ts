@@ -7,13 +7,16 @@ import { describe, expect, test } from 'vitest';
 import {
   ExactlyOnceException,
   ExactlyOnceWriter,
-} from '../../../src/client/exactly_once_writer.ts';
-import type { Committable, ExactlyOnceOptions } from '../../../src/client/exactly_once_writer.ts';
-import { NoAnswerException } from '../../../src/client/txn/index.ts';
+} from '../../../src/protocol/client/exactly_once_writer.ts';
+import type {
+  Committable,
+  ExactlyOnceOptions,
+} from '../../../src/protocol/client/exactly_once_writer.ts';
+import { NoAnswerException } from '../../../src/protocol/client/txn/index.ts';
 import { StoreException, seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
-import { TransactionException } from '../../../src/model/index.ts';
-import type { Transactions } from '../../../src/model/index.ts';
+import { TransactionException } from '../../../src/base/model/index.ts';
+import type { Transactions } from '../../../src/base/model/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 

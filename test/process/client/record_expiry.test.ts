@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { codecs, connect, declareTable, mapOf, required, withDefault } from '../../../src/index.ts';
-import { pullTables } from '../../../src/migration/index.ts';
-import { ttlOfTags } from '../../../src/mutation/index.ts';
+import { pullTables } from '../../../src/tools/migration/index.ts';
+import { ttlOfTags } from '../../../src/base/mutation/index.ts';
 import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
 import { TARGETS } from '../../support/cli_targets.ts';
 import { TIMEOUT, sides } from '../../support/migration.ts';

@@ -1,8 +1,8 @@
 /** Slow reads stop when their caller gives up, and the slow log names them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Reads } from '../../../src/engine/read/reads.ts';
-import { WAIT } from '../../../src/cell/index.ts';
+import { Reads } from '../../../src/core/engine/read/reads.ts';
+import { WAIT } from '../../../src/base/cell/index.ts';
 import { codecs, connect, declareTable, open, required, startServer } from '../../../src/index.ts';
 import { PATIENT } from '../../support/processes.ts';
 import { WAYS, outcomeOf, reach } from '../../support/ways.ts';

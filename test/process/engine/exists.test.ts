@@ -1,7 +1,7 @@
 /** `exists` agrees with `get`, and copies only a row's first live cells. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { seeded } from '../../../src/io/index.ts';
-import { CellBatch } from '../../../src/region/index.ts';
+import { CellBatch } from '../../../src/storage/region/index.ts';
 import { WAYS, reach } from '../../support/ways.ts';
 
 test.each([...WAYS, 'native'])('on %s, it reads one cell of a wide row', async (way) => {

@@ -15,8 +15,8 @@ import {
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { openEngine } from '../../../src/engine/index.ts';
-import type { EmbeddedConnection, OpenOptions } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
+import type { EmbeddedConnection, OpenOptions } from '../../../src/core/engine/index.ts';
 import {
   FolderLockedException,
   ReadOnlyException,

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { codecs, connect, declareTable, mapOf, open, startServer } from '../../../src/index.ts';
-import { dropIndex } from '../../../src/records/index.ts';
+import { dropIndex } from '../../../src/base/records/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { pullTables, pushStore } from '../../../src/migration/index.ts';
-import { changeOf } from '../../../src/model/descriptors/changes.ts';
-import { readIndexes, withoutEntries } from '../../../src/model/index.ts';
+import { pullTables, pushStore } from '../../../src/tools/migration/index.ts';
+import { changeOf } from '../../../src/base/model/descriptors/changes.ts';
+import { readIndexes, withoutEntries } from '../../../src/base/model/index.ts';
 
 const fields = { email: codecs.text };
 const indexes = { one: { on: ['email'], unique: true }, any: { on: ['email desc'] } };

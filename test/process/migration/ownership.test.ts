@@ -2,12 +2,17 @@
 import { describe, expect, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { pullStatus, pullTables, pushStatus, pushStore } from '../../../src/migration/index.ts';
-import { readPushState, savePushState } from '../../../src/migration/push_state.ts';
-import { DoNotRetryIOException } from '../../../src/model/index.ts';
-import type { PortableConnection } from '../../../src/model/index.ts';
-import { HBaseAdmin } from '../../../src/client/cluster/admin.ts';
-import { HBaseTable } from '../../../src/client/cluster/table.ts';
+import {
+  pullStatus,
+  pullTables,
+  pushStatus,
+  pushStore,
+} from '../../../src/tools/migration/index.ts';
+import { readPushState, savePushState } from '../../../src/tools/migration/push_state.ts';
+import { DoNotRetryIOException } from '../../../src/base/model/index.ts';
+import type { PortableConnection } from '../../../src/base/model/index.ts';
+import { HBaseAdmin } from '../../../src/protocol/client/cluster/admin.ts';
+import { HBaseTable } from '../../../src/protocol/client/cluster/table.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { TIMEOUT, dump, fill, sides } from '../../support/migration.ts';
 

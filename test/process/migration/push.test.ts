@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { cancelPush, pushStatus, pushStore } from '../../../src/migration/index.ts';
+import { cancelPush, pushStatus, pushStore } from '../../../src/tools/migration/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { TIMEOUT, dump, fill, mixedWrite, sides } from '../../support/migration.ts';
 

@@ -9,8 +9,8 @@ import fs from 'fs-extra';
 import { describe, expect, test } from 'vitest';
 import { open, realEnv, startServer } from '../../../src/index.ts';
 import type { Connection } from '../../../src/index.ts';
-import { cancelPush, pushStatus, pushStore } from '../../../src/migration/index.ts';
-import { pullStatus, pullTables, unfollow } from '../../../src/migration/index.ts';
+import { cancelPush, pushStatus, pushStore } from '../../../src/tools/migration/index.ts';
+import { pullStatus, pullTables, unfollow } from '../../../src/tools/migration/index.ts';
 import { cellsOf, RELEASES } from '../../release/fixture.ts';
 
 const URL = 'hbase+rpc://cluster.invalid:16020';

@@ -75,7 +75,7 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
   });
 
   test('has bundles instead of modules, and its command runs them under any flag', async () => {
-    expect(packed.filter((file) => /\.map$|^dist\/engine\//.test(file))).toEqual([]);
+    expect(packed.filter((file) => /\.map$|^dist\/core\//.test(file))).toEqual([]);
     const main = path.join(app, 'node_modules/cellardb/dist/cli/main.cjs');
     const script = ["create 't', 'f'", "put 't', 'r', 'f:q', 'v'", "flush 't'", "count 't'"];
     const command = [main, 'shell', 'store', ...script.flatMap((line) => ['-e', line])];

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { encode } from '../../support/memstore_model.ts';
 
-const MODULE = new URL('../../../dist/region/memstore/index.js', import.meta.url);
+const MODULE = new URL('../../../dist/storage/region/memstore/index.js', import.meta.url);
 const BYTES = 8 * 1024 * 1024;
 
 test('unreferenced memstores and their images are collected as more are made', () => {

@@ -6,7 +6,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:f
 import { connect, createServer } from 'node:net';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { dialHolder } from '../../../src/client/index.ts';
+import { dialHolder } from '../../../src/protocol/client/index.ts';
 import { open, openShared } from '../../../src/index.ts';
 import { newHolderRecord, readHolderRecord, writeHolderRecord } from '../../../src/io/index.ts';
 import { socketPathsOf } from '../../../src/io/index.ts';

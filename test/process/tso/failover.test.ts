@@ -11,12 +11,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { connect } from '../../../src/client/index.ts';
+import { connect } from '../../../src/protocol/client/index.ts';
 import { startServer } from '../../../src/index.ts';
 import type { RunningServer } from '../../../src/index.ts';
 import { HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
-import { orderViolations } from '../../unit/tso/order.ts';
-import type { Grant } from '../../unit/tso/order.ts';
+import { orderViolations } from '../../unit/storage/tso/order.ts';
+import type { Grant } from '../../unit/storage/tso/order.ts';
 
 const FAULTS = Number(process.env['TSO_FAULTS'] ?? 8);
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.cjs', import.meta.url));

@@ -3,7 +3,7 @@
  * say the same, with the HTTP status, and whether to repeat.
  */
 import { afterEach, describe, expect, test } from 'vitest';
-import { ApiClient, RemoteTransactions } from '../../../src/client/txn/index.ts';
+import { ApiClient, RemoteTransactions } from '../../../src/protocol/client/txn/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';
 import { StoreException, memoryEnv, realEnv } from '../../../src/io/index.ts';
@@ -12,8 +12,8 @@ import {
   RegionTooBusyException,
   SnapshotTooOld,
   StoreClosedException,
-} from '../../../src/model/index.ts';
-import type { TransactionOptions, Transactions } from '../../../src/model/index.ts';
+} from '../../../src/base/model/index.ts';
+import type { TransactionOptions, Transactions } from '../../../src/base/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { shownError } from '../../../src/server/http/api/answers.ts';
 

@@ -1,6 +1,6 @@
 /** A two-phase load does what the same operation does on a table, however it reaches the store. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { encodeLine } from '../../../src/client/txn/load_line.ts';
+import { encodeLine } from '../../../src/protocol/client/txn/load_line.ts';
 import { ApiClient, ExactlyOnceWriter, RemoteTransactions } from '../../../src/index.ts';
 import { connect, startServer } from '../../../src/index.ts';
 import { parseLines } from '../../../src/server/http/api/load_lines.ts';

@@ -6,10 +6,14 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { TransactionException, TsoNotCalibrated, XaException } from '../../../src/model/index.ts';
-import type { XaCode, XaResource, Xid } from '../../../src/model/index.ts';
+import {
+  TransactionException,
+  TsoNotCalibrated,
+  XaException,
+} from '../../../src/base/model/index.ts';
+import type { XaCode, XaResource, Xid } from '../../../src/base/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
-import { xaExceptionOf } from '../../../src/txn/xa.ts';
+import { xaExceptionOf } from '../../../src/core/txn/xa.ts';
 
 type State =
   | 'none'

@@ -8,7 +8,7 @@ import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { memoryEnv, realEnv, seeded } from '../../../src/io/index.ts';
 import type { SeededRandom } from '../../../src/io/index.ts';
-import type { CellInput, DeleteSpec } from '../../../src/model/index.ts';
+import type { CellInput, DeleteSpec } from '../../../src/base/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 
 const STEPS = 100;

@@ -1,9 +1,9 @@
 /** `cellar check`: a store that is whole, one whose oracle has lost its state, which is repaired, one with a damaged ledger. */
 import { expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
-import { hiddenName } from '../../../src/engine/index.ts';
-import { Manifest, ONLY, put, remove } from '../../../src/manifest/index.ts';
-import { LEDGER_TABLE } from '../../../src/txn/index.ts';
+import { hiddenName } from '../../../src/core/engine/index.ts';
+import { Manifest, ONLY, put, remove } from '../../../src/storage/manifest/index.ts';
+import { LEDGER_TABLE } from '../../../src/core/txn/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
 import { cliLogger, openFolder } from '../../../src/cli/server/store.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { typedCsvLines, typedRow } from '../../../console/rows/result_file.ts';
 import { codecs, declareTable, mapOf, open, orderedKey } from '../../../src/index.ts';
 import { required, withDefault } from '../../../src/index.ts';
-import { TypedText, readSavedTypes } from '../../../src/model/index.ts';
+import { TypedText, readSavedTypes } from '../../../src/base/model/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 const { date, double, int, text } = codecs;

@@ -1,7 +1,7 @@
 /** `cellar verify` of a folder that holds an export and backups. */
 import { expect, test } from 'vitest';
-import { readExportManifest } from '../../../src/transfer/index.ts';
-import { openEngine } from '../../../src/engine/index.ts';
+import { readExportManifest } from '../../../src/tools/transfer/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 test('a backup in the folder of an export does not hide damage to the export', async () => {

@@ -1,7 +1,7 @@
 /** Damage in the last WAL segment looks like the WAL's end. Dumps and replays must report it. */
 import { expect, test } from 'vitest';
-import { listBackups } from '../../../src/backup/index.ts';
-import { openEngine } from '../../../src/engine/index.ts';
+import { listBackups } from '../../../src/tools/backup/index.ts';
+import { openEngine } from '../../../src/core/engine/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 const COMMITS = 40;

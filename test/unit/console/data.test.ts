@@ -6,9 +6,9 @@ import { filterText } from '../../../console/rows/conditions.ts';
 import type { Condition } from '../../../console/rows/conditions.ts';
 import { csvLines, fileRow, jsonLines } from '../../../console/rows/result_file.ts';
 import { flinkTable } from '../../../console/tables/flink.ts';
-import { fromStringBinary } from '../../../src/cell/index.ts';
+import { fromStringBinary } from '../../../src/base/cell/index.ts';
 import { open } from '../../../src/index.ts';
-import { numberBytes } from '../../../src/model/index.ts';
+import { numberBytes } from '../../../src/base/model/index.ts';
 import { byteTextOf } from '../../../src/server/http/api/byte_text.ts';
 
 const apiText = (value: string | Uint8Array) => byteTextOf({}).write(Buffer.from(value));

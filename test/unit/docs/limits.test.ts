@@ -1,48 +1,50 @@
 /** The table of `docs/reference.md` has the code's numbers, and every limit of a listener. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { settingsOf } from '../../../src/engine/options.ts';
-import { GATEWAY_LIMITS } from '../../../src/gateway/limits.ts';
+import { settingsOf } from '../../../src/core/engine/options.ts';
+import { GATEWAY_LIMITS } from '../../../src/protocol/gateway/limits.ts';
 import { HTTP_LIMITS } from '../../../src/server/http/limits.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
-import { TRANSACTION_KNOB_DEFAULTS } from '../../../src/txn/knobs.ts';
+import { TRANSACTION_KNOB_DEFAULTS } from '../../../src/core/txn/knobs.ts';
 
 /** The constant of each limit that has no setting, as `file#name`. */
 const CONSTANTS: Readonly<Record<string, string>> = {
   'Writes to one table that wait for memory or the WAL while they hold row locks':
-    'engine/write/write_line.ts#RUNNING_MAX',
-  'Block cache: an eighth of the memory, at most': 'engine/options.ts#CACHE_BYTES_MAX',
-  'Row key, bytes': 'cell/key_value.ts#ROW_LENGTH_MAX',
-  Cell: 'model/descriptors/family_settings.ts#MAX_CELL_SIZE_DEFAULT',
-  'Row that is read whole': 'region/scan/cell_batch.ts#ROW_BYTES_MAX',
-  'Regions of a new table': 'model/descriptors/splits.ts#REGIONS_MAX',
-  Nonces: 'engine/commit/nonce_table.ts#keptCount',
-  'Age of a nonce': 'engine/commit/nonces.ts#NONCE_KEPT_MS',
+    'core/engine/write/write_line.ts#RUNNING_MAX',
+  'Block cache: an eighth of the memory, at most': 'core/engine/options.ts#CACHE_BYTES_MAX',
+  'Row key, bytes': 'base/cell/key_value.ts#ROW_LENGTH_MAX',
+  Cell: 'base/model/descriptors/family_settings.ts#MAX_CELL_SIZE_DEFAULT',
+  'Row that is read whole': 'storage/region/scan/cell_batch.ts#ROW_BYTES_MAX',
+  'Regions of a new table': 'base/model/descriptors/splits.ts#REGIONS_MAX',
+  Nonces: 'core/engine/commit/nonce_table.ts#keptCount',
+  'Age of a nonce': 'core/engine/commit/nonces.ts#NONCE_KEPT_MS',
   'Lease of an unnamed snapshot, or of the history that a scanner needs':
-    'engine/state/pins.ts#LEASE_MS',
+    'core/engine/state/pins.ts#LEASE_MS',
   'Files open for reading': 'io/real/descriptor_limit.ts#files',
   'Error message, characters': 'io/errors.ts#MESSAGE_LENGTH_MAX',
-  'Flushed memstores that open scanners hold': 'engine/read/open_scans.ts#SUSPEND_SHARE',
-  'Scanners that keep their cursors': 'engine/read/open_scans.ts#SCANS_ACTIVE_MAX',
-  'Scanners idle inside a row': 'engine/read/open_scans.ts#SCANS_IN_ROW_MAX',
-  'Depth of nested filters': 'filter/build.ts#DEPTH_MAX',
-  'Items in the lists of a filter over RPC': 'wire/filter_message.ts#ITEMS_MAX',
-  'Instructions of a regular expression': 'filter/regex/compiler.ts#PROGRAM_LENGTH_MAX',
-  "Steps of a filter's regular expressions on one cell": 'filter/regex/limits.ts#REGEX_STEPS_MAX',
+  'Flushed memstores that open scanners hold': 'core/engine/read/open_scans.ts#SUSPEND_SHARE',
+  'Scanners that keep their cursors': 'core/engine/read/open_scans.ts#SCANS_ACTIVE_MAX',
+  'Scanners idle inside a row': 'core/engine/read/open_scans.ts#SCANS_IN_ROW_MAX',
+  'Depth of nested filters': 'base/filter/build.ts#DEPTH_MAX',
+  'Items in the lists of a filter over RPC': 'protocol/wire/filter_message.ts#ITEMS_MAX',
+  'Instructions of a regular expression': 'base/filter/regex/compiler.ts#PROGRAM_LENGTH_MAX',
+  "Steps of a filter's regular expressions on one cell":
+    'base/filter/regex/limits.ts#REGEX_STEPS_MAX',
   'Further steps of each expression for each character':
-    'filter/regex/limits.ts#REGEX_STEPS_PER_CHARACTER',
+    'base/filter/regex/limits.ts#REGEX_STEPS_PER_CHARACTER',
   'Steps for each character with lookarounds or back references':
-    'filter/regex/backtracker.ts#STEPS_PER_CHARACTER_MAX',
-  'Backtracking stack, entries of 8 bytes': 'filter/regex/limits.ts#REGEX_STACK_MAX',
+    'base/filter/regex/backtracker.ts#STEPS_PER_CHARACTER_MAX',
+  'Backtracking stack, entries of 8 bytes': 'base/filter/regex/limits.ts#REGEX_STACK_MAX',
   'Reads and writes of all running `transact` calls':
-    'engine/transact/memory.ts#TRANSACT_BYTES_MIN',
-  'Attempts of a `transact` call': 'front/transact_options.ts#ATTEMPTS_MAX',
-  'The turn of a transaction that has conflicted': 'engine/commit/turns.ts#TURN_LEASE_MS_MAX',
-  'One snapshot transaction': 'txn/incoming_load.ts#SNAPSHOT_BYTES_MAX',
-  'Loads of one transaction': 'txn/incoming_load.ts#LOADS_MAX',
-  'All small and snapshot transactions in memory': 'txn/incoming_load.ts#RESIDENT_BYTES_MIN',
-  'Rows that a `MIN_DELTA` change feed holds': 'feed/min_delta.ts#HELD_BYTES_MAX',
-  'Request memory of all protocols together': 'budget/request_memory.ts#REQUEST_MEMORY_BYTES',
+    'core/engine/transact/memory.ts#TRANSACT_BYTES_MIN',
+  'Attempts of a `transact` call': 'base/front/transact_options.ts#ATTEMPTS_MAX',
+  'The turn of a transaction that has conflicted': 'core/engine/commit/turns.ts#TURN_LEASE_MS_MAX',
+  'One snapshot transaction': 'core/txn/incoming_load.ts#SNAPSHOT_BYTES_MAX',
+  'Loads of one transaction': 'core/txn/incoming_load.ts#LOADS_MAX',
+  'All small and snapshot transactions in memory': 'core/txn/incoming_load.ts#RESIDENT_BYTES_MIN',
+  'Rows that a `MIN_DELTA` change feed holds': 'core/feed/min_delta.ts#HELD_BYTES_MAX',
+  'Request memory of all protocols together':
+    'protocol/budget/request_memory.ts#REQUEST_MEMORY_BYTES',
   'Actions of one batch': 'server/rpc/client_service/batch_room.ts#ACTIONS_MAX',
   'Actions of a batch in one turn of the event loop': 'server/rpc/turns.ts#ACTIONS_PER_TURN',
   'Large and pipelined requests in one turn of the event loop': 'server/rpc/budget.ts#TURN_MS',
@@ -50,7 +52,7 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'RPC scanners that keep a page buffer and cursors between calls':
     'server/rpc/client_service/scanners.ts#WARM_SCANNERS_MAX',
   'Least time for which an idle scanner keeps its buffer and cursors':
-    'budget/lease_table.ts#SWEEP_MS',
+    'protocol/budget/lease_table.ts#SWEEP_MS',
   'Finished procedures': 'server/master/procedures.ts#KEPT_MAX',
   'Table, region and namespace locks': 'server/master/locks.ts#LOCKS_MAX',
   'Body of a put or delete': 'server/http/routes.ts#WRITE_BYTES_MAX',
@@ -64,12 +66,12 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Partial packets of all connections': 'server/zookeeper/zookeeper_server.ts#INPUT_BYTES_MAX',
   'Connections that have sent nothing': 'server/net/listener.ts#SILENT_MAX',
   'TLS handshakes of a listener': 'server/net/listener.ts#HANDSHAKES_MAX',
-  'Elements in one Thrift request': 'gateway/thrift/transports.ts#REQUEST_ITEMS_MAX',
+  'Elements in one Thrift request': 'protocol/gateway/thrift/transports.ts#REQUEST_ITEMS_MAX',
   'Requests above 64 KiB that are decoded or running':
     'server/gateway/run_queue.ts#RUNNING_BYTES_MAX',
   'Rows and cells of a Thrift batch in one turn of the event loop':
-    'gateway/thrift/operations.ts#PART_ITEMS_MAX',
-  'Values in one REST body': 'gateway/rest/formats/messages.ts#VALUES_MAX',
+    'protocol/gateway/thrift/operations.ts#PART_ITEMS_MAX',
+  'Values in one REST body': 'protocol/gateway/rest/formats/messages.ts#VALUES_MAX',
 };
 
 const UNITS: Readonly<Record<string, number>> = {

@@ -54,17 +54,17 @@ test('a script that is said to run an example exists', () => {
 
 /** Files whose exported interfaces and classes are public. */
 const API_FILES = [
-  'src/model/api.ts',
-  'src/model/transactions.ts',
-  'src/model/result.ts',
-  'src/model/records/typed_api.ts',
-  'src/model/records/ordered_key.ts',
-  'src/model/records/codecs.ts',
+  'src/base/model/api.ts',
+  'src/base/model/transactions.ts',
+  'src/base/model/result.ts',
+  'src/base/model/records/typed_api.ts',
+  'src/base/model/records/ordered_key.ts',
+  'src/base/model/records/codecs.ts',
   'src/embedded/open.ts',
   'src/embedded/backups.ts',
   'src/server/start/server_api.ts',
-  'src/client/buffered_writer.ts',
-  'src/client/exactly_once_writer.ts',
+  'src/protocol/client/buffered_writer.ts',
+  'src/protocol/client/exactly_once_writer.ts',
   'src/testing/test_clock.ts',
   'src/testing/test_machine.ts',
 ];

@@ -10,7 +10,7 @@ import { processHost } from '../../../src/cli/server/serve.ts';
 import { KNOBS } from '../../../src/embedded/knobs.ts';
 import { OPEN_OPTIONS } from '../../../src/embedded/named_options.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES } from '../../../src/model/index.ts';
+import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES } from '../../../src/base/model/index.ts';
 import { ROUTES } from '../../../src/server/http/routes.ts';
 import { ROOT, textOf } from '../../support/pages.ts';
 

@@ -1,8 +1,13 @@
 /** Region sizes, split policies and store file trackers. Expected values are HBase 2.6.3's. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { startServer } from '../../../src/server/index.ts';
-import { Fields, MessageWriter, encodeTable, encodeTableName } from '../../../src/wire/index.ts';
-import { decodeTable, encodeRegionSpecifier } from '../../../src/wire/index.ts';
+import {
+  Fields,
+  MessageWriter,
+  encodeTable,
+  encodeTableName,
+} from '../../../src/protocol/wire/index.ts';
+import { decodeTable, encodeRegionSpecifier } from '../../../src/protocol/wire/index.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 import { outcomeOf } from './rpc/served.ts';
 

@@ -1,5 +1,5 @@
 /** A connection whose figures a test sets, and that no operation reaches. */
-import type { Admin, Connection, StoreStatus, Table } from '../../../src/model/index.ts';
+import type { Admin, Connection, StoreStatus, Table } from '../../../src/base/model/index.ts';
 
 export const STATUS: StoreStatus = {
   data: '/var/lib/cellar',

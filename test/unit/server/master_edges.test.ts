@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
-import { decodeRequest } from '../../../src/wire/admin/codec.ts';
+import { decodeRequest } from '../../../src/protocol/wire/admin/codec.ts';
 import {
   Fields,
   MessageWriter,
@@ -11,7 +11,7 @@ import {
   encodeRegionSpecifier,
   encodeTable,
   encodeTableName,
-} from '../../../src/wire/index.ts';
+} from '../../../src/protocol/wire/index.ts';
 import { hold } from '../../support/races.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 import { outcomeOf } from './rpc/served.ts';

@@ -1,11 +1,11 @@
 /** hbase:meta as a table: its rows, their order, and how they follow the catalog. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { END, WAIT } from '../../../src/cell/index.ts';
+import { END, WAIT } from '../../../src/base/cell/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import { normalizeScan } from '../../../src/model/index.ts';
-import type { ScanOptions } from '../../../src/model/index.ts';
-import { CellBatch } from '../../../src/region/index.ts';
+import { normalizeScan } from '../../../src/base/model/index.ts';
+import type { ScanOptions } from '../../../src/base/model/index.ts';
+import { CellBatch } from '../../../src/storage/region/index.ts';
 import { Cluster, compareMetaRows } from '../../../src/server/meta/index.ts';
 import { ServerPlace } from '../../../src/server/net/place.ts';
 import type { RpcPeer, SystemRegion } from '../../../src/server/rpc/service.ts';

@@ -1,7 +1,7 @@
 /** Procedures: at once, later, repeated, failed; on a clock that is stepped. */
 import { describe, expect, test } from 'vitest';
 import { simEnv } from '../../../src/io/index.ts';
-import { RegionTooBusyException, TableNotFoundException } from '../../../src/model/index.ts';
+import { RegionTooBusyException, TableNotFoundException } from '../../../src/base/model/index.ts';
 import { Procedures } from '../../../src/server/master/procedures.ts';
 
 const request = (nonce: string | null = null, failsLater = false) => ({

@@ -1,7 +1,7 @@
 /** Stops and starts of a server whose store stays open, and the folders that stand in for HDFS. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { RequestMemory } from '../../../src/budget/index.ts';
+import { RequestMemory } from '../../../src/protocol/budget/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { RestartableServer } from '../../../src/server/index.ts';

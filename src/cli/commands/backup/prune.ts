@@ -1,14 +1,19 @@
 /** `cellar backup delete` and `cellar backup prune`. */
 import type { Command } from 'commander';
-import { deleteBackups, listBackups, pruneBackups, storeText } from '../../../backup/index.ts';
+import {
+  deleteBackups,
+  listBackups,
+  pruneBackups,
+  storeText,
+} from '../../../tools/backup/index.ts';
 import type {
   Backup,
   BackupOwner,
   PrunePlan,
   PruneRule,
   SparedChain,
-} from '../../../backup/index.ts';
-import { ApiException } from '../../../client/txn/index.ts';
+} from '../../../tools/backup/index.ts';
+import { ApiException } from '../../../protocol/client/txn/index.ts';
 import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import type { Printer } from '../../runtime/output.ts';

@@ -1,7 +1,7 @@
 /** `--index` of `scan` and `count`. */
 import { Option } from 'commander';
-import { UntypedIndex } from '../../../records/index.ts';
-import type { Scanner } from '../../../model/index.ts';
+import { UntypedIndex } from '../../../base/records/index.ts';
+import type { Scanner } from '../../../base/model/index.ts';
 import { scanOptionsOf, type ScanFlags } from '../../options/read_options.ts';
 import type { WhereFlags } from '../../options/where.ts';
 import { CellStyle } from '../../results/cell_output.ts';

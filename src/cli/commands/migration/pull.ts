@@ -1,13 +1,13 @@
 /** `cellar pull`: copies tables of an HBase cluster into the store, and follows them. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary } from '../../../cell/index.ts';
+import { fromStringBinary } from '../../../base/cell/index.ts';
 import type {
   PeerOptions,
   PeerStatus,
   PullAction,
   PullReport,
   PullStatus,
-} from '../../../migration/index.ts';
+} from '../../../tools/migration/index.ts';
 import { UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, clusterOptionsOf } from './options.ts';

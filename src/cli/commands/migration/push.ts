@@ -1,6 +1,6 @@
 /** `cellar push`: moves the store to an HBase cluster. */
 import { Option, type Command } from 'commander';
-import type { PushAction, PushReport, PushStatus } from '../../../migration/index.ts';
+import type { PushAction, PushReport, PushStatus } from '../../../tools/migration/index.ts';
 import { UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, copyOptionsOf, storeFlagsOf } from './options.ts';

@@ -1,6 +1,6 @@
 /** `cellar maintain`. */
 import type { Command } from 'commander';
-import type { Chore, DiskUse, MaintainResult } from '../../../model/index.ts';
+import type { Chore, DiskUse, MaintainResult } from '../../../base/model/index.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { targetCommand } from '../../targets/target.ts';
 import type { TargetOptions } from '../../targets/target.ts';

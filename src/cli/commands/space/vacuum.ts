@@ -1,7 +1,7 @@
 /** `cellar vacuum`. */
 import type { Command } from 'commander';
-import type { VacuumPlan } from '../../../engine/index.ts';
-import type { VacuumHolder, VacuumResult } from '../../../model/index.ts';
+import type { VacuumPlan } from '../../../core/engine/index.ts';
+import type { VacuumHolder, VacuumResult } from '../../../base/model/index.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { requireCellar } from '../../targets/hbase.ts';
 import { targetCommand, withStore } from '../../targets/target.ts';

@@ -1,6 +1,6 @@
 /** Values of the shell's language, and Ruby's conversions of them to text. */
 import { isUtf8 } from 'node:buffer';
-import { toStringBinary } from '../../../cell/index.ts';
+import { toStringBinary } from '../../../base/cell/index.ts';
 
 /** A Ruby Float. Plain numbers are integers, because `1.0` and `1` are stored differently. */
 export class Float {

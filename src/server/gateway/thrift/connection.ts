@@ -3,13 +3,18 @@
  * the previous response, so responses are in order and a slow reader holds one at most.
  */
 import type { Socket } from 'node:net';
-import { SMALL_REQUEST_BYTES } from '../../../budget/index.ts';
-import type { Hold, Pool } from '../../../budget/index.ts';
-import type { ScannerLeases } from '../../../gateway/index.ts';
-import { FORMAT_HEAD_SIZE, Pace, RequestSplitter } from '../../../gateway/thrift/index.ts';
-import { Session, detectFormat } from '../../../gateway/thrift/index.ts';
-import type { CallContext, OpenScan, Protocol, Protocols } from '../../../gateway/thrift/index.ts';
-import type { Response, ServiceName } from '../../../gateway/thrift/index.ts';
+import { SMALL_REQUEST_BYTES } from '../../../protocol/budget/index.ts';
+import type { Hold, Pool } from '../../../protocol/budget/index.ts';
+import type { ScannerLeases } from '../../../protocol/gateway/index.ts';
+import { FORMAT_HEAD_SIZE, Pace, RequestSplitter } from '../../../protocol/gateway/thrift/index.ts';
+import { Session, detectFormat } from '../../../protocol/gateway/thrift/index.ts';
+import type {
+  CallContext,
+  OpenScan,
+  Protocol,
+  Protocols,
+} from '../../../protocol/gateway/thrift/index.ts';
+import type { Response, ServiceName } from '../../../protocol/gateway/thrift/index.ts';
 import { exceptionOf } from '../../rpc/exceptions.ts';
 import { logIfTlsHello } from '../../net/tls.ts';
 import type { GatewayContext } from '../context.ts';

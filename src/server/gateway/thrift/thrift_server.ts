@@ -1,9 +1,9 @@
 /** The connections of one Thrift service, with their scanners and their pool of memory. */
 import type { Socket } from 'node:net';
-import type { Pool } from '../../../budget/index.ts';
-import { ScannerLeases } from '../../../gateway/index.ts';
-import { loadProtocols } from '../../../gateway/thrift/index.ts';
-import type { OpenScan, Protocols, ServiceName } from '../../../gateway/thrift/index.ts';
+import type { Pool } from '../../../protocol/budget/index.ts';
+import { ScannerLeases } from '../../../protocol/gateway/index.ts';
+import { loadProtocols } from '../../../protocol/gateway/thrift/index.ts';
+import type { OpenScan, Protocols, ServiceName } from '../../../protocol/gateway/thrift/index.ts';
 import type { Timer } from '../../../io/index.ts';
 import type { ProtocolServer } from '../../net/protocol_server.ts';
 import type { GatewayContext } from '../context.ts';

@@ -1,6 +1,6 @@
 /** The JSON responses of the HTTP API, and the status of each error. */
-import { ReaderException } from '../../../feed/index.ts';
-import type { ReaderErrorCode } from '../../../feed/index.ts';
+import { ReaderException } from '../../../core/feed/index.ts';
+import type { ReaderErrorCode } from '../../../core/feed/index.ts';
 import { DiskFullException, StoreException, toError } from '../../../io/index.ts';
 import {
   NamespaceNotFoundException,
@@ -12,13 +12,13 @@ import {
   TransactionException,
   TsoExhausted,
   TsoNotCalibrated,
-} from '../../../model/index.ts';
+} from '../../../base/model/index.ts';
 import type {
   RollbackAnswer,
   TransactionAnswer,
   TransactionErrorCode,
   TransactionStatus,
-} from '../../../model/index.ts';
+} from '../../../base/model/index.ts';
 import { AccessDeniedException } from '../../errors.ts';
 
 export interface Answer {

@@ -8,7 +8,7 @@ import {
   IllegalArgumentException,
   RegionTooBusyException,
   checkOptionNames,
-} from '../../../model/index.ts';
+} from '../../../base/model/index.ts';
 import { matchesHash, parsePasswordHash } from '../../access/password_hash.ts';
 import type { PasswordHash } from '../../access/password_hash.ts';
 

@@ -1,6 +1,6 @@
 /** Converts keys, qualifiers and values to and from JSON strings. Both forms are lossless. */
 import { isUtf8 } from 'node:buffer';
-import { fromStringBinary, toStringBinary } from '../../../cell/index.ts';
+import { fromStringBinary, toStringBinary } from '../../../base/cell/index.ts';
 import { badRequest, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 

@@ -1,8 +1,8 @@
 /** `GET /api/changes`: the change feed as lines of JSON, streamed as fast as the client takes them. */
 import { createGzip, constants } from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../../feed/index.ts';
-import type { ChangesOptions, FormatOptions } from '../../../feed/index.ts';
+import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../../core/feed/index.ts';
+import type { ChangesOptions, FormatOptions } from '../../../core/feed/index.ts';
 import { countedStream } from '../large_responses.ts';
 import { warningsMember } from '../warnings.ts';
 import type { ApiDependencies } from './dependencies.ts';

@@ -2,11 +2,11 @@
  * Streams the body of a load into its transaction, in pieces of about 1 MiB that end where a
  * record (a line, or a cell) ends. Only the bytes of the piece in progress are buffered here.
  */
-import type { RequestMemory } from '../../../budget/index.ts';
-import { u32 } from '../../../cell/index.ts';
-import { TransactionException } from '../../../model/index.ts';
-import type { LoadResult } from '../../../model/index.ts';
-import type { LoadPiece, LoadStream } from '../../../txn/index.ts';
+import type { RequestMemory } from '../../../protocol/budget/index.ts';
+import { u32 } from '../../../base/cell/index.ts';
+import { TransactionException } from '../../../base/model/index.ts';
+import type { LoadResult } from '../../../base/model/index.ts';
+import type { LoadPiece, LoadStream } from '../../../core/txn/index.ts';
 import { readBody } from '../body_reader.ts';
 import type { BodySource } from '../body_reader.ts';
 import { bodyOf, refuse } from './body.ts';

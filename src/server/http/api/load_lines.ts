@@ -9,10 +9,14 @@
  * also have `table`, and `ttl` in milliseconds.
  */
 import { isUtf8 } from 'node:buffer';
-import { TransactionException } from '../../../model/index.ts';
-import type { CellInput, Column, DeleteSpec, LoadOperation } from '../../../model/index.ts';
-import { UnreadableFileException, sniffEncoding, unicodeConverter } from '../../../text/index.ts';
-import type { Converter } from '../../../text/index.ts';
+import { TransactionException } from '../../../base/model/index.ts';
+import type { CellInput, Column, DeleteSpec, LoadOperation } from '../../../base/model/index.ts';
+import {
+  UnreadableFileException,
+  sniffEncoding,
+  unicodeConverter,
+} from '../../../base/text/index.ts';
+import type { Converter } from '../../../base/text/index.ts';
 
 export type LineEncoding = 'base64' | 'utf8';
 

@@ -1,7 +1,7 @@
 /** Turns the query of a row route into the options of a get or scan. All throw BAD_REQUEST. */
-import { NO_BYTES, afterPrefix, compareBytes, lesserEnd } from '../../../cell/index.ts';
-import { TIME_FORMS, parseTime } from '../../../model/index.ts';
-import type { AsOf, ReadOptions, ScanOptions } from '../../../model/index.ts';
+import { NO_BYTES, afterPrefix, compareBytes, lesserEnd } from '../../../base/cell/index.ts';
+import { TIME_FORMS, parseTime } from '../../../base/model/index.ts';
+import type { AsOf, ReadOptions, ScanOptions } from '../../../base/model/index.ts';
 import { byteTextOf, bytesOf, selectionOf } from './byte_text.ts';
 import type { Selection } from './byte_text.ts';
 import { badRequest, flagOf, numberOf, textOf } from './request.ts';

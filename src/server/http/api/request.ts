@@ -3,8 +3,8 @@
  * send. The readers of one parameter return undefined if it is absent, and throw BAD_REQUEST.
  */
 import type { FastifyRequest } from 'fastify';
-import { TransactionException } from '../../../model/index.ts';
-import type { TransactionName } from '../../../model/index.ts';
+import { TransactionException } from '../../../base/model/index.ts';
+import type { TransactionName } from '../../../base/model/index.ts';
 import { readWholeBody } from '../body_reader.ts';
 import { routeOf } from '../routes.ts';
 import { bodyOf } from './body.ts';

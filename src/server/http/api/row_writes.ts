@@ -4,8 +4,8 @@
  *     POST /api/tables/NAME/put       {"row":"r","cells":{"f:q":"v"},"ts":…}
  *     POST /api/tables/NAME/delete    {"row":"r","columns":["f","g:q"],"ts":…}
  */
-import { openToolTable } from '../../../records/index.ts';
-import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../model/index.ts';
+import { openToolTable } from '../../../base/records/index.ts';
+import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../base/model/index.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, tableNameOf } from './request.ts';

@@ -1,5 +1,5 @@
 /** `GET /api/status`: health, memory, counters, request latency and slow requests. */
-import type { BackupStatus } from '../../../model/index.ts';
+import type { BackupStatus } from '../../../base/model/index.ts';
 import { judgeHealth } from '../../metrics/health.ts';
 import { REQUEST_BOUNDS_MS } from '../../metrics/request_log.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';

@@ -1,6 +1,6 @@
 /** The routes that describe tables: their schemas, regions, store files and history. */
-import { mapExistingTables } from '../../../model/existing_tables.ts';
-import type { FileDescription, RegionDescription } from '../../../model/index.ts';
+import { mapExistingTables } from '../../../base/model/existing_tables.ts';
+import type { FileDescription, RegionDescription } from '../../../base/model/index.ts';
 import { given } from './answers.ts';
 import { byteTextOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';

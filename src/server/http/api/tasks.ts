@@ -8,10 +8,10 @@
  * If the client disconnects, the task is cancelled. Its partial work is rolled back or can be resumed.
  */
 import { PassThrough } from 'node:stream';
-import { plainOf, richOf } from '../../../codec/index.ts';
-import { runTask, taskOf } from '../../../tasks/index.ts';
-import type { WorkFigures } from '../../../work/index.ts';
-import type { Task, TaskWork } from '../../../tasks/index.ts';
+import { plainOf, richOf } from '../../../base/codec/index.ts';
+import { runTask, taskOf } from '../../../tools/tasks/index.ts';
+import type { WorkFigures } from '../../../tools/work/index.ts';
+import type { Task, TaskWork } from '../../../tools/tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
 import { countedStream, whenClosed } from '../large_responses.ts';
 import { warningsMember } from '../warnings.ts';

@@ -1,14 +1,14 @@
 /** The routes of two-phase transactions, `/api/transaction/*`. */
 import { isUtf8 } from 'node:buffer';
 import type { FastifyRequest } from 'fastify';
-import { TransactionException } from '../../../model/index.ts';
+import { TransactionException } from '../../../base/model/index.ts';
 import type {
   LoadResult,
   TransactionFilter,
   TransactionOptions,
   TransactionPhase,
   TransactionStatus,
-} from '../../../model/index.ts';
+} from '../../../base/model/index.ts';
 import { given, ok, shownAnswer, shownError, shownRollback, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { streamLoad } from './load_bodies.ts';

@@ -2,9 +2,9 @@
 import { STATUS_CODES } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { StoreException, toError } from '../../../io/index.ts';
-import { StoreClosedException, TransactionException } from '../../../model/index.ts';
-import { formatTso } from '../../../tso/index.ts';
-import type { Membership, OracleSnapshot } from '../../../tso/index.ts';
+import { StoreClosedException, TransactionException } from '../../../base/model/index.ts';
+import { formatTso } from '../../../storage/tso/index.ts';
+import type { Membership, OracleSnapshot } from '../../../storage/tso/index.ts';
 import { HttpRefusal } from './answers.ts';
 import { forward, isForwardedTo } from './forward.ts';
 import type { Master, TextAnswer } from './forward.ts';

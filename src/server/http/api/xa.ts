@@ -1,8 +1,8 @@
 /** `/api/xa/*`: XA's operations. An xid is `{"format":n,"gtrid":hex,"bqual":hex}`. */
 import type { FastifyRequest } from 'fastify';
-import { TransactionException } from '../../../model/index.ts';
-import type { TransactionStatus, XaCode, Xid } from '../../../model/index.ts';
-import { XaVerbs, labelOfXid, xaExceptionOf } from '../../../txn/index.ts';
+import { TransactionException } from '../../../base/model/index.ts';
+import type { TransactionStatus, XaCode, Xid } from '../../../base/model/index.ts';
+import { XaVerbs, labelOfXid, xaExceptionOf } from '../../../core/txn/index.ts';
 import { given, ok, shownError, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
 import type { ApiDependencies } from './dependencies.ts';

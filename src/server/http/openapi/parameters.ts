@@ -1,6 +1,6 @@
 /** Types and meanings of the parameters that routes.ts lists, as JSON Schema. */
-import { FEED_FORMATS, FEED_MODES } from '../../../feed/index.ts';
-import { VALUE_TYPES } from '../../../model/index.ts';
+import { FEED_FORMATS, FEED_MODES } from '../../../core/feed/index.ts';
+import { VALUE_TYPES } from '../../../base/model/index.ts';
 
 export type Schema = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
 /** The Actions of one region of a batch, kept as offsets into the request and not as objects. */
-import { MUTATE_APPEND, MUTATE_PUT } from '../../../mutation/index.ts';
-import { MalformedMessageException, ProtoReader } from '../../../wire/index.ts';
+import { MUTATE_APPEND, MUTATE_PUT } from '../../../base/mutation/index.ts';
+import { MalformedMessageException, ProtoReader } from '../../../protocol/wire/index.ts';
 
 /** Field numbers of Action. */
 const MUTATION = 2;

@@ -5,13 +5,13 @@
  *     AggregateResponse  1 first_part, repeated · 2 second_part
  */
 import { nextTurn } from '../../../io/index.ts';
-import { END, WAIT } from '../../../cell/index.ts';
-import type { RegionService } from '../../../engine/index.ts';
-import type { ScanSpec } from '../../../model/index.ts';
-import { CellBatch } from '../../../region/index.ts';
-import type { RegionRows } from '../../../region/index.ts';
-import { ProtoReader, ProtoWriter, readScan } from '../../../wire/index.ts';
-import type { UserClasses } from '../../../wire/index.ts';
+import { END, WAIT } from '../../../base/cell/index.ts';
+import type { RegionService } from '../../../core/engine/index.ts';
+import type { ScanSpec } from '../../../base/model/index.ts';
+import { CellBatch } from '../../../storage/region/index.ts';
+import type { RegionRows } from '../../../storage/region/index.ts';
+import { ProtoReader, ProtoWriter, readScan } from '../../../protocol/wire/index.ts';
+import type { UserClasses } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import { withInterpreter } from './interpreters.ts';
 import type { Interpreter } from './interpreters.ts';

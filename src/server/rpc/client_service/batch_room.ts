@@ -2,10 +2,10 @@
  * Bounds the memory of one batch. A few bytes of a request can ask for a whole row, or cause an
  * exception with its text.
  */
-import type { ResultBudget } from '../../../engine/index.ts';
+import type { ResultBudget } from '../../../core/engine/index.ts';
 import { Mutex } from '../../../io/index.ts';
-import type { Result } from '../../../model/index.ts';
-import { ProtoReader } from '../../../wire/index.ts';
+import type { Result } from '../../../base/model/index.ts';
+import { ProtoReader } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 
 /** Limits of one request's actions and regions. Clients that buffer send a few thousand actions. */

@@ -7,10 +7,10 @@
  *     BulkLoadHFileResponse   1 loaded
  *     CleanupBulkLoadRequest  1 bulk_token · 2 region
  */
-import type { RegionService } from '../../../engine/index.ts';
+import type { RegionService } from '../../../core/engine/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
-import { WrongRegionException } from '../../../model/index.ts';
-import { ProtoReader, ProtoWriter, latin1 } from '../../../wire/index.ts';
+import { WrongRegionException } from '../../../base/model/index.ts';
+import { ProtoReader, ProtoWriter, latin1 } from '../../../protocol/wire/index.ts';
 import type { AllowedPaths } from '../../access/allowed_paths.ts';
 import type { ClusterFiles } from '../../access/cluster_files.ts';
 import { RemoteException } from '../exceptions.ts';

@@ -6,8 +6,8 @@
  *     CoprocessorServiceResponse  1 region · 2 value: NameBytesPair { 1 class of the message · 2 its bytes }
  *     CoprocessorServiceResult    1 value: NameBytesPair
  */
-import type { RegionService } from '../../../engine/index.ts';
-import { ProtoReader, ProtoWriter } from '../../../wire/index.ts';
+import type { RegionService } from '../../../core/engine/index.ts';
+import { ProtoReader, ProtoWriter } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import { Aggregates } from './aggregate.ts';

@@ -3,8 +3,8 @@
  * reads all at once, and needs the distinction only to refuse the reversed scans that HBase refuses
  * (ReversedRegionScannerImpl).
  */
-import { toBytes } from '../../../cell/index.ts';
-import type { FilterSpec } from '../../../model/index.ts';
+import { toBytes } from '../../../base/cell/index.ts';
+import type { FilterSpec } from '../../../base/model/index.ts';
 
 /** HBase: Filter#isFamilyEssential. */
 export function isFamilyEssential(filter: FilterSpec, family: string): boolean {

@@ -1,18 +1,18 @@
 /** Serves Get, and the gets of batches. */
-import { END, WAIT } from '../../../cell/index.ts';
-import { oneRowOf } from '../../../engine/index.ts';
-import type { RegionService } from '../../../engine/index.ts';
-import { forExistence } from '../../../model/index.ts';
-import type { Result } from '../../../model/index.ts';
-import { CellBatch } from '../../../region/index.ts';
+import { END, WAIT } from '../../../base/cell/index.ts';
+import { oneRowOf } from '../../../core/engine/index.ts';
+import type { RegionService } from '../../../core/engine/index.ts';
+import { forExistence } from '../../../base/model/index.ts';
+import type { Result } from '../../../base/model/index.ts';
+import { CellBatch } from '../../../storage/region/index.ts';
 import {
   ProtoReader,
   ProtoWriter,
   ResultWriter,
   readGet,
   writeQueryMetrics,
-} from '../../../wire/index.ts';
-import type { CellsOut, GetMessage, UserClasses } from '../../../wire/index.ts';
+} from '../../../protocol/wire/index.ts';
+import type { CellsOut, GetMessage, UserClasses } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, RpcPeer, SystemRegion } from '../service.ts';
 import { checkRowInRegion, isStoreRegion } from './regions.ts';

@@ -6,8 +6,8 @@
  *     DoubleColumnInterpreter      8 bytes, IEEE                 DoubleMsg { 1 double }
  *     BigDecimalColumnInterpreter  int32 scale, unscaled value   BigDecimalMsg { 1 bytes }
  */
-import { DoNotRetryIOException } from '../../../model/index.ts';
-import { ProtoWriter } from '../../../wire/index.ts';
+import { DoNotRetryIOException } from '../../../base/model/index.ts';
+import { ProtoWriter } from '../../../protocol/wire/index.ts';
 
 export interface Interpreter<T> {
   readonly zero: T;

@@ -3,19 +3,19 @@
  * by one, those of an atomic one together. Writes that need not wait are committed at once, puts
  * many at a time. An action that waits adds itself to the batch's `pending`.
  */
-import { equalBytes } from '../../../cell/index.ts';
-import { isBlind, isDelta } from '../../../mutation/index.ts';
-import type { PutGroup, RegionService } from '../../../engine/index.ts';
-import type { ByteCondition, ByteMutation } from '../../../mutation/index.ts';
-import type { CheckAndMutateResult, Result } from '../../../model/index.ts';
+import { equalBytes } from '../../../base/cell/index.ts';
+import { isBlind, isDelta } from '../../../base/mutation/index.ts';
+import type { PutGroup, RegionService } from '../../../core/engine/index.ts';
+import type { ByteCondition, ByteMutation } from '../../../base/mutation/index.ts';
+import type { CheckAndMutateResult, Result } from '../../../base/model/index.ts';
 import {
   type CellBlock,
   ProtoReader,
   readGet,
   readMutation,
   skipMutation,
-} from '../../../wire/index.ts';
-import type { ConditionMessage } from '../../../wire/index.ts';
+} from '../../../protocol/wire/index.ts';
+import type { ConditionMessage } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcCall, SystemRegion } from '../service.ts';
 import { readAction } from './action_list.ts';

@@ -4,10 +4,10 @@
  *     MutateRowsRequest   1 mutation_request · 2 nonce_group · 3 nonce · 4 region · 5 condition
  *     MutateRowsResponse  1 processed
  */
-import { MUTATE_PUT } from '../../../mutation/index.ts';
-import type { ByteCondition, ByteMutation } from '../../../mutation/index.ts';
-import { CellBlock, readCondition, readMutation } from '../../../wire/index.ts';
-import type { ProtoReader } from '../../../wire/index.ts';
+import { MUTATE_PUT } from '../../../base/mutation/index.ts';
+import type { ByteCondition, ByteMutation } from '../../../base/mutation/index.ts';
+import { CellBlock, readCondition, readMutation } from '../../../protocol/wire/index.ts';
+import type { ProtoReader } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { Mutates } from './mutate.ts';
 import { checkRowInRegion } from './regions.ts';

@@ -1,9 +1,9 @@
 /** Serves Mutate, with or without a condition. Batches share its checks. */
-import { equalBytes } from '../../../cell/index.ts';
-import { MUTATE_DELETE, MUTATE_PUT, isBlind } from '../../../mutation/index.ts';
-import type { RegionService } from '../../../engine/index.ts';
-import type { ByteCondition, ByteMutation } from '../../../mutation/index.ts';
-import type { CheckAndMutateResult } from '../../../model/index.ts';
+import { equalBytes } from '../../../base/cell/index.ts';
+import { MUTATE_DELETE, MUTATE_PUT, isBlind } from '../../../base/mutation/index.ts';
+import type { RegionService } from '../../../core/engine/index.ts';
+import type { ByteCondition, ByteMutation } from '../../../base/mutation/index.ts';
+import type { CheckAndMutateResult } from '../../../base/model/index.ts';
 import {
   CellBlock,
   ProtoReader,
@@ -12,8 +12,8 @@ import {
   readCondition,
   readMutation,
   writeQueryMetrics,
-} from '../../../wire/index.ts';
-import type { ConditionMessage, UserClasses } from '../../../wire/index.ts';
+} from '../../../protocol/wire/index.ts';
+import type { ConditionMessage, UserClasses } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import { checkRowInRegion, checkRowOfBatch } from './regions.ts';

@@ -1,8 +1,8 @@
 /** Finds the region that a request names. */
-import type { RegionService, TableState } from '../../../engine/index.ts';
-import type { Region } from '../../../region/index.ts';
-import { toStringBinary } from '../../../cell/index.ts';
-import type { ProtoReader } from '../../../wire/index.ts';
+import type { RegionService, TableState } from '../../../core/engine/index.ts';
+import type { Region } from '../../../storage/region/index.ts';
+import { toStringBinary } from '../../../base/cell/index.ts';
+import type { ProtoReader } from '../../../protocol/wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import { replicaOf } from '../replicas.ts';
 import type { SystemRegion } from '../service.ts';

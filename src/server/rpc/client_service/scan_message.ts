@@ -1,6 +1,11 @@
 /** ScanRequest and ScanResponse (Client.proto). */
-import type { CellBatch } from '../../../region/index.ts';
-import { ProtoReader, ProtoWriter, writeCells, writeQueryMetrics } from '../../../wire/index.ts';
+import type { CellBatch } from '../../../storage/region/index.ts';
+import {
+  ProtoReader,
+  ProtoWriter,
+  writeCells,
+  writeQueryMetrics,
+} from '../../../protocol/wire/index.ts';
 
 export interface ScanRequest {
   /** Null where the request has none. */

@@ -1,9 +1,9 @@
 /** The open scanners of all clients, each with a lease that every call renews. */
-import { LeaseTable } from '../../../budget/index.ts';
-import type { Lease, RequestMemory } from '../../../budget/index.ts';
-import type { PastHold } from '../../../engine/index.ts';
+import { LeaseTable } from '../../../protocol/budget/index.ts';
+import type { Lease, RequestMemory } from '../../../protocol/budget/index.ts';
+import type { PastHold } from '../../../core/engine/index.ts';
 import type { Env } from '../../../io/index.ts';
-import type { CellBatch } from '../../../region/index.ts';
+import type { CellBatch } from '../../../storage/region/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';
 import type { RowScanner, SystemRegion } from '../service.ts';

@@ -3,8 +3,8 @@
  * limit of its heap, and a server's heap is small: with a new buffer for each short scan, it ran a
  * full collection every few hundred scans.
  */
-import { CellBatch } from '../../../region/index.ts';
-import type { CellLayout } from '../../../region/index.ts';
+import { CellBatch } from '../../../storage/region/index.ts';
+import type { CellLayout } from '../../../storage/region/index.ts';
 
 /** A larger buffer is not kept, so all spares together take at most 8 MiB. */
 const CHUNK_BYTES_MAX: number = 128 * 1024;

@@ -1,7 +1,7 @@
 /** The lease, the last backup, and `backups.sync`. test/model/operator/deploys has the races. */
 import { describe, expect, test, vi } from 'vitest';
-import { restoreBackup } from '../../../../src/backup/index.ts';
-import { LEASE_NAME, LeaseNote, handOver } from '../../../../src/backup/chain/lease_note.ts';
+import { restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { LEASE_NAME, LeaseNote, handOver } from '../../../../src/tools/backup/chain/lease_note.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { overriding } from '../../../../src/io/index.ts';
 import { BUCKET, MINUTE, Site, TO } from '../../../support/scheduled.ts';

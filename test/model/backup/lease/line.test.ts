@@ -1,13 +1,13 @@
 /** Which data folders may continue the line of a target, and which need a promotion. */
 import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
-import { LeaseNote } from '../../../../src/backup/chain/lease_note.ts';
-import { pruneBackups, restoreBackup } from '../../../../src/backup/index.ts';
-import { repairFolder } from '../../../../src/check/index.ts';
+import { LeaseNote } from '../../../../src/tools/backup/chain/lease_note.ts';
+import { pruneBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { repairFolder } from '../../../../src/storage/check/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { overriding } from '../../../../src/io/index.ts';
 import { TestMachine } from '../../../../src/testing/test_machine.ts';
-import { Work } from '../../../../src/work/index.ts';
+import { Work } from '../../../../src/tools/work/index.ts';
 import { BUCKET, DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const OPTION = { restoreIfMissing: true, closeTimeout: 300 };

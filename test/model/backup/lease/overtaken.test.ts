@@ -1,6 +1,6 @@
 /** The writes of a data folder that has held the lease. test/model/operator/deploys has the pauses. */
 import { describe, expect, test } from 'vitest';
-import { LeaseNote } from '../../../../src/backup/chain/lease_note.ts';
+import { LeaseNote } from '../../../../src/tools/backup/chain/lease_note.ts';
 import { Containers, put, rowsOf } from '../../../support/containers.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { BUCKET, MINUTE, TO } from '../../../support/scheduled.ts';

@@ -5,7 +5,7 @@ import {
   pruneBackups,
   prunedIds,
   verifyBackups,
-} from '../../../../src/backup/index.ts';
+} from '../../../../src/tools/backup/index.ts';
 import { writeToLoad, X, prepare } from '../../../support/races.ts';
 import { BUCKET, DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 

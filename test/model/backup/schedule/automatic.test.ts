@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { deleteBackups, restoreBackup, verifyBackups } from '../../../../src/backup/index.ts';
+import { deleteBackups, restoreBackup, verifyBackups } from '../../../../src/tools/backup/index.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';

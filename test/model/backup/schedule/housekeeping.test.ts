@@ -1,7 +1,7 @@
 /** Housekeeping beside syncs, closes and deploys, and the cost of a sync. All times are simulated. */
 import { describe, expect, test } from 'vitest';
-import { restoreBackup, verifyBackups } from '../../../../src/backup/index.ts';
-import { storageOf } from '../../../../src/backup/storage/index.ts';
+import { restoreBackup, verifyBackups } from '../../../../src/tools/backup/index.ts';
+import { storageOf } from '../../../../src/tools/backup/storage/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { Containers, put, rowsOf } from '../../../support/containers.ts';
 import { BUCKET, DAY, MINUTE, TO } from '../../../support/scheduled.ts';

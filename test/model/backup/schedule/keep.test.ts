@@ -1,6 +1,6 @@
 /** What `keep` deletes and spares. */
 import { expect, test } from 'vitest';
-import { deleteBackups } from '../../../../src/backup/index.ts';
+import { deleteBackups } from '../../../../src/tools/backup/index.ts';
 import { writeBackup } from '../../../support/backup_manifest.ts';
 import { BUCKET, DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 

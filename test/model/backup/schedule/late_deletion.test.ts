@@ -1,6 +1,6 @@
 /** The files of merged and pruned backups stay for an hour, for readers and copies without a lease. */
 import { describe, expect, test } from 'vitest';
-import { deleteBackups, pruneBackups } from '../../../../src/backup/index.ts';
+import { deleteBackups, pruneBackups } from '../../../../src/tools/backup/index.ts';
 import { parentOf } from '../../../../src/io/index.ts';
 import { BUCKET, DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 

@@ -1,6 +1,6 @@
 /** A container that is stopped during long work, with a kill ten simulated seconds later. */
 import { expect, test } from 'vitest';
-import { restoreBackup } from '../../../../src/backup/index.ts';
+import { restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { Containers, put, rowsOf } from '../../../support/containers.ts';
 import { BUCKET, DAY } from '../../../support/scheduled.ts';
 

@@ -1,8 +1,8 @@
 /** Automatic backups of stores that are restored, copied or set back. */
 import { expect, test } from 'vitest';
-import { deleteBackups, restoreBackup } from '../../../../src/backup/index.ts';
+import { deleteBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
-import { remove } from '../../../../src/manifest/index.ts';
+import { remove } from '../../../../src/storage/manifest/index.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 

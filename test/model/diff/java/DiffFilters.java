@@ -12,7 +12,7 @@ import org.apache.hbase.thirdparty.com.google.gson.JsonArray;
 import org.apache.hbase.thirdparty.com.google.gson.JsonElement;
 import org.apache.hbase.thirdparty.com.google.gson.JsonObject;
 
-/** HBase's filters from the JSON of src/model/filter_spec.ts; bytes are strings, one character (U+0000 … U+00FF) a byte. */
+/** HBase's filters from the JSON of src/base/model/filter_spec.ts; bytes are strings, one character (U+0000 … U+00FF) a byte. */
 final class DiffFilters {
   private DiffFilters() {
   }

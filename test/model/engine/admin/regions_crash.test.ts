@@ -3,12 +3,12 @@
  * moment, life after life: every row that was acknowledged is there, once, in order, with a value that was written.
  */
 import { describe, expect, test } from 'vitest';
-import { openEngine } from '../../../../src/engine/index.ts';
-import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/core/engine/index.ts';
+import type { EmbeddedConnection } from '../../../../src/core/engine/index.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../../src/io/index.ts';
 import { StoreException } from '../../../../src/io/index.ts';
-import type { Result } from '../../../../src/model/index.ts';
+import type { Result } from '../../../../src/base/model/index.ts';
 import { seeds } from '../../../support/rounds.ts';
 
 const LIVES = 2;

@@ -1,6 +1,6 @@
 /** Snapshots of tables, clones and restores, seen from the API. */
 import { describe, expect, test } from 'vitest';
-import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
+import type { EmbeddedConnection } from '../../../../src/core/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { contentOf, crashesOf, filesOnDisk, start } from '../../../support/store.ts';

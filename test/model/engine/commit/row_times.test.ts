@@ -1,6 +1,6 @@
 /** The later write wins wherever a row's cells go, and the store's time stays with the clock. */
 import { describe, expect, test, vi } from 'vitest';
-import { SILENT } from '../../../../src/engine/index.ts';
+import { SILENT } from '../../../../src/core/engine/index.ts';
 import { restoreBackup } from '../../../../src/index.ts';
 import { memoryEnv, simEnv } from '../../../../src/io/index.ts';
 import { TestClock, TestMachine } from '../../../../src/testing/index.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { openStore } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
-import { SILENT } from '../../../../src/engine/index.ts';
+import { SILENT } from '../../../../src/core/engine/index.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
 import { TestMachine } from '../../../../src/testing/index.ts';
 import { SlowCore } from '../../year/slow_core.ts';

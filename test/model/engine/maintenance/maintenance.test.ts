@@ -2,8 +2,8 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { open, openStore } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
-import { SILENT } from '../../../../src/engine/index.ts';
-import { put, remove } from '../../../../src/manifest/index.ts';
+import { SILENT } from '../../../../src/core/engine/index.ts';
+import { put, remove } from '../../../../src/storage/manifest/index.ts';
 import { TestMachine } from '../../../../src/testing/index.ts';
 
 const HOUR = 3_600_000;

@@ -4,8 +4,8 @@
  * the byte. Random workloads on a simulated machine; PAST_SEED is the first seed.
  */
 import { describe, expect, test } from 'vitest';
-import { openEngine } from '../../../../src/engine/index.ts';
-import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/core/engine/index.ts';
+import type { EmbeddedConnection } from '../../../../src/core/engine/index.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import type {
@@ -14,7 +14,7 @@ import type {
   Result,
   ScanOptions,
   TimeRange,
-} from '../../../../src/model/index.ts';
+} from '../../../../src/base/model/index.ts';
 import { scaled } from '../../../support/rounds.ts';
 
 const FIRST_SEED = Number(process.env['PAST_SEED'] ?? 1);

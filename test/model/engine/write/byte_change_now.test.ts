@@ -7,15 +7,23 @@ import {
   keyValueSize,
   putU32,
   writeKeyValue,
-} from '../../../../src/cell/index.ts';
-import { ByteRows } from '../../../../src/engine/index.ts';
-import { MUTATE_DELETE, MUTATE_INCREMENT, MUTATE_PUT } from '../../../../src/mutation/index.ts';
-import type { EmbeddedConnection, TableState } from '../../../../src/engine/index.ts';
-import type { ByteCondition, ByteMutation, MutateType } from '../../../../src/mutation/index.ts';
-import { Meter, comparatorOf } from '../../../../src/filter/index.ts';
+} from '../../../../src/base/cell/index.ts';
+import { ByteRows } from '../../../../src/core/engine/index.ts';
+import {
+  MUTATE_DELETE,
+  MUTATE_INCREMENT,
+  MUTATE_PUT,
+} from '../../../../src/base/mutation/index.ts';
+import type { EmbeddedConnection, TableState } from '../../../../src/core/engine/index.ts';
+import type {
+  ByteCondition,
+  ByteMutation,
+  MutateType,
+} from '../../../../src/base/mutation/index.ts';
+import { Meter, comparatorOf } from '../../../../src/base/filter/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
-import { ALL_TIME } from '../../../../src/model/index.ts';
-import type { CompareOperator } from '../../../../src/model/index.ts';
+import { ALL_TIME } from '../../../../src/base/model/index.ts';
+import type { CompareOperator } from '../../../../src/base/model/index.ts';
 import { contentOf, start } from '../../../support/store.ts';
 import { seeds } from '../../../support/rounds.ts';
 

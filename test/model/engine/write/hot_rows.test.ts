@@ -1,8 +1,8 @@
 /** Rows that wait for the clock, on a simulated one: they keep their order and delay no other row. */
 import { expect, test, vi } from 'vitest';
-import { RowIntents } from '../../../../src/engine/index.ts';
-import { ParkedWrites } from '../../../../src/engine/write/parked_writes.ts';
-import { StoreMatcher } from '../../../../src/region/scan/store_matcher.ts';
+import { RowIntents } from '../../../../src/core/engine/index.ts';
+import { ParkedWrites } from '../../../../src/core/engine/write/parked_writes.ts';
+import { StoreMatcher } from '../../../../src/storage/region/scan/store_matcher.ts';
 import { onStore } from '../../../support/transactions.ts';
 
 const COUNT = 400;

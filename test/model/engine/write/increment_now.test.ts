@@ -1,6 +1,6 @@
 /** The fast way of increments, which may know the counter without reading it, against the general way, which reads it. */
 import { expect, test } from 'vitest';
-import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
+import type { EmbeddedConnection } from '../../../../src/core/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { contentOf, start } from '../../../support/store.ts';
 import { seeds } from '../../../support/rounds.ts';

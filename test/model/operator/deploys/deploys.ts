@@ -3,8 +3,8 @@
  * succeeds once the others have ended, and has every commit that was reported restorable or followed
  * by a successful close. With a healthy bucket, a stop loses no acknowledged row.
  */
-import { listBackups, restoreBackup, verifyBackups } from '../../../../src/backup/index.ts';
-import { loadCrc32c } from '../../../../src/codec/index.ts';
+import { listBackups, restoreBackup, verifyBackups } from '../../../../src/tools/backup/index.ts';
+import { loadCrc32c } from '../../../../src/base/codec/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { Journal } from '../../sim/journal.ts';
 import { OPTIONS } from '../weeks/site.ts';

@@ -1,9 +1,9 @@
 /** What the status and `keep` promise, judged by restores. */
-import { listBackups, restoreBackup } from '../../../../src/backup/index.ts';
-import type { RestoreOptions } from '../../../../src/backup/index.ts';
+import { listBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
+import type { RestoreOptions } from '../../../../src/tools/backup/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
-import type { BackupStatus } from '../../../../src/model/index.ts';
-import { physicalMsOf } from '../../../../src/tso/index.ts';
+import type { BackupStatus } from '../../../../src/base/model/index.ts';
+import { physicalMsOf } from '../../../../src/storage/tso/index.ts';
 import { check } from '../world.ts';
 import { DAY, KEEP_MS, MINUTE, OPTIONS, type Commit, type Copy, type Site } from './site.ts';
 

@@ -2,8 +2,8 @@
  * The theme `weeks`: automatic backups into a folder or a bucket, with short runs, crashes, outages,
  * lost folders, copies and old volumes. promises.ts has what is asserted.
  */
-import { BackupException, listBackups, restoreBackup } from '../../../../src/backup/index.ts';
-import { entriesOf } from '../../../../src/backup/chain/format.ts';
+import { BackupException, listBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { entriesOf } from '../../../../src/tools/backup/chain/format.ts';
 import type { Journal } from '../../sim/journal.ts';
 import {
   expectKept,

@@ -3,11 +3,11 @@
  * HBase's filters return when they see each cell, as those that a function makes always do.
  */
 import { deepStrictEqual } from 'node:assert';
-import { makeFilter } from '../../../../src/filter/build.ts';
-import * as filters from '../../../../src/filter/builders.ts';
-import { typedTable } from '../../../../src/records/typed_table.ts';
+import { makeFilter } from '../../../../src/base/filter/build.ts';
+import * as filters from '../../../../src/base/filter/builders.ts';
+import { typedTable } from '../../../../src/base/records/typed_table.ts';
 import { seeded } from '../../../../src/io/index.ts';
-import { codecs } from '../../../../src/model/index.ts';
+import { codecs } from '../../../../src/base/model/index.ts';
 import { TestMachine } from '../../../../src/testing/test_machine.ts';
 
 const { mustPassAll, mustPassOne } = filters;

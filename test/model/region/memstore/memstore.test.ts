@@ -1,10 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { END, LATEST, READY, wordsOf } from '../../../../src/cell/index.ts';
-import type { CellSource, SourceState } from '../../../../src/cell/index.ts';
+import { END, LATEST, READY, wordsOf } from '../../../../src/base/cell/index.ts';
+import type { CellSource, SourceState } from '../../../../src/base/cell/index.ts';
 import { InvariantError } from '../../../../src/io/index.ts';
-import { Memstore, imageCursor } from '../../../../src/region/memstore/index.ts';
-import type { MemstoreCursor, MemstoreImage } from '../../../../src/region/memstore/index.ts';
-import { hashRow } from '../../../../src/region/memstore/row_table.ts';
+import { Memstore, imageCursor } from '../../../../src/storage/region/memstore/index.ts';
+import type {
+  MemstoreCursor,
+  MemstoreImage,
+} from '../../../../src/storage/region/memstore/index.ts';
+import { hashRow } from '../../../../src/storage/region/memstore/row_table.ts';
 import {
   ModelStore,
   compareCells,

@@ -1,18 +1,18 @@
 /** Flushes and compactions of random histories do not change what a reader of everything sees; gets read as scans do. */
 import { describe, expect, test } from 'vitest';
-import { END, WAIT } from '../../../../src/cell/index.ts';
-import { ALL_TIME, normalizeRead, normalizeScan } from '../../../../src/model/index.ts';
-import { NewestReader, PointReader } from '../../../../src/region/scan/index.ts';
-import type { CompactionKind } from '../../../../src/region/scan/index.ts';
-import { modelScan } from '../../../unit/region/scan/model.ts';
-import { NOW, pick, randomCase } from '../../../unit/region/scan/random_cases.ts';
+import { END, WAIT } from '../../../../src/base/cell/index.ts';
+import { ALL_TIME, normalizeRead, normalizeScan } from '../../../../src/base/model/index.ts';
+import { NewestReader, PointReader } from '../../../../src/storage/region/scan/index.ts';
+import type { CompactionKind } from '../../../../src/storage/region/scan/index.ts';
+import { modelScan } from '../../../unit/storage/region/scan/model.ts';
+import { NOW, pick, randomCase } from '../../../unit/storage/region/scan/random_cases.ts';
 import {
   TYPES,
   compareTestCells,
   runScan,
   seeded,
   showResult,
-} from '../../../unit/region/scan/support.ts';
+} from '../../../unit/storage/region/scan/support.ts';
 import { scaled } from '../../../support/rounds.ts';
 
 const HISTORIES = scaled(400);

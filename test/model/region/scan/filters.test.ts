@@ -3,13 +3,18 @@
  * gets. The path through cursors is the one that the recorded cases of HBase check.
  */
 import { expect, test } from 'vitest';
-import { WAIT } from '../../../../src/cell/index.ts';
-import * as filters from '../../../../src/filter/index.ts';
-import { normalizeScan } from '../../../../src/model/index.ts';
-import { PointReader } from '../../../../src/region/scan/index.ts';
+import { WAIT } from '../../../../src/base/cell/index.ts';
+import * as filters from '../../../../src/base/filter/index.ts';
+import { normalizeScan } from '../../../../src/base/model/index.ts';
+import { PointReader } from '../../../../src/storage/region/scan/index.ts';
 import { scaled } from '../../../support/rounds.ts';
-import { NOW, pick, randomCase } from '../../../unit/region/scan/random_cases.ts';
-import { TYPES, TestStore, runScan, showResult } from '../../../unit/region/scan/support.ts';
+import { NOW, pick, randomCase } from '../../../unit/storage/region/scan/random_cases.ts';
+import {
+  TYPES,
+  TestStore,
+  runScan,
+  showResult,
+} from '../../../unit/storage/region/scan/support.ts';
 
 /** Leads from the row `a` into the middle of the row `b`. */
 class IntoNextRow extends filters.BaseFilter {

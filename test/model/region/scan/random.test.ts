@@ -1,9 +1,9 @@
 /** Random histories read by the scanner and by the plain model: same answers, whatever the layers, waits and limits. */
 import { describe, expect, test } from 'vitest';
-import { normalizeScan } from '../../../../src/model/index.ts';
-import { modelScan } from '../../../unit/region/scan/model.ts';
-import { NOW, pick, randomCase } from '../../../unit/region/scan/random_cases.ts';
-import { runScan } from '../../../unit/region/scan/support.ts';
+import { normalizeScan } from '../../../../src/base/model/index.ts';
+import { modelScan } from '../../../unit/storage/region/scan/model.ts';
+import { NOW, pick, randomCase } from '../../../unit/storage/region/scan/random_cases.ts';
+import { runScan } from '../../../unit/storage/region/scan/support.ts';
 import { scaled } from '../../../support/rounds.ts';
 
 const HISTORIES = scaled(2000);

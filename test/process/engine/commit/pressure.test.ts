@@ -1,6 +1,6 @@
 /** Writers that wait for memory are let on as flushes make room, however often that takes. */
 import { expect, test } from 'vitest';
-import { openEngine } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/core/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 
 test.each([{ where: 'memory' }, { where: 'folder' }])(

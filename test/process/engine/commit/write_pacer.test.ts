@@ -1,7 +1,7 @@
 /** Writers are slowed step by step before memory stops them, told so, and let on; nobody is passed over. */
 import { describe, expect, test } from 'vitest';
-import { openEngine } from '../../../../src/engine/index.ts';
-import { WritePacer } from '../../../../src/engine/commit/write_pacer.ts';
+import { openEngine } from '../../../../src/core/engine/index.ts';
+import { WritePacer } from '../../../../src/core/engine/commit/write_pacer.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 
 describe('the pacer', () => {

@@ -1,7 +1,7 @@
 /** Every read ends without a block cache, and reads about the blocks of its own rows. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openEngine, type EmbeddedConnection } from '../../../../src/engine/index.ts';
-import { prefixFilter } from '../../../../src/filter/builders.ts';
+import { openEngine, type EmbeddedConnection } from '../../../../src/core/engine/index.ts';
+import { prefixFilter } from '../../../../src/base/filter/builders.ts';
 import { memoryEnv, type SimFs } from '../../../../src/io/index.ts';
 
 const ROWS = 300;

@@ -1,11 +1,11 @@
 /** The work of repeated reads and of counts, measured in the cells and rows that they touch. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { BlockCursor } from '../../../../src/hfile/index.ts';
-import { RowBlock } from '../../../../src/hfile/rows/row_block.ts';
+import { BlockCursor } from '../../../../src/storage/hfile/index.ts';
+import { RowBlock } from '../../../../src/storage/hfile/rows/row_block.ts';
 import { BaseFilter, open } from '../../../../src/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
-import { CellBatch } from '../../../../src/region/index.ts';
-import { SlabCell } from '../../../../src/region/memstore/slab_cell.ts';
+import { CellBatch } from '../../../../src/storage/region/index.ts';
+import { SlabCell } from '../../../../src/storage/region/memstore/slab_cell.ts';
 import { reach } from '../../../support/ways.ts';
 
 const DECODERS = [

@@ -6,12 +6,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openEngine } from '../../../../src/engine/index.ts';
-import type { OpenOptions } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/core/engine/index.ts';
+import type { OpenOptions } from '../../../../src/core/engine/index.ts';
 import { memoryEnv, realEnv, seeded } from '../../../../src/io/index.ts';
 import type { SeededRandom } from '../../../../src/io/index.ts';
-import { NotInMemoryException } from '../../../../src/model/index.ts';
-import type { Operation, ReadOptions, Result } from '../../../../src/model/index.ts';
+import { NotInMemoryException } from '../../../../src/base/model/index.ts';
+import type { Operation, ReadOptions, Result } from '../../../../src/base/model/index.ts';
 
 const ROWS = 300;
 const COLUMNS = ['f:', 'f:a', 'f:ab', 'f:b', 'f:c', 'g:a', 'g:b'];

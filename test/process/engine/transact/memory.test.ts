@@ -1,7 +1,7 @@
 /** The memory budget of interactive transactions. */
 import { expect, test } from 'vitest';
-import { TRANSACT_BYTES_MIN, TransactMemory } from '../../../../src/engine/transact/memory.ts';
-import { settingsOf } from '../../../../src/engine/options.ts';
+import { TRANSACT_BYTES_MIN, TransactMemory } from '../../../../src/core/engine/transact/memory.ts';
+import { settingsOf } from '../../../../src/core/engine/options.ts';
 import { open } from '../../../../src/embedded/index.ts';
 
 test('a transaction that can never fit is refused for good, one beside others for now', () => {

@@ -1,7 +1,7 @@
 /** Scans over a transaction's own writes: their results against a map, and their work by counts. */
 import { expect, onTestFinished, test } from 'vitest';
 import { seeded } from '../../../../src/io/index.ts';
-import { SortedCells, SortedCellsCursor } from '../../../../src/region/own/sorted_cells.ts';
+import { SortedCells, SortedCellsCursor } from '../../../../src/storage/region/own/sorted_cells.ts';
 import { reach } from '../../../support/ways.ts';
 
 const key = (i: number): string => String(i).padStart(5, '0');

@@ -8,8 +8,12 @@ import { expect, test, vi } from 'vitest';
 import { readConfig } from '../../../../src/cli/server/config_file.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
-import { BUFFERED_BINARY, ThriftClient, encodeCall } from '../../../unit/gateway/thrift/client.ts';
-import { put, served } from '../../../unit/gateway/thrift/support.ts';
+import {
+  BUFFERED_BINARY,
+  ThriftClient,
+  encodeCall,
+} from '../../../unit/protocol/gateway/thrift/client.ts';
+import { put, served } from '../../../unit/protocol/gateway/thrift/support.ts';
 
 const CLI = path.resolve(import.meta.dirname, '../../../../dist/cli/main.cjs');
 const FRAMED = { protocol: 'binary', isFramed: true } as const;

@@ -11,7 +11,7 @@ import {
   putU32,
   toBytes,
   writeKeyValue,
-} from '../../../../src/cell/index.ts';
+} from '../../../../src/base/cell/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';

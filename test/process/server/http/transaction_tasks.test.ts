@@ -6,13 +6,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ApiClient, RemoteTransactions } from '../../../../src/client/txn/index.ts';
-import { restoreBackup } from '../../../../src/backup/index.ts';
-import { plainOf } from '../../../../src/codec/index.ts';
+import { ApiClient, RemoteTransactions } from '../../../../src/protocol/client/txn/index.ts';
+import { restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { plainOf } from '../../../../src/base/codec/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
-import type { LoadOperation, TransactionPhase, Transactions } from '../../../../src/model/index.ts';
+import type {
+  LoadOperation,
+  TransactionPhase,
+  Transactions,
+} from '../../../../src/base/model/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 
 const env = realEnv();

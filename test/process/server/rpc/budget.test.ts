@@ -1,7 +1,7 @@
 /** The budget that all connections share: turns for requests, and no room for stalled clients. */
 import { expect, test, vi } from 'vitest';
-import { RequestMemory } from '../../../../src/budget/index.ts';
-import { ByteRows } from '../../../../src/engine/write/rows.ts';
+import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { ByteRows } from '../../../../src/core/engine/write/rows.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { TrafficBudget } from '../../../../src/server/rpc/budget.ts';
 import type { BudgetUser } from '../../../../src/server/rpc/budget.ts';

@@ -3,11 +3,11 @@ import { createHash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
-import { u32 } from '../../../../src/cell/index.ts';
+import { u32 } from '../../../../src/base/cell/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RpcLimits, RunningServer } from '../../../../src/server/index.ts';
 import { RpcConnection } from '../../../../src/server/rpc/connection.ts';
-import { ProtoReader, compressorOf } from '../../../../src/wire/index.ts';
+import { ProtoReader, compressorOf } from '../../../../src/protocol/wire/index.ts';
 import {
   FrameClient,
   RemoteError,

@@ -1,11 +1,11 @@
 /** Pages that are read before they are asked for: no client can tell, and their memory is bounded. */
 import { expect, test } from 'vitest';
-import { RequestMemory } from '../../../../src/budget/index.ts';
-import { READY } from '../../../../src/cell/index.ts';
+import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { READY } from '../../../../src/base/cell/index.ts';
 import { seeded } from '../../../../src/io/index.ts';
-import { normalizeScan } from '../../../../src/model/index.ts';
-import { CellBatch } from '../../../../src/region/index.ts';
-import { PackedCell } from '../../../../src/region/scan/cell_batch.ts';
+import { normalizeScan } from '../../../../src/base/model/index.ts';
+import { CellBatch } from '../../../../src/storage/region/index.ts';
+import { PackedCell } from '../../../../src/storage/region/scan/cell_batch.ts';
 import { ScanAhead } from '../../../../src/server/rpc/client_service/scan_ahead.ts';
 import type { AheadRoom } from '../../../../src/server/rpc/client_service/scan_ahead.ts';
 import { readScanRequest } from '../../../../src/server/rpc/client_service/scan_message.ts';

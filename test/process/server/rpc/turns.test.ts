@@ -1,12 +1,12 @@
 /** Long requests run in parts, one in each turn of the event loop, with unchanged results. */
 import { expect, test, vi } from 'vitest';
-import { connect } from '../../../../src/client/index.ts';
-import { EmbeddedTable } from '../../../../src/engine/api/table.ts';
+import { connect } from '../../../../src/protocol/client/index.ts';
+import { EmbeddedTable } from '../../../../src/core/engine/api/table.ts';
 import { GETS_PER_PART } from '../../../../src/server/extension/long_calls.ts';
 import { VALUES_PER_TURN } from '../../../../src/server/extension/messages.ts';
 import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
-import { ValueReader } from '../../../../src/wire/extension/index.ts';
-import { ResultWriter } from '../../../../src/wire/index.ts';
+import { ValueReader } from '../../../../src/protocol/wire/extension/index.ts';
+import { ResultWriter } from '../../../../src/protocol/wire/index.ts';
 import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
 import { nested } from '../../../unit/server/rpc/messages.ts';
 import { served } from '../../../unit/server/rpc/served.ts';

@@ -6,7 +6,7 @@ import { historyPath, readHistory, writeHistory } from '../../../../src/cli/shel
 import { runInteractive } from '../../../../src/cli/shell/repl.ts';
 import { Printer } from '../../../../src/cli/runtime/output.ts';
 import type { CliIo } from '../../../../src/cli/runtime/context.ts';
-import { openEngine } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/core/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 
 test.each([

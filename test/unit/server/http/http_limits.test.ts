@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { RequestMemory } from '../../../../src/budget/index.ts';
+import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';

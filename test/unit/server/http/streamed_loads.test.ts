@@ -9,7 +9,7 @@ import {
   keyValueSize,
   toBytes,
   writeKeyValue,
-} from '../../../../src/cell/index.ts';
+} from '../../../../src/base/cell/index.ts';
 import type { StoreOptions } from '../../../../src/embedded/index.ts';
 import type { HttpLimits } from '../../../../src/server/index.ts';
 import { served } from './served.ts';

@@ -1,6 +1,6 @@
 /** Increments where time runs out, where they have to wait, and where they are repeated late. */
 import { expect, test } from 'vitest';
-import { LATEST } from '../../../../src/cell/index.ts';
+import { LATEST } from '../../../../src/base/cell/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import {

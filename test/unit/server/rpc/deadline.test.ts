@@ -2,8 +2,8 @@
 import { createServer } from 'node:net';
 import type { AddressInfo, Server } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { RequestMemory } from '../../../../src/budget/index.ts';
-import { SILENT } from '../../../../src/engine/logger.ts';
+import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { SILENT } from '../../../../src/core/engine/logger.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { RpcServer } from '../../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../../src/server/rpc/limits.ts';

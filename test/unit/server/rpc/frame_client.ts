@@ -1,8 +1,8 @@
 /** A client of the native RPC for tests: many calls at a time, cell blocks, and bytes as they come. */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { u32 } from '../../../../src/cell/index.ts';
-import { Fields, ProtoReader, ProtoWriter } from '../../../../src/wire/index.ts';
+import { u32 } from '../../../../src/base/cell/index.ts';
+import { Fields, ProtoReader, ProtoWriter } from '../../../../src/protocol/wire/index.ts';
 
 export interface Answer {
   readonly message: Uint8Array;

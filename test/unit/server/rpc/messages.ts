@@ -1,6 +1,13 @@
 /** Requests of ClientService as tests write them down, and what its answers say. */
-import { keyValueSize, putU32, u16, u32, u64, writeKeyValue } from '../../../../src/cell/index.ts';
-import { ProtoReader, ProtoWriter } from '../../../../src/wire/index.ts';
+import {
+  keyValueSize,
+  putU32,
+  u16,
+  u32,
+  u64,
+  writeKeyValue,
+} from '../../../../src/base/cell/index.ts';
+import { ProtoReader, ProtoWriter } from '../../../../src/protocol/wire/index.ts';
 
 const utf8 = (text: string): Buffer => Buffer.from(text, 'utf8');
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
-import { CellBlock, ProtoReader, readMutation } from '../../../../src/wire/index.ts';
+import { CellBlock, ProtoReader, readMutation } from '../../../../src/protocol/wire/index.ts';
 import { contentOf } from '../../../support/transactions.ts';
 import {
   DELETE,

@@ -1,6 +1,6 @@
 /** The memory of RPC scans: idle scanners release their buffers, and growing pages are counted. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CellBatch } from '../../../../src/region/index.ts';
+import { CellBatch } from '../../../../src/storage/region/index.ts';
 import { WARM_SCANNERS_MAX } from '../../../../src/server/rpc/client_service/scanners.ts';
 import { cellTexts, nextScan, openScan, scanAnswer } from './messages.ts';
 import { served } from './served.ts';

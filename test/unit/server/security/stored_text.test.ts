@@ -1,10 +1,10 @@
 /** Stored text stays text in CSV, on a terminal and in the log. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { fromStringBinary } from '../../../../src/cell/index.ts';
+import { fromStringBinary } from '../../../../src/base/cell/index.ts';
 import { createLogger } from '../../../../src/cli/server/store.ts';
 import { open } from '../../../../src/embedded/index.ts';
-import { escapeFormulas } from '../../../../src/text/index.ts';
+import { escapeFormulas } from '../../../../src/base/text/index.ts';
 import { CliHarness } from '../../../support/cli.ts';
 import { scratchFolder } from '../../../support/security.ts';
 

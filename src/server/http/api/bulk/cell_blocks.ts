@@ -16,10 +16,10 @@ import {
   u16,
   u32,
   writeKeyValue,
-} from '../../../../cell/index.ts';
-import { ttlRefusal } from '../../../../feed/index.ts';
-import type { ChangeCell } from '../../../../feed/index.ts';
-import { findTtl } from '../../../../mutation/index.ts';
+} from '../../../../base/cell/index.ts';
+import { ttlRefusal } from '../../../../core/feed/index.ts';
+import type { ChangeCell } from '../../../../core/feed/index.ts';
+import { findTtl } from '../../../../base/mutation/index.ts';
 import { byteTextOf, selectionOf } from '../byte_text.ts';
 import { badRequest } from '../request.ts';
 import type { Parameters } from '../request.ts';

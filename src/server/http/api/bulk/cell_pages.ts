@@ -3,13 +3,13 @@
  * region's scanner writes itself. The server keeps no cursor. The header `x-tso` has the read
  * point, and `x-next-start` the `start` of the next page in base64, unless the range has ended.
  */
-import { END, NO_BYTES, WAIT, compareBytes, joinHalves } from '../../../../cell/index.ts';
-import type { RegionService } from '../../../../engine/index.ts';
+import { END, NO_BYTES, WAIT, compareBytes, joinHalves } from '../../../../base/cell/index.ts';
+import type { RegionService } from '../../../../core/engine/index.ts';
 import { nextTurn } from '../../../../io/index.ts';
-import { canonicalTableName, normalizeScan } from '../../../../model/index.ts';
-import type { ScanSpec } from '../../../../model/index.ts';
-import { CellBatch } from '../../../../region/index.ts';
-import type { RegionRows } from '../../../../region/index.ts';
+import { canonicalTableName, normalizeScan } from '../../../../base/model/index.ts';
+import type { ScanSpec } from '../../../../base/model/index.ts';
+import { CellBatch } from '../../../../storage/region/index.ts';
+import type { RegionRows } from '../../../../storage/region/index.ts';
 import { HttpRefusal } from '../answers.ts';
 import { bytesOf } from '../byte_text.ts';
 import { project, projectionOf, refuseTtl } from './cell_blocks.ts';

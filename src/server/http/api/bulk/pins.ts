@@ -6,7 +6,7 @@
  *     POST /api/pins/renew      {"pin":"4684…","lease":3600,"owner":"report"}
  *     POST /api/pins/release    {"pin":"4684…"}
  */
-import type { PinDescription } from '../../../../model/index.ts';
+import type { PinDescription } from '../../../../base/model/index.ts';
 import type { ApiDependencies } from '../dependencies.ts';
 import { badRequest, bigintOf, secondsOf, textOf } from '../request.ts';
 import type { Parameters } from '../request.ts';

@@ -12,8 +12,8 @@
  * A frame's TSO and row are the `after_tso` and `after` that resume the stream after it. The first
  * frame, and one each second without changes, has no rows.
  */
-import { NO_BYTES } from '../../../../cell/index.ts';
-import type { ChangeCell, RowChanges, RowFeedOptions } from '../../../../feed/index.ts';
+import { NO_BYTES } from '../../../../base/cell/index.ts';
+import type { ChangeCell, RowChanges, RowFeedOptions } from '../../../../core/feed/index.ts';
 import { countedStream } from '../../large_responses.ts';
 import { shownError } from '../answers.ts';
 import { bytesOf } from '../byte_text.ts';

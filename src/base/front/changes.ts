@@ -1,0 +1,49 @@
+/** The options of `changes`, and the selection of rows by their prefix. */
+import { equalBytes } from '../cell/index.ts';
+import { warnOfFallback } from '../../io/index.ts';
+import type { Change, ChangeCell, ChangesOptions } from '../model/change.ts';
+import { closest, toArgumentBytes } from '../model/index.ts';
+
+const PASSED_ON = ['from', 'to', 'tables', 'follow', 'signal', 'heartbeatMs'] as const;
+const NAMES: readonly string[] = [...PASSED_ON, 'table', 'prefix'];
+
+/**
+ * Returns a copy of the known options, with `table` among `tables`. Released programs may pass
+ * others, so those only cause a warning. Throws IllegalArgumentException for a wrong prefix.
+ */
+export function toChanges(given: ChangesOptions): ChangesOptions {
+  for (const name of Object.keys(given).filter((one) => !NAMES.includes(one))) {
+    const hint = closest(name, NAMES);
+    warnOfFallback(
+      `changes ignores the unknown option '${name}'${hint === null ? '' : ` (did you mean '${hint}'?)`}`,
+    );
+  }
+  const { table = null, tables, prefix = null } = given;
+  const passed = PASSED_ON.filter((name) => given[name] !== undefined);
+  return {
+    ...Object.fromEntries(passed.map((name) => [name, given[name]])),
+    ...(table === null ? {} : { tables: [table, ...(tables ?? [])] }),
+    ...(prefix === null
+      ? {}
+      : { prefix: Buffer.from(toArgumentBytes(prefix, 'The prefix of changes')) }),
+  };
+}
+
+/**
+ * Returns a function that takes a feed's changes in order, and returns each with only the rows of
+ * the prefix, or null if nothing is left of it.
+ */
+export function selectRows({ prefix = '' }: ChangesOptions): (change: Change) => Change | null {
+  const bytes = toArgumentBytes(prefix, 'The prefix of changes');
+  const isWanted = ({ row }: ChangeCell): boolean =>
+    equalBytes(row.subarray(0, bytes.length), bytes);
+  let begunTso: bigint | null = null;
+  return (change) => {
+    if (bytes.length === 0 || change.kind !== 'commit') return change;
+    const cells = change.cells.filter(isWanted);
+    // A consumer that has a piece of a commit waits for its last piece.
+    if (cells.length === 0 && !(change.isLast && begunTso === change.tso)) return null;
+    begunTso = change.tso;
+    return { ...change, cells, before: change.before?.filter(isWanted) ?? null };
+  };
+}

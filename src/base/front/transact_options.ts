@@ -1,0 +1,109 @@
+/** The request of `transact`. Both functions throw IllegalArgumentException for a wrong argument. */
+import { isBytes } from '../../io/index.ts';
+import {
+  IllegalArgumentException,
+  TransactionConflictException,
+  checkOptionNames,
+  requireText,
+  shown,
+  toArgumentBytes,
+} from '../model/index.ts';
+import type { Nonce, TransactOptions, TransactTarget, WorkOptions } from '../model/index.ts';
+import { toStringBinary } from '../cell/index.ts';
+import { LABEL_BYTES_MAX, nonceBytes, toDurability } from '../mutation/index.ts';
+
+const REGION_NAMES: ReadonlySet<string> = new Set(['durability', 'attemptsMax', 'nonce']);
+const STORE_NAMES: ReadonlySet<string> = new Set([...REGION_NAMES, 'isolation', 'label']);
+const ATTEMPTS_MAX = 50;
+
+/** The region of `table.transact`, by a row or prefix in it, or by its name. */
+export interface TransactRegion {
+  readonly table: string;
+  readonly target: Uint8Array | { readonly region: string };
+}
+
+export interface TransactRequest {
+  /** Null for a transaction over all tables. */
+  readonly region: TransactRegion | null;
+  readonly isSnapshot: boolean;
+  /** For writes that request none, and the least that the commit gets; 0 for none. */
+  readonly durability: number;
+  readonly attemptsMax: number;
+  readonly label: string | null;
+  /** For the commit, unless a write has one. A client asks by it after a lost response. */
+  readonly nonce: Uint8Array | null;
+}
+
+/** Returns the request of `connection.transact`. */
+export const toTransact = (work: unknown, options: WorkOptions = {}): TransactRequest =>
+  toRequest(null, work, options);
+
+/** Returns the request of `table.transact`. */
+export function toRegionTransact(
+  table: string,
+  target: TransactTarget,
+  work: unknown,
+  options: TransactOptions = {},
+): TransactRequest & { readonly region: TransactRegion } {
+  return toRequest({ table, target: toTarget(target) }, work, options);
+}
+
+function toTarget(target: TransactTarget): TransactRegion['target'] {
+  if (typeof target !== 'object' || target === null || isBytes(target) || !('region' in target)) {
+    return Buffer.from(toArgumentBytes(target, 'The target of transact'));
+  }
+  const { region } = target;
+  requireText('The region of transact', region);
+  return { region };
+}
+
+function toRequest<Region extends TransactRegion | null>(
+  region: Region,
+  work: unknown,
+  options: WorkOptions & { readonly nonce?: Nonce },
+): TransactRequest & { readonly region: Region } {
+  if (typeof work !== 'function') {
+    throw new IllegalArgumentException(`transact takes a function, not ${shown(work)}`);
+  }
+  checkOptionNames(options, region === null ? STORE_NAMES : REGION_NAMES, 'transact');
+  const { isolation = 'serializable', label = null } = region === null ? options : {};
+  if (isolation !== 'serializable' && isolation !== 'snapshot') {
+    const text = `isolation is serializable or snapshot, not ${shown(isolation)}`;
+    throw new IllegalArgumentException(text);
+  }
+  if (label !== null && (typeof label !== 'string' || Buffer.byteLength(label) > LABEL_BYTES_MAX)) {
+    const text = `label must be a string of at most ${LABEL_BYTES_MAX} bytes, not ${shown(label)}`;
+    throw new IllegalArgumentException(text);
+  }
+  const { nonce } = options;
+  return {
+    region,
+    isSnapshot: isolation === 'snapshot',
+    durability: toDurability(options.durability),
+    attemptsMax: toAttempts(options.attemptsMax ?? ATTEMPTS_MAX),
+    label,
+    nonce: nonce === undefined ? null : nonceBytes(nonce),
+  };
+}
+
+function toAttempts(given: unknown): number {
+  // Released programs may pass the text of an environment variable.
+  const count = typeof given === 'symbol' ? NaN : Number(given);
+  if (count >= 1) return Math.floor(count);
+  throw new IllegalArgumentException(`attemptsMax must be at least 1, not ${shown(given)}`);
+}
+
+/** Returns the error of a transaction that has used all its attempts. */
+export function tooManyConflicts({ region, attemptsMax }: TransactRequest): Error {
+  const where = region === null ? '' : ` on table ${region.table}`;
+  return new TransactionConflictException(
+    `a transaction${where} conflicted with other commits ${attemptsMax} times`,
+  );
+}
+
+/** Returns the error of a write by which a retried `work` would invalidate its own transaction. */
+export function invalidatesItself(table: string, row: Uint8Array): Error {
+  return new TransactionConflictException(
+    `a transaction conflicted on row '${toStringBinary(row)}' of table ${table}, and its work writes that row outside the transaction, which would make it conflict again: write the row through tx, or after transact`,
+  );
+}

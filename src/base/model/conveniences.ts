@@ -1,0 +1,67 @@
+/** Options and methods that every kind of connection builds alike on its basic operations. */
+import { toError } from '../../io/index.ts';
+import type { BatchOptions, CreateTableOptions, FailedOperation } from './api.ts';
+import { checkOptionNames, requireArray } from './values.ts';
+
+const CREATE_NAMES: ReadonlySet<string> = new Set(['ifNotExists']);
+const BATCH_NAMES: ReadonlySet<string> = new Set(['throwOnError']);
+
+/** Runs `create`. Throws what it throws, except TableExistsException under `ifNotExists`. */
+export async function createWith(
+  options: CreateTableOptions,
+  create: () => Promise<void>,
+): Promise<void> {
+  checkOptionNames(options, CREATE_NAMES, 'createTable');
+  const { ifNotExists } = options;
+  try {
+    await create();
+  } catch (error) {
+    const exists = (error as { code?: unknown } | null)?.code === 'TableExistsException';
+    if (!exists || ifNotExists !== true) throw error;
+  }
+}
+
+/** Runs `batch`. Under `throwOnError`, throws the error of the first operation that failed. */
+export async function batchWith<Outcome extends { readonly ok: true } | FailedOperation>(
+  options: BatchOptions,
+  batch: () => Promise<Outcome[]>,
+): Promise<Outcome[]> {
+  checkOptionNames(options, BATCH_NAMES, 'batch');
+  const { throwOnError } = options;
+  const outcomes = await batch();
+  if (throwOnError === true) for (const one of outcomes) if (!one.ok) throw one.error;
+  return outcomes;
+}
+
+/** Returns the outcome of an operation that threw `error`. */
+export const failed = (error: unknown): FailedOperation => ({ ok: false, error: toError(error) });
+
+/**
+ * Calls `send`, before it returns, with the operations that `accept` converts. An operation for
+ * which that throws fails alone. Returns the outcomes of all, and throws what `send` throws.
+ */
+export async function sendBatch<Given, Accepted, Outcome>(
+  operations: readonly Given[],
+  accept: (operation: Given) => Accepted,
+  send: (accepted: Accepted[]) => Promise<Outcome[]>,
+): Promise<(Outcome | FailedOperation)[]> {
+  requireArray(operations, 'operations');
+  const { length } = operations;
+  const accepted: Accepted[] = [];
+  const refused = new Map<number, FailedOperation>();
+  for (let i = 0; i < length; i++) {
+    try {
+      accepted.push(accept(operations[i]!));
+    } catch (error) {
+      refused.set(i, failed(error));
+    }
+  }
+  const outcomes = await send(accepted);
+  if (refused.size === 0) return outcomes;
+  let next = 0;
+  return Array.from({ length }, (_, i) => refused.get(i) ?? outcomes[next++]!);
+}
+
+/** Returns whether a connection speaks HBase's protocol, as one to Apache HBase does. */
+export const isOnHBase = (db: object): db is { readonly kind: 'hbase' } =>
+  'kind' in db && db.kind === 'hbase';

@@ -1,0 +1,82 @@
+/** The writes of a transaction to a table whose records expire as a whole. */
+import { mapKeyOf } from '../../cell/index.ts';
+import { overriding } from '../../../io/index.ts';
+import { DoNotRetryIOException } from '../../model/index.ts';
+import type { Amounts, Bytes, GroupTransaction, IncrementOptions } from '../../model/index.ts';
+import { toByteMutation, toReplacement, type CallerMutation } from '../../mutation/index.ts';
+import {
+  WRITE_IF_FOUND,
+  findsAll,
+  partsOf,
+  toSum,
+  type GuardingTable,
+} from '../../front/transaction_table.ts';
+import type { RecordWriter } from './expiring_table.ts';
+import type { IsRecord } from './expiry_rule.ts';
+import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
+
+/** A TTL counts from the commit. If work goes on for longer after a write, that is made again. */
+const DELAY_MS_MAX = 50;
+
+/** Returns the transaction with such writes. Throws IllegalArgumentException for a wrapper of one. */
+export function expiringTransaction(
+  tx: GroupTransaction,
+  { rule, indexes, isRecord }: RecordWriter,
+): GroupTransaction {
+  const { list, backend } = partsOf(tx);
+  const check = (
+    mutations: CallerMutation[],
+    renews: boolean,
+    needs: IsRecord | null,
+  ): RecordChange => {
+    for (const mutation of mutations) backend.checkWrite(mutation);
+    const change = toChange(rule, mutations, renews, needs);
+    const [entries] = indexes.maintained;
+    if (entries === undefined || change.ttlMs === null) return change;
+    throw new DoNotRetryIOException(
+      `On Apache HBase, a transaction cannot renew a record's entry in index ${entries.index.name}: set the deadline outside of one`,
+    );
+  };
+  const apply = async (change: RecordChange): Promise<bigint[] | null> => {
+    const { row } = change;
+    const written = await rewrite(backend, rule, change);
+    if (written === null) return null;
+    const expires = written.mutations.some(({ ttlMs }) => ttlMs > 0);
+    const lateMs = backend.nowMs() + DELAY_MS_MAX;
+    list.atEnd(`${backend.name} ${mapKeyOf(row)}`, async () => {
+      if (expires && backend.nowMs() > lateMs)
+        await rewrite(backend, rule, { row, mutations: [], ttlMs: null, isRecord: null });
+    });
+    return written.sums.map(toSum);
+  };
+  const write = (mutation: CallerMutation, renews: boolean = true): void => {
+    list.checkRunning();
+    const change = check([mutation], renews, null);
+    list.require(list.add(true, () => () => apply(change)));
+  };
+  return overriding(tx as GuardingTable, {
+    put: (row, values, options) => write(toByteMutation({ put: row, values, options })),
+    replace: (row, values, options) => write(toReplacement(row, values, options)),
+    delete(row, spec) {
+      const mutation = toByteMutation({ delete: row, spec });
+      if (needsRewrite(rule, mutation)) write(mutation, false);
+      else tx.delete(row, spec);
+    },
+    increment: (row: Bytes, amounts: Amounts, options?: IncrementOptions) =>
+      list.add(true, () => {
+        const change = check([toByteMutation({ increment: row, amounts, options })], false, null);
+        return () => apply(change);
+      }) as Promise<never>,
+    [WRITE_IF_FOUND]: ({ mutations, needs, refusal }) =>
+      list.add(true, () => {
+        const change = check(mutations.map(toByteMutation), false, isRecord);
+        return async () => {
+          const isAbsent =
+            backend.checksOnlyColumns === true && !(await findsAll(backend, change.row, needs));
+          const sums = isAbsent ? null : await apply(change);
+          if (sums === null) throw refusal();
+          return sums;
+        };
+      }),
+  });
+}

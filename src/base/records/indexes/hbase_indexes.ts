@@ -1,0 +1,401 @@
+/**
+ * The indexes of a table on Apache HBase, which the client maintains by the order of its writes. It
+ * puts the new entry, writes the record if that is unchanged, and then deletes the old entry. A
+ * writer that dies between those calls leaves a stale entry, but none missing.
+ *
+ * Each write gives its entries a new *token* as their qualifier, and keeps that in the record's row
+ * of the index's family. So the condition notices a value that has changed and changed back, and no
+ * writer deletes an entry that another has just put.
+ */
+import { LATEST, NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
+import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, equalBytes, mapKeyOf } from '../../cell/index.ts';
+import { overriding, realEnv } from '../../../io/index.ts';
+import { copyArgument } from '../../model/argument_copy.ts';
+import { batchWith, failed } from '../../model/conveniences.ts';
+import { DoNotRetryIOException, AS_READY, IllegalArgumentException } from '../../model/index.ts';
+import { alterTypes, familySettings, readIndexes, scanOfRecords } from '../../model/index.ts';
+import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
+import type {
+  IndexEntries,
+  IndexHolder,
+  IndexedColumn,
+  Mutation,
+  Operation,
+} from '../../model/index.ts';
+import type {
+  PortableConnection,
+  PortableTable,
+  PortableTransaction,
+  Result,
+  TransactOptions,
+} from '../../model/index.ts';
+import {
+  MUTATE_PUT,
+  cellKeysOf,
+  isDelta,
+  isReplacement,
+  needsNewestVersion,
+  rowDeleteTs,
+  selects,
+} from '../../mutation/index.ts';
+import type { CallerMutation } from '../../mutation/index.ts';
+import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
+import { deleteRange } from '../../front/delete_range.ts';
+import { WRITE_IF_FOUND } from '../../front/transaction_table.ts';
+import type { GuardedWrite, GuardingTable } from '../../front/transaction_table.ts';
+import { HBASE_TTL_MARGIN_MS } from './index_declaration.ts';
+import { KnownIndexes, isOutdated } from './known_indexes.ts';
+
+const FILL_ROWS = 1000;
+const TOKEN_BYTES = 8;
+
+/** Writes one row in a transaction, and returns the outcome and the mutations that it has made. */
+export type RowWork = (
+  tx: PortableTransaction,
+) => Promise<{ done: Done; mutations: readonly CallerMutation[] }>;
+/** Returns the reads that stand for the condition of a typed table, since a transaction takes no filter. */
+type Guard = (row: Bytes) => GuardedWrite['needs'] | null;
+/** An entry by its row and its token. */
+type Entry = readonly [index: IndexEntries, row: Uint8Array, token: Uint8Array];
+
+const tokenColumn = ({ index }: IndexEntries): string => `${index.family}:`;
+const readOf = (indexes: readonly IndexEntries[]): { columns: string[] } => ({
+  columns: indexes.flatMap((one) => [tokenColumn(one), ...one.columns.map(({ name }) => name)]),
+});
+
+function entryOf(
+  index: IndexEntries,
+  record: Result | null,
+  row = record && index.rowOfRecord(record),
+): Entry[] {
+  return row === null ? [] : [[index, row, record!.value(tokenColumn(index)) ?? NO_BYTES]];
+}
+
+const putOf = ([{ index }, row, qualifier]: Entry, value: Uint8Array, options = {}): Operation => ({
+  put: row,
+  values: [{ family: index.family, qualifier, value }],
+  options,
+});
+
+/** Returns whether a mutation writes or deletes the column. */
+function covers(mutation: CallerMutation, column: IndexedColumn): boolean {
+  if (isReplacement(mutation)) return selects(mutation.scope.families, column);
+  return (
+    rowDeleteTs(mutation) !== null ||
+    cellKeysOf(mutation).some(
+      ({ family, qualifier, code }) =>
+        family === column.family &&
+        (code === TYPE_DELETE_FAMILY ||
+          code === TYPE_DELETE_FAMILY_VERSION ||
+          equalBytes(qualifier, column.qualifier)),
+    )
+  );
+}
+
+const touchedBy = (
+  indexes: readonly IndexEntries[],
+  mutations: readonly CallerMutation[],
+): IndexEntries[] =>
+  indexes.filter(({ columns }) =>
+    columns.some((column) => mutations.some((one) => covers(one, column))),
+  );
+
+const bypass = (way: string, { index }: IndexEntries, remedy: string): Error =>
+  new DoNotRetryIOException(`On Apache HBase, ${way} would bypass index ${index.name}: ${remedy}`);
+
+/** Returns the table with writes that maintain its indexes. */
+export function withMaintainedWrites<T extends PortableTable>(
+  table: T,
+  known: KnownIndexes,
+  guard: Guard = () => null,
+): T {
+  const run = async (given: Operation): Promise<Done> => {
+    const request = toRequest(given);
+    const operation = copyArgument(given);
+    const mutations = request.kind === 'get' ? [] : request.mutations;
+    const attempt = async (): Promise<Done> => {
+      const indexes = touchedBy(known.maintained, mutations);
+      if (indexes.length === 0)
+        return (await table.batch([operation], { throwOnError: true }))[0] as Done;
+      const widened = await widenVersionDelete(known, operation, mutations[0]!);
+      if (widened === null) for (const mutation of mutations) checkFollowed(indexes, mutation);
+      return new IndexedWrite(table, indexes, request.row).run(async (tx) => ({
+        done: await applyOperation(tx as GroupTransaction, widened ?? operation, {
+          indexes,
+          mutations,
+          guard,
+        }),
+        mutations,
+      }));
+    };
+    return known.writeOrder.run(mapKeyOf(request.row), () => withCurrent(known, attempt));
+  };
+  const batch: PortableTable['batch'] = (operations, options = {}) =>
+    batchWith(options, () => Promise.all(operations.map((one) => run(one).catch(failed))));
+  const writes: Partial<PortableTable> = {
+    ...writesThrough(run),
+    batch,
+    async deleteRange(...given) {
+      const args = copyArgument(given);
+      const described = await known.reload();
+      const scan: PortableTable['scan'] = (range = {}) =>
+        table.scan(scanOfRecords(described, range));
+      const rows = { scan, batch, mutateRows: (all: readonly Mutation[]) => table.mutateRows(all) };
+      return deleteRange({ table: rows, regions: null }, ...args);
+    },
+  };
+  return overriding(table, writes as Partial<T>);
+}
+
+/** Runs a transaction that may write any column of one row, and maintains all indexes for it. */
+export function transactIndexed(
+  known: KnownIndexes,
+  row: Uint8Array,
+  work: RowWork,
+  options: TransactOptions,
+): Promise<Done> {
+  const table = known.db.table(known.table);
+  return withCurrent(known, () =>
+    new IndexedWrite(table, known.maintained, row).run(work, options),
+  );
+}
+
+/** Runs a write, and again if another process has changed the indexes. */
+function withCurrent(known: KnownIndexes, write: () => Promise<Done>): Promise<Done> {
+  return write().catch(async (error: unknown) => {
+    if (!isOutdated(error)) throw error;
+    await known.reload();
+    return write();
+  });
+}
+
+/** Returns a table of this descriptor whose writes keep its indexes right. */
+export function maintaining(
+  db: PortableConnection,
+  name: string,
+  described: IndexHolder | null,
+): PortableTable {
+  const known = described && KnownIndexes.of(db, name, described);
+  return known?.maintained.length ? withMaintainedWrites(db.table(name), known) : db.table(name);
+}
+
+/** Returns a prefix transaction that refuses the writes of indexed columns. It may delete whole rows. */
+export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes): GroupTransaction {
+  const check = (operation: Operation): void => {
+    const request = toRequest(operation);
+    const mutations = request.kind === 'get' ? [] : request.mutations;
+    const [index] = touchedBy(
+      known.maintained,
+      mutations.filter((one) => rowDeleteTs(one) === null),
+    );
+    if (index !== undefined)
+      throw bypass('a transaction', index, 'write its fields outside of one');
+  };
+  const own = tx as GuardingTable;
+  const writes: Partial<GuardingTable> = {
+    put(row, values, options) {
+      check({ put: row, values, options });
+      tx.put(row, values, options);
+    },
+    replace(row, values, options) {
+      check({ replace: row, values, options });
+      tx.replace(row, values, options);
+    },
+    delete(row, spec) {
+      check({ delete: row, spec });
+      tx.delete(row, spec);
+    },
+    increment(row: Bytes, amounts: never, options?: never) {
+      check({ increment: row, amounts });
+      return tx.increment(row, amounts, options) as never;
+    },
+    [WRITE_IF_FOUND](write) {
+      write.mutations.forEach(check);
+      return own[WRITE_IF_FOUND](write);
+    },
+  };
+  return overriding(own, writes);
+}
+
+/** One write of a row that changes indexed columns. */
+class IndexedWrite {
+  readonly #table: PortableTable;
+  readonly #indexes: readonly IndexEntries[];
+  readonly #key: Uint8Array;
+  /** The entries that earlier attempts have put. */
+  readonly #abandoned: Entry[] = [];
+  #added: Entry[] = [];
+
+  constructor(table: PortableTable, indexes: readonly IndexEntries[], key: Uint8Array) {
+    this.#table = table;
+    this.#indexes = indexes;
+    this.#key = key;
+  }
+
+  async run(work: RowWork, options?: TransactOptions): Promise<Done> {
+    const { value } = await this.#table.transact(
+      this.#key,
+      (tx) => this.#attempt(tx, work),
+      options,
+    );
+    const deletes = [...value.old, ...this.#abandoned].map(([{ index }, row, token]) => ({
+      delete: row,
+      spec: { columns: [[index.family, token] as Column] },
+    }));
+    // The record is written, and an entry that stays does no harm.
+    await this.#table.batch(deletes).catch(() => undefined);
+    return value.done;
+  }
+
+  async #attempt(tx: PortableTransaction, work: RowWork): Promise<{ done: Done; old: Entry[] }> {
+    const key = this.#key;
+    const read = readOf(this.#indexes);
+    this.#abandoned.push(...this.#added.splice(0));
+    const before = await tx.get(key, read);
+    const { done, mutations } = await work(tx);
+    if (done.processed === false) return { done, old: [] };
+    const after = await tx.get(key, read);
+    const token = realEnv().random.bytes(TOKEN_BYTES);
+    this.#added = this.#indexes
+      .flatMap((index) => entryOf(index, after))
+      .map(([index, row]) => [index, row, token]);
+    const puts = this.#added.map((entry) => putOf(entry, key, expiryOf(entry[0], mutations)));
+    await this.#table.batch(puts, { throwOnError: true });
+    for (const [index] of this.#added)
+      tx.put(key, { [tokenColumn(index)]: token }, expiryOf(index, mutations));
+    const old = this.#indexes.flatMap((index) =>
+      entryOf(index, before, before && index.storedRowOf(index.valuesOf(before), key)),
+    );
+    return { done, old };
+  }
+}
+
+/**
+ * Returns a delete of newest versions as one of whole columns, if their families keep one version.
+ * Returns null for any other operation.
+ */
+async function widenVersionDelete(
+  { db, table }: KnownIndexes,
+  operation: Operation,
+  mutation: CallerMutation,
+): Promise<Operation | null> {
+  if (!('delete' in operation) || !needsNewestVersion(mutation)) return null;
+  const named = new Set(cellKeysOf(mutation).map(({ family }) => family));
+  const { families } = await db.admin.describeTable(table);
+  if (families.some((one) => named.has(one.name) && familySettings(one).versions > 1)) return null;
+  const { versions = [], columns = [], ...rest } = operation.spec!;
+  return { ...operation, spec: { ...rest, columns: [...columns, ...versions] } };
+}
+
+/** A transaction sees only the newest versions, so it cannot tell what these writes would leave. */
+function checkFollowed(indexes: readonly IndexEntries[], mutation: CallerMutation): void {
+  const [index] = touchedBy(indexes, [mutation]);
+  const cells = cellKeysOf(mutation);
+  const hasTs =
+    (rowDeleteTs(mutation) ?? LATEST) !== LATEST || cells.some(({ ts }) => ts !== LATEST);
+  const isOfVersion = cells.some(
+    ({ code }) => ![TYPE_PUT, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY].includes(code),
+  );
+  if (index !== undefined && (hasTs || isOfVersion || (isDelta(mutation) && mutation.ttlMs > 0)))
+    throw bypass(
+      'a timestamp, a delete of one version or an increment with a ttl',
+      index,
+      'use a plain put or delete',
+    );
+}
+
+/** An entry ends with the first of its values, so the TTL of any one is enough. */
+function expiryOf(index: IndexEntries, mutations: readonly CallerMutation[]): { ttl?: number } {
+  const [expiring] = expiringColumns([index], mutations);
+  return expiring === undefined ? {} : { ttl: expiring[0].ttlMs + HBASE_TTL_MARGIN_MS };
+}
+
+function expiringColumns(
+  indexes: readonly IndexEntries[],
+  mutations: readonly CallerMutation[],
+): [CallerMutation, IndexedColumn][] {
+  const puts = mutations.filter(({ type, ttlMs }) => type === MUTATE_PUT && ttlMs > 0);
+  const columns = indexes.flatMap((index) => index.columns);
+  return puts.flatMap((put) =>
+    columns
+      .filter((one) => covers(put, one))
+      .map((one) => [put, one] as [CallerMutation, IndexedColumn]),
+  );
+}
+
+async function applyOperation(
+  tx: GroupTransaction,
+  operation: Operation,
+  {
+    indexes,
+    mutations,
+    guard,
+  }: { indexes: IndexEntries[]; mutations: readonly CallerMutation[]; guard: Guard },
+): Promise<Done> {
+  const key = mutations[0]!.row;
+  let list: readonly Operation[] = 'mutateRow' in operation ? operation.mutations : [operation];
+  if ('checkAndMutate' in operation) {
+    const { condition, action } = operation;
+    list = Array.isArray(action) ? action : [action as Mutation];
+    const needs = guard(key);
+    const checks = needs?.map((options) => tx.exists(key, options)) ?? [tx.check(key, condition)];
+    if ((await Promise.all(checks)).includes(false))
+      return { ok: true, tso: null, result: null, processed: false };
+  }
+  // The older value would come back, without an entry, when the new one expires.
+  const erased = expiringColumns(indexes, mutations).map(([, { name }]) => name);
+  if (erased.length > 0 && !('replace' in operation)) tx.delete(key, { columns: erased });
+  for (const one of list) {
+    if ('put' in one) tx.put(key, one.values, one.options);
+    else if ('replace' in one) tx.replace(key, one.values, one.options);
+    else if ('delete' in one) tx.delete(key, one.spec);
+    else if ('increment' in one) await tx.increment(key, one.amounts as never, one.options);
+    else if ('append' in one) await tx.append(key, one.values as never, one.options);
+    else throw new IllegalArgumentException('An action must be a mutation');
+  }
+  const changed = mutations.filter(isDelta).flatMap(cellKeysOf);
+  const columns = changed.map(({ family, qualifier }): Column => [family, qualifier]);
+  const result = columns.length === 0 ? null : await tx.get(key, { columns });
+  return {
+    ok: true,
+    tso: null,
+    result,
+    ...('checkAndMutate' in operation ? { processed: true } : {}),
+  };
+}
+
+/** As `IndexHost#fillIndex`. An entry gets its record's token, so the record's next writer deletes it. */
+export async function fillOnHBase(
+  db: PortableConnection,
+  name: string,
+  entries: IndexEntries,
+): Promise<FillStep | null> {
+  const table = db.table(name);
+  const { index, positionRow, prefix } = entries;
+  try {
+    const start = (await table.get(positionRow, entries.read))?.cells[0]!.value ?? '';
+    const rows = await table
+      .scan({ ...readOf([entries]), start, startInclusive: false, limit: FILL_ROWS })
+      .toArray();
+    const records = rows.filter(({ row }) => !equalBytes(row.subarray(0, prefix.length), prefix));
+    const puts = records.flatMap((one) =>
+      entryOf(entries, one).map((entry) => putOf(entry, one.row)),
+    );
+    await table.batch(puts, { throwOnError: true });
+    if (rows.length === FILL_ROWS) {
+      await table.put(positionRow, { [tokenColumn(entries)]: rows.at(-1)!.row });
+      return { rows: records.length, isDone: false };
+    }
+    await alterTypes(db.admin, name, async (described) => {
+      const isBuilding = readIndexes(described).some(
+        ({ id, state }) => id === index.id && state === 'building',
+      );
+      const ready = { name: index.family, METADATA: AS_READY };
+      return { METADATA: {}, families: isBuilding ? [ready] : [] };
+    });
+    return { rows: records.length, isDone: true };
+  } catch (error) {
+    if (isOutdated(error)) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,269 @@
+/** The reads of a typed table through one of its indexes. */
+import { andThen, toError } from '../../../io/index.ts';
+import { copyArgument } from '../../model/argument_copy.ts';
+import { ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
+import { IllegalArgumentException, checkOptionNames, normalizeScan } from '../../model/index.ts';
+import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../model/index.ts';
+import type { PageOptions, Result, ScanOptions, ScanSpec } from '../../model/index.ts';
+import type { SteadyReads, Table } from '../../model/index.ts';
+import { DecodingScan, asScan } from '../../model/records/typed_scan.ts';
+import { readPage } from '../pages.ts';
+import type { ReadPlan, RecordReads } from '../record_reads.ts';
+import type { RecordSchema } from '../record_schema.ts';
+import { PagedScanner } from '../../front/scanner.ts';
+import { READ_AS_ONE, type GuardingTable } from '../../front/transaction_table.ts';
+import { encodeBound, encodeLookup, rangeOf } from './index_range.ts';
+import { IndexWalk, checkedRecords, steadyReadsOf, type RecordRead } from './index_walk.ts';
+import type { KnownIndexes } from './known_indexes.ts';
+
+const GET_NAMES: ReadonlySet<string> = new Set(['where', 'select', 'asOf']);
+const SCAN_NAMES: ReadonlySet<string> = new Set([
+  ...GET_NAMES,
+  ...['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive', 'reversed', 'limit', 'signal'],
+]);
+const PAGE_NAMES: ReadonlySet<string> = new Set([...SCAN_NAMES, 'cursor']);
+
+type Given = Omit<ScanOptions, 'prefix' | 'start' | 'stop'> &
+  Partial<Record<'prefix' | 'start' | 'stop' | 'where' | 'select', unknown>> &
+  Pick<PageOptions, 'cursor'>;
+type Read<T> = (reads: SteadyReads, entries: IndexEntries) => T | Promise<T>;
+
+/** A checked call. */
+export interface IndexQuery<Plan = RecordRead> {
+  readonly plan: Plan;
+  /** Its rows lack the index's prefix. */
+  readonly range: ScanOptions;
+  readonly asOf: AsOf | undefined;
+}
+
+/** Methods throw IllegalArgumentException, IndexNotReadyException, and as those of the table do. */
+export class IndexView {
+  readonly #source: Table | GroupTransaction;
+  readonly #known: KnownIndexes;
+  readonly #name: string;
+  readonly #reads: RecordReads;
+  readonly #schema: RecordSchema;
+
+  constructor(
+    source: Table | GroupTransaction,
+    known: KnownIndexes,
+    name: string,
+    { schema, reads }: { schema: RecordSchema; reads: RecordReads },
+  ) {
+    known.entriesOf(name);
+    this.#source = source;
+    this.#known = known;
+    this.#name = name;
+    this.#reads = reads;
+    this.#schema = schema;
+  }
+
+  get(values: unknown, given?: Given): Promise<unknown> {
+    return this.#call(() => {
+      const shape = this.#known.entriesOf(this.#name);
+      const { plan, asOf } = this.#plan(given, GET_NAMES);
+      const lookups = encodeLookup(shape, values, this.#schema);
+      const first = ([record]: Result[]): unknown => (record ? plan.decoder.toRow(record) : null);
+      return this.#read(asOf, (reads, entries) => {
+        const rows = lookups.map((cells) => entries.startOf(cells));
+        if (entries.index.isUnique) {
+          const found = reads.getMany(rows, entries.read);
+          return andThen(
+            andThen(found, (all) => checkedRecords(reads, entries, all, plan)),
+            first,
+          );
+        }
+        return firstOfAny(reads, entries, rows, plan).then(first);
+      });
+    });
+  }
+
+  scan(given?: Given): unknown {
+    if ('check' in this.#source) {
+      const { plan, range, asOf } = this.#query(given, SCAN_NAMES);
+      const spec = normalizeScan(range);
+      const read: Read<unknown[]> = async (reads, entries) =>
+        (await new IndexWalk(reads, entries, spec, plan).toArray()).map(plan.decoder.toRow);
+      return asScan(this.#read(asOf, read));
+    }
+    let query: IndexQuery<ReadPlan>;
+    const open = (): PagedScanner =>
+      scanIndex(
+        this.#source as Table,
+        this.#known,
+        this.#name,
+        (query = this.#query(given, SCAN_NAMES)),
+      );
+    return new DecodingScan(open, (record) => query.plan.decoder.toRow(record));
+  }
+
+  page(given?: Given): Promise<unknown> {
+    return this.#call(() => {
+      const { plan, range, asOf } = this.#query(given, PAGE_NAMES);
+      const options = { cursor: given?.cursor, ...range };
+      return this.#read(asOf, (reads, entries) =>
+        readIndexPage(reads, entries, options, plan, plan.decoder.toRow),
+      );
+    });
+  }
+
+  count(given?: Given): Promise<number> {
+    return this.#call(() => {
+      const { plan, range, asOf } = this.#query(given, SCAN_NAMES, []);
+      const spec = normalizeScan(range);
+      return this.#read(asOf, async (reads, entries) => {
+        const walk = new IndexWalk(reads, entries, spec, plan);
+        let count = 0;
+        do count += (await walk.next()).length;
+        while (!walk.isDone);
+        return count;
+      });
+    });
+  }
+
+  /** In a transaction a wrong argument throws at the call, as for the table's own methods. */
+  #call<T>(call: () => Promise<T>): Promise<T> {
+    if ('check' in this.#source) return call();
+    try {
+      return call();
+    } catch (error) {
+      return Promise.reject(toError(error));
+    }
+  }
+
+  #read<T>(asOf: AsOf | undefined, read: Read<T>): Promise<T> {
+    const [source, known, name] = [this.#source, this.#known, this.#name];
+    if ('check' in source) {
+      if (asOf !== undefined || !(READ_AS_ONE in source))
+        throw new IllegalArgumentException(
+          "In a transaction, an index takes no asOf, and needs the transaction's own table",
+        );
+      return (source as GuardingTable)[READ_AS_ONE]((reads) =>
+        known.use(name, (entries) => read(reads, entries)),
+      );
+    }
+    return known.use(name, (entries) =>
+      andThen(openReads(source, asOf), (reads) => releasing(reads, () => read(reads, entries))),
+    );
+  }
+
+  #plan(
+    given: Given | undefined,
+    names: ReadonlySet<string>,
+    selected?: [],
+  ): Omit<IndexQuery<ReadPlan>, 'range'> {
+    if (given === undefined && selected === undefined)
+      return { plan: this.#reads.plan(undefined), asOf: undefined };
+    checkOptionNames(given ?? {}, names, 'a read through an index');
+    const { where, select = selected, asOf } = given ?? {};
+    const isWhole = where === undefined && select === undefined;
+    const plan = this.#reads.plan(isWhole ? undefined : { where, select });
+    const entries = this.#known.entriesOf(this.#name);
+    const options = select === undefined ? plan.options : withIndexed(plan.options, entries);
+    return { plan: { ...plan, options }, asOf: asOf === 'now' ? undefined : copyArgument(asOf) };
+  }
+
+  #query(
+    given: Given | undefined,
+    names: ReadonlySet<string>,
+    selected?: [],
+  ): IndexQuery<ReadPlan> {
+    const { plan, asOf } = this.#plan(given, names, selected);
+    const entries = this.#known.entriesOf(this.#name);
+    const range = rangeOf(entries, given ?? {}, (values) => encodeBound(entries, values));
+    return { plan, range, asOf };
+  }
+}
+
+/** Returns the first record under the first of these rows that has one, as a list. */
+async function firstOfAny(
+  reads: SteadyReads,
+  entries: IndexEntries,
+  rows: readonly Uint8Array[],
+  plan: RecordRead,
+): Promise<Result[]> {
+  for (const row of rows) {
+    const range = normalizeScan({ prefix: row.subarray(ENTRY_PREFIX_LENGTH), limit: 1 });
+    const found = await new IndexWalk(reads, entries, range, plan).toArray();
+    if (found.length > 0) return found;
+  }
+  return [];
+}
+
+/** Returns the options of a read of some columns, with those that the check of an entry needs. */
+const withIndexed = (options: ScanOptions, entries: IndexEntries): ScanOptions => ({
+  ...options,
+  columns: [...options.columns!, ...entries.columns.map(({ name }) => name)],
+});
+
+/** Returns reads of one state of the table. Apache HBase has none, and a pin's table is one already. */
+export function openReads(
+  table: Table,
+  asOf: AsOf | undefined,
+): SteadyReads | Promise<SteadyReads> {
+  if (asOf !== undefined && asOf !== 'now') return steadyReadsOf(table, asOf);
+  if ('atReadPoint' in table) return (table as unknown as IndexHost).atReadPoint();
+  return steadyReadsOf(table, undefined);
+}
+
+function releasing<T>(reads: SteadyReads, read: () => T | Promise<T>): T | Promise<T> {
+  let result: T | Promise<T> | undefined;
+  try {
+    result = read();
+    return result instanceof Promise ? result.finally(() => reads.release()) : result;
+  } finally {
+    if (!(result instanceof Promise)) reads.release();
+  }
+}
+
+/** Returns a page of an index, as `readPage` does. */
+export function readIndexPage<Row>(
+  reads: SteadyReads,
+  entries: IndexEntries,
+  range: ScanOptions & Pick<PageOptions, 'cursor'>,
+  plan: RecordRead,
+  decode: (record: Result) => Row,
+): ReturnType<typeof readPage<Row>> {
+  return readPage(
+    (part) => new IndexWalk(reads, entries, normalizeScan(part), plan).toArray(),
+    range,
+    decode,
+    (record) => entries.rowOfRecord(record)!.subarray(ENTRY_PREFIX_LENGTH),
+  );
+}
+
+/** Returns a scanner of the records in the order of an index. It pins its read point until it ends. */
+export function scanIndex(
+  table: Table,
+  known: KnownIndexes,
+  name: string,
+  { plan, range, asOf }: IndexQuery,
+): PagedScanner {
+  const spec: ScanSpec = normalizeScan(range);
+  let reads: SteadyReads | null = null;
+  let walk: IndexWalk | null = null;
+  let isClosed = false;
+  const release = (): void => {
+    reads?.release();
+    reads = null;
+  };
+  const begin = async (entries: IndexEntries): Promise<Result[]> => {
+    release();
+    reads = await openReads(table, asOf);
+    return (walk = new IndexWalk(reads, entries, spec, plan)).next();
+  };
+  const isDone = (): boolean => walk?.isDone === true;
+  const fetch = async (): Promise<Result[] | null> => {
+    if (isDone()) return null;
+    try {
+      return await (walk?.next() ?? known.use(name, begin));
+    } finally {
+      if (isClosed || isDone()) release();
+    }
+  };
+  const close = (): void => {
+    isClosed = true;
+    release();
+  };
+  return new PagedScanner({ fetch, close }, spec);
+}

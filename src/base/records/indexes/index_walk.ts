@@ -1,0 +1,119 @@
+/** Reads records through the entries of an index, and checks each entry against its record. */
+import { compareBytes } from '../../cell/index.ts';
+import { andThen } from '../../../io/index.ts';
+import { justAfter } from '../../model/index.ts';
+import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../model/index.ts';
+import type { SteadyReads } from '../../model/index.ts';
+import type { ReadPlan } from '../record_reads.ts';
+
+/** What is read of each record, and which rows count as records. */
+export interface RecordRead {
+  readonly options: ReadPlan['options'];
+  readonly decoder: Pick<ReadPlan['decoder'], 'keeps'>;
+}
+
+/** The records of a step are in memory together. */
+const STEP_ROWS_MAX = 256;
+
+/** Returns the reads of a table at a TSO or a time, or for undefined at the time of each call. */
+export function steadyReadsOf(
+  table: Pick<PortableTable, 'getMany' | 'scan'>,
+  asOf: bigint | Date | undefined,
+  release: () => void = () => undefined,
+): SteadyReads {
+  const at = <T>(options: T): T => (asOf === undefined ? options : { ...options, asOf });
+  return {
+    getMany: (rows, options) => table.getMany(rows, at(options)),
+    scan: (options) => table.scan(at(options)).toArray(),
+    release,
+  };
+}
+
+/** Returns the records that these entries name and that still have the entries' values. */
+export function checkedRecords(
+  reads: SteadyReads,
+  entries: IndexEntries,
+  found: readonly (Result | null)[],
+  { options, decoder }: RecordRead,
+): Result[] | Promise<Result[]> {
+  const rows: Uint8Array[] = [];
+  const keys: Uint8Array[] = [];
+  for (const entry of found) {
+    for (const key of entry === null ? [] : entries.keysOf(entry)) {
+      rows.push(entry!.row);
+      keys.push(key);
+    }
+  }
+  if (keys.length === 0) return [];
+  const isCurrent = (record: Result | null, i: number): record is Result => {
+    if (record === null || decoder.keeps?.(record) === false) return false;
+    return entries.isEntryOf(rows[i]!, record, keys[i]!);
+  };
+  return andThen(reads.getMany(keys, options), (records) => records.filter(isCurrent));
+}
+
+/** The rows of `range` lack the index's prefix, so that a cursor outlasts a rebuild. */
+export class IndexWalk {
+  readonly #reads: SteadyReads;
+  readonly #entries: IndexEntries;
+  readonly #plan: RecordRead;
+  readonly #isReversed: boolean;
+  readonly #signal: AbortSignal | undefined;
+  #from: Uint8Array;
+  #to: Uint8Array;
+  #left: number;
+  /** Grows while entries are stale or fail the conditions. */
+  #stepRowsMin = 1;
+
+  constructor(reads: SteadyReads, entries: IndexEntries, range: ScanSpec, plan: RecordRead) {
+    this.#reads = reads;
+    this.#entries = entries;
+    this.#plan = plan;
+    this.#isReversed = range.reversed;
+    this.#signal = range.signal;
+    this.#from = Buffer.concat([entries.prefix, range.from]);
+    this.#to = Buffer.concat([entries.prefix, range.to]);
+    this.#left = range.limit;
+  }
+
+  get isDone(): boolean {
+    return this.#left <= 0 || compareBytes(this.#from, this.#to) >= 0;
+  }
+
+  /** Returns the next records, which may be none. */
+  async next(): Promise<Result[]> {
+    this.#signal?.throwIfAborted();
+    if (this.isDone) return [];
+    const limit = Math.min(Math.max(this.#left, this.#stepRowsMin), STEP_ROWS_MAX);
+    const { columns } = this.#entries.read;
+    const [from, to] = [this.#from, this.#to];
+    const found = await this.#reads.scan(
+      this.#isReversed
+        ? {
+            columns,
+            limit,
+            reversed: true,
+            start: to,
+            startInclusive: false,
+            stop: from,
+            stopInclusive: true,
+          }
+        : { columns, limit, start: from, stop: to },
+    );
+    const records = await checkedRecords(this.#reads, this.#entries, found, this.#plan);
+    if (records.length < found.length) this.#stepRowsMin = 2 * limit;
+    if (records.length > this.#left) records.length = this.#left;
+    this.#left = found.length < limit ? 0 : this.#left - records.length;
+    const last = found.at(-1)?.row;
+    if (last !== undefined && this.#isReversed) this.#to = last;
+    else if (last !== undefined) this.#from = justAfter(last);
+    return records;
+  }
+
+  /** Returns all remaining records. */
+  async toArray(): Promise<Result[]> {
+    const all = await this.next();
+    while (!this.isDone) all.push(...(await this.next()));
+    return all;
+  }
+}

@@ -1,0 +1,80 @@
+/** Reads through an index for the tools, which have a table's saved types but not its declaration. */
+import { toError } from '../../../io/index.ts';
+import { IllegalArgumentException, encodeShown, splitParts } from '../../model/index.ts';
+import type { IndexEntries, Page, PortableConnection, Result } from '../../model/index.ts';
+import type { ScanOptions, Scanner, Table } from '../../model/index.ts';
+import { rowFilterOf } from '../value_filters.ts';
+import { rangeOf } from './index_range.ts';
+import { openReads, readIndexPage, scanIndex, type IndexQuery } from './index_view.ts';
+import { KnownIndexes } from './known_indexes.ts';
+
+/** A range whose bounds are the first values of the index, written as `[ada, 7]`. */
+export type UntypedRange = Pick<
+  ScanOptions,
+  | 'startInclusive'
+  | 'stopInclusive'
+  | 'reversed'
+  | 'limit'
+  | 'filter'
+  | 'versions'
+  | 'asOf'
+  | 'signal'
+> &
+  Partial<Record<'prefix' | 'start' | 'stop', string | undefined>>;
+
+/** Methods throw IllegalArgumentException, IndexNotReadyException, and as a scan does. */
+export class UntypedIndex {
+  readonly #table: Table;
+  readonly #known: KnownIndexes;
+  readonly #name: string;
+
+  static async open(db: PortableConnection, table: string, name: string): Promise<UntypedIndex> {
+    const known = KnownIndexes.of(db, table, await db.admin.describeTable(table));
+    return new UntypedIndex(db.table(table) as Table, known, name);
+  }
+
+  private constructor(table: Table, known: KnownIndexes, name: string) {
+    this.#table = table;
+    this.#known = known;
+    this.#name = name;
+  }
+
+  /** Returns the whole rows of the records in the range. */
+  scan(range: UntypedRange): Scanner {
+    return scanIndex(this.#table, this.#known, this.#name, this.#query(range));
+  }
+
+  page(given: UntypedRange & { readonly cursor: string | undefined }): Promise<Page<Result>> {
+    const { plan, range, asOf } = this.#query(given);
+    const options = { cursor: given.cursor, ...range };
+    return this.#known.use(this.#name, async (entries) => {
+      const reads = await openReads(this.#table, asOf);
+      return readIndexPage(reads, entries, options, plan, (row) => row).finally(() =>
+        reads.release(),
+      );
+    });
+  }
+
+  #query({ filter, versions, asOf, ...bounds }: UntypedRange): IndexQuery {
+    // The check of an entry needs the record's values.
+    if (filter !== undefined && rowFilterOf(filter) === null)
+      throw new IllegalArgumentException('With an index, a filter must pass or drop whole rows');
+    const entries = this.#known.entriesOf(this.#name);
+    const options = { ...(filter && { filter }), ...(versions && { versions }) } as ScanOptions;
+    const range = rangeOf(entries, bounds, (text: string) => parseValues(entries, text));
+    return { plan: { options, decoder: { keeps: null } }, range, asOf };
+  }
+}
+
+function parseValues({ index, columns }: IndexEntries, text: string): Uint8Array[] {
+  try {
+    const words = splitParts(text);
+    if (words.length > columns.length) throw new RangeError(`it has ${columns.length} field(s)`);
+    return words.map((word, i) => encodeShown(word, columns[i]!.type));
+  } catch (cause) {
+    const reason = toError(cause).message;
+    throw new IllegalArgumentException(`${text} does not fit index ${index.name}: ${reason}`, {
+      cause,
+    });
+  }
+}

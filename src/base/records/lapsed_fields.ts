@@ -1,0 +1,143 @@
+/**
+ * A required field *lapses* when a declaration that does not require it writes a record without it.
+ * The saved types then say since when records may lack it, and the next declaration that requires it
+ * checks those.
+ *
+ * The write notes that, and not the declaration. Otherwise a script that only reads would
+ * cause a check, which cannot tell what an expired record has left behind from a record of that script.
+ */
+import { StoreException, realEnv, type Clock } from '../../io/index.ts';
+import { TYPES_ATTRIBUTE, alterTypes, familyOfName, isOnHBase } from '../model/index.ts';
+import { lapsedTypesText, readSavedTypes } from '../model/index.ts';
+import type { Connection, IndexHolder, PortableConnection, TypesHolder } from '../model/index.ts';
+import { TSO_LOGICAL_BITS } from '../model/read_spec.ts';
+import { familyTtlMs } from './expiry/expiry_rule.ts';
+import { writeQueueOf } from '../front/write_queue.ts';
+import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
+
+/** The client's clock stands in for those of Apache HBase, within the bound that `replace` needs. */
+const HBASE_SKEW_MS = 1000;
+/** Another start or a restore can remove a note, so a writer relies on its own only for so long. */
+const TRUST_MS = 1000;
+
+/** The formerly required fields that one declaration does not require. */
+export class LapsedFields {
+  /** Resolves when the writes so far are noted; null if they are. Never rejects. */
+  pending: Promise<void> | null = null;
+  readonly #db: PortableConnection;
+  readonly #table: string;
+  readonly #declaredMs: number;
+  /** The names of the declared fields, by their saved names. */
+  readonly #declared: ReadonlyMap<string, string>;
+  /** The time that is saved for each field, or Infinity. */
+  readonly #notedMs: Map<string, number>;
+  readonly #clock: Clock = realEnv().clock;
+  /** When `#notedMs` was last reset; null if this user may not alter tables. */
+  #resetMs: number | null = 0;
+
+  constructor(
+    db: PortableConnection,
+    table: string,
+    names: readonly string[],
+    declaredMs: number,
+    declared: ReadonlyMap<string, string> = new Map(),
+  ) {
+    this.#declared = declared;
+    this.#db = db;
+    this.#table = table;
+    this.#declaredMs = declaredMs;
+    this.#notedMs = new Map(names.map((name) => [name, Infinity]));
+  }
+
+  /** Returns null if the declaration has no such field. */
+  static async of(
+    db: PortableConnection,
+    name: string,
+    table: IndexHolder,
+    family: string,
+    schema: RecordSchema,
+  ): Promise<LapsedFields | null> {
+    const { required, lapsed, expiry } = readSavedTypes(table);
+    const own = schema.required.map(savedNameOf);
+    const declared = new Map(
+      [...schema.fields.values()].map((one) => [savedNameOf(one), one.name]),
+    );
+    // Whatever such a writer adds to a record outlives it, and then looks like a record of its own.
+    const leavesValues =
+      own.length === 0 && expiry?.family !== family && familyTtlMs(table, family) < Infinity;
+    const names = [...required, ...lapsed.keys()]
+      .filter((one) => familyOfName(one) === family && !own.includes(one))
+      .filter((one) => !leavesValues || declared.has(one));
+    if (names.length === 0) return null;
+    // A store that issues no TSO now must still start a program that reads.
+    const nowMs = isOnHBase(db)
+      ? realEnv().clock.nowMs() - HBASE_SKEW_MS
+      : await (db as Connection).tso().then(
+          (tso) => Number(tso >> TSO_LOGICAL_BITS),
+          () => 0,
+        );
+    return new LapsedFields(db, name, names, nowMs, declared);
+  }
+
+  /** Notes a write that may create a record. `gives` tells whether it has a declared field. */
+  noteCreation(gives?: (field: string) => boolean): void {
+    this.#forgetOldNotes();
+    const names: string[] = [];
+    for (const [name, ms] of this.#notedMs) {
+      const field = this.#declared.get(name);
+      if (ms === Infinity && (field === undefined || gives?.(field) !== true)) names.push(name);
+    }
+    if (names.length > 0) this.#note(names, this.#declaredMs);
+  }
+
+  /** Notes the removal of a field. It leaves no new cell, so a record of any age may lack the field. */
+  noteRemoval(field: Field): void {
+    this.#forgetOldNotes();
+    const name = savedNameOf(field);
+    if ((this.#notedMs.get(name) ?? 0) > 0) this.#note([name], 0);
+  }
+
+  #forgetOldNotes(): void {
+    const nowMs = this.#clock.nowMs();
+    if (this.#resetMs === null || Math.abs(nowMs - this.#resetMs) < TRUST_MS) return;
+    this.#resetMs = nowMs;
+    for (const name of this.#notedMs.keys()) this.#notedMs.set(name, Infinity);
+  }
+
+  #note(names: readonly string[], sinceMs: number): void {
+    const [db, table] = [this.#db, this.#table];
+    for (const name of names) this.#notedMs.set(name, sinceMs);
+    const pending = writeQueueOf(db).run(table, async () => {
+      try {
+        const textOf = (described: TypesHolder): string | null =>
+          lapsedTypesText(described, names, sinceMs);
+        // Mostly the note is still there, and the write must not queue behind another declaration.
+        const now = await db.admin.describeTable(table);
+        if (textOf(now) !== (now.attributes[TYPES_ATTRIBUTE] ?? null)) {
+          await alterTypes(db.admin, table, async (described) => ({
+            METADATA: { [TYPES_ATTRIBUTE]: textOf(described) },
+          }));
+        }
+      } catch (error) {
+        // The write itself stands. The next one tries again, unless this user may not alter tables.
+        const isDenied = error instanceof StoreException && error.code.includes('AccessDenied');
+        if (isDenied) this.#resetMs = null;
+        else for (const name of names) this.#notedMs.set(name, Infinity);
+      }
+      if (this.pending === pending) this.pending = null;
+    });
+    this.pending = pending;
+  }
+}
+
+/** Notes a tool's write, which may leave out or remove the fields that were made optional. */
+export async function noteToolWrite(
+  db: PortableConnection,
+  name: string,
+  table: TypesHolder,
+): Promise<void> {
+  const names = [...readSavedTypes(table).lapsed].filter(([, ms]) => ms > 0).map(([one]) => one);
+  const fields = new LapsedFields(db, name, names, 0);
+  fields.noteCreation();
+  await fields.pending;
+}

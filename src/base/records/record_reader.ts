@@ -1,0 +1,150 @@
+/** The read methods of a typed table, on a connection, on a pin and in a transaction. */
+import { toError } from '../../io/index.ts';
+import type { Bytes, GroupTransaction, HistoryOptions, ReadOptions } from '../model/index.ts';
+import type { Result, ScanOptions, Scanner, Table } from '../model/index.ts';
+import { RECORD_READERS } from '../model/records/in_place.ts';
+import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
+import { IndexView } from './indexes/index_view.ts';
+import { countKept, readKept, scanKept, withoutValues } from './kept_results.ts';
+import { readPage } from './pages.ts';
+import { withLaterMapsEmpty } from './past_maps.ts';
+import type { FilterUse, ReadPlan } from './record_reads.ts';
+import type { Records } from './records.ts';
+
+/** The differences between the reads of a table and those of a transaction. */
+interface RowSource {
+  readonly raw: Table | GroupTransaction;
+  /** The table that is read in place of `raw`. */
+  readonly rows: Table | GroupTransaction;
+  readonly getUse: FilterUse;
+  readonly scanUse: FilterUse;
+  /** Reports a wrong argument. */
+  fail(error: unknown): Promise<never>;
+  /** The fast path of a get without options. Returns nothing if it does not apply. */
+  getWhole?(row: Bytes, plan: ReadPlan): Promise<unknown> | null | undefined;
+  getMany(rows: Bytes[], plan: ReadPlan): Promise<unknown[]>;
+  scan(makePlan: () => ReadPlan): unknown;
+  readAll(plan: ReadPlan): Promise<Result[]>;
+  count(plan: ReadPlan): Promise<number>;
+}
+
+/** Returns the methods of `TypedReader` for the table of a connection or a pin. */
+export function tableReader(raw: Table, records: Records): object {
+  const { schema } = records;
+  const reader = RECORD_READERS.get(raw)?.(raw);
+  const rows = withLaterMapsEmpty(raw, schema);
+  const lean = {
+    scan: (options: ScanOptions) =>
+      (rows === raw || options.asOf === undefined ? reader?.scan(options) : null) ??
+      rows.scan(options),
+  };
+  const open = ({ options, decoder }: ReadPlan): Scanner => scanKept(lean, options, decoder.keeps);
+  return readMethods(records, {
+    raw,
+    rows,
+    getUse: 'needed',
+    scanUse: 'needed',
+    fail: (error) => Promise.reject(toError(error)),
+    getWhole: (row, { decoder }) => reader?.get(row, schema.columns, decoder.toValues),
+    getMany: async (keys, { options, decoder }) =>
+      (await rows.getMany(keys, options)).map(decoder.toValues),
+    scan(makePlan) {
+      let plan: ReadPlan;
+      return new DecodingScan(
+        () => open((plan = makePlan())),
+        (result) => plan.decoder.toRow(result),
+      );
+    },
+    readAll: (plan) => open(plan).toArray(),
+    count: ({ options, decoder }) => countKept(rows, options, decoder.keeps),
+  });
+}
+
+/**
+ * As `tableReader`. A wrong argument throws at the call, and results derive from the transaction's
+ * own promises. So an error fails the transaction even if its work does not await the call.
+ */
+export function transactionReader(tx: GroupTransaction, records: Records): object {
+  const readAll: RowSource['readAll'] = ({ options, decoder }) =>
+    readKept(tx, options, decoder.keeps);
+  return readMethods(records, {
+    raw: tx,
+    rows: tx,
+    getUse: records.isOnHBase ? 'none' : 'needed',
+    scanUse: 'exact',
+    fail(error) {
+      throw error;
+    },
+    getMany: (keys, { options, decoder }) =>
+      Promise.all(keys.map((row) => tx.get(row, options).then(decoder.toValues))),
+    scan(makePlan) {
+      const plan = makePlan();
+      return asScan(readAll(plan).then((all) => all.map(plan.decoder.toRow)));
+    },
+    readAll,
+    count({ options, decoder }) {
+      const lean = decoder.keepsByValue ? options : withoutValues(options);
+      return readAll({ options: lean, decoder }).then((all) => all.length);
+    },
+  });
+}
+
+function readMethods({ schema, reads, indexes }: Records, source: RowSource): object {
+  const { raw, rows, getUse, scanUse } = source;
+  const checked =
+    <A extends unknown[]>(read: (...args: A) => Promise<unknown>) =>
+    (...args: A): Promise<unknown> => {
+      try {
+        return read(...args);
+      } catch (error) {
+        return source.fail(error);
+      }
+    };
+  return {
+    ...(indexes && {
+      index: (name: string) => new IndexView(rows, indexes, name, { schema, reads }),
+    }),
+    raw,
+    // V8 cannot inline a read through `checked`, which matters only for this one.
+    get(row: unknown, given?: ReadOptions) {
+      try {
+        const plan = reads.plan(given, getUse);
+        const key = schema.row(row);
+        const found = given === undefined ? source.getWhole?.(key, plan) : null;
+        return found ?? rows.get(key, plan.options).then(plan.decoder.toValues);
+      } catch (error) {
+        return source.fail(error);
+      }
+    },
+    getMany: checked((keys: unknown[], given?: ReadOptions) =>
+      source.getMany(schema.rows(keys), reads.plan(given, getUse)),
+    ),
+    exists: checked((row: unknown, given?: ReadOptions) => {
+      const key = schema.row(row);
+      const { options, decoder } = reads.planToFind(given, getUse);
+      const { keeps } = decoder;
+      if (keeps === null) return rows.exists(key, options);
+      return rows.get(key, options).then((result) => result !== null && keeps(result));
+    }),
+    history: checked((row: unknown, name: string, given?: HistoryOptions) => {
+      const [options, decode, check] = reads.history(name, given);
+      const versions = rows.get(schema.row(row), options);
+      if (check === null) return versions.then(decode);
+      return Promise.all([versions, rows.get(schema.row(row), check)]).then(([result, found]) =>
+        decode(found !== null && schema.presence.keeps!(found) ? result : null),
+      );
+    }),
+    scan: (given?: object) => source.scan(() => reads.plan(schema.withBounds(given), scanUse)),
+    page: checked((given?: object) => {
+      const { options, decoder } = reads.plan(schema.withBounds(given), scanUse);
+      return readPage(
+        (range) => source.readAll({ options: range, decoder }),
+        options,
+        decoder.toRow,
+      );
+    }),
+    count: checked((given?: object) =>
+      source.count(reads.planToFind(schema.withBounds(given), 'exact')),
+    ),
+  };
+}

@@ -1,0 +1,42 @@
+/** The `watch` of a declared table: gives the events of `watch_rows.ts` their types. */
+import { interruptible } from '../../io/index.ts';
+import { hiddenMembersOf } from '../model/argument_copy.ts';
+import { IllegalArgumentException, checkOptionNames, justAfter } from '../model/index.ts';
+import { normalizeScan, toRow } from '../model/index.ts';
+import type { PortableConnection, WatchEvent, WatchOptions } from '../model/index.ts';
+import type { Records } from './records.ts';
+import { watchRows, type RowWatch } from './watch_rows.ts';
+
+const BOUNDS = ['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive'];
+const OPTION_NAMES: ReadonlySet<string> = new Set([...BOUNDS, 'row', 'where', 'select', 'signal']);
+
+type Events = AsyncGenerator<WatchEvent<unknown, object>, void, void>;
+
+/** Returns the events. Throws IllegalArgumentException at the call for a wrong option. */
+export function watchRecords(
+  db: PortableConnection,
+  table: string,
+  { schema, reads }: Records,
+  given: WatchOptions<never, unknown, unknown> = {},
+): Events {
+  checkOptionNames(given, OPTION_NAMES, 'watch');
+  const { row, where, select, signal, ...bounds } = { ...hiddenMembersOf(given), ...given };
+  const { options, decoder } = reads.plan({ where, select });
+  const { from, to } = normalizeScan(schema.withBounds(bounds));
+  let range = { start: from, stop: to };
+  // An unset variable must not watch the whole table, so an undefined row is refused as a key.
+  if ('row' in given) {
+    if (from.length + to.length > 0)
+      throw new IllegalArgumentException('watch takes a row or a range, but not both');
+    const start = Buffer.from(toRow(schema.row(row)));
+    range = { start, stop: justAfter(start) };
+  }
+  const watch: RowWatch<object> = {
+    table,
+    range,
+    read: options,
+    decode: decoder.toValues,
+    rowOf: (key) => schema.key?.decode(key) ?? Buffer.from(key).toString(),
+  };
+  return interruptible(signal, (stopped) => watchRows(db, watch, stopped));
+}

@@ -1,0 +1,227 @@
+/** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
+import { toError } from '../../io/index.ts';
+import type { CheckAndMutateResult, GroupTransaction } from '../model/api.ts';
+import type { PortableConnection, Table, TransactTarget } from '../model/api.ts';
+import { saveColumnTypes } from '../model/column_types/save.ts';
+import { batchWith } from '../model/conveniences.ts';
+import { IllegalArgumentException } from '../model/errors.ts';
+import { canonicalTableName } from '../model/names.ts';
+import type { Bytes, Mutation } from '../model/requests.ts';
+import type { TransactTable, WideTransaction } from '../model/transactions.ts';
+import { checkOptionNames, requireObject, toArgumentBytes } from '../model/values.ts';
+import type { OrderedKey } from '../model/records/ordered_key.ts';
+import { RECORD_WRITERS } from '../model/records/record_encoder.ts';
+import type {
+  ColumnCodecs,
+  TypedSource,
+  TypedTable,
+  TypedTransaction,
+  TypedView,
+} from '../model/records/typed_api.ts';
+import { withRecordExpiry, type RecordWriter } from './expiry/expiring_table.ts';
+import { expiringTransaction } from './expiry/expiring_transaction.ts';
+import { withMaintainedWrites, withoutIndexedWrites } from './indexes/hbase_indexes.ts';
+import { withLaterMapsEmpty } from './past_maps.ts';
+import { runBatch } from './record_batch.ts';
+import { tableReader, transactionReader } from './record_reader.ts';
+import { RecordSchema } from './record_schema.ts';
+import { notFound } from './record_writes.ts';
+import { recordsOf, type Records } from './records.ts';
+import {
+  PARTS,
+  WRITE_IF_FOUND,
+  partsOf,
+  type GuardedWrite,
+  type GuardingTable,
+} from '../front/transaction_table.ts';
+
+const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
+const WRITE_NAMES = ['put', 'update', 'replace', 'delete', 'increment'] as const;
+
+/**
+ * Returns a view of a table that encodes and decodes these columns, and reads no others. The table
+ * may be that of a connection, a transaction or a pin. With `key`, rows are named by their parts.
+ * Throws IllegalArgumentException for a name without a colon, or a value that is no codec.
+ */
+export function typedTable<C extends ColumnCodecs, K = Bytes, T extends TypedSource = Table>(
+  table: T,
+  columns: C,
+  options: { readonly key?: OrderedKey<K> } = {},
+): TypedView<C, K, T> {
+  checkOptionNames(options, OPTION_NAMES, 'typedTable');
+  const records = recordsOf(new RecordSchema(columns, options.key));
+  return viewOf(table, records) as TypedView<C, K, T>;
+}
+
+function viewOf(table: TypedSource, records: Records): unknown {
+  requireObject(table, 'The table of typedTable');
+  return 'check' in table
+    ? transactionView(table as GroupTransaction, records)
+    : tableView(table as Table, records);
+}
+
+type Transaction = TypedTransaction<ColumnCodecs, unknown>;
+type WriteName = (typeof WRITE_NAMES)[number];
+/** The methods `Names` of a view. The types of their results depend on the caller's fields. */
+type Methods<View, Names extends keyof View> = {
+  [N in Names]: View[N] extends (...args: infer A) => unknown ? (...args: A) => unknown : never;
+};
+type TableMethods = Methods<
+  TypedTable<ColumnCodecs, unknown>,
+  WriteName | 'deleteRange' | 'batch' | 'transact' | 'within' | 'saveTypes'
+>;
+
+/** Returns a typed table. `put` is not async, which would cost further promises. */
+export function tableView(table: Table, records: Records): TableMethods {
+  const { schema, reads, writes, indexes } = records;
+  const writeRecord = records.expiry === null ? RECORD_WRITERS.get(table)?.(table) : undefined;
+  const writable = (): Table => writableTable(table, records);
+  const changeRecord = async (
+    row: Bytes,
+    action: readonly Mutation[],
+  ): Promise<CheckAndMutateResult> => {
+    const refusal = notFound(row);
+    const outcome = await writable().checkAndMutate(row, schema.presence.condition, action);
+    if (outcome.processed) return outcome;
+    throw refusal();
+  };
+  const view: TableMethods = {
+    ...tableReader(table, records),
+    put(row, values, options) {
+      try {
+        const target = writable();
+        const key = schema.row(row);
+        const record = writes.ranked(values);
+        if (record === null) return target.put(key, writes.putting(values), options);
+        const commit = options === undefined ? writeRecord?.(key, record) : null;
+        return commit ?? target.put(key, record.toValues(), options);
+      } catch (error) {
+        return Promise.reject(toError(error));
+      }
+    },
+    async update(given, values, options) {
+      const row = schema.row(given);
+      return (await changeRecord(row, writes.updating(row, values, options))).tso!;
+    },
+    replace: async (row, values, options) =>
+      writable().replace(schema.row(row), writes.replacing(values), writes.replaceOptions(options)),
+    deleteRange: async (range, ...rest: []) =>
+      writable().deleteRange(schema.withBounds(range)!, ...rest),
+    delete: async (row, spec) => writable().delete(schema.row(row), writes.deleteSpec(spec)),
+    async increment(given, record, options) {
+      const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
+      const { result } = await (schema.required.length === 0
+        ? writable().increment(row, amounts, options)
+        : changeRecord(row, [{ increment: row, amounts, options }]));
+      return reads.toStored(result);
+    },
+    batch: (operations, options = {}) =>
+      batchWith(options, () =>
+        runBatch(records, operations, (all) => withLaterMapsEmpty(writable(), schema).batch(all)),
+      ),
+    async transact(given, work, options) {
+      const isRegion = typeof given === 'object' && given !== null && 'region' in given;
+      const target = isRegion ? (given as TransactTarget) : schema.bound(given, 'start');
+      // The table refuses work that is no function.
+      if (typeof work !== 'function') return writable().transact(target, work, options);
+      return writable().transact(
+        target,
+        (tx) => work(transactionView(tx, records) as Transaction),
+        options,
+      );
+    },
+    within(scope: object) {
+      const source = tableIn(scope, table.name);
+      const own = 'admin' in scope ? indexes?.on(scope as PortableConnection) : undefined;
+      return viewOf(source, own === undefined ? records : { ...records, indexes: own });
+    },
+    saveTypes: async (admin) => saveColumnTypes(admin, table.name, new Map(), schema.types()),
+  };
+  return awaitingLapses(view, records, (result, noted) =>
+    (result as Promise<unknown>).finally(() => noted),
+  );
+}
+
+/** Returns the table whose writes keep indexes and deadlines. Throws IllegalArgumentException on a pin. */
+function writableTable(table: Table, records: Records): Table {
+  const { schema, indexes } = records;
+  const maintained = indexes?.maintained.length
+    ? withMaintainedWrites(table, indexes, () => schema.presence.needs)
+    : table;
+  if (maintained.put === undefined)
+    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
+  const writer = writerOf(records);
+  return writer === null ? maintained : withRecordExpiry(maintained, writer);
+}
+
+/** Reports errors as `transactionReader` does. */
+function transactionView(raw: GroupTransaction, records: Records): Methods<Transaction, WriteName> {
+  const { schema, writes, indexes } = records;
+  const writer = writerOf(records);
+  const whole = writer === null ? raw : expiringTransaction(raw, writer);
+  const tx = indexes?.maintained.length ? withoutIndexedWrites(whole, indexes) : whole;
+  const changeRecord = (write: GuardedWrite): Promise<bigint[]> => {
+    if (WRITE_IF_FOUND in tx) return (tx as GuardingTable)[WRITE_IF_FOUND](write);
+    throw new IllegalArgumentException(
+      "Cannot check that a record exists through a wrapper: use the transaction's own table",
+    );
+  };
+  const view: Methods<Transaction, WriteName> = {
+    ...transactionReader(raw, records),
+    put(row, values, options) {
+      tx.put(schema.row(row), writes.putting(values), options);
+      // Released programs may chain on the result.
+      return Promise.resolve();
+    },
+    update(given, values, options) {
+      const row = schema.row(given);
+      const write = writes.guarded(row, writes.updating(row, values, options));
+      return changeRecord(write).then(() => undefined);
+    },
+    replace: (row, values, options) =>
+      tx.replace(schema.row(row), writes.replacing(values), writes.replaceOptions(options)),
+    delete: (row, spec) => tx.delete(schema.row(row), writes.deleteSpec(spec)),
+    increment(given, record, options) {
+      const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
+      const sums =
+        schema.required.length === 0
+          ? tx.increment(row, amounts, options).then((named) => Object.values(named))
+          : changeRecord(writes.guarded(row, [{ increment: row, amounts, options }]));
+      const rowText = Buffer.from(toArgumentBytes(row, 'Row')).toString();
+      return sums.then((all) => writes.toSums(rowText, amounts, all));
+    },
+  };
+  return awaitingLapses(view, records, (result, noted) => {
+    if (PARTS in raw) partsOf(raw).list.require(noted);
+    return result;
+  });
+}
+
+const writerOf = ({ schema, indexes, expiry }: Records): RecordWriter | null =>
+  expiry && { rule: expiry, indexes: indexes!, isRecord: schema.presence.isRecord };
+
+/** Returns the view, whose writes now end through `wait` while a lapse of required fields is being saved. */
+function awaitingLapses<View extends object>(
+  view: View,
+  { lapsed }: Records,
+  wait: (result: unknown, noted: Promise<void>) => unknown,
+): View {
+  if (lapsed === null) return view;
+  const methods = view as Record<string, (...args: unknown[]) => unknown>;
+  for (const name of [...WRITE_NAMES, 'batch'].filter((one) => one in view)) {
+    const write = methods[name]!;
+    methods[name] = (...args) => {
+      const result = write(...args);
+      return lapsed.pending === null ? result : wait(result, lapsed.pending);
+    };
+  }
+  return view;
+}
+
+function tableIn(scope: object, name: string): TypedSource {
+  requireObject(scope, 'The argument of within');
+  if ('table' in scope) return (scope as WideTransaction).table(name);
+  const table = scope as TransactTable;
+  if ('name' in scope && canonicalTableName(table.name) === canonicalTableName(name)) return table;
+  throw new IllegalArgumentException(`within takes a transaction or a pin that has table ${name}`);
+}

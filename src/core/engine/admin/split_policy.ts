@@ -1,0 +1,144 @@
+/**
+ * HBase's split policies, chosen by a table's SPLIT_POLICY or else by its CONFIGURATION. They decide
+ * when and where a region splits. The prefix policies also truncate manual split keys, to keep groups
+ * of rows together.
+ */
+import {
+  DoNotRetryIOException,
+  ENTRY_ROW_MARK,
+  SPLIT_POLICY_KEY,
+  indexStateOf,
+} from '../../../base/model/index.ts';
+import type { TableSchema } from '../../../base/model/index.ts';
+
+/** Above this region count, IncreasingToUpperBoundRegionSplitPolicy uses the maximum file size. */
+const INCREASING_REGIONS_MAX = 100;
+const PREFIX_LENGTH_NAMES: readonly string[] = [
+  'KeyPrefixRegionSplitPolicy.prefix_length',
+  'prefix_split_key_policy.prefix_length',
+];
+const DEFAULT_POLICY = 'SteppingSplitPolicy';
+const DELIMITER_NAME = 'DelimitedKeyPrefixRegionSplitPolicy.delimiter';
+
+export interface SplitPolicy {
+  readonly name: string;
+  /** Regions are never split, not even on request. HBase: RegionSplitPolicy#canSplit. */
+  readonly isDisabled: boolean;
+  /** Bytes of store files beyond which one of `regionCount` regions is split. */
+  sizeMax(regionCount: number): number;
+  /** The key at which a split at `row` is made. */
+  splitRow(row: Uint8Array): Uint8Array;
+}
+
+export interface SplitSizes {
+  readonly maxFileSizeBytes: number;
+  readonly memstoreFlushSizeBytes: number;
+}
+
+const sameRow = (row: Uint8Array): Uint8Array => row;
+
+const POLICY_NAMES = [
+  'SteppingSplitPolicy',
+  'ConstantSizeRegionSplitPolicy',
+  'IncreasingToUpperBoundRegionSplitPolicy',
+  'BusyRegionSplitPolicy',
+  'DisabledRegionSplitPolicy',
+  'KeyPrefixRegionSplitPolicy',
+  'DelimitedKeyPrefixRegionSplitPolicy',
+] as const;
+
+const policyNamed = (given: string): (typeof POLICY_NAMES)[number] | undefined =>
+  POLICY_NAMES.find((name) => name === given.replace(/^.*[.$]/, ''));
+
+/** Returns whether this is one of HBase's policies, with or without its package. */
+export const isSplitPolicy = (given: string): boolean => policyNamed(given) !== undefined;
+
+/**
+ * Returns the policy of a table. Throws DoNotRetryIOException if its SPLIT_POLICY is unknown or lacks
+ * its setting. Stored tables may have any policy in CONFIGURATION, and must stay splittable: one that
+ * is unusable is reported to `onIgnored`, and one that is disabled stops only automatic splits.
+ */
+export function splitPolicyOf(
+  schema: TableSchema,
+  sizes: SplitSizes,
+  onIgnored?: (reason: string) => void,
+): SplitPolicy {
+  const attribute = schema.attributes['SPLIT_POLICY'];
+  if (attribute !== undefined) return buildPolicy(attribute, schema, sizes);
+  try {
+    const policy = buildPolicy(
+      settingOf(schema, SPLIT_POLICY_KEY) ?? DEFAULT_POLICY,
+      schema,
+      sizes,
+    );
+    return { ...policy, isDisabled: false };
+  } catch (error) {
+    if (!(error instanceof DoNotRetryIOException)) throw error;
+    onIgnored?.(error.message);
+    return buildPolicy(DEFAULT_POLICY, schema, sizes);
+  }
+}
+
+function buildPolicy(given: string, schema: TableSchema, sizes: SplitSizes): SplitPolicy {
+  const name = policyNamed(given);
+  const { maxFileSizeBytes } = sizes;
+  const initial = 2 * sizes.memstoreFlushSizeBytes;
+  const increasing = (count: number): number =>
+    count === 0 || count > INCREASING_REGIONS_MAX
+      ? maxFileSizeBytes
+      : Math.min(maxFileSizeBytes, initial * count ** 3);
+  const constant = (): number => maxFileSizeBytes;
+  // The entries of an index share their first bytes, and must not stay in one region for that.
+  const isEntry = (row: Uint8Array): boolean =>
+    row[0] === ENTRY_ROW_MARK && schema.families.some((family) => indexStateOf(family) !== null);
+  switch (name) {
+    case 'SteppingSplitPolicy': {
+      const sizeMax = (count: number): number => (count === 1 ? initial : maxFileSizeBytes);
+      return { name, isDisabled: false, sizeMax, splitRow: sameRow };
+    }
+    case 'ConstantSizeRegionSplitPolicy':
+      return { name, isDisabled: false, sizeMax: constant, splitRow: sameRow };
+    case 'IncreasingToUpperBoundRegionSplitPolicy':
+    case 'BusyRegionSplitPolicy':
+      return { name, isDisabled: false, sizeMax: increasing, splitRow: sameRow };
+    case 'DisabledRegionSplitPolicy':
+      return { name, isDisabled: true, sizeMax: () => Infinity, splitRow: sameRow };
+    case 'KeyPrefixRegionSplitPolicy': {
+      const length = prefixLengthOf(schema);
+      const splitRow = (row: Uint8Array): Uint8Array => (isEntry(row) ? row : row.slice(0, length));
+      return { name, isDisabled: false, sizeMax: increasing, splitRow };
+    }
+    case 'DelimitedKeyPrefixRegionSplitPolicy': {
+      const delimiter = delimiterOf(schema);
+      const splitRow = (row: Uint8Array): Uint8Array => {
+        const at = Buffer.from(row.buffer, row.byteOffset, row.length).indexOf(delimiter);
+        return at < 0 || isEntry(row) ? row : row.slice(0, at);
+      };
+      return { name, isDisabled: false, sizeMax: increasing, splitRow };
+    }
+    case undefined:
+      throw new DoNotRetryIOException(`SPLIT_POLICY ${given} of table ${schema.name} is unknown`);
+  }
+}
+
+function prefixLengthOf(schema: TableSchema): number {
+  for (const name of PREFIX_LENGTH_NAMES) {
+    const length = Number(settingOf(schema, name) ?? 'none');
+    if (Number.isSafeInteger(length) && length > 0) return length;
+  }
+  // HBase falls back to splitting at any row, which separates the rows that share a prefix.
+  throw new DoNotRetryIOException(
+    `${PREFIX_LENGTH_NAMES[0]} of table ${schema.name} must be a positive number`,
+  );
+}
+
+function delimiterOf(schema: TableSchema): Buffer {
+  const delimiter = settingOf(schema, DELIMITER_NAME);
+  if (delimiter === undefined || delimiter === '') {
+    throw new DoNotRetryIOException(`${DELIMITER_NAME} of table ${schema.name} must be set`);
+  }
+  return Buffer.from(delimiter, 'utf8');
+}
+
+const settingOf = (schema: TableSchema, name: string): string | undefined =>
+  schema.configuration[name] ?? schema.attributes[name];

@@ -1,0 +1,115 @@
+/** The store as one client of a server sees it: its writes have that client's default durability. */
+import type { ReadRequest, ScanRequest, TransactRequest } from '../../../base/front/index.ts';
+import { joinHalves } from '../../../base/cell/index.ts';
+import { toError } from '../../../io/index.ts';
+import type { Result, TransactResult } from '../../../base/model/index.ts';
+import type { TableShape } from '../../../base/mutation/index.ts';
+import type { TransactClient } from '../commit/turns.ts';
+import type { RegionServer } from '../region_server.ts';
+import { checkUserTable } from '../state/catalog.ts';
+import { transact } from '../transact/transact.ts';
+import type { Work } from '../transact/transact.ts';
+import { EmbeddedScanner } from './scanner.ts';
+import { EmbeddedTable } from './table.ts';
+
+const TABLES_KEPT = 16;
+
+export class Caller {
+  readonly #engine: RegionServer;
+  readonly #durability: number;
+  readonly #tables = new Map<string, EmbeddedTable>();
+
+  /** A `durability` of 0 stands for the store's. */
+  constructor({ engine }: { readonly engine: RegionServer }, durability: number) {
+    this.#engine = engine;
+    this.#durability = durability || engine.durability;
+  }
+
+  /** Returns the table. A few are kept, since each has buffers of its own. */
+  table(name: string): EmbeddedTable {
+    let table = this.#tables.get(name);
+    if (table !== undefined) return table;
+    table = new EmbeddedTable(this.#engine, checkUserTable(name), this.#durability);
+    if (this.#tables.size >= TABLES_KEPT) this.#tables.clear();
+    this.#tables.set(name, table);
+    return table;
+  }
+
+  /** Returns the pages of a scan. Throws as `Table#scan` does. */
+  scan(table: string, request: ScanRequest): EmbeddedScanner {
+    return new EmbeddedScanner(this.#engine, checkUserTable(table), request);
+  }
+
+  /**
+   * Yields the results for each part of a `getMany`. All have the read point that the store has when
+   * the first is asked for. Throws as `Table#getMany` does.
+   */
+  async *getParts(
+    name: string,
+    parts: Iterable<readonly Uint8Array[]>,
+    { spec, asOf }: ReadRequest,
+  ): AsyncGenerator<(Result | null)[]> {
+    const { reads, past } = this.#engine;
+    const moment = await reads.moment(spec, asOf);
+    const table = reads.table(checkUserTable(name), spec);
+    const tso = joinHalves(moment.high, moment.low);
+    const hold = reads.hold(moment);
+    const get = async (row: Uint8Array): Promise<Result | null> => {
+      const seen = past.seenAt(table, table.regionOf(row), tso);
+      return reads.getIn(seen.table, seen.region, row, spec, moment);
+    };
+    try {
+      for (const rows of parts) {
+        this.#engine.checkOpen();
+        past.floors.check(table.id, tso, table.name);
+        yield await Promise.all(rows.map(get));
+      }
+    } finally {
+      hold.release();
+    }
+  }
+
+  /** Runs a transaction that a remote client drives. Throws as `Connection#transact` does. */
+  transact(
+    request: TransactRequest,
+    client: TransactClient,
+    work: Work<void>,
+  ): Promise<TransactResult<void>> {
+    if (request.region !== null) checkUserTable(request.region.table);
+    const caller = { durability: this.#durability, client };
+    return this.#engine.track(() => transact(this.#engine, request, caller, work));
+  }
+
+  /** Returns whether the client's transaction of this id waits for a turn. */
+  waitsForTurn(id: string): boolean {
+    return this.#engine.turns.isWaiting(id);
+  }
+
+  /** The store's time. */
+  get nowMs(): number {
+    return this.#engine.reads.clock.followedMs();
+  }
+
+  /** A number that changes whenever the result of `tableShapes` may. */
+  get catalogVersion(): number {
+    return this.#engine.catalog.version;
+  }
+
+  /** Returns, for each table by name, its shape or the error that a transaction gets for it. */
+  tableShapes(): Map<string, TableShape | Error> {
+    const { catalog } = this.#engine;
+    const shapeOf = (name: string): TableShape | Error => {
+      try {
+        const { settings, families } = catalog.writable(name);
+        return {
+          name,
+          settings: { maxCellSizeBytes: settings.maxCellSizeBytes },
+          families: families.map(({ settings: { nameBytes } }) => ({ settings: { nameBytes } })),
+        };
+      } catch (error) {
+        return toError(error);
+      }
+    };
+    return new Map(catalog.userTables().map(({ name }) => [name, shapeOf(name)]));
+  }
+}

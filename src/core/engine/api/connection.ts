@@ -1,0 +1,115 @@
+/** The connection of an embedded store. */
+import { afterQueuedWrites } from '../../../base/front/index.ts';
+import type {
+  Admin,
+  Connection,
+  FileDescription,
+  PinDescription,
+  PinnedSnapshot,
+  RegionDescription,
+  SnapshotOptions,
+  StoreStatus,
+  Table,
+} from '../../../base/model/index.ts';
+import { EmbeddedAdmin } from './admin.ts';
+import { openSnapshot, pinSnapshot } from './snapshot.ts';
+import { EmbeddedTable } from './table.ts';
+import type { OpenOptions } from '../options.ts';
+import { openRegionServer } from '../open/open.ts';
+import type { RecoverySummary, RegionServer } from '../region_server.ts';
+import { createRegionService } from '../region_service.ts';
+import type { RegionService } from '../region_service.ts';
+
+/**
+ * The base class of connections to a store in this process. {@link open} returns its subclass
+ * {@link StoreConnection}.
+ */
+export class EmbeddedConnection implements Connection {
+  readonly admin: Admin;
+  /** @internal The engine, for Cellar's own layers. It may change in any release. */
+  readonly engine: RegionServer;
+  /** @internal The part of the engine that the network server uses. */
+  readonly service: RegionService;
+
+  /** @internal */
+  constructor(engine: RegionServer) {
+    this.engine = engine;
+    this.service = createRegionService(engine);
+    this.admin = new EmbeddedAdmin(engine);
+  }
+
+  /** @internal The released name of `engine`. */
+  get server(): RegionServer {
+    return this.engine;
+  }
+
+  table(name: string): Table {
+    return new EmbeddedTable(this.engine, name);
+  }
+
+  /** The summary of the WAL recovery that ran when the store was opened. */
+  get recovery(): RecoverySummary {
+    return this.engine.recovery;
+  }
+
+  async tso(): Promise<bigint> {
+    const tso = await this.engine.tso();
+    await this.engine.readPoint.whenAllApplied();
+    return tso;
+  }
+
+  files(table?: string): Promise<FileDescription[]> {
+    return this.engine.track(async () => this.engine.describeFiles(table));
+  }
+
+  regions(table?: string): Promise<RegionDescription[]> {
+    return this.engine.track(async () => this.engine.describeRegions(table));
+  }
+
+  snapshot(options: SnapshotOptions = {}): Promise<PinnedSnapshot> {
+    return this.engine.track(() => pinSnapshot(this.engine, options));
+  }
+
+  async openSnapshot(name: string): Promise<PinnedSnapshot> {
+    this.engine.checkOpen();
+    return openSnapshot(this.engine, name);
+  }
+
+  listPins(): Promise<PinDescription[]> {
+    return this.engine.track(async () => this.engine.pins.list());
+  }
+
+  releasePin(name: string): Promise<void> {
+    return this.engine.track(() => this.engine.pins.release(name));
+  }
+
+  status(): StoreStatus {
+    return this.engine.status();
+  }
+
+  sync(): Promise<void> {
+    return this.engine.sync();
+  }
+
+  /** Sets the address that is reported to a process that finds the folder locked. */
+  setAddress(address: string | null): Promise<void> {
+    return this.engine.setAddress(address);
+  }
+
+  close(): Promise<void> {
+    return afterQueuedWrites(this, () => this.engine.close());
+  }
+
+  /** Calls `close` at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}
+
+/**
+ * Opens the engine alone: in `dir` (made if absent), or in memory without one. See `openRegionServer` for the errors. The
+ * connection must be closed.
+ */
+export async function openEngine(dir?: string, options?: OpenOptions): Promise<EmbeddedConnection> {
+  return new EmbeddedConnection(await openRegionServer(dir, options));
+}

@@ -1,0 +1,53 @@
+/** Implements `IndexHost#atReadPoint`. */
+import { toScan, PagedScanner } from '../../../base/front/index.ts';
+import { normalizeRead } from '../../../base/model/index.ts';
+import type { ReadOptions, Result, ScanOptions, SteadyReads } from '../../../base/model/index.ts';
+import type { ReadMoment } from '../../../storage/region/index.ts';
+import type { RegionServer } from '../region_server.ts';
+import type { PastHold } from '../state/pins.ts';
+import type { TableState } from '../state/table_state.ts';
+import { EmbeddedScanner } from './scanner.ts';
+
+export class ReadPointReads implements SteadyReads {
+  readonly #engine: RegionServer;
+  readonly #table: TableState;
+  readonly #moment: ReadMoment;
+  readonly #hold: PastHold;
+
+  /** Throws as `Catalog#enabled` does. */
+  constructor(engine: RegionServer, name: string) {
+    engine.checkOpen();
+    const { catalog, readPoint, reads } = engine;
+    this.#engine = engine;
+    this.#table = catalog.enabled(name);
+    this.#moment = { high: readPoint.high, low: readPoint.low, nowMs: reads.clock.followedMs() };
+    this.#hold = reads.hold(this.#moment);
+  }
+
+  getMany(rows: readonly Uint8Array[], options: ReadOptions): ReturnType<SteadyReads['getMany']> {
+    const { reads, past } = this.#engine;
+    const [table, spec] = [this.#table, normalizeRead(options)];
+    this.#engine.checkOpen();
+    // Records are decoded where they lie. The methods that read an entry would first copy it.
+    const form = table.holdsEntries(spec.families?.[0]?.family ?? '') ? 'encoded' : 'borrowed';
+    const found = rows.map((row) => {
+      const seen = past.seenAt(table, table.regionOf(row), this.#hold.tso);
+      return reads.getIn(seen.table, seen.region, row, spec, this.#moment, form);
+    });
+    const isAtHand = !found.some((one) => one instanceof Promise);
+    return isAtHand ? (found as (Result | null)[]) : Promise.all(found.map(async (one) => one));
+  }
+
+  /** Renews the hold. A long read has a scan before each `getMany`. */
+  scan(options: ScanOptions): Promise<Result[]> {
+    const request = toScan(options);
+    this.#engine.reads.renewHold(this.#table, this.#hold);
+    const pages = new EmbeddedScanner(this.#engine, this.#table.name, request);
+    pages.withResults('encoded').beginAt(this.#moment, this.#table);
+    return new PagedScanner(pages, request.spec).toArray();
+  }
+
+  release(): void {
+    this.#hold.release();
+  }
+}

@@ -1,0 +1,164 @@
+/** A running scan of an embedded store: region after region, page after page. */
+import { END, WAIT, joinHalves } from '../../../base/cell/index.ts';
+import type { PageSource, ScanRequest } from '../../../base/front/index.ts';
+import { paced } from '../../../io/index.ts';
+import type { AsOf, Result, ScanSpec } from '../../../base/model/index.ts';
+import { CellBatch } from '../../../storage/region/index.ts';
+import type { ResumableScan } from '../read/resumable_scan.ts';
+import type { ReadableTable } from '../state/past_tables.ts';
+import type { PastHold } from '../state/pins.ts';
+import type { CallTimer } from '../state/slow_calls.ts';
+import { prepareScan } from '../read/read_filter.ts';
+import type { ReadMoment, ResultForm } from '../../../storage/region/index.ts';
+import type { RegionServer } from '../region_server.ts';
+import { RegionWalk } from '../read/region_walk.ts';
+import { pauseScan } from '../read/row_search.ts';
+
+/** Cells looked at in one step: about 2 ms, so that a scan that finds nothing does not hold up others. */
+const EXAMINED_MAX = 20_000;
+
+export class EmbeddedScanner implements PageSource {
+  readonly #engine: RegionServer;
+  readonly #tableName: string;
+  readonly #asOf: AsOf | undefined;
+  readonly #check: () => void;
+  readonly #spec: ScanSpec;
+  readonly #batch: CellBatch = new CellBatch().collectResults();
+  #moment: ReadMoment | null = null;
+  #table: ReadableTable | null = null;
+  /** Pins the history that the scan reads, until it closes. */
+  #hold: PastHold | null = null;
+  /** Regions still to come, in the direction of the scan. */
+  #walk: RegionWalk | null = null;
+  #current: ResumableScan | null = null;
+  #hasFoundInRegion = false;
+  readonly #timer: CallTimer | undefined;
+  #rowsLeft: number;
+  #isClosed = false;
+
+  /** `check` is called before each step, and may throw to end the scan. */
+  constructor(
+    engine: RegionServer,
+    tableName: string,
+    { spec, asOf }: ScanRequest,
+    check: () => void = () => undefined,
+  ) {
+    this.#engine = engine;
+    this.#tableName = tableName;
+    this.#asOf = asOf;
+    this.#check = check;
+    this.#spec = prepareScan(spec);
+    this.#rowsLeft = spec.limit;
+    this.#timer = engine.slowCalls?.begin(tableName, 'scan');
+  }
+
+  /** Sets the form of the results, which is `packed` otherwise. Returns the scanner. */
+  withResults(form: ResultForm): this {
+    this.#batch.form = form;
+    return this;
+  }
+
+  /** Whether it is known that no row is left. */
+  get hasEnded(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Returns a TSO as of which a read sees what this scan sees. Call it after the first page. */
+  async asOf(): Promise<bigint> {
+    const seen = joinHalves(this.#moment!.high, this.#moment!.low);
+    if (this.#spec.asOf !== null) return seen;
+    // In an idle store, the last commit may predate the history retention and the expiry of cells.
+    // Prefer a fresh TSO, if nothing has been committed since.
+    const now = await this.#engine.tso().catch(() => seen);
+    return this.#engine.readPoint.appliedTso === seen ? now : seen;
+  }
+
+  /** Returns at most `count` results. After it has thrown, the caller closes the scan. */
+  fetch(count: number): Promise<Result[] | null> {
+    return this.#timer?.step(() => this.#fetch(count)) ?? this.#fetch(count);
+  }
+
+  async #fetch(count: number): Promise<Result[] | null> {
+    if (this.#isClosed) return null;
+    const batch = this.#batch;
+    const bytesMax = this.#spec.maxResultSizeBytes;
+    const limits = { resultsMax: count, bytesMax, examinedMax: EXAMINED_MAX };
+    this.#engine.checkOpen();
+    if (this.#moment !== null) this.#engine.pins.renew(this.#hold!);
+    else this.beginAt(await this.#engine.reads.moment(this.#spec, this.#asOf));
+    batch.takeFreeSpaceOf(this.#engine.reads.spareRoom);
+    while (!this.#isClosed) {
+      this.#check();
+      this.#spec.signal?.throwIfAborted();
+      const scanner = this.#current ?? this.#nextRegion(this.#moment!);
+      if (scanner === null) break;
+      const sizeBefore = batch.size;
+      const state = scanner.next(batch, limits);
+      this.#hasFoundInRegion ||= batch.size > sizeBefore;
+      if (state === WAIT) await scanner.load();
+      else if (state === END) this.#endRegion(scanner);
+      if (batch.size >= count || batch.bytes >= bytesMax || this.#isClosed) break;
+      if (state !== WAIT && (batch.size === 0 || batch.isAtExaminedLimit))
+        await pauseScan(this.#engine.env.timers, this.#spec);
+    }
+    return paced(this.#engine.env.timers, this.#take());
+  }
+
+  /** Fixes what the scan sees. Otherwise the first `fetch` does. */
+  beginAt(moment: ReadMoment, table?: ReadableTable): void {
+    const { reads } = this.#engine;
+    this.#table = table ?? reads.table(this.#tableName, this.#spec);
+    this.#batch.rowBytesMax = this.#table.settings.maxRowSizeBytes;
+    this.#hold = reads.hold(moment);
+    if (this.#isClosed) this.#hold.release();
+    this.#walk = new RegionWalk(this.#table, this.#spec);
+    this.#moment = moment;
+  }
+
+  /** Opens the next region. If there is none, it closes the scan and returns null. */
+  #nextRegion(moment: ReadMoment): ResumableScan | null {
+    const table = this.#table!;
+    const limit = this.#rowsLeft - this.#batch.rows;
+    this.#hasFoundInRegion = false;
+    while (limit > 0) {
+      const step = this.#walk!.next();
+      if (step === null) break;
+      this.#engine.reads.renewHold(table, this.#hold!);
+      const { region, from, to } = step;
+      const whole = this.#spec;
+      const isWhole = from === whole.from && to === whole.to && limit === whole.limit;
+      const spec = isWhole ? whole : { ...whole, from, to, limit };
+      this.#current = this.#engine.reads.openScan(table, region, spec, moment, this.#hold!);
+      if (this.#current !== null) return this.#current;
+    }
+    this.close();
+    return null;
+  }
+
+  /**
+   * A filter that was done before it passed any row of the region ends the whole scan. HBase asks
+   * that of each response (RSRpcServices#scan), which makes the result depend on the page size.
+   */
+  #endRegion(scanner: ResumableScan): void {
+    if (this.#walk!.isDone || (!this.#hasFoundInRegion && scanner.isFilterDone())) this.close();
+    this.#current?.close();
+    this.#current = null;
+  }
+
+  #take(): Result[] {
+    const batch = this.#batch;
+    const results = batch.takeResults();
+    for (const result of results) if (!result.partial) this.#rowsLeft--;
+    this.#engine.reads.spareRoom.takeFreeSpaceOf(batch);
+    if (this.#rowsLeft <= 0) this.close();
+    return results;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#current?.close();
+    this.#current = null;
+    this.#hold?.release();
+    this.#timer?.end();
+  }
+}

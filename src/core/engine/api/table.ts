@@ -1,0 +1,489 @@
+/**
+ * The `Table` of an embedded store. Its calls become requests (`front`). Only a plain put, delete,
+ * increment or get that completes within the call takes a fast path, with the same checks.
+ */
+import {
+  PagedScanner,
+  checkAndMutateAll,
+  deleteRange,
+  toCheckedWrite,
+  toExists,
+  toRead,
+  toRegionTransact,
+  toReplace,
+  toRowWrite,
+  toRows,
+  toRowsWrite,
+  toScan,
+  toWrite,
+} from '../../../base/front/index.ts';
+import type { ReadRequest, WriteRequest } from '../../../base/front/index.ts';
+import { paced, toError } from '../../../io/index.ts';
+import { requireArray } from '../../../base/model/index.ts';
+import { copyArgument } from '../../../base/model/argument_copy.ts';
+import { batchWith } from '../../../base/model/conveniences.ts';
+import { preparedSpecOf } from '../../../base/model/read_spec.ts';
+import { RECORD_READERS, type RecordReader } from '../../../base/model/records/in_place.ts';
+import { RECORD_WRITERS, RankedRecord } from '../../../base/model/records/record_encoder.ts';
+import type { RecordWriter } from '../../../base/model/records/record_encoder.ts';
+import type {
+  BatchOptions,
+  FillStep,
+  IndexHost,
+  RefreshPosition,
+  RefreshStep,
+  SteadyReads,
+} from '../../../base/model/index.ts';
+import type {
+  Amounts,
+  Bytes,
+  CheckAndMutate,
+  CheckAndMutateOutcome,
+  CheckAndMutateResult,
+  Condition,
+  DeleteRangeOptions,
+  DeleteSpec,
+  ExplainTarget,
+  GroupTransaction,
+  IncrementOptions,
+  Mutation,
+  MutationResult,
+  Operation,
+  OperationOutcome,
+  PutOptions,
+  ReadExplanation,
+  ReadOptions,
+  ReplaceOptions,
+  Result,
+  ScanOptions,
+  Scanner,
+  Table,
+  TransactOptions,
+  TransactResult,
+  TransactTarget,
+  Values,
+} from '../../../base/model/index.ts';
+import {
+  FSYNC_WAL,
+  checkOperation,
+  isBlind,
+  needsNewest,
+  ownRow,
+  toDurability,
+} from '../../../base/mutation/index.ts';
+import type { MutationBuffer, ResultForm } from '../../../storage/region/index.ts';
+import type { CommitOptions } from '../commit/commit_queue.ts';
+import { NATIVE_TIMING } from '../commit/row_times.ts';
+import type { Timing } from '../commit/row_times.ts';
+import type { RegionServer } from '../region_server.ts';
+import type { TableState } from '../state/table_state.ts';
+import { transact } from '../transact/transact.ts';
+import { CellEncoder, RowScratch } from '../write/encode_values.ts';
+import { FastIncrement } from '../write/fast_increment.ts';
+import { reportHidden } from '../write/hidden_puts.ts';
+import type { BatchOrder } from '../write/row_writer.ts';
+import { ByteRows } from '../write/rows.ts';
+import { runBatch } from './batch.ts';
+import type { BatchTarget } from './batch.ts';
+import { explainRead } from './explain.ts';
+import { fillIndex, refreshIndex } from './index_builds.ts';
+import { ReadPointReads } from './index_host.ts';
+import { EmbeddedScanner } from './scanner.ts';
+
+export class EmbeddedTable implements Table, IndexHost {
+  readonly name: string;
+  readonly #engine: RegionServer;
+  readonly #durability: number;
+  readonly #encoder: CellEncoder = new CellEncoder();
+  readonly #rows: RowScratch = new RowScratch();
+  #fastIncrement: FastIncrement | null = null;
+  readonly #byteRows: ByteRows;
+  readonly #timing: Timing = { ...NATIVE_TIMING };
+  #batchTarget: BatchTarget | null = null;
+
+  /** `durability` is that of writes for which neither the call nor the table names one. */
+  constructor(engine: RegionServer, name: string, durability: number = engine.durability) {
+    this.#durability = durability;
+    this.#engine = engine;
+    this.name = name;
+    this.#byteRows = new ByteRows(engine, { isHBase: false, durability });
+    engine.slowCalls?.instrument(this);
+    RECORD_WRITERS.set(this, EmbeddedTable.#writerOf);
+    RECORD_READERS.set(this, EmbeddedTable.#readerOf);
+  }
+
+  static readonly #writerOf = (key: object): RecordWriter => (key as EmbeddedTable).#newWriter();
+  static readonly #readerOf = (key: object): RecordReader => (key as EmbeddedTable).#newReader();
+
+  #newWriter(): RecordWriter {
+    return (row, record) => {
+      // A program that has replaced a method, as a spy or a tracer does, expects every call there.
+      if (this.put !== BUILT_IN.put) return null;
+      this.#engine.checkOpen();
+      const commit = this.#writeNow('put', row, record, undefined);
+      return commit && this.#acknowledge(commit);
+    };
+  }
+
+  #newReader(): RecordReader {
+    const engine = this.#engine;
+    return {
+      get: (row, columns, decode) => {
+        const spec = preparedSpecOf(columns);
+        if (spec === undefined || this.get !== BUILT_IN.get) return null;
+        engine.checkOpen();
+        const bytes = this.#rows.of(row);
+        const table = engine.catalog.enabled(this.name);
+        const found = engine.reads.borrowIn(table, bytes, spec);
+        return this.#paced(
+          found instanceof Promise ? found.then(decode) : Promise.resolve(decode(found)),
+        );
+      },
+      scan: (options) => (this.scan === BUILT_IN.scan ? this.#scan(options, 'borrowed') : null),
+    };
+  }
+
+  put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint> {
+    try {
+      this.#engine.checkOpen();
+      const commit = isPlainPut(options) ? this.#writeNow('put', row, values, options) : null;
+      return commit
+        ? this.#acknowledge(commit)
+        : this.#write(toWrite({ put: row, values, options })).then(tsoOf);
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  delete(row: Bytes, spec?: DeleteSpec): Promise<bigint> {
+    try {
+      this.#engine.checkOpen();
+      const commit = isPlainDelete(spec) ? this.#writeNow('delete', row, null, spec) : null;
+      return commit
+        ? this.#acknowledge(commit)
+        : this.#write(toWrite({ delete: row, spec })).then(tsoOf);
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  async replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<bigint> {
+    this.#engine.checkOpen();
+    return tsoOf(await this.#write(toReplace(row, values, options)));
+  }
+
+  deleteRange(...args: [range: DeleteRangeOptions]): Promise<number> {
+    return deleteRange(
+      { table: this, regions: async () => this.#engine.describeRegions(this.name) },
+      ...args,
+    );
+  }
+
+  /**
+   * Commits a plain put or delete synchronously and returns its options, or null if it would have to
+   * wait. A batch is throttled once, after its writes.
+   */
+  #writeNow(
+    kind: 'put' | 'delete',
+    given: Bytes,
+    values: Values | RankedRecord | null,
+    spec: PutOptions | DeleteSpec | undefined,
+    call: 'alone' | 'in a batch' = 'alone',
+  ): CommitOptions | null {
+    const isPut = kind === 'put';
+    const isThrottledAfter = call === 'in a batch';
+    const { catalog, rows } = this.#engine;
+    const buffer = rows.take();
+    try {
+      const row = this.#rows.of(given);
+      const table = catalog.writable(this.name);
+      const region = rows.freeRegionOf(table, row);
+      if (region === null) return null;
+      let distinct = isPut;
+      if (values instanceof RankedRecord) {
+        if (!this.#encoder.putRecord(buffer, table, row, values)) return null;
+      } else if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
+      else this.#encoder.delete(buffer, table, row, spec);
+      const requested = toDurability(spec?.durability);
+      const options = this.#byteRows.optionsOf(table, buffer, requested, this.#timing);
+      return rows.tryCommit(table, region, buffer, options, distinct, isThrottledAfter)
+        ? options
+        : null;
+    } catch (error) {
+      // As on every other path, a wrong argument is reported before an unknown table or family.
+      const cells = values instanceof RankedRecord ? values.toValues() : values!;
+      toWrite(isPut ? { put: given, values: cells, options: spec } : { delete: given, spec });
+      throw error;
+    } finally {
+      rows.release(buffer);
+    }
+  }
+
+  #acknowledge(commit: CommitOptions): Promise<bigint> {
+    const { rows, readPoint, log } = this.#engine;
+    const answer = rows.whenCommitted(commit, readPoint.appliedTso);
+    // The WAL lets the event loop run between its syncs.
+    return log !== null && commit.durability === FSYNC_WAL ? answer : this.#paced(answer);
+  }
+
+  #paced<T>(answer: Promise<T>): Promise<T> {
+    return paced(this.#engine.env.timers, answer);
+  }
+
+  /** Runs a write, and resolves after the `onHidden` of its puts was called. May throw. */
+  #write({ kind, mutations, condition }: WriteRequest): Promise<CheckAndMutateResult> {
+    const { name } = this;
+    const first = mutations[0]!;
+    const isWatched = mutations.some(({ onHidden }) => onHidden !== undefined);
+    // A plain put or delete comes here only if it has to wait.
+    if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
+      return this.#paced(this.#byteRows.write(name, first));
+    }
+    this.#engine.lostPuts.check(name, mutations);
+    const answer =
+      kind === 'mutateRows'
+        ? this.#byteRows.mutateRows(name, mutations, [])
+        : this.#byteRows.mutateRow(name, mutations, condition, this.#timing);
+    if (!isWatched) return this.#paced(answer);
+    return this.#engine.track(async () => {
+      const outcome = await answer;
+      if (outcome.tso !== null) await reportHidden(this.#engine, name, mutations, outcome.tso);
+      return outcome;
+    });
+  }
+
+  increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult> {
+    try {
+      this.#engine.checkOpen();
+      const answer = options === undefined ? this.#incrementPlain(row, amounts) : null;
+      if (answer !== null) return this.#paced(answer);
+      return this.#write(toWrite({ increment: row, amounts, options })).then(committed);
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  /** Increments one counter by a number on the fast path. Returns null if that does not apply. */
+  #incrementPlain(row: Bytes, amounts: Amounts): Promise<MutationResult> | null {
+    if (typeof amounts !== 'object' || amounts === null || isList(amounts)) return null;
+    const names = Object.keys(amounts);
+    const amount = names.length === 1 ? amounts[names[0]!] : null;
+    if (typeof amount !== 'number' || !Number.isSafeInteger(amount)) return null;
+    const bytes = this.#rows.of(row);
+    this.#fastIncrement ??= new FastIncrement(this.#engine);
+    return this.#fastIncrement.run(this.name, bytes, names[0]!, amount, this.#plainOptions);
+  }
+
+  readonly #plainOptions = (table: TableState, buffer: MutationBuffer): CommitOptions =>
+    this.#byteRows.optionsOf(table, buffer, 0, NATIVE_TIMING);
+
+  append(row: Bytes, values: Values, options?: IncrementOptions): Promise<MutationResult> {
+    try {
+      this.#engine.checkOpen();
+      return this.#write(toWrite({ append: row, values, options })).then(committed);
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult> {
+    try {
+      this.#engine.checkOpen();
+      return this.#write(toRowWrite(row, mutations)).then(committed);
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  checkAndMutate(
+    row: Bytes,
+    condition: Condition,
+    action: Mutation | readonly Mutation[],
+  ): Promise<CheckAndMutateResult> {
+    try {
+      this.#engine.checkOpen();
+      return this.#write(toCheckedWrite(row, condition, action));
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
+    return checkAndMutateAll(checks, (operations) => this.#batch(operations));
+  }
+
+  async mutateRows(given: readonly Mutation[]): Promise<bigint> {
+    this.#engine.checkOpen();
+    return tsoOf(await this.#write(toRowsWrite(given)));
+  }
+
+  transact<T>(
+    target: TransactTarget,
+    work: (tx: GroupTransaction) => Promise<T>,
+    options: TransactOptions = {},
+  ): Promise<TransactResult<T>> {
+    return this.#engine.track(() => {
+      const request = toRegionTransact(this.name, target, work, options);
+      const caller = { durability: this.#durability, client: null };
+      return transact(this.#engine, request, caller, (tx) => work(tx));
+    });
+  }
+
+  /** The calls that share an `order` are the parts of one batch. */
+  batch(
+    operations: readonly Operation[],
+    options?: BatchOptions,
+    order?: BatchOrder,
+  ): Promise<OperationOutcome[]> {
+    if (options === undefined) return this.#batch(operations, order);
+    return batchWith(options, () => this.#batch(operations, order));
+  }
+
+  #batch(operations: readonly Operation[], order: BatchOrder = {}): Promise<OperationOutcome[]> {
+    try {
+      this.#engine.checkOpen();
+      requireArray(operations, 'operations');
+      const target = (this.#batchTarget ??= this.#newBatchTarget());
+      return this.#paced(
+        this.#engine.rows.inOrder(this.name, order, () => runBatch(operations, target)),
+      );
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  #newBatchTarget(): BatchTarget {
+    const engine = this.#engine;
+    return {
+      engine,
+      writeNow: (operation) => {
+        checkOperation(operation);
+        if (!('put' in operation || 'delete' in operation) || !isPlain(operation)) return null;
+        return 'put' in operation
+          ? this.#writeNow('put', operation.put, operation.values, operation.options, 'in a batch')
+          : this.#writeNow('delete', operation.delete, null, operation.spec, 'in a batch');
+      },
+      timing: this.#timing,
+      write: (request) => this.#write(request),
+      get: (request, followsWrite) =>
+        followsWrite &&
+        request.spec.asOf === null &&
+        !engine.catalog.get(this.name).settings.readOnly
+          ? this.#byteRows.getAfterWrites(this.name, request.row, request.spec)
+          : engine.reads.get(this.name, request.row, request),
+    };
+  }
+
+  get(row: Bytes, options?: ReadOptions): Promise<Result | null> {
+    return this.#paced(this.#get(row, options, toRead));
+  }
+
+  #get(
+    row: Bytes,
+    options: ReadOptions | undefined,
+    toRequest: (options: ReadOptions | undefined) => ReadRequest,
+  ): Promise<Result | null> {
+    try {
+      this.#engine.checkOpen();
+      const { reads } = this.#engine;
+      const bytes = this.#rows.of(row);
+      const request = toRequest(options);
+      const { spec } = request;
+      // Copy the row: the scratch buffer may be reused during a wait, or by a filter's code.
+      if (spec.asOf !== null || spec.filter !== null)
+        return reads.get(this.name, ownRow(row), request);
+      const table = reads.table(this.name, spec);
+      const answer = reads.getIn(table, table.regionOf(bytes), bytes, spec);
+      return answer instanceof Promise ? answer : Promise.resolve(answer);
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  getSync(row: Bytes, options?: ReadOptions): Result | null {
+    this.#engine.checkOpen();
+    return this.#engine.reads.getSync(this.name, this.#rows.of(row), toRead(options));
+  }
+
+  async getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]> {
+    this.#engine.checkOpen();
+    const own = toRows(rows);
+    const read = toRead(options);
+    return this.#paced(Promise.all(own.map((row) => this.#engine.reads.get(this.name, row, read))));
+  }
+
+  async exists(row: Bytes, options?: ReadOptions): Promise<boolean> {
+    return (await this.#paced(this.#get(row, options, toExists))) !== null;
+  }
+
+  /** `check` is called at each step, even while no row matches, and may throw to end the scan. */
+  scan(options?: ScanOptions, check?: () => void): Scanner {
+    return this.#scan(options, 'encoded', check);
+  }
+
+  #scan(options: ScanOptions | undefined, form: ResultForm, check?: () => void): Scanner {
+    const request = toScan(options);
+    const pages = new EmbeddedScanner(this.#engine, this.name, request, check);
+    return new PagedScanner(pages.withResults(form), request.spec);
+  }
+
+  /** `check` as for `scan`. */
+  async count(options?: ScanOptions, check?: () => void): Promise<number> {
+    this.#engine.checkOpen();
+    return this.#paced(this.#engine.reads.count(this.name, toScan(options), check));
+  }
+
+  /** @internal */
+  atReadPoint(): SteadyReads {
+    return new ReadPointReads(this.#engine, this.name);
+  }
+
+  /** @internal */
+  fillIndex(family: string): Promise<FillStep | null> {
+    return this.#paced(this.#engine.track(() => fillIndex(this.#engine, this.name, family)));
+  }
+
+  /** @internal */
+  refreshIndex(family: string, from: RefreshPosition | null): Promise<RefreshStep | null> {
+    return this.#paced(
+      this.#engine.track(() => refreshIndex(this.#engine, this.name, family, from)),
+    );
+  }
+
+  async explain(target: ExplainTarget): Promise<ReadExplanation> {
+    this.#engine.checkOpen();
+    return this.#paced(explainRead(this.#engine, this.name, copyArgument(target)));
+  }
+}
+
+/** Returns whether a write needs no read, has no nonce and reports no hidden cells. */
+function isPlain(write: Operation): boolean {
+  if ('put' in write) return isPlainPut(write.options);
+  return 'delete' in write && isPlainDelete(write.spec);
+}
+
+const isPlainPut = (options: PutOptions | undefined): boolean =>
+  options?.nonce === undefined && options?.onHidden === undefined;
+
+const isPlainDelete = (spec: DeleteSpec | undefined): boolean =>
+  spec?.nonce === undefined && !needsNewest(spec);
+
+const BUILT_IN: Readonly<Record<'put' | 'get' | 'scan', unknown>> = {
+  put: Reflect.get(EmbeddedTable.prototype, 'put'),
+  get: Reflect.get(EmbeddedTable.prototype, 'get'),
+  scan: Reflect.get(EmbeddedTable.prototype, 'scan'),
+};
+
+const tsoOf = ({ tso }: CheckAndMutateResult): bigint => tso!;
+
+/** Returns the result of an unconditional write, which always has a TSO. */
+const committed = ({ tso, result }: CheckAndMutateResult): MutationResult => ({
+  tso: tso!,
+  result,
+});
+
+const isList = <T>(value: object | readonly T[]): value is readonly T[] => Array.isArray(value);
+
+function rejected<T>(error: unknown): Promise<T> {
+  return Promise.reject(toError(error));
+}

@@ -1,0 +1,70 @@
+/** Decides when a rewrite gives up history for lack of disk space, and how much space it leaves. */
+import type { Env } from '../../../io/index.ts';
+import type { DataLayout } from '../../../storage/manifest/index.ts';
+import type { HistoryWaiver } from '../install/file_switch.ts';
+import type { LogArchive } from '../install/log_archive.ts';
+import type { PastTables } from '../state/past_tables.ts';
+import type { Pins } from '../state/pins.ts';
+import type { TableState } from '../state/table_state.ts';
+
+/** A busy store always has scans under way. They get a second to end. */
+const READER_WAITS_MAX = 50;
+const READER_WAIT_MS = 20;
+
+export interface SpaceDependencies {
+  readonly env: Env;
+  readonly layout: DataLayout;
+  readonly archive: LogArchive;
+  readonly pins: Pins;
+  readonly past: PastTables;
+  readonly log: { readonly lastSkippedTso: bigint } | null;
+}
+
+/** Returns the space that a rewrite of `bytes` needs if it keeps the dropped cells as history. */
+export const spaceToRewrite = (bytes: number): number => Math.ceil(1.25 * bytes);
+
+/** Returns the free bytes of the store's disk; Infinity if they are unknown. */
+export async function measureFreeBytes({
+  env,
+  layout,
+}: Pick<SpaceDependencies, 'env' | 'layout'>): Promise<number> {
+  return (await env.fs.freeBytes?.(layout.dir).catch(() => null)) ?? Infinity;
+}
+
+/** Returns the free bytes that a rewrite leaves to writers: a WAL segment, or half of less. */
+export const spareOf = (freeBytes: number, logSegmentBytes: number): number =>
+  Math.min(logSegmentBytes, freeBytes / 2);
+
+/**
+ * Returns a waiver that holds while no pin, reader, feed or backup needs the table's history. Leases
+ * end by `nowMs`, or else by the clock.
+ */
+export function createWaiver(
+  deps: SpaceDependencies,
+  table: TableState,
+  nowMs?: number,
+): HistoryWaiver {
+  const { env, archive, pins, past, log } = deps;
+  // An incremental backup finds SKIP_WAL commits in the files, and needs their history.
+  const chainsNeedFiles = (): boolean => {
+    const from = archive.chainsNeedAbove();
+    if (from === null) return false;
+    return (log?.lastSkippedTso ?? 0n) > from || archive.chainsBehindSkipped().length > 0;
+  };
+  return {
+    holds: () =>
+      pins.oldest(nowMs) === null &&
+      archive.historyNeededFrom(table.id) === null &&
+      !chainsNeedFiles(),
+    settle: () =>
+      waitForReaders(env, () => pins.oldest() !== null && pins.findPinFrom(0n) === null),
+    raiseHorizon: (tso) => past.floors.raise(table.id, tso),
+  };
+}
+
+/** Resolves when `isBusy` returns false, or after a second. */
+export async function waitForReaders({ timers }: Env, isBusy: () => boolean): Promise<void> {
+  for (let waits = 0; waits < READER_WAITS_MAX && isBusy(); waits++) {
+    await timers.sleep(READER_WAIT_MS);
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Removes store files whose cells have all expired, without a rewrite (HBase:
+ * DefaultStoreFileManager#getUnneededFiles). Such a file becomes a history file as it is.
+ */
+import { joinHalves } from '../../../base/cell/index.ts';
+import { put, remove } from '../../../storage/manifest/index.ts';
+import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
+import { TTL_FOREVER } from '../../../base/model/index.ts';
+import type { FamilySettings } from '../../../base/model/index.ts';
+import type { StoreFile } from '../../../storage/region/index.ts';
+import type { HistoryWaiver } from '../install/file_switch.ts';
+import { STALE, asAutomatic } from '../install/installer.ts';
+import type { Installer } from '../install/installer.ts';
+import type { ConfirmedClock } from '../state/confirmed_clock.ts';
+import { PLANNED_FLAG } from '../state/store_files.ts';
+import type { FilePlace } from '../state/store_files.ts';
+
+interface ExpiryDependencies {
+  readonly manifest: Manifest;
+  readonly installer: Installer;
+  readonly confirmedClock: ConfirmedClock;
+}
+
+/** Returns the time from which the family's TTL hides all cells of the file, or Infinity. */
+export function expiryOf({ info }: StoreFile, { ttlSeconds, minVersions }: FamilySettings): number {
+  if (ttlSeconds >= TTL_FOREVER || minVersions > 0) return Infinity;
+  return Number(joinHalves(info.maxTimestampHigh, info.maxTimestampLow)) + ttlSeconds * 1000 + 1;
+}
+
+/**
+ * Removes the store's expired files, and deletes them if the waiver holds. Returns false if there
+ * were none. Throws as `Installer#install` does.
+ */
+export function removeExpiredFiles(
+  { manifest, installer, confirmedClock }: ExpiryDependencies,
+  { table, region, family }: FilePlace,
+  waiver: HistoryWaiver | null,
+): Promise<boolean> {
+  const names = { table: table.name, region: region.encodedName, family: family.settings.name };
+  return installer.install({
+    tables: [table],
+    changes: 'files',
+    regions: [region],
+    control: asAutomatic({ kind: 'compact', ...names }),
+    freesSpace: true,
+    plan: (takeTso) => {
+      const store = table.liveStore(region, family.id);
+      const nowMs = confirmedClock.workMs();
+      const expired = store?.files.filter((file) => expiryOf(file, store.settings) <= nowMs) ?? [];
+      if (expired.length === 0) return STALE;
+      const dropTso = takeTso();
+      const edits: Edit[] = expired.map(({ info }) => remove('file', info.id));
+      if (waiver?.holds() === true) return { edits: [...edits, waiver.raiseHorizon(dropTso)] };
+      for (const { info } of expired) {
+        const record = manifest.get('file', info.id)!;
+        const flags = [...record.flags, PLANNED_FLAG];
+        const id = manifest.takeId('file');
+        edits.push(put('file', { ...record, id, kind: 'history', dropTso, flags }));
+      }
+      return { edits };
+    },
+  });
+}

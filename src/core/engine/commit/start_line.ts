@@ -1,0 +1,80 @@
+/**
+ * Starts the transactions of this process one after another, for as long as their work needs no I/O.
+ * Such work ends within a round of microtasks, so its transaction commits before the next one takes
+ * its snapshot, and neither conflicts. Work that has not ended by then waits for something, perhaps
+ * for a transaction in this line, and the next one starts beside it.
+ *
+ * The line decides only when a transaction starts. The conflict test decides whether it may commit.
+ */
+import { afterMicrotasks } from '../../../io/index.ts';
+import type { Timers } from '../../../io/index.ts';
+
+interface Waiter {
+  readonly transaction: object;
+  readonly start: () => void;
+  next: Waiter | null;
+}
+
+export class StartLine {
+  readonly #timers: Timers;
+  /** The transaction that started last, until it leaves or is passed over. */
+  #leader: object | null = null;
+  #first: Waiter | null = null;
+  #last: Waiter | null = null;
+  #isWatching = false;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** Whether a transaction is about to commit. The commit before it is then not a lone writer's. */
+  get isBusy(): boolean {
+    return this.#leader !== null;
+  }
+
+  /** Returns null if the transaction may start at once, and otherwise a promise of its start. */
+  enter(transaction: object): Promise<void> | null {
+    if (this.#leader === null) {
+      this.#leader = transaction;
+      return null;
+    }
+    if (!this.#isWatching) void this.#watch();
+    return new Promise((start) => {
+      const waiter: Waiter = { transaction, start, next: null };
+      if (this.#last === null) this.#first = waiter;
+      else this.#last.next = waiter;
+      this.#last = waiter;
+    });
+  }
+
+  /** Starts the next transaction. Does nothing if this one has left, or was passed over. */
+  leave(transaction: object | null): void {
+    if (transaction !== this.#leader) return;
+    const waiter = this.#first;
+    this.#leader = waiter?.transaction ?? null;
+    if (waiter === null) return;
+    this.#first = waiter.next;
+    waiter.next = null;
+    if (this.#first === null) this.#last = null;
+    waiter.start();
+  }
+
+  /** Passes over each leader whose work waits, for as long as others stand in line. */
+  async #watch(): Promise<void> {
+    this.#isWatching = true;
+    // Outside a microtask, `afterMicrotasks` would resolve before any has run.
+    await Promise.resolve();
+    while (this.#first !== null) {
+      const leader = this.#leader;
+      // One round for the work, and one for the commit.
+      await afterMicrotasks();
+      if (leader === this.#leader) await afterMicrotasks();
+      if (leader !== this.#leader) continue;
+      // A read pauses when the time slice is over. That is no I/O, so the leader gets one pause.
+      const pause = this.#timers.overdueTurn?.() ?? null;
+      if (pause !== null) await pause.then(afterMicrotasks).then(afterMicrotasks);
+      this.leave(leader);
+    }
+    this.#isWatching = false;
+  }
+}

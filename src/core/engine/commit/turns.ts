@@ -1,0 +1,290 @@
+/**
+ * Turns for interactive transactions that have lost a conflict, so that each commits in the end.
+ *
+ * Every contended row or range has a queue, the oldest transaction first. A transaction joins all
+ * its queues in one step, holds nothing while it waits, and has its turn when it leads them all. So
+ * turns cannot deadlock. No other transaction commits to these rows during the turn. If it loses
+ * even so, its next turn also holds back plain writes of the rows that it lost on.
+ *
+ * Turns decide only who goes first. The conflict test decides who may commit, so a turn can end at
+ * any time, and does when its lease runs out.
+ */
+import { invalidatesItself } from '../../../base/front/index.ts';
+import { currentScope } from '../../../io/index.ts';
+import type { Env, Timer, WorkScope } from '../../../io/index.ts';
+import { rowSetOf } from '../state/row_set.ts';
+import type { TableRows } from '../state/row_set.ts';
+import type { TableState } from '../state/table_state.ts';
+import { StartLine } from './start_line.ts';
+
+/** A lease lasts this long, plus twice the time that the work took in its last attempt. */
+export const TURN_LEASE_MS_MIN = 1000;
+export const TURN_LEASE_MS_MAX = 10_000;
+
+/** The client that does a transaction's work. */
+export interface TransactClient {
+  /** Names the transaction in the scope of the client's calls. */
+  readonly id: string;
+  /** The same for all transactions of the client. */
+  readonly session: object;
+}
+
+/** A transaction that has lost a conflict, or has met another's turn. */
+export class Contender {
+  readonly id: string;
+  readonly age: number;
+  readonly session: object | null;
+  /** The transactions from whose work it was called. It never waits for their turns. */
+  readonly scope: WorkScope;
+  /** The rows and ranges on which it has lost, in any attempt. */
+  readonly lost: TableRows = new Map();
+  /** The queues that its next turn joins. */
+  readonly keys: Set<string> = new Set();
+  /** The reads of its running attempt. A turn for a range covers the ranges among them too. */
+  reads: TableRows | null = null;
+  /** It has lost more than once, so its turn also holds back plain writes. */
+  hasLostAgain = false;
+  workMs = 0;
+  /** Set when a write of its own work was refused. The transaction fails with it. */
+  refusal: Error | null = null;
+
+  constructor(id: string, age: number, session: object | null, scope: WorkScope) {
+    this.id = id;
+    this.age = age;
+    this.session = session;
+    this.scope = scope;
+  }
+
+  /** Adds rows and ranges to its next turn. */
+  reserve(sets: TableRows): void {
+    for (const [table, { rows, ranges }] of sets) {
+      for (const key of rows.keys()) this.keys.add(rowKey(table, key));
+      for (const { key } of ranges) this.keys.add(`${table.id}-${key}`);
+    }
+  }
+
+  /** Records a loss on these rows and ranges, and adds them to its next turn. */
+  lose(sets: TableRows): void {
+    this.reserve(sets);
+    for (const [table, { rows, ranges }] of sets) {
+      const lost = rowSetOf(this.lost, table);
+      for (const [key, row] of rows) lost.rows.set(key, row);
+      for (const range of ranges) lost.ranges.push(range);
+    }
+  }
+}
+
+const rowKey = (table: TableState, key: string): string => `${table.id}:${key}`;
+
+interface Turn {
+  readonly contender: Contender;
+  readonly keys: readonly string[];
+  readonly begin: () => void;
+  /** Null while it waits. */
+  lease: Timer | null;
+}
+
+export class Turns {
+  /** Called when plain writes that were held back may go on. */
+  onRelease: () => void = () => undefined;
+  /** The transactions whose work is running again, by id. */
+  readonly retrying: Map<string, Contender> = new Map();
+  /** First attempts start in this line, so that most need no turn. */
+  readonly starts: StartLine;
+  readonly #env: Pick<Env, 'timers' | 'random'>;
+  readonly #turns = new Map<string, Turn>();
+  readonly #queues = new Map<string, Turn[]>();
+  /** Of the running turns, those that cover ranges, and those that hold back plain writes. */
+  readonly #withRanges = new Set<Turn>();
+  readonly #holding = new Set<Turn>();
+  /** Keeps the ids of different stores apart. */
+  #prefix: string | null = null;
+  #age = 0;
+
+  constructor(env: Pick<Env, 'timers' | 'random'>) {
+    this.#env = env;
+    this.starts = new StartLine(env.timers);
+  }
+
+  /** Returns the age of a transaction that begins now. A lower number is older. */
+  nextAge(): number {
+    return this.#age++;
+  }
+
+  /** Returns the contender for a transaction. `client` is null if its work runs in this process. */
+  contend(age: number, scope: WorkScope, client: TransactClient | null): Contender {
+    this.#prefix ??= Buffer.from(this.#env.random.bytes(8)).toString('hex');
+    return new Contender(client?.id ?? this.#prefix + age, age, client?.session ?? null, scope);
+  }
+
+  /** Ends the contender's turn, if it has one, and resolves when its next one begins or is denied. */
+  take(contender: Contender): Promise<void> {
+    const earlier = this.#remove(contender);
+    return new Promise((begin) => {
+      const keys = [...contender.keys].filter((key) => {
+        const running = this.#runningAt(key);
+        return running === null || !contender.scope.includes(running.contender.id);
+      });
+      // Work that outlasts the longest lease would block the others for nothing. The duration of a
+      // first attempt does not count, because it may have shared the thread with many others.
+      const isTooSlow = contender.hasLostAgain && contender.workMs > TURN_LEASE_MS_MAX;
+      if (keys.length === 0 || isTooSlow) begin();
+      else this.#join({ contender, keys, begin, lease: null });
+      this.#advance(earlier);
+    });
+  }
+
+  /** Ends the contender's turn, if it has one. */
+  end(contender: Contender): void {
+    this.#advance(this.#remove(contender));
+  }
+
+  /**
+   * Returns the keys of the queues whose running turns cover any written row. Ignores the turns of
+   * `own` and of the transactions in `scope`.
+   */
+  findBlocking(written: TableRows, own: Contender | null, scope: WorkScope): string[] {
+    const keys: string[] = [];
+    if (this.#turns.size === 0) return keys;
+    const blocks = (turn: Turn | null): boolean =>
+      turn !== null && turn.contender !== own && !scope.includes(turn.contender.id);
+    for (const [table, { rows }] of written) {
+      for (const [key, row] of rows) {
+        if (blocks(this.#runningAt(rowKey(table, key)))) keys.push(rowKey(table, key));
+        for (const turn of this.#withRanges) {
+          if (!blocks(turn)) continue;
+          const { lost, reads } = turn.contender;
+          const covers = [lost, reads].some((sets) => sets?.get(table)?.hasInRange(row));
+          if (covers) keys.push(turn.keys[0]!);
+        }
+      }
+    }
+    return keys;
+  }
+
+  /** Returns whether the transaction of this id waits for a turn. */
+  isWaiting(id: string): boolean {
+    return this.#turns.get(id)?.lease === null;
+  }
+
+  /** Returns whether the running code is the work of a transaction that has its turn. */
+  isCalledInTurn(): boolean {
+    return currentScope().some((id) => this.#turns.has(id) && this.retrying.has(id));
+  }
+
+  /** Releases the plain writes that are blocked by the turns of remote clients. */
+  stopHoldingForClients(): void {
+    const { size } = this.#holding;
+    for (const turn of this.#holding)
+      if (turn.contender.session !== null) this.#holding.delete(turn);
+    if (this.#holding.size < size) this.onRelease();
+  }
+
+  /** Whether no plain write has to wait or is refused. */
+  get isIdle(): boolean {
+    return this.retrying.size + this.#holding.size === 0;
+  }
+
+  /** Returns whether a plain write of the row has to wait for `onRelease`. */
+  isHeld(table: TableState, row: Uint8Array): boolean {
+    for (const { contender } of this.#holding) if (hasLost(contender, table, row)) return true;
+    return false;
+  }
+
+  /** Returns the transaction of the scope that a write of this row would invalidate again, or null. */
+  findInvalidated(
+    table: TableState,
+    row: Uint8Array,
+    scope: WorkScope = currentScope(),
+  ): Contender | null {
+    for (const id of scope) {
+      const contender = this.retrying.get(id);
+      if (contender !== undefined && hasLost(contender, table, row)) return contender;
+    }
+    return null;
+  }
+
+  /** Throws TransactionConflictException, and fails the transaction that `findInvalidated` finds. */
+  checkOwnWrite(table: TableState, row: Uint8Array, scope?: WorkScope): void {
+    const contender = this.findInvalidated(table, row, scope);
+    if (contender !== null) throw (contender.refusal ??= invalidatesItself(table.name, row));
+  }
+
+  #runningAt(key: string): Turn | null {
+    const first = this.#queues.get(key)?.[0];
+    return first === undefined || first.lease === null ? null : first;
+  }
+
+  #join(turn: Turn): void {
+    this.#turns.set(turn.contender.id, turn);
+    for (const key of turn.keys) {
+      let queue = this.#queues.get(key);
+      if (queue === undefined) this.#queues.set(key, (queue = []));
+      const before = queue.findLastIndex((one) => one.lease !== null || goesFirst(one, turn));
+      queue.splice(before + 1, 0, turn);
+    }
+    this.#beginIfFirst(turn);
+  }
+
+  /** Takes the contender's turn out of its queues, and returns their keys. */
+  #remove(contender: Contender): readonly string[] {
+    const turn = this.#turns.get(contender.id);
+    if (turn === undefined) return [];
+    this.#turns.delete(contender.id);
+    turn.lease?.cancel();
+    for (const key of turn.keys) {
+      const queue = this.#queues.get(key)!;
+      if (queue.length === 1) this.#queues.delete(key);
+      else if (queue[0] === turn) queue.shift();
+      else queue.splice(queue.indexOf(turn), 1);
+    }
+    this.#withRanges.delete(turn);
+    if (this.#holding.delete(turn)) this.onRelease();
+    return turn.keys;
+  }
+
+  #advance(keys: readonly string[]): void {
+    let last: Turn | undefined;
+    for (const key of keys) {
+      const first = this.#queues.get(key)?.[0];
+      if (first !== undefined && first !== last) this.#beginIfFirst((last = first));
+    }
+  }
+
+  #beginIfFirst(turn: Turn): void {
+    if (turn.lease !== null || turn.keys.some((key) => this.#queues.get(key)![0] !== turn)) return;
+    const { contender } = turn;
+    const leaseMs = Math.min(
+      TURN_LEASE_MS_MIN + 2 * Math.round(contender.workMs),
+      TURN_LEASE_MS_MAX,
+    );
+    turn.lease = this.#env.timers.after(leaseMs, () => this.#expire(contender), true);
+    if (contender.hasLostAgain) this.#holding.add(turn);
+    for (const { ranges } of contender.lost.values()) {
+      if (ranges.length > 0) this.#withRanges.add(turn);
+    }
+    turn.begin();
+  }
+
+  /**
+   * Ends a turn whose lease has expired. The same client's waiting turns end too, because each
+   * would block the other transactions for another lease.
+   */
+  #expire(stalled: Contender): void {
+    const { session } = stalled;
+    const ended = [...this.#turns.values()].filter(
+      ({ contender, lease }) =>
+        contender === stalled ||
+        (lease === null && session !== null && contender.session === session),
+    );
+    this.#advance(ended.flatMap(({ contender }) => this.#remove(contender)));
+    for (const { begin } of ended) begin();
+  }
+}
+
+const hasLost = ({ lost }: Contender, table: TableState, row: Uint8Array): boolean =>
+  lost.get(table)?.has(row) === true;
+
+/** A nested transaction goes first: an older one may be waiting for the work that it is part of. */
+const goesFirst = ({ contender: a }: Turn, { contender: b }: Turn): boolean =>
+  a.scope.length === b.scope.length ? a.age < b.age : a.scope.length > b.scope.length;

@@ -1,0 +1,63 @@
+/**
+ * One open store: its catalog, commits, reads, flushes, compactions and recovery, and the embedded
+ * API over them.
+ */
+export { openEngine, EmbeddedConnection } from './api/connection.ts';
+export { settingsOf } from './options.ts';
+export type { OpenOptions, Settings } from './options.ts';
+export { type Logger, SILENT, warnOwner } from './logger.ts';
+export type { RegionService } from './region_service.ts';
+export { ByteRows } from './write/rows.ts';
+export type { ResultBudget } from './write/rows.ts';
+export type { PutGroup } from './write/put_group.ts';
+export { oneRowOf, readOneRow } from './read/read_filter.ts';
+export { leasedPinName } from './state/pins.ts';
+export type { PastHold } from './state/pins.ts';
+export type { ReadMoment } from '../../storage/region/index.ts';
+export { describeNewFile } from './state/store_files.ts';
+export type { TableState } from './state/table_state.ts';
+export type { LoadOptions } from './admin/bulk_load.ts';
+export type { BackupHost, FeedHost, MigrationHost, TransactionHost } from './hosts.ts';
+export { openRegionServer } from './open/open.ts';
+export { saveProgramOptions } from './open/program_options.ts';
+export type { RecoverySummary, RegionServer } from './region_server.ts';
+export { CellEncoder, RowScratch } from './write/encode_values.ts';
+export type { EmbeddedScanner } from './api/scanner.ts';
+export { EmbeddedTable } from './api/table.ts';
+export type { CommitPart } from './commit/commit_queue.ts';
+export { hasSameVersion, isIntended, seeTable } from './write/locked_commit.ts';
+export type { LockedRow, SeenTable, WritePlan } from './write/locked_commit.ts';
+export { RowIntents } from './state/row_intents.ts';
+export { SortedRows } from './state/sorted_rows.ts';
+export { middleRow } from './admin/split_point.ts';
+export { splitPolicyOf } from './admin/split_policy.ts';
+export { withoutFaults } from './admin/schema_faults.ts';
+export { captureTables } from './admin/checkpoint.ts';
+export type { Capture, CapturedFile, CapturedTable } from './admin/checkpoint.ts';
+export {
+  ARCHIVED_FLAG,
+  ARCHIVE_SETTING,
+  backupDetail,
+  backupFolder,
+  locationKey,
+  packBackupDetail,
+} from './install/log_archive.ts';
+export type { FeedHold } from './install/feed_retention.ts';
+export type { ArchiveHold, BackupDetail, LogNeed } from './install/log_archive.ts';
+export type { TableToPlace } from './admin/schema_changes.ts';
+export { takeTableIds } from './state/table_ids.ts';
+export type { TableIds } from './state/table_ids.ts';
+export { MERGED_FLAG, PART_FLAG, liveRecords, rowsOf } from './state/store_files.ts';
+export { ConflictTest } from './read/conflict_test.ts';
+export { type TableRows, rowSetOf } from './state/row_set.ts';
+export { transact } from './transact/transact.ts';
+export { Caller } from './api/caller.ts';
+export { checkUserTable, hiddenName } from './state/catalog.ts';
+export { TransactView } from './transact/view.ts';
+export { readerStampOf } from './state/file_stamp.ts';
+export { TransactMemory } from './transact/memory.ts';
+export { recordCopies } from './admin/lineage.ts';
+export type { VacuumPlan } from './admin/vacuum_plan.ts';
+export { NATIVE_TIMING, ROW_LEAD_MS_MAX, lastRowMs } from './commit/row_times.ts';
+export { asAutomatic } from './install/installer.ts';
+export type { WriteFence } from './commit/admission.ts';

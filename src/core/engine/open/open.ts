@@ -1,0 +1,409 @@
+/**
+ * Opens a store: takes the folder lock, reads the manifest, replays the log and starts the oracle.
+ *
+ * After a clean close, recovery can prove that the files are durable, and syncs none of them. A
+ * manifest that equals its copy is durable, because a file is copied only after `CURRENT` names it
+ * durably. A WAL of one segment is durable if it ends with a close record at the position that the
+ * manifest records. The data folder itself is synced before the next manifest record. If
+ * `lost+found/` exists, the folder is synced at open, because a repair cannot sync its last step.
+ *
+ * A clean close flushes a long WAL (`engine/background/close_policy.ts`) and records the position
+ * as `log.flushed`, where the next recovery starts. It is only a hint: salvage and check ignore it.
+ * One manifest record holds the WAL's end and the oracle's cursor. A close that has written also
+ * checkpoints a manifest whose edits exceed both 16 KiB and the size of its last checkpoint.
+ *
+ * A manifest of format 1 is never appended to. Open replaces it by a checkpoint once recovery has
+ * found the store intact. If the disk is full then, the replacement happens before the next change.
+ * One rename makes the new manifest current.
+ */
+import {
+  CorruptionException,
+  DiskFullException,
+  RealFs,
+  folderlessEnv,
+  invariant,
+  isUnreadable,
+  quickly,
+  realEnv,
+} from '../../../io/index.ts';
+import type { Env, FolderLock } from '../../../io/index.ts';
+import {
+  DataLayout,
+  FolderClaim,
+  Manifest,
+  acceptLogLoss,
+  detachDisplacedHolder,
+  finishTakeover,
+  type Takeover,
+  flushedRecordsOf,
+  logBoundsOf,
+  markClones,
+  put,
+  putLogEnd,
+  putLogStart,
+  readManifest,
+  requireNamedFiles,
+  refuseStoreInBucket,
+} from '../../../storage/manifest/index.ts';
+import { IllegalArgumentException, shown } from '../../../base/model/index.ts';
+import { FRESH_ORACLE, Oracle, inManifest } from '../../../storage/tso/index.ts';
+import { LogWriter, SEGMENT_HEADER_SIZE, recoverLog } from '../../../storage/wal/index.ts';
+import type { LogListener, LogOptions, RecoveredLog } from '../../../storage/wal/index.ts';
+import { listKilledFiles } from '../background/compaction_rests.ts';
+import { Catalog } from '../state/catalog.ts';
+import { prepareFolder } from './data_folder.ts';
+import { keepSettings, withKeptSettings } from './kept_settings.ts';
+import { type Opener, withProgramOptions } from './program_options.ts';
+import { logRepair } from './repair_record.ts';
+import { recordedNames, sweepStoreFiles, sweepTmp } from './sweep.ts';
+import { fillReserve, probePath } from '../state/reserve.ts';
+import { SILENT } from '../logger.ts';
+import type { Logger } from '../logger.ts';
+import { findLastTso, passRecoveredRows } from './last_stamp.ts';
+import { forgetUnsynced } from '../install/late_sync.ts';
+import { Nonces } from '../commit/nonces.ts';
+import { settingsOf } from '../options.ts';
+import type { OpenOptions, Settings } from '../options.ts';
+import { ReadPoint } from '../state/read_point.ts';
+import { highOf, joinHalves, lowOf } from '../../../base/cell/index.ts';
+import { LogReplay } from './replay.ts';
+import { StoreFiles } from '../state/store_files.ts';
+import { RegionServer } from '../region_server.ts';
+import type { RecoverySummary } from '../region_server.ts';
+
+/** Where a store in memory keeps its files, in a file system of its own. */
+const MEMORY_FOLDER = '/store';
+/** The defaults that bound the WAL of a store in memory: a segment, the live WAL and the archive. */
+const MEMORY_SEGMENT_BYTES = 1024 * 1024;
+const MEMORY_LOG_BYTES = 16 * MEMORY_SEGMENT_BYTES;
+const MEMORY_ARCHIVE_BYTES = 32 * MEMORY_SEGMENT_BYTES;
+
+/**
+ * Opens the store in `dir`, making it if the folder is empty or absent, or a store in memory without one. Throws
+ * FolderLockedException, CorruptionException, NewerVersionException, FileNotFoundException (`mustExist`), IoException,
+ * IllegalArgumentException. A tool follows the options that `saveProgramOptions` has recorded.
+ */
+export async function openRegionServer(
+  dir: string | undefined,
+  options: OpenOptions = {},
+  opener: Opener = 'program',
+): Promise<RegionServer> {
+  const checked = settingsOf(options);
+  const logger = options.logger ?? SILENT;
+  if (dir === undefined) return openInMemory(options, checked, logger);
+  if (typeof dir !== 'string' || dir === '') {
+    throw new IllegalArgumentException(`The data folder must be a path, not ${shown(dir)}`);
+  }
+  const env = options.env ?? realEnv();
+  const settings = settingsOf(options, env.memoryBytes);
+  const work = (): Promise<RegionServer> =>
+    lockAndOpen(env, dir, settings, logger, { opener, options });
+  return settings.blockingSync ? quickly(env.fs, env.fs.absolute?.(dir) ?? dir, work) : work();
+}
+
+interface Caller {
+  readonly opener: Opener;
+  readonly options: OpenOptions;
+}
+
+async function lockAndOpen(
+  env: Env,
+  dir: string,
+  settings: Settings,
+  logger: Logger,
+  caller: Caller,
+): Promise<RegionServer> {
+  // Resolved once, so that a later chdir cannot move the store.
+  const folder = env.fs.absolute?.(dir) ?? dir;
+  await refuseStoreInBucket(env.fs, dir);
+  await prepareFolder(env, folder, settings.mustExist);
+  const lock = await env.fs.lockFolder(folder, { address: settings.address });
+  let claim: FolderClaim | null = null;
+  try {
+    claim = await FolderClaim.take(env.fs, new DataLayout(folder), () => readManifest(env, folder));
+    const takeover = await detachDisplacedHolder(env.fs, new DataLayout(folder));
+    if (typeof takeover !== 'string') {
+      logger.warn({ err: takeover }, 'failed to copy the files of a displaced holder');
+    }
+    const locked = { env, dir: folder, settings, logger, lock, claim, takeover };
+    return await openFolder(locked, caller);
+  } catch (error) {
+    await Promise.all([claim?.release(), lock.release()]);
+    if (error instanceof CorruptionException || isUnreadable(error)) {
+      error.message += repairAdvice(dir);
+    }
+    throw error;
+  }
+}
+
+const repairAdvice = (dir: string): string =>
+  `. Restore the file from a copy or the store from its backups, or run 'cellar check --repair --dry-run --data ${dir}' to see what a repair would salvage`;
+
+/** A store in memory has a WAL, also in memory, only for its change feed. */
+async function openInMemory(
+  options: OpenOptions,
+  given: Settings,
+  logger: Logger,
+): Promise<RegionServer> {
+  const env = options.env ?? folderlessEnv();
+  const hasFeed = given.oracle.enable_feature_binlog === true && !(env.fs instanceof RealFs);
+  const settings = hasFeed ? withBoundedLog(given, options) : given;
+  const manifest = Manifest.inMemory(env);
+  // Stores that share an `env` must not share a WAL.
+  const layout = new DataLayout(
+    hasFeed ? `${MEMORY_FOLDER}-${manifest.store.storeId}` : MEMORY_FOLDER,
+  );
+  const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
+  const readPoint = new ReadPoint();
+  const oracle = await openOracle({ env, manifest, readPoint, settings, logger, lastTso: 0n });
+  const cursor = oracle.cursor();
+  readPoint.start(highOf(cursor), lowOf(cursor));
+  const recovery = { commits: 0, cells: 0, tookMs: 0, cleanClose: true, notes: [] };
+  const engine: { current: RegionServer | null } = { current: null };
+  let log: LogWriter | null = null;
+  if (hasFeed) {
+    const logOptions = { ...logOptionsOf(settings, manifest), archiveDir: layout.archivedWal };
+    const empty = await recoverLog(env, layout.wal, logOptions, () => undefined);
+    log = new LogWriter(env, layout.wal, logOptions, empty, logListener(readPoint, engine));
+  }
+  engine.current = new RegionServer({
+    env,
+    layout,
+    settings,
+    logger,
+    lock: null,
+    claim: null,
+    files,
+    manifest,
+    readPoint,
+    oracle,
+    log,
+    catalog: new Catalog(),
+    nonces: new Nonces(() => oracle.nowMs()),
+    recovery,
+  });
+  return engine.current;
+}
+
+const withBoundedLog = (settings: Settings, options: OpenOptions): Settings => ({
+  ...settings,
+  logSegmentBytes: options.logSegmentBytes ?? MEMORY_SEGMENT_BYTES,
+  logBytesMax: options.logBytesMax ?? MEMORY_LOG_BYTES,
+  oracle: {
+    ...settings.oracle,
+    binlog_max_bytes: settings.oracle.binlog_max_bytes || MEMORY_ARCHIVE_BYTES,
+  },
+});
+
+const logListener = (
+  readPoint: ReadPoint,
+  engine: { readonly current: RegionServer | null },
+): LogListener => ({
+  advanced: (readHigh, readLow, durableHigh, durableLow) =>
+    readPoint.advanced(readHigh, readLow, durableHigh, durableLow),
+  failed: (error) => {
+    invariant(engine.current !== null, 'a log fails only in use');
+    engine.current.logFailed(error);
+  },
+});
+
+async function openFolder(
+  locked: Omit<Opened, 'manifest' | 'startMs'>,
+  caller: Caller,
+): Promise<RegionServer> {
+  const startMs = locked.env.clock.monotonicMs();
+  const firstEdits = [put('oracle', FRESH_ORACLE), ...locked.claim.firstEdits()];
+  const manifest = await Manifest.open(locked.env, locked.dir, { firstEdits });
+  try {
+    const kept = withKeptSettings(locked.settings, manifest);
+    const settings = withProgramOptions(kept, caller.opener, caller.options, manifest);
+    return await recover({ ...locked, settings, manifest, startMs });
+  } catch (error) {
+    await manifest.close();
+    throw error;
+  }
+}
+
+interface Opened {
+  readonly env: Env;
+  readonly dir: string;
+  readonly settings: Settings;
+  readonly logger: Logger;
+  readonly lock: FolderLock;
+  readonly claim: FolderClaim;
+  readonly takeover: Takeover;
+  readonly manifest: Manifest;
+  readonly startMs: number;
+}
+
+/** Builds the engine from an open manifest: loads files, replays the WAL and starts the oracle. */
+async function recover(opened: Opened): Promise<RegionServer> {
+  const { env, dir, settings, logger, lock, manifest, startMs } = opened;
+  const layout = new DataLayout(dir);
+  const engine: { current: RegionServer | null } = { current: null };
+  if (!settings.salvage) await requireNamedFiles(env.fs, layout, manifest);
+  const recordedBefore = recordedNames(manifest);
+  // A killed compaction leaves inputs or outputs behind. They are copies if no named file is missing.
+  if (!settings.salvage) for (const name of listKilledFiles(manifest)) recordedBefore.add(name);
+  const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
+  const catalog = new Catalog();
+  await forgetUnsynced(manifest, logger);
+  catalog.load({ manifest, files, settings });
+  for (const { families } of catalog.tables())
+    for (const one of families) await files.loadCodec(one);
+  // The oracle starts after the replay, and until then no leap of the clock can be recognized.
+  const nonces = new Nonces(() => (engine.current?.oracle ?? env.clock).nowMs());
+  nonces.restore(manifest.all('nonces'));
+  const replay = new LogReplay(catalog, manifest, nonces);
+  const logOptions = {
+    ...logOptionsOf(settings, manifest),
+    isDiskBusy: () =>
+      engine.current?.background.isBusy === true || engine.current?.turns.starts.isBusy === true,
+    archiveDir: layout.archivedWal,
+  };
+  const recovered = await replayLog(opened, logOptions, replay);
+  const readPoint = new ReadPoint();
+  const lastTso = findLastTso(manifest, joinHalves(recovered.lastHigh, recovered.lastLow));
+  readPoint.start(highOf(lastTso), lowOf(lastTso));
+  // Data without an oracle state means that the state was lost, so save it before the first commit.
+  if (manifest.oracle === null && lastTso === 0n) await inManifest(manifest).save(FRESH_ORACLE);
+  const hasPassedRows = recovered.cleanEnd && (manifest.oracle?.cleanCursor ?? 0n) >= lastTso;
+  const oracle = await openOracle({ env, manifest, readPoint, settings, logger, lastTso });
+  if (!hasPassedRows) await passRecoveredRows(oracle, manifest, catalog);
+  const log = new LogWriter(env, layout.wal, logOptions, recovered, logListener(readPoint, engine));
+  const recovery: RecoverySummary = {
+    commits: replay.commits,
+    cells: replay.cells,
+    tookMs: env.clock.monotonicMs() - startMs,
+    cleanClose: recovered.cleanEnd,
+    notes: [...notesOf(recovered), ...(await folderNotes(opened, layout))],
+  };
+  for (const note of recovery.notes) logger.warn({ data: dir }, note);
+  await tidyFolder(opened, layout, recovered.cleanEnd ? null : recordedBefore);
+  engine.current = new RegionServer({
+    env,
+    layout,
+    settings,
+    logger,
+    lock,
+    claim: opened.claim,
+    files,
+    manifest,
+    readPoint,
+    oracle,
+    log,
+    catalog,
+    nonces,
+    recovery,
+  });
+  manifest.onFailed = (error) => engine.current?.manifestFailed(error);
+  lock.onLost = (error) => engine.current?.logFailed(error);
+  await logRepair(engine.current);
+  return engine.current;
+}
+
+/** Runs once recovery has found the store whole. `recordedBefore` is null after a clean close. */
+async function tidyFolder(
+  { env: { fs }, settings, logger, manifest, claim }: Opened,
+  layout: DataLayout,
+  recordedBefore: ReadonlySet<string> | null,
+): Promise<void> {
+  await claim.renew(manifest, (edits) => manifest.commit(edits));
+  await sweepTmp(fs, layout);
+  if (recordedBefore !== null) {
+    await sweepStoreFiles({ fs, layout, manifest, logger }, recordedBefore);
+    if ((await fs.stat(probePath(layout))) !== null) await fs.remove(probePath(layout));
+  }
+  await migrateUnlessFull(manifest, logger);
+  await keepSettings(settings, manifest, logger);
+  await markClones(fs, layout, manifest);
+  await fillReserve(fs, layout);
+}
+
+async function migrateUnlessFull(manifest: Manifest, logger: Logger): Promise<void> {
+  try {
+    await manifest.migrate();
+  } catch (error) {
+    if (!(error instanceof DiskFullException)) throw error;
+    logger.warn({ err: error }, 'failed to migrate the manifest: the first write tries again');
+  }
+}
+
+async function folderNotes({ env, lock }: Opened, layout: DataLayout): Promise<string[]> {
+  const notes = typeof lock.warning === 'string' ? [lock.warning] : [];
+  if ((await env.fs.stat(layout.repairReport)) === null) return notes;
+  return [...notes, "a repair was interrupted: run 'cellar check --repair' to see what it lost"];
+}
+
+function notesOf({ notes, lost }: RecoveredLog): string[] {
+  return [
+    ...notes,
+    ...lost.map(({ path, from, to }) =>
+      to === 0
+        ? `${path} is missing: its records are lost`
+        : `${path}: bytes ${from} to ${to} are lost`,
+    ),
+  ];
+}
+
+/** Replays the log, which must cover the bounds that the manifest records. */
+async function replayLog(
+  opened: Opened,
+  logOptions: LogOptions & { storeId: Uint8Array },
+  replay: LogReplay,
+): Promise<RecoveredLog> {
+  const { env, dir, settings, manifest } = opened;
+  const bounds = { ...logBoundsOf(manifest), flushed: flushedRecordsOf(manifest) };
+  const options = { ...logOptions, salvage: settings.salvage, ...bounds };
+  const { wal } = new DataLayout(dir);
+  const recovered = await recoverLog(env, wal, options, (record) => replay.record(record));
+  // Record the loss, so that the next open does not report it again.
+  if (recovered.lost.length > 0) await manifest.commit(acceptLogLoss(manifest));
+  return { ...recovered, nextNumber: await finishTakeover(opened, recovered.nextNumber) };
+}
+
+function logOptionsOf(
+  settings: Settings,
+  manifest: Manifest,
+): LogOptions & { storeId: Uint8Array } {
+  return {
+    segmentBytes: settings.logSegmentBytes,
+    asyncSyncMs: settings.asyncSyncMs,
+    blockingSync: settings.blockingSync,
+    storeId: Buffer.from(manifest.store.storeId, 'hex'),
+    onRolled: (segment) => {
+      // The log is valid without this note, and a failed manifest is reported by `onFailed`.
+      manifest.commit([putLogEnd({ segment, offset: SEGMENT_HEADER_SIZE })]).catch(() => undefined);
+    },
+    // If a full disk stopped the migration at open, no record may precede it.
+    beforeFirstWrite: () => manifest.migrate(),
+    recordStart: async (segment) => {
+      // The start never moves back: a displaced holder may still remove a segment before it.
+      const start = logBoundsOf(manifest).start ?? 0;
+      if (segment > start) await manifest.commit([putLogStart(segment)]);
+    },
+  };
+}
+
+function openOracle(deps: {
+  readonly env: Env;
+  readonly manifest: Manifest;
+  readonly readPoint: ReadPoint;
+  readonly settings: Settings;
+  readonly logger: Logger;
+  readonly lastTso: bigint;
+}): Promise<Oracle> {
+  const { env, manifest, readPoint, settings, logger, lastTso } = deps;
+  return Oracle.open({
+    env,
+    persistence: inManifest(manifest),
+    largestTso: lastTso,
+    dataExists: lastTso > 0n,
+    serverId: manifest.store.serverId,
+    knobs: settings.oracle,
+    ...(settings.tsoFloor === null ? {} : { repairFloor: settings.tsoFloor }),
+    committed: () => joinHalves(readPoint.high, readPoint.low),
+    durable: () => joinHalves(readPoint.durableHigh, readPoint.durableLow),
+    warn: (text) => logger.warn({}, text),
+  });
+}

@@ -1,0 +1,285 @@
+/**
+ * One attempt of an interactive transaction. It reads what was applied when it began, synced or not,
+ * as read-modify-write does, and keeps its writes to itself. It commits unless a row that it has read
+ * (serializable) or written (snapshot isolation) was written since. Every outcome, an error too,
+ * waits for the read point before the caller gets it.
+ */
+import { OperationList, transactionTable } from '../../../base/front/index.ts';
+import type { TransactRegion, TransactRequest, WorkOutcome } from '../../../base/front/index.ts';
+import { DuplicateValueException } from '../../../base/model/index.ts';
+import type { TransactTable } from '../../../base/model/index.ts';
+import type { RegionBounds } from '../../../base/mutation/index.ts';
+import type { MutationBuffer } from '../../../storage/region/index.ts';
+import type { CommitPart } from '../commit/commit_queue.ts';
+import { NATIVE_TIMING } from '../commit/row_times.ts';
+import { ConflictTest } from '../read/conflict_test.ts';
+import type { RegionServer } from '../region_server.ts';
+import type { PastHold } from '../state/pins.ts';
+import type { TableRows } from '../state/row_set.ts';
+import type { TableState } from '../state/table_state.ts';
+import { reportHidden } from '../write/hidden_puts.ts';
+import { seeTable } from '../write/locked_commit.ts';
+import type { WritePlan } from '../write/locked_commit.ts';
+import { TransactMemory } from './memory.ts';
+import type { Snapshot } from './own_writes.ts';
+import { TransactView } from './view.ts';
+
+/** `tso` is null if nothing was written. `rows` is empty if a table was altered or dropped. */
+export type CommitOutcome =
+  | { readonly state: 'done'; readonly tso: bigint | null }
+  | { readonly state: 'lost'; readonly rows: TableRows };
+
+const NOTHING_WRITTEN: CommitOutcome = { state: 'done', tso: null };
+const STALE: CommitOutcome = { state: 'lost', rows: new Map() };
+
+export class Attempt {
+  readonly written: TableRows = new Map();
+  readonly #read: TableRows = new Map();
+  readonly #engine: RegionServer;
+  readonly #request: TransactRequest;
+  readonly #defaultDurability: number;
+  readonly #snapshot: Snapshot;
+  readonly #hold: PastHold;
+  readonly #operations = new OperationList();
+  readonly #views: TransactView[] = [];
+  /** The table that the work sees, for each of `#views`. */
+  readonly #tables: TransactTable[] = [];
+  /** The encoded writes, and their durability. */
+  readonly #parts: CommitPart[] = [];
+  #durability = 0;
+  /** The earliest time that its replaces allow. */
+  #leastMs = 0;
+  #throttle: Promise<void> | null = null;
+  /** `presentReads` when the call of the work returned, if the work then waited for `tx`. */
+  #readsAtWait: number | null = null;
+
+  constructor(engine: RegionServer, request: TransactRequest, defaultDurability: number) {
+    this.#engine = engine;
+    this.#request = request;
+    this.#defaultDurability = defaultDurability;
+    const { tso, moment } = presentOf(engine);
+    this.#snapshot = { engine, tso, moment, memory: new TransactMemory(engine) };
+    this.#hold = engine.pins.hold(tso, 'a transaction');
+  }
+
+  /**
+   * Delays the snapshot and the operations until `start`. The work still begins within its call,
+   * since it may use variables that its caller changes next. Call this before `run`.
+   *
+   * Work that may have read outside `tx` meanwhile keeps the snapshot of its call. A later one would
+   * hide the conflict with a commit that this read has missed.
+   */
+  startAfter(start: Promise<void>): void {
+    const { reads } = this.#engine;
+    const readsAtCall = reads.presentReads;
+    this.#operations.delayUntil(start, () => {
+      if ((this.#readsAtWait ?? reads.presentReads) !== readsAtCall) return;
+      // The hold on the earlier snapshot covers this one too.
+      Object.assign(this.#snapshot, presentOf(this.#engine));
+      for (const { writes } of this.#views) writes.followSnapshot();
+    });
+  }
+
+  /** The rows and ranges in which another's write is a conflict. */
+  get tested(): TableRows {
+    return this.#request.isSnapshot ? this.written : this.#read;
+  }
+
+  /** The nonce of the commit: the first that a write carried, or else the request's. */
+  get nonce(): Uint8Array | null {
+    for (const { writes } of this.#views) if (writes.nonce !== null) return writes.nonce;
+    return this.#request.nonce;
+  }
+
+  /** Runs the work and all operations that it begins. Never rejects. */
+  run<T>(work: (tx: never, region: RegionBounds | null) => Promise<T>): Promise<WorkOutcome<T>> {
+    const { catalog, reads } = this.#engine;
+    const { region } = this.#request;
+    const outcome = this.#operations.runWork(() => {
+      if (region === null) {
+        const table = (name: string): TransactTable => this.#open(catalog.writable(name), null);
+        return work({ table } as never, null);
+      }
+      const table = catalog.writable(region.table);
+      const bounds = this.#boundsOf(table, region);
+      return work(this.#open(table, bounds) as never, bounds);
+    });
+    if (this.#operations.hasPromised) this.#readsAtWait = reads.presentReads;
+    return outcome;
+  }
+
+  /** The attempt keeps these bounds if the region splits meanwhile: a commit may span regions. */
+  #boundsOf(table: TableState, { target }: TransactRegion): RegionBounds {
+    const { encodedName, startKey, endKey } =
+      'region' in target
+        ? this.#engine.splitter.region(table, target.region)
+        : table.regionOf(target);
+    return { encodedName, startKey, endKey };
+  }
+
+  #open(table: TableState, bounds: RegionBounds | null): TransactTable {
+    const index = this.#views.findIndex((view) => view.table === table);
+    if (index >= 0) return this.#tables[index]!;
+    const view = new TransactView(this.#snapshot, table, bounds);
+    this.#read.set(table, view.read);
+    this.written.set(table, view.writes.rows);
+    this.#views.push(view);
+    const { region } = this.#request;
+    const prefix = region && { table: table.name, target: region.target, bounds };
+    this.#tables.push(transactionTable(this.#operations, view, prefix));
+    return this.#tables.at(-1)!;
+  }
+
+  /**
+   * Validates the reads of an attempt whose work threw. After a conflict the error may stem from
+   * stale data, so the attempt counts as lost.
+   */
+  async checkReads(): Promise<CommitOutcome> {
+    const test = this.#conflictTest(this.#read);
+    while (this.#isCurrent()) {
+      const wait = test.update();
+      if (wait === null) return lossOf(test) ?? NOTHING_WRITTEN;
+      await wait;
+    }
+    return STALE;
+  }
+
+  /**
+   * Commits the writes, unless there is a conflict. Returns null, with nothing written, if
+   * `mayCommit` returns false in the commit step. Throws as that and as `lockedCommit` do. Like a
+   * row write, it is synchronous and takes no locks unless it has to wait.
+   */
+  commit(mayCommit: () => boolean): CommitOutcome | null | Promise<CommitOutcome | null> {
+    if (this.#views.every(({ writes }) => writes.isEmpty)) {
+      return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
+    }
+    if (!this.#isCurrent()) return STALE;
+    const { queue, rows } = this.#engine;
+    const test = this.#conflictTest(this.tested);
+    const wait = test.update();
+    if (wait === null) {
+      if (test.found.size > 0 || !mayCommit()) return lossOf(test);
+      if (this.#isFree() && queue.admission.tryAdmitParts(this.#encode(), NATIVE_TIMING, true)) {
+        this.#throttle = queue.pacer.takeDeferredWait();
+        return this.#apply(this.#parts);
+      }
+    }
+    return rows
+      .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit))
+      .catch(async (error: unknown) => {
+        if (!(error instanceof DuplicateValueException)) throw error;
+        // The work may have found the value free, and would act otherwise now.
+        const outcome = await this.checkReads();
+        if (outcome.state === 'lost') return outcome;
+        await this.#engine.readPoint.whenAllApplied();
+        throw error;
+      });
+  }
+
+  #isFree(): boolean {
+    const { rows } = this.#engine;
+    for (const [table, written] of this.written) {
+      if (table.gate !== null) return false;
+      for (const row of written.rows.values())
+        if (rows.freeRegionOf(table, row) === null) return false;
+    }
+    return true;
+  }
+
+  #plan(test: ConflictTest, mayCommit: () => boolean): WritePlan<CommitOutcome | null> {
+    return {
+      // Include tables that were only read: a bulk load takes its TSO before it installs its files.
+      tables: this.#views.map(({ table }) => seeTable(table)),
+      rows: [...this.written].flatMap(([table, { rows }]) =>
+        Array.from(rows.values(), (row) => ({ table, region: table.regionOf(row), row })),
+      ),
+      ownsIntents: false,
+      readsOwnWrites: true,
+      isThrottledAfter: true,
+      prepare: () => (this.#isCurrent() ? this.#encode() : []),
+      obstacle: () => test.update(),
+      commit: (parts) => {
+        if (parts.length === 0 || !this.#isCurrent()) return STALE;
+        return test.found.size > 0 || !mayCommit() ? lossOf(test) : this.#apply(parts);
+      },
+    };
+  }
+
+  /** Encodes the writes for the regions that the tables have now, and returns `#parts`. */
+  #encode(): readonly CommitPart[] {
+    const requested = this.#request.durability;
+    this.#releaseParts();
+    const parts = this.#parts;
+    for (const { table, writes } of this.#views) {
+      const bufferOf = (row: Uint8Array): MutationBuffer => {
+        const region = table.regionOf(row);
+        let part = parts.findLast((one) => one.region === region);
+        if (!part) parts.push((part = { table, region, mutation: this.#engine.rows.take() }));
+        return part.mutation;
+      };
+      const own = writes.encode(bufferOf, requested, this.#defaultDurability);
+      this.#durability = Math.max(this.#durability, requested, own);
+    }
+    return parts;
+  }
+
+  #apply(parts: readonly CommitPart[]): CommitOutcome {
+    const { queue, readPoint } = this.#engine;
+    const { label } = this.#request;
+    for (const { mutation } of this.#parts)
+      this.#leastMs = Math.max(this.#leastMs, mutation.leastMs);
+    queue.commitParts(parts, {
+      durability: this.#durability,
+      nonce: this.nonce,
+      label,
+      timing: NATIVE_TIMING,
+    });
+    this.#releaseParts();
+    return { state: 'done', tso: readPoint.appliedTso };
+  }
+
+  #releaseParts(): void {
+    while (this.#parts.length > 0) this.#engine.rows.release(this.#parts.pop()!.mutation);
+  }
+
+  /** Waits until the commit or, for null, everything that was read is visible to all readers. */
+  acknowledged(tso: bigint | null): Promise<unknown> {
+    const engine = this.#engine;
+    const { high, low } = this.#snapshot.moment;
+    if (tso === null) return engine.readPoint.whenPassed(high, low, undefined);
+    const { rows } = engine;
+    let done = rows.afterClock(this.#leastMs, rows.acknowledged(tso, this.#durability));
+    for (const {
+      name,
+      writes: { watched },
+    } of this.#views) {
+      if (watched.length > 0) done = done.then(() => reportHidden(engine, name, watched, tso));
+    }
+    return this.#throttle === null ? done : Promise.all([done, this.#throttle]);
+  }
+
+  release(): void {
+    this.#releaseParts();
+    this.#hold.release();
+    this.#snapshot.memory.release();
+  }
+
+  #conflictTest(rows: TableRows): ConflictTest {
+    const { high, low } = this.#snapshot.moment;
+    return new ConflictTest(this.#engine, rows, high, low);
+  }
+
+  #isCurrent(): boolean {
+    return this.#views.every((view) => view.isCurrent && view.hasReadSnapshot);
+  }
+}
+
+/** Returns a snapshot of everything that has been applied. */
+function presentOf({ readPoint, reads }: RegionServer): Pick<Snapshot, 'tso' | 'moment'> {
+  const nowMs = reads.clock.followedMs();
+  const { appliedHigh: high, appliedLow: low, appliedTso: tso } = readPoint;
+  return { tso, moment: { high, low, nowMs } };
+}
+
+const lossOf = ({ found }: ConflictTest): CommitOutcome | null =>
+  found.size === 0 ? null : { state: 'lost', rows: found };

@@ -1,0 +1,274 @@
+/**
+ * One table as a transaction sees it: the table at the transaction's snapshot, under its own
+ * writes. It records what was read, which the commit checks for conflicts.
+ */
+import { END, NO_BYTES, WAIT, mapKeyOf, u32 } from '../../../base/cell/index.ts';
+import { newestOf } from '../../../base/front/index.ts';
+import type { TransactionBackend } from '../../../base/front/index.ts';
+import { andThen, paced } from '../../../io/index.ts';
+import { forExistence } from '../../../base/model/index.ts';
+import type { Column, ReadSpec, Result, ScanSpec } from '../../../base/model/index.ts';
+import {
+  afterOwnWrites,
+  checkCells,
+  checkRow,
+  toByteMutation,
+} from '../../../base/mutation/index.ts';
+import type { CallerMutation, RegionBounds, Replacement } from '../../../base/mutation/index.ts';
+import { CellBatch } from '../../../storage/region/index.ts';
+import type { Memstore, OverlaidStore, Region, RegionRows } from '../../../storage/region/index.ts';
+import { prepareScan } from '../read/read_filter.ts';
+import { COUNT_STEP } from '../read/count.ts';
+import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
+import { pauseScan } from '../read/row_search.ts';
+import { drive } from '../read/steps.ts';
+import type { ReadableRegion } from '../state/past_tables.ts';
+import { RowSet } from '../state/row_set.ts';
+import type { TableState } from '../state/table_state.ts';
+import { columnAt } from '../write/encode_cells.ts';
+import { prepareReplace, scopeToRead } from '../write/replace.ts';
+import { READ_OVERHEAD_BYTES } from './memory.ts';
+import { OwnWrites } from './own_writes.ts';
+import type { Snapshot } from './own_writes.ts';
+
+export class TransactView implements TransactionBackend {
+  readonly keepsOrder: boolean = false;
+  readonly table: TableState;
+  readonly read: RowSet = new RowSet();
+  readonly writes: OwnWrites;
+  readonly #snapshot: Snapshot;
+  /** The rows that the transaction may touch; null for all. */
+  readonly #bounds: RegionBounds | null;
+  readonly #describedTso: bigint;
+  readonly #truncations: number;
+  /** True if the view was opened or read after DDL had changed the table since the snapshot. */
+  #isStale: boolean;
+  /** In a table with indexes: the rows that were written since `#whenIndexed` last ran. */
+  #unindexed: Map<string, Uint8Array> | null = null;
+  #indexing: Promise<void> | null = null;
+
+  /** `loaded` has the cells of a two-phase transaction, by index of the family. */
+  constructor(
+    snapshot: Snapshot,
+    table: TableState,
+    bounds: RegionBounds | null,
+    loaded: (Memstore | null)[] | null = null,
+  ) {
+    this.#snapshot = snapshot;
+    this.table = table;
+    this.#bounds = bounds;
+    this.#describedTso = table.describedTso;
+    this.#truncations = table.regionTruncations;
+    this.#isStale = table.describedTso > snapshot.tso || table.createdTso > snapshot.tso;
+    this.writes = new OwnWrites(snapshot, table, loaded);
+  }
+
+  get name(): string {
+    return this.table.name;
+  }
+
+  /**
+   * False after a change that the conflict test cannot see: an alter, disable, truncation or drop.
+   */
+  get isCurrent(): boolean {
+    const { describedTso, enabled, droppedTso } = this.table.current;
+    const isWhole = droppedTso === null && this.table.regionTruncations === this.#truncations;
+    return isWhole && enabled && describedTso === this.#describedTso;
+  }
+
+  /**
+   * Whether all reads so far were consistent with the snapshot, even if the table changed later.
+   */
+  get hasReadSnapshot(): boolean {
+    const { engine, tso } = this.#snapshot;
+    return !this.#isStale && engine.past.floors.of(this.table.id) <= tso;
+  }
+
+  nowMs(): number {
+    return this.#snapshot.engine.reads.clock.followedMs();
+  }
+
+  get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
+    const found = andThen(this.#read(row, spec, true), (result) => {
+      if (result !== null) this.writes.noteRead(result);
+      return result;
+    });
+    return paced(this.#snapshot.engine.env.timers, found);
+  }
+
+  exists(row: Uint8Array, spec: ReadSpec): boolean | Promise<boolean> {
+    // A later write must win over every cell that made the row exist. So read all cells if any may
+    // have a timestamp ahead of the row's time.
+    const needed = this.writes.mayHaveCellAhead(row) ? spec : forExistence(spec);
+    return andThen(this.get(row, needed), (result) => result !== null);
+  }
+
+  #read(row: Uint8Array, spec: ReadSpec, seesOwn: boolean): Result | null | Promise<Result | null> {
+    const wait = this.#whenInstalled() ?? this.#whenIndexed(spec);
+    if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn));
+    const { table, writes } = this;
+    const { engine, moment, memory } = this.#snapshot;
+    this.#checkBounds(row);
+    const key = mapKeyOf(row);
+    if (!this.read.rows.has(key)) memory.take(2 * row.length + READ_OVERHEAD_BYTES);
+    this.read.rows.set(key, row);
+    const region = table.regionOf(row);
+    const readable = this.#readable(region, seesOwn ? writes.over(region, key) : null);
+    return engine.reads.getIn(table, readable, row, spec, moment);
+  }
+
+  scan(spec: ScanSpec): Promise<Result[]> {
+    return paced(this.#snapshot.engine.env.timers, this.#scan(spec));
+  }
+
+  async #scan(given: ScanSpec): Promise<Result[]> {
+    const { table } = this;
+    const { engine, moment, memory } = this.#snapshot;
+    const prepared = prepareScan(given);
+    for (const { family } of prepared.families ?? []) table.familyIndex(family);
+    const spec = this.#bounds === null ? prepared : cutToRegion(prepared, this.#bounds);
+    if (spec === null || spec.limit === 0) return [];
+    await (this.#whenIndexed(spec) ?? this.#whenInstalled());
+    const { from, to } = spec;
+    memory.take(2 * (from.length + to.length) + READ_OVERHEAD_BYTES);
+    const range = { from, to, key: `${mapKeyOf(from)} ${mapKeyOf(to)}` };
+    this.read.ranges.push(range);
+    const results: Result[] = [];
+    const walk = new RegionWalk(table, spec);
+    let limit = spec.limit;
+    for (let step = walk.next(); step !== null && limit > 0; step = walk.next()) {
+      const rest = { ...spec, from: step.from, to: step.to, limit };
+      const scanner = engine.reads.openRegion(
+        table,
+        this.#readable(step.region, this.writes.over(step.region, null)),
+        rest,
+        moment,
+      );
+      if (scanner === null) continue;
+      try {
+        const rows = await this.#collect(scanner, results, prepared);
+        if (rows === 0 && scanner.isFilterDone()) break;
+        limit -= rows;
+      } finally {
+        scanner.close();
+      }
+    }
+    if (limit > 0) return results;
+    // Rows beyond the limit cannot change the result.
+    const { row } = results.at(-1)!;
+    if (spec.reversed) range.from = Buffer.from(row);
+    else range.to = Buffer.concat([row], row.length + 1);
+    return results;
+  }
+
+  /** Appends the scanner's results, charges them to the transaction, and returns the row count. */
+  async #collect(scanner: RegionRows, results: Result[], spec: ScanSpec): Promise<number> {
+    const { memory, engine } = this.#snapshot;
+    const batch = new CellBatch();
+    batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
+    for (let examined = 0, rows = 0; ;) {
+      spec.signal?.throwIfAborted();
+      const state = scanner.next(batch, COUNT_STEP);
+      memory.take(batch.bytes + batch.size * READ_OVERHEAD_BYTES);
+      for (let i = 0; i < batch.size; i++) {
+        const result = batch.result(i);
+        results.push(result);
+        this.writes.noteRead(result);
+        if (!result.partial) rows++;
+      }
+      batch.clear();
+      examined += batch.examined;
+      if (state === END) return rows;
+      if (state === WAIT) await scanner.load();
+      else if (examined >= COUNT_STEP.examinedMax!) {
+        examined = 0;
+        await pauseScan(engine.env.timers, spec);
+      }
+    }
+  }
+
+  checkWrite(mutation: CallerMutation): void {
+    this.#checkBounds(mutation.row);
+    checkCells(this.table, mutation);
+  }
+
+  write(mutation: CallerMutation): void {
+    this.#noteWrite(mutation);
+    this.writes.addBlind(mutation);
+  }
+
+  async replace(given: Replacement): Promise<void> {
+    const { table, writes } = this;
+    const { engine, moment } = this.#snapshot;
+    const replacement = afterOwnWrites(given, writes.mutationsOf(given.row));
+    const stored = await this.#read(given.row, scopeToRead(table, replacement), false);
+    const plan = await drive(prepareReplace(engine, table, replacement, stored, moment));
+    this.#noteWrite(given);
+    writes.addReplacement(replacement, plan);
+  }
+
+  change(mutation: CallerMutation): Uint8Array[] | Promise<Uint8Array[]> {
+    const { table } = this;
+    const { row, cells, from, to, timeRange } = mutation;
+    const columns: Column[] = [];
+    for (let at = from; at < to; at += 4 + u32(cells, at)) {
+      const { familyIndex, qualifier } = columnAt(table, cells, at + 4);
+      columns.push([table.families[familyIndex]!.settings.name, qualifier]);
+    }
+    this.#noteWrite(mutation);
+    const old = this.get(row, newestOf(columns, timeRange));
+    return andThen(old, (result) => this.writes.addDelta(mutation, result));
+  }
+
+  #noteWrite({ row }: CallerMutation): void {
+    if (this.table.current.indexes !== null)
+      (this.#unindexed ??= new Map()).set(mapKeyOf(row), row);
+  }
+
+  /** Returns the wait of a read of entries for those of the transaction's own records, or null. */
+  #whenIndexed({ families }: ReadSpec): Promise<void> | null {
+    if (this.#unindexed === null && this.#indexing === null) return null;
+    if (families?.some(({ family }) => this.table.holdsEntries(family)) !== true) return null;
+    return (this.#indexing ??= this.#addOwnEntries().finally(() => (this.#indexing = null)));
+  }
+
+  async #addOwnEntries(): Promise<void> {
+    const { indexes } = this.table.current;
+    for (const key of indexes === null ? [] : this.#unindexed!.values()) {
+      const record = await this.#read(key, indexes!.spec, true);
+      for (const { entries } of indexes!.all) {
+        const put = record && entries.rowOfRecord(record);
+        const { family, isUnique } = entries.index;
+        const values = [{ family, qualifier: isUnique ? key : NO_BYTES, value: key }];
+        if (put !== null) this.writes.addEntry(toByteMutation({ put, values }));
+      }
+    }
+    this.#unindexed = null;
+  }
+
+  #checkBounds(row: Uint8Array): void {
+    if (this.#bounds !== null) checkRow(row, this.table, this.#bounds, 'transact');
+  }
+
+  /**
+   * Returns a wait for the read point to reach the snapshot, or null if none is needed. A change
+   * that holds the write barrier may have a TSO within the snapshot but no files installed yet.
+   */
+  #whenInstalled(): Promise<void> | null {
+    if (this.table.gate === null) return null;
+    const { readPoint } = this.#snapshot.engine;
+    const { high, low } = this.#snapshot.moment;
+    return readPoint.hasPassed(high, low) ? null : readPoint.whenPassed(high, low, undefined);
+  }
+
+  /**
+   * Returns the region with the overlaid `stores`, or for null the region itself, which has pooled
+   * readers.
+   */
+  #readable(region: Region, stores: readonly OverlaidStore[] | null): ReadableRegion {
+    this.#isStale ||= !this.isCurrent;
+    if (stores === null) return region;
+    const { encodedName, startKey, endKey, current } = region;
+    return { encodedName, startKey, endKey, current, stores, readRequests: 0 };
+  }
+}

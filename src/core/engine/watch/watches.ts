@@ -1,0 +1,64 @@
+/** The watches of one store, by table. `records/watch_rows.ts` turns their row keys into events. */
+import { mapKeyOf } from '../../../base/cell/index.ts';
+import type { WatchedRows } from '../../../base/records/index.ts';
+import { canonicalTableName } from '../../../base/model/index.ts';
+import { checkUserTable } from '../state/catalog.ts';
+import { NO_STOP } from './range_index.ts';
+import { WakeLine } from './wake_line.ts';
+import { Watch } from './watch.ts';
+import { WatchedTable } from './watched_table.ts';
+import type { DeliveryDependencies } from './watched_table.ts';
+
+export class Watches {
+  readonly #deps: DeliveryDependencies;
+  readonly #line: WakeLine;
+  readonly #tables = new Map<string, WatchedTable>();
+  #resets = 0;
+
+  constructor(deps: Omit<DeliveryDependencies, 'running'>) {
+    this.#deps = { ...deps, running: new Set() };
+    this.#line = new WakeLine(deps.env.timers);
+  }
+
+  /** Returns the watches of the table with this canonical name, or undefined if it has none. */
+  of(table: string): WatchedTable | undefined {
+    return this.#tables.size === 0 ? undefined : this.#tables.get(table);
+  }
+
+  /** Returns a watch that gets the keys of all later commits. The caller closes it. */
+  open(rows: WatchedRows): Watch {
+    const name = checkUserTable(canonicalTableName(rows.table));
+    const range = { start: mapKeyOf(rows.start), stop: mapKeyOf(rows.stop) || NO_STOP };
+    const table = this.of(name) ?? new WatchedTable(this.#deps);
+    const watch: Watch = new Watch(range, {
+      lists: table.lists,
+      memory: this.#deps.memory,
+      line: this.#line,
+      onEnd: (isReset) => {
+        if (isReset) this.#resets++;
+        table.watches.delete(watch);
+        if (table.watches.all.length === 0) this.#tables.delete(name);
+      },
+    });
+    table.watches.add(watch);
+    this.#tables.set(name, table);
+    return watch;
+  }
+
+  /** Returns the entries of `StoreStatus#counters`. */
+  counters(): Record<string, number> {
+    const tables = [...this.#tables.values()];
+    return {
+      watches: tables.reduce((sum, { watches }) => sum + watches.all.length, 0),
+      watch_backlog_bytes: tables.reduce((sum, { lists }) => sum + lists.bytes, 0),
+      watch_resets: this.#resets,
+    };
+  }
+
+  /** Ends every watch at once, and resolves when no file is read for them. Never rejects. */
+  async close(): Promise<void> {
+    const open = [...this.#tables.values()].flatMap(({ watches }) => watches.all);
+    for (const watch of open) watch.close();
+    await Promise.all(this.#deps.running);
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * Works out the value that an indexed column has after a commit, by HBase's rules of timestamps.
+ *
+ * It may expect a value that turns out to be hidden or expired, because reads ignore such an entry.
+ * It never expects another value than the one that stays. For that, a cell without a timestamp must
+ * be later than all that have one, and no value may lie beneath one that expires or is deleted.
+ */
+import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, equalBytes } from '../../../base/cell/index.ts';
+import {
+  TYPE_DELETE,
+  TYPE_DELETE_COLUMN,
+  TYPE_DELETE_FAMILY_VERSION,
+} from '../../../base/cell/index.ts';
+import { ROW_AT, TIMESTAMP_FROM_KEY_END, compareRanges, u32 } from '../../../base/cell/index.ts';
+import { laterCellsAt, rowLengthAt, timestampAt } from '../../../base/cell/index.ts';
+import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
+import type { Result } from '../../../base/model/index.ts';
+import { ttlOfTags } from '../../../base/mutation/index.ts';
+import type { MutationBuffer } from '../../../storage/region/index.ts';
+import type { WatchedColumn } from '../state/table_indexes.ts';
+import type { TableState } from '../state/table_state.ts';
+import { newCellFields } from './encode_cells.ts';
+
+/** Stand for the commit's time and for the millisecond after it, in comparisons. */
+export const AT_COMMIT: number = 2 ** 64;
+const LATE: number = 2 ** 65;
+
+export interface Version {
+  readonly value: Uint8Array;
+  readonly ts: number;
+  /** 0 for none. */
+  readonly ttlMs: number;
+}
+
+export interface ColumnChange {
+  /** Null if the column is absent afterwards. */
+  readonly next: Version | null;
+  /** The commit's time must not be earlier. */
+  readonly leastMs: number;
+  /** The versions up to this timestamp must be deleted; -1 for none. */
+  readonly eraseTs: number;
+  /** Why the index could not follow the change; null if it can. */
+  readonly fault: { readonly way: string; readonly remedy: string } | null;
+}
+
+const VERSION_DELETE = {
+  way: 'Deleting the newest version of an indexed column',
+  remedy: 'Delete all versions of the column, as deleteall does in the shell',
+};
+const TTL_OVERWRITE = {
+  way: 'A put with a ttl at the timestamp of the stored value',
+  remedy: 'Give the put a later timestamp',
+};
+
+/** Returns the column's newest version in a result, or null. `Result#cells` would decode far more. */
+export function storedVersion(record: Result, { keyBytes }: WatchedColumn): Version | null {
+  const { packedIn: buf, packedAt, heldTo } = record;
+  for (let end = packedAt; end < heldTo;) {
+    const at = end + PACKED_CELL_HEADER;
+    end = at + u32(buf, end);
+    const columnAt = at + ROW_AT + rowLengthAt(buf, at);
+    const tsAt = timestampAt(buf, at);
+    if (compareRanges(buf, columnAt, tsAt - columnAt, keyBytes, 0, keyBytes.length) !== 0) continue;
+    const valueEnd = laterCellsAt(buf, at);
+    return {
+      value: buf.subarray(tsAt + TIMESTAMP_FROM_KEY_END, valueEnd),
+      ts: u32(buf, tsAt) * 2 ** 32 + u32(buf, tsAt + 4),
+      ttlMs: end > valueEnd ? ttlOfTags(buf, valueEnd + 2, end - valueEnd - 2) : 0,
+    };
+  }
+  return null;
+}
+
+/**
+ * `edits` are those of `buffer` that cover the column in one row, in order. Without `mayErase`, a
+ * delete of the newest version is a fault.
+ */
+export function changeOf(
+  buffer: MutationBuffer,
+  edits: readonly number[],
+  column: WatchedColumn,
+  old: Version | null,
+  mayErase: boolean,
+): ColumnChange {
+  let next = old;
+  let hiddenTs = -1;
+  let leastMs = old?.ts ?? 0;
+  let usesCommitTime = false;
+  const times = edits.map((edit) => timeOf(buffer, edit));
+  const putTimes = old === null ? [] : [old.ts];
+  const deletedTimes: number[] = [];
+  for (const [i, edit] of edits.entries()) {
+    const [ts, type] = [times[i]!, buffer.typeOf(edit)];
+    usesCommitTime ||= ts >= AT_COMMIT;
+    leastMs = Math.max(leastMs, ts >= AT_COMMIT ? buffer.floorOf(edit) : ts + 1);
+    if (type === TYPE_PUT) {
+      putTimes.push(ts);
+      if (next === null || ts >= next.ts) next = versionOf(buffer, edit, column, ts);
+    } else if (isOfVersion(type)) deletedTimes.push(ts);
+    else hiddenTs = Math.max(hiddenTs, ts);
+  }
+  if (next === null || next.ts <= hiddenTs)
+    return { next: null, leastMs: usesCommitTime ? leastMs : 0, eraseTs: -1, fault: null };
+  const { ts, ttlMs, value } = next;
+  if (deletedTimes.includes(ts)) {
+    // Any flush may drop the older values of a family of one version, so they can go too. That does
+    // not hold for a value that this commit puts.
+    const ownTimes = putTimes.slice(old === null ? 0 : 1);
+    const losesPut = ownTimes.some((one) => one > hiddenTs && !deletedTimes.includes(one));
+    const fault = !mayErase || losesPut ? VERSION_DELETE : null;
+    return { next: null, leastMs: usesCommitTime ? leastMs : ts, eraseTs: ts, fault };
+  }
+  const fault = ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value) ? TTL_OVERWRITE : null;
+  const beneath = ttlMs === 0 ? [] : putTimes.filter((one) => one > hiddenTs && one < ts);
+  const eraseTs = Math.max(-1, ...beneath);
+  if (eraseTs < AT_COMMIT) leastMs = Math.max(leastMs, eraseTs + 1);
+  return { next, leastMs: usesCommitTime ? leastMs : ts, eraseTs, fault };
+}
+
+const isOfVersion = (type: number): boolean =>
+  type === TYPE_DELETE || type === TYPE_DELETE_FAMILY_VERSION;
+
+function timeOf(buffer: MutationBuffer, edit: number): number {
+  if (!buffer.isLatest(edit)) return buffer.timestampOf(edit);
+  return buffer.late?.has(edit) === true ? LATE : AT_COMMIT;
+}
+
+function versionOf(
+  buffer: MutationBuffer,
+  edit: number,
+  { qualifier }: WatchedColumn,
+  ts: number,
+): Version {
+  const at = buffer.at[edit]!;
+  const tagsAt = laterCellsAt(buffer.buf, at) + 2;
+  const tagsLength = buffer.cells[edit] === 1 ? at + buffer.length[edit]! - tagsAt : 0;
+  const ttlMs = tagsLength > 0 ? ttlOfTags(buffer.buf, tagsAt, tagsLength) : 0;
+  return { value: buffer.valueOfCell(edit, buffer.findCell(edit, qualifier)), ts, ttlMs };
+}
+
+/** Returns whether one of the edits puts a later version than `visible`. */
+export const hasPutAbove = (
+  buffer: MutationBuffer,
+  edits: readonly number[],
+  visible: Version | null,
+): boolean =>
+  visible !== null &&
+  edits.some((edit) => buffer.typeOf(edit) === TYPE_PUT && timeOf(buffer, edit) > visible.ts);
+
+/** Adds the marker that deletes a column's versions up to `eraseTs`, or a marker of another `type`. */
+export function addErasure(
+  buffer: MutationBuffer,
+  table: TableState,
+  row: Uint8Array,
+  { familyIndex, qualifier }: WatchedColumn,
+  eraseTs: number,
+  type: number = TYPE_DELETE_COLUMN,
+): void {
+  const isLatest = eraseTs >= AT_COMMIT;
+  buffer.add({
+    ...newCellFields(),
+    familyIndex,
+    row,
+    family: table.families[familyIndex]!.settings.nameBytes,
+    qualifier,
+    timestampHigh: isLatest ? LATEST_HIGH : Math.floor(eraseTs / 2 ** 32),
+    timestampLow: isLatest ? LATEST_LOW : eraseTs >>> 0,
+    type,
+  });
+}

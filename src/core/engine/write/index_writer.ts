@@ -1,0 +1,418 @@
+/**
+ * Adds the entries of a table's indexes to a commit, whichever client has sent its cells.
+ *
+ * An entry belongs to one record, so the lock of that record's row protects it. A new entry of a
+ * unique index also needs the lock of its own row, which is taken after all locks of records. An
+ * entry may outlive its values, as when they expire, so whoever uses one checks it against its record.
+ */
+import {
+  NO_BYTES,
+  TYPE_DELETE_COLUMN,
+  TYPE_DELETE_FAMILY,
+  TYPE_PUT,
+} from '../../../base/cell/index.ts';
+import { NEWEST, TYPE_DELETE, equalBytes, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
+import { TTL_FOREVER } from '../../../base/model/index.ts';
+import type { Cell, Duplicate, Result } from '../../../base/model/index.ts';
+import { markerScan } from '../../../base/mutation/index.ts';
+import { hasRepeat, hashBytes } from '../../../storage/region/index.ts';
+import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
+import type { CommitPart } from '../commit/commit_queue.ts';
+import type { RowTimes, Timing } from '../commit/row_times.ts';
+import type { Reads } from '../read/reads.ts';
+import type { Steps } from '../read/steps.ts';
+import { covers } from '../state/table_indexes.ts';
+import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/table_indexes.ts';
+import type { TableState } from '../state/table_state.ts';
+import { newCellFields } from './encode_cells.ts';
+import { scanRow } from './scan_row.ts';
+import { AT_COMMIT, addErasure, changeOf, hasPutAbove, storedVersion } from './index_values.ts';
+import type { Version } from './index_values.ts';
+
+/** A write waits for a cell that is this far ahead of the clock, as a replace does. */
+const AHEAD_MS_MAX = 1000;
+/** Covers the lead of a row's time, by which a commit shortens a TTL. */
+const TTL_MARGIN_MS = 100;
+
+export interface IndexDependencies {
+  readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock'>;
+  readonly rowTimes: RowTimes;
+  /** The pool of buffers. */
+  readonly take: () => MutationBuffer;
+  readonly release: (buffer: MutationBuffer) => void;
+}
+
+/** The new entry of a unique index. */
+export interface Claim {
+  readonly table: TableState;
+  readonly region: Region;
+  readonly row: Uint8Array;
+  readonly index: MaintainedIndex;
+  readonly key: Uint8Array;
+  /** Those of the index's columns. */
+  readonly versions: readonly Version[];
+}
+
+/** One step of a build or a refresh. */
+export interface Fill {
+  readonly table: TableState;
+  readonly index: MaintainedIndex;
+  /** The records that get their entries. */
+  readonly keys: readonly Uint8Array[];
+  /** If given, their values are taken from here. No row is then locked: see `BuildStep`. */
+  readonly scanned?: readonly Result[];
+  /** The position that a build saves. */
+  readonly position?: Uint8Array;
+  /** If given, the entry of each key in these rows is deleted if it is stale, and none is added. */
+  readonly entryRows?: readonly Uint8Array[];
+  /** A refresh collects its duplicates here. A build stops at the first. */
+  readonly duplicates?: Duplicate[];
+}
+
+/** Serves one commit. Its methods run while the rows of the records are locked. */
+export class IndexWriter {
+  readonly #parts: CommitPart[] = [];
+  readonly claims: Claim[] = [];
+  /** The entries of unique indexes that the commit deletes, with the keys of their records. */
+  #released: Set<string> | null = null;
+  readonly #deps: IndexDependencies;
+  readonly #timing: Timing;
+  readonly #cell = newCellFields();
+
+  constructor(deps: IndexDependencies, timing: Timing) {
+    this.#deps = deps;
+    this.#timing = timing;
+  }
+
+  /**
+   * Adds the entries for a part's cells, and may add markers to it. Throws DoNotRetryIOException
+   * for a write that would bypass an index, and as `IndexEntries#rowOf` does.
+   */
+  *maintain(part: CommitPart, readsOwnWrites: boolean = false): Steps<void> {
+    const { table, region, mutation } = part;
+    const indexes = table.current.indexes!;
+    for (const [key, edits] of editsByRow(indexes, mutation)) {
+      const olds = yield* this.#read(table, region, key);
+      const nexts = [...olds];
+      const isWritten = olds.map(() => false);
+      for (const [at, column] of indexes.columns.entries()) {
+        const given = edits.filter((edit) => covers(mutation, edit, column));
+        let own = given;
+        if (own.length === 0) continue;
+        const { versions, keepDeletedCells } = table.families[column.familyIndex]!.settings;
+        if (olds[at] !== null || own.length > 1)
+          own = yield* this.#withoutDeletedPuts(part, key, column, own, olds[at]?.ts ?? -1);
+        // A transaction may have read the older value that its delete of a version uncovered.
+        const mayErase = versions === 1 && !readsOwnWrites;
+        const change = changeOf(mutation, own, column, olds[at]!, mayErase);
+        const { next, leastMs, eraseTs, fault } = change;
+        const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
+        if (fault !== null) throw indexes.bypass(entries, fault.way, fault.remedy);
+        // A flush would keep the deleted put in place of the visible value, and uncover an older one.
+        if (keepDeletedCells !== 'FALSE' && hasPutAbove(mutation, given, next))
+          throw indexes.bypass(entries, 'A put of a deleted version', 'Give it a later timestamp');
+        this.#waitFor(mutation, leastMs, { entries }, key);
+        if (eraseTs >= 0) addErasure(mutation, table, key, column, eraseTs);
+        nexts[at] = next;
+        isWritten[at] = true;
+      }
+      for (const index of indexes.all) {
+        if (!index.columns.some((at) => isWritten[at])) continue;
+        const [before, after] = [olds, nexts].map((all) => index.columns.map((at) => all[at]!));
+        this.#move(table, index, key, before!, after!);
+      }
+    }
+  }
+
+  /**
+   * Returns a column's edits without the puts after `oldTs` whose version a stored marker deletes:
+   * these leave an older value visible. The commit repeats the marker, which a compaction may drop.
+   */
+  *#withoutDeletedPuts(
+    { table, region, mutation }: CommitPart,
+    key: Uint8Array,
+    column: WatchedColumn,
+    edits: number[],
+    oldTs: number,
+  ): Steps<number[]> {
+    const isDated = (edit: number): boolean =>
+      mutation.typeOf(edit) === TYPE_PUT &&
+      !mutation.isLatest(edit) &&
+      mutation.timestampOf(edit) > oldTs &&
+      Number.isSafeInteger(mutation.timestampOf(edit)) &&
+      region.stores[column.familyIndex]!.mayHaveMarkerSince(mutation.timestampOf(edit));
+    if (!edits.some(isDated)) return edits;
+    const times = new Set(edits.filter(isDated).map((edit) => mutation.timestampOf(edit)));
+    const sinceMs = [...times].reduce((a, b) => Math.min(a, b));
+    const deleted = new Set<number>();
+    for (const { type, ts } of yield* this.#readRaw(table, key, column, sinceMs)) {
+      if ((type === 'Delete' || type === 'DeleteFamilyVersion') && times.has(Number(ts)))
+        deleted.add(Number(ts));
+    }
+    for (const ts of deleted) addErasure(mutation, table, key, column, ts, TYPE_DELETE);
+    return edits.filter((edit) => !isDated(edit) || !deleted.has(mutation.timestampOf(edit)));
+  }
+
+  /** Returns the applied cells and markers that cover a column, from the timestamp `sinceMs` on. */
+  *#readRaw(
+    table: TableState,
+    key: Uint8Array,
+    { family, qualifier }: WatchedColumn,
+    sinceMs: number,
+  ): Steps<Cell[]> {
+    const moment = { high: NEWEST, low: NEWEST, nowMs: this.#deps.reads.clock.followedMs() };
+    const scan = markerScan(key, sinceMs);
+    const families = [{ family, qualifiers: [NO_BYTES, qualifier], timeRange: scan.timeRange }];
+    const cells = yield* scanRow({ engine: this.#deps, table, moment }, { ...scan, families });
+    return cells.filter(
+      (cell) => cell.qualifier.length > 0 || cell.type.startsWith('DeleteFamily'),
+    );
+  }
+
+  /** Adds the cells of a build's or a refresh's step. Throws as `IndexEntries#rowOf` does. */
+  *fill({ table, index, keys, scanned, position, entryRows }: Fill): Steps<void> {
+    if (entryRows !== undefined) return yield* this.#deleteStale(table, index, keys, entryRows);
+    const { columns, spec } = table.current.indexes!;
+    const own = index.columns.map((at) => columns[at]!);
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i]!;
+      const record =
+        scanned?.[i] ?? (yield* this.#deps.reads.appliedRow(table, table.regionOf(key), key, spec));
+      if (record === null) continue;
+      const versions = own.map((column) => {
+        const version = storedVersion(record, column);
+        if (version !== null && version.ttlMs > 0 && version.ts > 0)
+          addErasure(this.#bufferOf(table, key), table, key, column, version.ts - 1);
+        return version;
+      });
+      const row = index.entries.rowOf(valuesOf(versions), key);
+      if (row !== null) this.#put(table, index, row, key, versions as Version[]);
+    }
+    if (position !== undefined)
+      this.#add(table, index, index.entries.positionRow, NO_BYTES, position, 0);
+  }
+
+  *#deleteStale(
+    table: TableState,
+    index: MaintainedIndex,
+    keys: readonly Uint8Array[],
+    rows: readonly Uint8Array[],
+  ): Steps<void> {
+    for (const [i, key] of keys.entries())
+      if (!(yield* this.#holds(table, index, rows[i]!, key)))
+        this.#delete(table, index, rows[i]!, key);
+  }
+
+  /**
+   * Throws DuplicateValueException, unless `duplicates` is there to collect them. Call it while the
+   * rows of `claims` are locked.
+   */
+  *checkClaims(duplicates?: Duplicate[]): Steps<void> {
+    const { reads } = this.#deps;
+    const claimed = mayShareRow(this.claims) ? new Map<string, Claim>() : null;
+    for (const claim of this.claims) {
+      const { table, region, row, index, key } = claim;
+      const name = claimed === null ? '' : `${table.id} ${mapKeyOf(row)}`;
+      const rival = claimed?.get(name);
+      const hasRival = rival !== undefined && !(yield* this.#isVoid(rival));
+      const found = hasRival ? null : yield* reads.appliedRow(table, region, row, index.spec);
+      const other = hasRival ? rival.key : found && (yield* this.#findHolder(claim, found));
+      if (other === null) claimed?.set(name, claim);
+      else if (yield* this.#isVoid(claim)) continue;
+      else if (duplicates === undefined) throw index.entries.duplicate(table.schema, key, other);
+      else duplicates.push([key, other]);
+    }
+  }
+
+  /** Returns the key of another record that has the claimed values and keeps them, or null. */
+  *#findHolder({ table, row, index, key }: Claim, entries: Result): Steps<Uint8Array | null> {
+    for (const { value: other } of entries.cells) {
+      if (equalBytes(other, key) || this.#released?.has(entryName(table, row, other))) continue;
+      if (yield* this.#holds(table, index, row, other)) return other;
+    }
+    return null;
+  }
+
+  /** Returns whether the record of this key has the values of the entry in `row`. */
+  *#holds(
+    table: TableState,
+    index: MaintainedIndex,
+    row: Uint8Array,
+    key: Uint8Array,
+  ): Steps<boolean> {
+    const all = yield* this.#read(table, table.regionOf(key), key);
+    const held = index.entries.storedRowOf(valuesOf(index.columns.map((at) => all[at]!)), key);
+    return held !== null && equalBytes(held, row);
+  }
+
+  /**
+   * Returns whether a claimed value has expired or lies beneath a stored marker, as an imported one may.
+   * The commit then deletes it itself, since a compaction may drop that marker before it meets the put.
+   */
+  *#isVoid({ table, index, key, versions }: Claim): Steps<boolean> {
+    const nowMs = this.#deps.reads.clock.followedMs();
+    for (const [i, { ts, ttlMs }] of versions.entries()) {
+      if (ts >= AT_COMMIT) continue;
+      const column = table.current.indexes!.columns[index.columns[i]!]!;
+      const { ttlSeconds } = table.families[column.familyIndex]!.settings;
+      if (ttlSeconds < TTL_FOREVER && ts + ttlSeconds * 1000 < nowMs) return true;
+      if (ttlMs > 0 && ts + ttlMs < nowMs) return true;
+      const cells = yield* this.#readRaw(table, key, column, ts);
+      if (!cells.some(({ type }) => type === 'DeleteFamily' || type === 'DeleteColumn')) continue;
+      addErasure(this.#bufferOf(table, key), table, key, column, ts);
+      return true;
+    }
+    return false;
+  }
+
+  /** Returns all parts of the commit, given the caller's own. */
+  withParts(own: readonly CommitPart[]): CommitPart[] {
+    const logged = own.map(({ table, region, mutation }) => ({
+      table,
+      region,
+      mutation,
+      needsLog: true,
+    }));
+    return [...logged, ...this.#parts];
+  }
+
+  release(): void {
+    for (const { mutation } of this.#parts.splice(0)) this.#deps.release(mutation);
+  }
+
+  /** Returns the newest applied version of each indexed column. */
+  *#read(table: TableState, region: Region, key: Uint8Array): Steps<(Version | null)[]> {
+    const { columns, spec } = table.current.indexes!;
+    const record = yield* this.#deps.reads.appliedRow(table, region, key, spec);
+    return columns.map((column) => record && storedVersion(record, column));
+  }
+
+  #move(
+    table: TableState,
+    index: MaintainedIndex,
+    key: Uint8Array,
+    before: readonly (Version | null)[],
+    after: readonly (Version | null)[],
+  ): void {
+    const { entries } = index;
+    const from = entries.storedRowOf(valuesOf(before), key);
+    const to = entries.rowOf(valuesOf(after), key);
+    const stays = from !== null && to !== null && equalBytes(from, to);
+    if (from !== null && !stays) this.#delete(table, index, from, key);
+    if (to === null) return;
+    const { familyIndex } = table.current.indexes!.columns[index.columns[0]!]!;
+    const expires = (): boolean =>
+      table.families[familyIndex]!.settings.ttlSeconds !== TTL_FOREVER ||
+      before.some((version) => version!.ttlMs > 0) ||
+      after.some((version) => version!.ttlMs > 0);
+    if (!stays || expires()) this.#put(table, index, to, key, after as Version[]);
+  }
+
+  #delete(table: TableState, index: MaintainedIndex, row: Uint8Array, key: Uint8Array): void {
+    const { isUnique } = index.entries.index;
+    this.#add(table, index, row, isUnique ? key : NO_BYTES, null, 0);
+    if (isUnique) (this.#released ??= new Set()).add(entryName(table, row, key));
+  }
+
+  /** An entry is no older than its values and has the shortest of their TTLs, so it outlives one. */
+  #put(
+    table: TableState,
+    index: MaintainedIndex,
+    row: Uint8Array,
+    key: Uint8Array,
+    versions: readonly Version[],
+  ): void {
+    const buffer = this.#bufferOf(table, row);
+    let ttlMs = Infinity;
+    for (const version of versions) {
+      if (version.ttlMs > 0) ttlMs = Math.min(ttlMs, version.ttlMs + TTL_MARGIN_MS);
+      if (version.ts < AT_COMMIT) this.#waitFor(buffer, version.ts, index, key);
+    }
+    const { sharedMs } = this.#timing;
+    // In HBase's batch, a marker hides the later puts of its millisecond. It must not hide an entry.
+    if (sharedMs > 0) {
+      const rowMs = Math.max(sharedMs, this.#deps.rowTimes.msOf(table.id, row));
+      buffer.leastMs = Math.max(buffer.leastMs, rowMs + 1);
+    }
+    const { isUnique } = index.entries.index;
+    this.#add(table, index, row, isUnique ? key : NO_BYTES, key, ttlMs < Infinity ? ttlMs : 0);
+    if (isUnique)
+      this.claims.push({ table, region: table.regionOf(row), row, index, key, versions });
+  }
+
+  #waitFor(
+    buffer: MutationBuffer,
+    ms: number,
+    { entries }: Pick<MaintainedIndex, 'entries'>,
+    key: Uint8Array,
+  ): void {
+    if (ms <= buffer.leastMs) return;
+    const { rowTimes, reads } = this.#deps;
+    if (ms > rowTimes.latestMs + AHEAD_MS_MAX && ms > reads.clock.followedMs() + AHEAD_MS_MAX) {
+      throw entries.refusal(
+        key,
+        `an indexed column has the timestamp ${ms}, which is ahead of the clock`,
+      );
+    }
+    buffer.leastMs = ms;
+  }
+
+  /** Adds a cell to the index's family, or for a null value a marker. */
+  #add(
+    table: TableState,
+    { familyIndex }: MaintainedIndex,
+    row: Uint8Array,
+    qualifier: Uint8Array,
+    value: Uint8Array | null,
+    ttlMs: number,
+  ): void {
+    const buffer = this.#bufferOf(table, row);
+    const cell = this.#cell;
+    cell.familyIndex = familyIndex;
+    cell.family = table.families[familyIndex]!.settings.nameBytes;
+    cell.row = row;
+    cell.qualifier = qualifier;
+    if (value !== null) cell.type = TYPE_PUT;
+    else cell.type = qualifier.length > 0 ? TYPE_DELETE_COLUMN : TYPE_DELETE_FAMILY;
+    cell.valueLength = value?.length ?? 0;
+    cell.ttlMs = ttlMs;
+    const at = buffer.add(cell);
+    if (value !== null) buffer.buf.set(value, at);
+  }
+
+  #bufferOf(table: TableState, row: Uint8Array): MutationBuffer {
+    const region = table.regionOf(row);
+    for (const part of this.#parts) if (part.region === region) return part.mutation;
+    const mutation = this.#deps.take();
+    this.#parts.push({ table, region, mutation });
+    return mutation;
+  }
+}
+
+/** Returns each row that has edits of indexed columns, with those edits. Throws for one of entries. */
+function editsByRow(
+  indexes: TableIndexes,
+  buffer: MutationBuffer,
+): Iterable<[key: Uint8Array, edits: number[]]> {
+  const rows = new Map<string, [Uint8Array, number[]]>();
+  for (let edit = 0; edit < buffer.count; edit++) {
+    const entries = indexes.entriesAt(buffer, edit);
+    if (entries !== null) throw indexes.bypass(entries, 'A write to the entries');
+    if (!indexes.columns.some((column) => covers(buffer, edit, column))) continue;
+    const key = rowIn(buffer.buf, buffer.at[edit]!);
+    if (buffer.count === 1) return [[key, [edit]]];
+    const name = mapKeyOf(key);
+    if (rows.get(name)?.[1].push(edit) === undefined) rows.set(name, [key, [edit]]);
+  }
+  return rows.values();
+}
+
+/** Compares hashes, which is far cheaper than naming each row. */
+const mayShareRow = (claims: readonly Claim[]): boolean =>
+  claims.length > 1 && hasRepeat(claims.map(({ row }) => hashBytes(row, 0, row.length, 0) | 0));
+
+const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] =>
+  versions.map((version) => version && version.value);
+
+const entryName = (table: TableState, row: Uint8Array, key: Uint8Array): string =>
+  `${table.id} ${key.length} ${mapKeyOf(key)}${mapKeyOf(row)}`;

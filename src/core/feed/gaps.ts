@@ -1,0 +1,76 @@
+/** Finds the changes that the WAL orders but has no cells for, and the tables that they touched. */
+import { tablePath } from '../../storage/manifest/index.ts';
+import type { Manifest } from '../../storage/manifest/index.ts';
+import type { GapChange } from '../../base/model/change.ts';
+import { LEDGER_TABLE } from '../txn/index.ts';
+import { ANY_TABLE, addsFiles, controlOf } from '../../storage/wal/index.ts';
+import type { Control, LogRecord } from '../../storage/wal/index.ts';
+
+/** Returns the gap that a control record stands for, or null if no reader's cells changed. */
+export function gapOfControl(manifest: Manifest, record: LogRecord): GapChange | null {
+  const control = controlOf(record);
+  if (control === null) return null;
+  const { tso } = record;
+  return { kind: 'gap', first: tso, last: tso, tables: changedBy(manifest, control, tso) };
+}
+
+/** Returns the gap of the SKIP_WAL commits that a record names. */
+export function gapOfSkipped(manifest: Manifest, record: LogRecord): GapChange {
+  const { skippedFirst: first, skippedLast: last, skippedTables: ids } = record;
+  return { kind: 'gap', first, last, tables: ids === null ? null : namesOf(manifest, ids) };
+}
+
+/** Returns the tables in whose folders these files lay, or null if one of them is not known. */
+export function tablesOfFiles(manifest: Manifest, paths: readonly string[]): string[] | null {
+  const known = [...manifest.all('table')].map(({ name }) => name);
+  const names = paths.flatMap(
+    (path) => known.find((name) => path.startsWith(`data/${tablePath(name)}/`)) ?? [],
+  );
+  return names.length === paths.length ? names : null;
+}
+
+/** Returns the gap as a feed of the tables `wanted` (null: all) gets it, or null if it does not. */
+export function gapFor(gap: GapChange, wanted: ReadonlySet<string> | null): GapChange | null {
+  if (gap.tables === null) return gap;
+  const tables = [...new Set(gap.tables)]
+    .filter((name) => name !== LEDGER_TABLE && (wanted?.has(name) ?? true))
+    .sort();
+  return tables.length === 0 ? null : { ...gap, tables };
+}
+
+/** Returns the names of the tables, or null if the manifest has forgotten one. */
+function namesOf(manifest: Manifest, ids: readonly number[]): string[] | null {
+  const names = ids.flatMap((id) => manifest.get('table', id)?.name ?? []);
+  return names.length === ids.length ? names : null;
+}
+
+function changedBy(manifest: Manifest, control: Control, tso: bigint): string[] | null {
+  switch (control.kind) {
+    case 'truncateTable':
+    case 'truncateRegion':
+    case 'dropTable':
+    case 'bulkLoad':
+      return [control.table];
+    case 'repair':
+      return control.tables.includes(ANY_TABLE) ? null : control.tables.split(' ');
+    case 'alterTable':
+      return dropsFamily(manifest, tso) ? [control.table] : [];
+    default:
+      return addsFiles(control) ? createdAt(manifest, tso) : [];
+  }
+}
+
+/** Old descriptors expire with the history, but the records of dropped ids stay. */
+const dropsFamily = (manifest: Manifest, tso: bigint): boolean =>
+  [...manifest.all('droppedId')].some((id) => id.kind === 'family' && id.tso === tso);
+
+/** Returns null if a table that was dropped since, and is forgotten, may have been among them. */
+function createdAt(manifest: Manifest, tso: bigint): string[] | null {
+  const droppedSince = [...manifest.all('droppedId')]
+    .filter((dropped) => dropped.kind === 'table' && dropped.tso > tso)
+    .map(({ id }) => id);
+  if (namesOf(manifest, droppedSince) === null) return null;
+  return [...manifest.all('table')]
+    .filter(({ createdTso }) => createdTso === tso)
+    .map(({ name }) => name);
+}

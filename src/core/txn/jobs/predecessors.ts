@@ -1,0 +1,92 @@
+/** Finds the transactions that other jobs wrote for the same sink, and refuses a replay of them. */
+import { TransactionException } from '../../../base/model/index.ts';
+import type { Ledger, LedgerRecord } from '../ledger.ts';
+import type { Registry } from '../registry.ts';
+import { recordOfTxn, statusOfRecord } from '../txn.ts';
+import type { Txn } from '../txn.ts';
+import { findLegacyReplay, isLegacyState, isOfSink } from './connector_0_1.ts';
+import { jobOf, parseWriter } from './run.ts';
+import type { Origin, RunRecord, Writer, Written } from './run.ts';
+
+/** The starting sink. `stream` is null if it continues none. */
+export interface Successor {
+  readonly job: string;
+  readonly table: string;
+  readonly prefix: string;
+  readonly stream: string | null;
+  readonly origin: Origin | null;
+}
+
+/** Serves one request: it caches the records of runs. */
+export class Predecessors {
+  readonly #ledger: Ledger;
+  readonly #registry: Registry;
+  readonly #successor: Successor;
+  readonly #runs = new Map<string, RunRecord | null>();
+
+  constructor(ledger: Ledger, registry: Registry, successor: Successor) {
+    this.#ledger = ledger;
+    this.#registry = registry;
+    this.#successor = successor;
+  }
+
+  /** Returns their open and prepared transactions. */
+  async undecided(): Promise<{ txn: Txn; writer: Writer }[]> {
+    const found: { txn: Txn; writer: Writer }[] = [];
+    for (const txn of [...this.#registry.all()]) {
+      const writer = await this.#match(recordOfTxn(txn));
+      if (writer !== null) found.push({ txn, writer });
+    }
+    return found;
+  }
+
+  /** Throws REPLAY if they have committed records that the successor's origin does not hold. */
+  async refuseReplay(): Promise<void> {
+    const { origin } = this.#successor;
+    if (origin === null) return;
+    if (isLegacyState(origin)) {
+      const repeated = await findLegacyReplay(this.#since(origin));
+      if (repeated !== null) throw replay(repeated, origin.checkpoint);
+      return;
+    }
+    for await (const { record, isHeld } of this.#since(origin)) {
+      if (!isHeld) throw replay(record, origin.checkpoint);
+    }
+  }
+
+  /** Yields, by id, their later transactions that the origin holds or that are committed. */
+  async *#since(origin: Origin): AsyncGenerator<{ record: LedgerRecord; isHeld: boolean }> {
+    for await (const record of this.#ledger.records(origin.after)) {
+      const writer = record.state === 'ABORTED' ? null : await this.#match(record);
+      if (writer === null) continue;
+      const isHeld =
+        jobOf(writer.run) === jobOf(origin.run) && writer.checkpoint <= origin.checkpoint;
+      if (isHeld || record.state === 'COMMITTED') yield { record, isHeld };
+    }
+  }
+
+  /** Returns the writer of a transaction, or null if it is no predecessor. */
+  async #match(written: Written): Promise<Writer | null> {
+    const { job, table, prefix, stream } = this.#successor;
+    const writer = parseWriter(written);
+    // The sinks of one job may share a prefix.
+    if (writer === null || jobOf(writer.run) === job) return null;
+    const run = writer.run === null ? null : await this.#runRecord(writer.run);
+    if (run === null) return isOfSink(written, writer, this.#successor) ? writer : null;
+    return run.table === table && (run.prefix === prefix || run.stream === stream) ? writer : null;
+  }
+
+  async #runRecord(id: string): Promise<RunRecord | null> {
+    if (!this.#runs.has(id)) this.#runs.set(id, await this.#ledger.run<RunRecord>(id));
+    return this.#runs.get(id) ?? null;
+  }
+}
+
+export function replay(committed: LedgerRecord, checkpoint: number): TransactionException {
+  const start = checkpoint === 0 ? 'without state' : `from checkpoint ${checkpoint}`;
+  return new TransactionException(
+    'REPLAY',
+    `cannot start ${start}: transaction ${committed.label} is already committed, so its records would be written twice`,
+    { status: statusOfRecord(committed) },
+  );
+}

@@ -1,0 +1,64 @@
+/** Exports, imports, backups, restores and forks that a Cellar server runs for its client. */
+import { requireObject } from '../../../base/model/index.ts';
+import type { TaskStep } from '../../wire/extension/index.ts';
+import type { Invoker } from './invoker.ts';
+
+const SESSION = ['session'] as const;
+const POLL_MS = 250;
+
+/** The options that stay on the client, since they are code. */
+export interface Callbacks {
+  readonly onProgress?: (figures: never) => void;
+  readonly isStopped?: () => boolean;
+  readonly logger?: unknown;
+}
+
+type FolderTask = <T>(folder: string, options?: Callbacks) => Promise<T>;
+
+/** The methods of `backups`. `embedded/served.ts` gives them their public types. */
+export interface RemoteBackups extends Record<
+  'import' | 'create' | 'restore' | 'fork',
+  FolderTask
+> {
+  sync(): Promise<void>;
+  export<T>(tables: readonly string[] | null, out: string, options?: Callbacks): Promise<T>;
+}
+
+/** Runs a task on the server. The time limit applies to each poll, so a task may take any time. */
+export async function runServerTask<T>(
+  invoker: Invoker,
+  task: object,
+  given: Callbacks = {},
+): Promise<T> {
+  requireObject(given, 'options');
+  const { onProgress, isStopped, ...options } = given;
+  // The server writes to its own log.
+  delete options.logger;
+  const id = await invoker.write<string>(SESSION, 'taskOpen', { ...task, options });
+  try {
+    const waitMs = Math.min(invoker.limits.timeoutMs / 2, POLL_MS);
+    for (;;) {
+      const stop = isStopped?.() === true;
+      const step = await invoker.write<TaskStep>(SESSION, 'taskNext', id, waitMs, stop);
+      if (step.figures !== null) onProgress?.(step.figures as never);
+      if (step.isDone) return step.result as T;
+    }
+  } finally {
+    await invoker.release(id);
+  }
+}
+
+/** Returns the methods. */
+export function serverBackups(invoker: Invoker): RemoteBackups {
+  const run = <T>(task: object, given?: Callbacks): Promise<T> =>
+    runServerTask(invoker, task, given);
+  return {
+    export: (tables, out, options) =>
+      run({ task: 'export', tables, out: invoker.pathOf(out) }, options),
+    import: (dir, options) => run({ task: 'import', dir: invoker.pathOf(dir) }, options),
+    create: (dest, options) => run({ task: 'backup', dest: invoker.pathOf(dest) }, options),
+    restore: (dest, options) => run({ task: 'restore', dest: invoker.pathOf(dest) }, options),
+    sync: async () => void (await run({ task: 'backup-sync' })),
+    fork: (dir, options) => run({ task: 'fork', dir: invoker.pathOf(dir) }, options),
+  };
+}

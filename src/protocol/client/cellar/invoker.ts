@@ -1,0 +1,102 @@
+/** Calls methods of a Cellar server's embedded API through its extension of the RPC. */
+import { resolve } from 'node:path';
+import { toError } from '../../../io/index.ts';
+import type { ExtensionTarget } from '../../wire/extension/index.ts';
+import { withSignal } from '../options.ts';
+import type { Limits } from '../options.ts';
+import type { Operation, Session } from '../rpc/session.ts';
+import { NOTICE_LIMITS, noticeOf } from './link.ts';
+import type { Call, Link, SharedFolder } from './link.ts';
+import { isBucketUrl } from '../../../io/index.ts';
+
+export class Invoker {
+  readonly session: Session;
+  readonly limits: Limits;
+  /** Null for a server. */
+  readonly folder: SharedFolder | null;
+  readonly conditions: Link['conditions'];
+  readonly feedWaits: Link['feedWaits'];
+  readonly #link: Link;
+  readonly #isPart: boolean;
+
+  constructor(link: Link, limits: Limits, isPart: boolean = false) {
+    this.session = link.session;
+    this.folder = link.folder;
+    this.limits = limits;
+    this.conditions = link.conditions;
+    this.feedWaits = link.feedWaits;
+    this.#link = link;
+    this.#isPart = isPart;
+  }
+
+  withLimits(limits: Limits): Invoker {
+    return new Invoker(this.#link, limits, this.#isPart);
+  }
+
+  /** Returns the invoker whose calls this signal stops too. */
+  withSignal(signal: AbortSignal | undefined): Invoker {
+    return signal === undefined ? this : this.withLimits(withSignal(this.limits, signal));
+  }
+
+  /** Returns the invoker for the calls of an operation that has begun, which `close` lets finish. */
+  withinOperation(): Invoker {
+    return new Invoker(this.#link, this.limits, true);
+  }
+
+  /** Whether a call now begins in this process before it returns, with its arguments as they are. */
+  get isDirect(): boolean {
+    return this.#link.direct !== null && this.limits.signal === undefined;
+  }
+
+  /** Whether a write needs a nonce: it is repeated if its response is lost. */
+  get repeatsWrites(): boolean {
+    return this.session.settings.retryWrites && !this.isDirect;
+  }
+
+  /** Returns a path as the other side must get it: a folder's holder has its own working directory. */
+  pathOf(given: string): string {
+    return this.folder !== null && typeof given === 'string' && given !== '' && !isBucketUrl(given)
+      ? resolve(given)
+      : given;
+  }
+
+  /** Calls a method that may be repeated if its response is lost. */
+  read<T>(target: ExtensionTarget, method: string, ...args: unknown[]): Promise<T> {
+    return this.invoke({ target, method, args, isRepeatable: true });
+  }
+
+  /** Calls a method at most once. Throws OutcomeUnknownException if its response is lost. */
+  write<T>(target: ExtensionTarget, method: string, ...args: unknown[]): Promise<T> {
+    return this.invoke({ target, method, args, isRepeatable: false });
+  }
+
+  /** Releases a scanner, pin, feed or transaction. The server also does so when the socket closes. */
+  async release(id: string): Promise<void> {
+    await this.withLimits(NOTICE_LIMITS)
+      .invoke(noticeOf('release', id))
+      .catch(() => undefined);
+  }
+
+  /** Makes a call after those made before it. The caller may reuse the arguments at once. */
+  invoke<T>(call: Call): Promise<T> {
+    const { target, method, args } = call;
+    try {
+      if (!this.#isPart) this.session.checkOpen();
+      if (this.isDirect) return this.#link.direct!(target, method, args) as Promise<T>;
+      const what = target[0] === 'table' ? `${method} on table '${target[1]}'` : method;
+      const send = (op: Operation): Promise<unknown> => this.#link.send(op, call);
+      return this.session.run(what, this.limits, send, this.#isPart) as Promise<T>;
+    } catch (error) {
+      return Promise.reject(toError(error));
+    }
+  }
+
+  /** Returns an object with the listed methods, each `'read'` or `'write'`, of a server's object. */
+  proxy<T>(target: ExtensionTarget, methods: Readonly<Record<keyof T, 'read' | 'write'>>): T {
+    const entries = Object.entries<'read' | 'write'>(methods).map(([method, kind]) => [
+      method,
+      (...args: unknown[]) => this.invoke({ target, method, args, isRepeatable: kind === 'read' }),
+    ]);
+    return Object.fromEntries(entries) as T;
+  }
+}

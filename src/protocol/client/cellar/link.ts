@@ -1,0 +1,250 @@
+/** Carries the calls of one connection to a Cellar server, or to the holder of a shared folder. */
+import type { Socket } from 'node:net';
+import { NO_BYTES } from '../../../base/cell/index.ts';
+import { currentScope, runInScope, sharedBytes } from '../../../io/index.ts';
+import type { WorkScope } from '../../../io/index.ts';
+import type { Nonce, StoreStatus } from '../../../base/model/index.ts';
+import { durabilityNumber, durabilityWord } from '../../../base/mutation/index.ts';
+import {
+  EXTENSION_METHOD,
+  EXTENSION_SERVICE,
+  attachSignal,
+  decodeValues,
+  encodeCall,
+  isLongRead,
+  refusesGetters,
+  setFollows,
+  withoutGetters,
+} from '../../wire/extension/index.ts';
+import type { ExtensionTarget, TransactStep } from '../../wire/extension/index.ts';
+import type { ProtoReader } from '../../wire/index.ts';
+import { copyMessage } from '../cluster/registry.ts';
+import {
+  ConnectionException,
+  TimeoutException,
+  UnsupportedOperationException,
+  reviveError,
+} from '../errors.ts';
+import type { Address, Limits } from '../options.ts';
+import { Unanswered } from '../rpc/channel.ts';
+import type { Channel } from '../rpc/channel.ts';
+import type { Operation, Repeatable, Session } from '../rpc/session.ts';
+import { CallLine } from './call_line.ts';
+import type { Place } from './call_line.ts';
+import { FeedWaits } from './feed_waits.ts';
+import { OpenConditions } from './open_conditions.ts';
+import type { IsAnyCommitted } from './open_conditions.ts';
+
+const INVOKE: Uint8Array = Buffer.from(EXTENSION_METHOD);
+
+/** Calls a method of a store in this process. */
+export type LocalCall = (
+  target: ExtensionTarget,
+  method: string,
+  args: readonly unknown[],
+) => Promise<unknown>;
+
+/** A folder whose store is held by one of its callers, and by another when that one is gone. */
+export interface SharedFolder {
+  readonly path: string;
+  /** Set while this caller is the holder. */
+  readonly local: LocalCall | null;
+  /**
+   * Waits for a holder and returns a socket to it. Throws ConnectionException if this caller has
+   * become the holder, and otherwise the reason why it could not.
+   */
+  dial(signal: AbortSignal): Promise<Socket>;
+  /** Closes the store, if this caller holds it. */
+  close(): Promise<void>;
+}
+
+export interface Call {
+  readonly target: ExtensionTarget;
+  readonly method: string;
+  readonly args: readonly unknown[];
+  readonly isRepeatable: Repeatable;
+  /** Called before a repeat of a call that the server may have run. It may change `args`. */
+  readonly revise?: (isAnyCommitted: IsAnyCommitted) => Promise<void>;
+  /** It commits a mutation that names no durability. */
+  readonly needsDefault?: boolean;
+  /** It is pointless once the socket is lost, so it does not wait for the server to return. */
+  readonly endsWithSocket?: boolean;
+}
+
+export const NOTICE_LIMITS: Limits = { timeoutMs: 1000, signal: undefined };
+
+/** Returns a call that ends something in the server, as the loss of the socket does too. */
+export const noticeOf = (method: 'release' | 'cancel', id: string | number): Call => ({
+  target: ['session'],
+  method,
+  args: [id],
+  isRepeatable: false,
+  endsWithSocket: true,
+});
+
+export interface LinkOptions {
+  readonly address: Address;
+  readonly authorization: string | undefined;
+  /** Null for a server. */
+  readonly folder: SharedFolder | null;
+  /** The default of the connection's writes; 0 leaves it to the server. */
+  readonly durability: number;
+}
+
+type Response = [isOk: unknown, value: unknown];
+
+/** The results keep views of the response, so it is copied out of the socket's chunk. */
+const decode = (reader: ProtoReader): Response =>
+  decodeValues(sharedBytes(copyMessage(reader)), reviveError) as Response;
+
+export class Link {
+  readonly session: Session;
+  readonly folder: SharedFolder | null;
+  readonly conditions: OpenConditions = new OpenConditions();
+  readonly feedWaits: FeedWaits = new FeedWaits();
+  readonly #options: LinkOptions;
+  readonly #line = new CallLine(() => this.#local !== null);
+  /** The socket on which the durability was sent, and the default that its peer applies. */
+  #greeted: { readonly channel: Channel; readonly durability: number } | null = null;
+
+  constructor(session: Session, options: LinkOptions) {
+    this.session = session;
+    this.folder = options.folder;
+    this.#options = options;
+  }
+
+  get #local(): LocalCall | null {
+    return this.folder?.local ?? null;
+  }
+
+  /** The store, if this process holds it and no earlier call is still on its way there; else null. */
+  get direct(): LocalCall | null {
+    return this.#line.isEmpty ? this.#local : null;
+  }
+
+  /** Encodes the call before it returns, sends it in its turn, and returns the method's result. */
+  async send(op: Operation, call: Call): Promise<unknown> {
+    const line = this.#line;
+    const { target, method, args, isRepeatable } = call;
+    const place = line.join();
+    const scope = currentScope();
+    const encode = (): Uint8Array =>
+      encodeCall(this.#options.authorization, target, method, args, scope, place.number);
+    let message = encode();
+    let needsRevision = false;
+    const revise = async (): Promise<null> => {
+      line.takeBack(place);
+      await call.revise!((nonces) => this.#isAnyCommitted(op, nonces));
+      message = encode();
+      needsRevision = false;
+      return null;
+    };
+    const send = (follows: number): Promise<Response | null> => {
+      if (needsRevision) return revise();
+      if (this.#local !== null) return this.#runLocal(op, place, message, scope);
+      return this.#sendRemote(op, place, call, setFollows(message, follows));
+    };
+    let response: Response | null = null;
+    let mayBeRunning = false;
+    try {
+      while (response === null) {
+        try {
+          response = await line.send(place, send, (turn) => op.within(turn));
+          // Without its getters, the delete of a column in a load would be that of its row.
+          if (response?.[0] === false && refusesGetters(response[1]) && method !== 'load') {
+            line.takeBack(place);
+            message = withoutGetters(message);
+            response = null;
+          }
+        } catch (failure) {
+          if (call.endsWithSocket === true && failure instanceof Unanswered) throw failure.reason;
+          if (failure instanceof Unanswered && failure.isSent)
+            mayBeRunning = !(failure.reason instanceof ConnectionException);
+          op.judge(failure, isRepeatable);
+          needsRevision = op.isInDoubt && call.revise !== undefined;
+          line.takeBack(place);
+          // A folder's `dial` does the waiting.
+          if (this.folder === null || !(failure instanceof Unanswered)) await op.pause();
+          else if (!isLostCall(failure.reason)) throw failure.reason;
+        }
+      }
+    } finally {
+      line.leave(place);
+      if (response === null && mayBeRunning && isLongRead(method)) this.#cancel(place);
+    }
+    if (response[0] !== true) throw response[1];
+    return response[1];
+  }
+
+  #cancel({ number }: Place): void {
+    const send = (op: Operation): Promise<unknown> => this.send(op, noticeOf('cancel', number));
+    this.session.run('cancel', NOTICE_LIMITS, send).catch(() => undefined);
+  }
+
+  #runLocal(op: Operation, place: Place, message: Uint8Array, scope: WorkScope): Promise<Response> {
+    this.#line.leave(place);
+    const [, ...call] = decodeValues(sharedBytes(Buffer.from(message)), reviveError);
+    if (op.signal !== undefined) attachSignal(call[1], call[2] as unknown[], op.signal);
+    const run = (): Promise<unknown> => this.#local!(...(call as Parameters<LocalCall>));
+    const answer = runInScope(scope, this.session.env.timers, run);
+    return (op.signal === undefined ? answer : op.within(answer)).then(
+      (value) => [true, value],
+      (error: unknown) => [false, error],
+    );
+  }
+
+  /** Returns null if the call was not sent, because the socket is new and had to be greeted first. */
+  #sendRemote(
+    op: Operation,
+    place: Place,
+    call: Call,
+    message: Uint8Array,
+  ): Promise<Response | null> {
+    if (this.#options.durability === 0) return this.#call(op, message);
+    if (this.#greeted === null || this.#greeted.channel.isClosed) {
+      this.#line.takeBack(place);
+      return this.#greet(op).then(() => null);
+    }
+    const named = this.session.settings.durability;
+    const { durability } = this.#greeted;
+    if (call.needsDefault !== true || durability >= named) return this.#call(op, message);
+    throw new UnsupportedOperationException(
+      `cannot write with durability ${durabilityWord(named)}: ${this.#options.address.key} is of an earlier release, and applies ${durabilityWord(durability)} to all callers. Upgrade it, or give all the same durability`,
+    );
+  }
+
+  /** Asks as for a transaction that was lost with its socket, which servers of 0.2.0 answer too. */
+  async #isAnyCommitted(op: Operation, nonces: readonly Nonce[]): Promise<boolean> {
+    const call = [['session'], 'transactEnd', ['', null, nonces]] as const;
+    const [isOk, step] = this.#local
+      ? [true, await this.#local(...call)]
+      : await this.#call(op, encodeCall(this.#options.authorization, ...call, [], 0));
+    return isOk === true && (step as TransactStep).state === 'committed';
+  }
+
+  async #greet(op: Operation): Promise<void> {
+    const { address, authorization, durability: wanted } = this.#options;
+    const ask = (target: ExtensionTarget, method: string, ...args: unknown[]): Promise<Response> =>
+      this.#call(op, encodeCall(authorization, target, method, args, [], 0)).catch((failure) => {
+        // The caller's own call has not been sent.
+        throw failure instanceof Unanswered ? new Unanswered(failure.reason, false) : failure;
+      });
+    const channel = this.session.channel(address, EXTENSION_SERVICE);
+    let durability = wanted;
+    if ((await ask(['session'], 'setDurability', durabilityWord(wanted)))[0] !== true) {
+      const [isOk, status] = await ask(['connection'], 'status');
+      if (isOk !== true) throw status;
+      durability = durabilityNumber((status as StoreStatus).durability);
+    }
+    this.#greeted = { channel, durability };
+  }
+
+  #call(op: Operation, message: Uint8Array): Promise<Response> {
+    const request = { method: INVOKE, message, cells: NO_BYTES, priority: 0 };
+    // There is no other server to try, so one call may take the whole time.
+    return op.call(this.#options.address, EXTENSION_SERVICE, request, decode, Infinity);
+  }
+}
+
+const isLostCall = (reason: unknown): boolean =>
+  reason instanceof ConnectionException || reason instanceof TimeoutException;

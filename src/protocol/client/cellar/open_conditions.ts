@@ -1,0 +1,95 @@
+/**
+ * Keeps a repeated write that reads its row from seeing a write that was called after it.
+ *
+ * A condition that did not hold leaves no nonce behind, so its repeat is checked again. But if a later
+ * write of its row has been committed, the condition was checked before that. It is then repeated as
+ * one that never holds, and its own nonce still reports a first run that has committed.
+ *
+ * Nor does a write leave a nonce if it was refused for what it read, such as an increment of text. A
+ * later write may have removed the reason, so it is not repeated after one.
+ */
+import { mapKeyOf } from '../../../base/cell/index.ts';
+import type { WriteRequest } from '../../../base/front/index.ts';
+import type { Nonce } from '../../../base/model/index.ts';
+import { MUTATE_INCREMENT, isBlind } from '../../../base/mutation/index.ts';
+
+/** Returns whether a commit had one of these nonces. */
+export type IsAnyCommitted = (nonces: readonly Nonce[]) => Promise<boolean>;
+
+/** A list of the writes of one row. Only the conditions before a write keep it alive. */
+interface Write {
+  readonly nonce: Nonce | undefined;
+  /** It cannot remove the reason of a refusal, so the repeats of a busy counter ask the server nothing. */
+  readonly isIncrement: boolean;
+  next: Write | null;
+}
+
+/** A condition, or another read of a write, that has not been answered. */
+export interface OpenCondition {
+  readonly key: string;
+  readonly request: WriteRequest;
+  readonly write: Write;
+  /** The condition in the call's arguments; null if the write has none. */
+  readonly sent: Record<string, unknown> | null;
+}
+
+/** The unanswered conditions of one connection. */
+export class OpenConditions {
+  /** The tables with a unique index, which may refuse any write for what it reads. */
+  readonly uniqueTables: Set<string> = new Set();
+  readonly #rows = new Map<string, { count: number; last: Write }>();
+
+  /** Records a write. If it reads its one row, it returns what to pass to `close`. */
+  add(
+    table: string,
+    request: WriteRequest,
+    nonce: Nonce | undefined,
+    sent: OpenCondition['sent'],
+  ): OpenCondition | null {
+    const { kind, mutations } = request;
+    const isUnique = this.uniqueTables.has(table);
+    const reads =
+      sent !== null || (kind !== 'mutateRows' && (isUnique || !mutations.every(isBlind)));
+    if (!reads && this.#rows.size === 0) return null;
+    const isIncrement = !isUnique && mutations.every(({ type }) => type === MUTATE_INCREMENT);
+    const keys = new Set(mutations.map(({ row }) => `${table} ${mapKeyOf(row)}`));
+    for (const key of keys) {
+      const write = { nonce, isIncrement, next: null };
+      const row = this.#rows.get(key);
+      if (row !== undefined) row.last = row.last.next = write;
+      if (!reads) continue;
+      this.#rows.set(key, { count: (row?.count ?? 0) + 1, last: write });
+      return { key, request, write, sent };
+    }
+    return null;
+  }
+
+  close({ key }: OpenCondition): void {
+    if (--this.#rows.get(key)!.count === 0) this.#rows.delete(key);
+  }
+}
+
+/**
+ * Makes those of the conditions fail that a later write has followed, and calls `refuse` for each
+ * refused write that one has followed. Throws as the two functions do.
+ */
+export async function failOvertaken(
+  conditions: readonly OpenCondition[],
+  isAnyCommitted: IsAnyCommitted,
+  refuse: (request: WriteRequest) => void,
+): Promise<void> {
+  for (const { request, write, sent } of conditions) {
+    let later = write.next;
+    while (sent === null && later?.isIncrement === true) later = later.next;
+    if (later === null) continue;
+    if (sent === null && (!write.nonce || (await isAnyCommitted([write.nonce])))) continue;
+    const nonces: Nonce[] = [];
+    for (; later; later = later.next) if (later.nonce) nonces.push(later.nonce);
+    if (nonces.length === 0 || !(await isAnyCommitted(nonces))) continue;
+    if (sent === null) refuse(request);
+    else {
+      for (const name of Object.keys(sent)) delete sent[name];
+      sent['filter'] = { type: 'FilterAllFilter' };
+    }
+  }
+}

@@ -1,0 +1,281 @@
+/** A table on a Cellar server. Each method is the embedded table's, run there. */
+import { mapKeyOf } from '../../../base/cell/index.ts';
+import {
+  checkAndMutateAll,
+  checkExplainTarget,
+  deleteRange,
+  failed,
+  sendBatch,
+  toCheckedWrite,
+  toRead,
+  toRegionTransact,
+  toReplace,
+  toRequest,
+  toRowWrite,
+  toRows,
+  toRowsWrite,
+  toScan,
+  toWrite,
+} from '../../../base/front/index.ts';
+import { steadyReadsOf } from '../../../base/records/index.ts';
+import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
+import { toError } from '../../../io/index.ts';
+import { DoNotRetryIOException } from '../../../base/model/index.ts';
+import type { IndexHost } from '../../../base/model/index.ts';
+import type {
+  Bytes,
+  Operation,
+  OperationOutcome,
+  ReadOptions,
+  Table,
+} from '../../../base/model/index.ts';
+import type { ScanOptions } from '../../../base/model/index.ts';
+import { batchWith } from '../../../base/model/conveniences.ts';
+import { cellKeysOf, ownRow } from '../../../base/mutation/index.ts';
+import type { HiddenReport } from '../../wire/extension/index.ts';
+import { lacksReplace } from '../errors.ts';
+import { WriteArguments, conditionOf, operationOf, readOptions, scanOptions } from './arguments.ts';
+import type { MethodCall } from './arguments.ts';
+import type { Invoker } from './invoker.ts';
+import type { Call } from './link.ts';
+import { failOvertaken } from './open_conditions.ts';
+import type { IsAnyCommitted, OpenCondition } from './open_conditions.ts';
+import { scanRemotely } from './scan.ts';
+import type { RemoteTransactor } from './transact.ts';
+
+/**
+ * A table of a Cellar server or a shared store. It has every method of {@link Table} but `getSync`.
+ */
+export type ServerTable = Omit<Table, 'getSync'>;
+/** A read-only table of a {@link ServerSnapshot}, whose reads default to the pin's TSO. */
+export type ServerSnapshotTable = Pick<
+  ServerTable,
+  'name' | 'get' | 'getMany' | 'exists' | 'scan' | 'count' | 'explain'
+>;
+
+/** Returns the reads of a table; `adapt` can add to their options or refuse them. */
+export function serverReads(
+  invoker: Invoker,
+  name: string,
+  adapt: <T extends ReadOptions>(options: T | undefined) => T | undefined = (options) => options,
+): ServerSnapshotTable {
+  const target = ['table', name] as const;
+  const ofRead = (options?: ReadOptions): unknown => readOptions(toRead(adapt(options)));
+  const ofScan = (options?: ReadOptions): unknown => scanOptions(toScan(adapt(options)));
+  const ofRow = (row: Bytes): Bytes => (invoker.isDirect ? row : ownRow(row));
+  const read = <T>(method: string, args: () => unknown[], scan?: ScanOptions): Promise<T> =>
+    whileOpen(invoker, () => {
+      const call = { target, method, args: args(), isRepeatable: true };
+      return invoker.withSignal(scan?.signal).invoke(call);
+    });
+  return {
+    name,
+    get: (row, options) => read('get', () => [ofRow(row), ofRead(options)]),
+    getMany: (rows, options) => read('getMany', () => [toRows(rows), ofRead(options)]),
+    exists: (row, options) => read('exists', () => [ofRow(row), ofRead(options)]),
+    count: (options) => read('count', () => [ofScan(options)], options),
+    scan: (options) => scanRemotely(invoker, name, toScan(adapt(options))),
+    explain: (given) =>
+      read(
+        'explain',
+        () => {
+          const wanted = checkExplainTarget(given);
+          if ('scan' in wanted) return [{ scan: ofScan(wanted.scan) }];
+          return [{ get: ownRow(wanted.get), options: ofRead(wanted.options) }];
+        },
+        (given as { scan?: ScanOptions } | undefined)?.scan,
+      ),
+  };
+}
+
+export function serverTable(
+  invoker: Invoker,
+  transactor: RemoteTransactor,
+  name: string,
+): ServerTable {
+  const target = ['table', name] as const;
+  const send = <T>(request: () => WriteRequest): Promise<T> =>
+    whileOpen(invoker, () => {
+      const write = new RemoteWrite(invoker, name);
+      return write.send(write.call(request()));
+    });
+  // In a folder's holder, the embedded table makes the request itself.
+  const write = <T>(method: string, args: unknown[], request: () => WriteRequest): Promise<T> =>
+    invoker.isDirect ? invoker.write(target, method, ...args) : send(request);
+  const batch = (operations: readonly Operation[]): Promise<OperationOutcome[]> =>
+    whileOpen(invoker, () => {
+      if (invoker.isDirect && Array.isArray(operations) && operations.every(hasNoFilter)) {
+        return invoker.write(target, 'batch', operations);
+      }
+      const write = new RemoteWrite(invoker, name);
+      const accept = (one: Operation): unknown => write.operation(toRequest(one));
+      return sendBatch(operations, accept, async (accepted) => {
+        const outcomes = await write.send<OperationOutcome[]>(['batch', accepted]);
+        for (const [index, request] of write.refused ?? [])
+          outcomes[index] = failed(await write.explainRefusal(request));
+        return outcomes.map((one) => (one.ok ? one : failed(explained(one.error))));
+      });
+    });
+  const reads = serverReads(invoker, name);
+  const table: ServerTable & IndexHost = {
+    ...reads,
+    noteUniqueIndex: () => void invoker.conditions.uniqueTables.add(name),
+    fillIndex: (family) => invoker.read(target, 'fillIndex', family),
+    refreshIndex: (family, from) => invoker.read(target, 'refreshIndex', family, from),
+    async atReadPoint() {
+      const { id, tso } = await invoker.read<{ id: string; tso: bigint }>(['session'], 'pin');
+      return steadyReadsOf(reads, tso, () => void invoker.release(id));
+    },
+    put: (row, values, options) =>
+      write('put', [row, values, options], () => toWrite({ put: row, values, options })),
+    replace: (row, values, options) =>
+      write<bigint>('replace', [row, values, options], () => toReplace(row, values, options)).catch(
+        (error: unknown) => {
+          throw explained(error);
+        },
+      ),
+    deleteRange: (...args) =>
+      deleteRange({ table, regions: () => invoker.read(['connection'], 'regions', name) }, ...args),
+    delete: (row, spec) => write('delete', [row, spec], () => toWrite({ delete: row, spec })),
+    increment: (row, amounts, options) =>
+      write('increment', [row, amounts, options], () =>
+        toWrite({ increment: row, amounts, options }),
+      ),
+    append: (row, values, options) =>
+      write('append', [row, values, options], () => toWrite({ append: row, values, options })),
+    mutateRow: (row, list) => write('mutateRow', [row, list], () => toRowWrite(row, list)),
+    mutateRows: (list) => write('mutateRows', [list], () => toRowsWrite(list)),
+    checkAndMutate: (row, condition, action) => send(() => toCheckedWrite(row, condition, action)),
+    batch: (operations, options = {}) => batchWith(options, () => batch(operations)),
+    checkAndMutateAll: (checks) => checkAndMutateAll(checks, batch),
+    transact: async (region, work, options) =>
+      transactor.run(invoker, toRegionTransact(name, region, work, options), work),
+  };
+  return table;
+}
+
+/** The released servers announce no features. They refuse a replace, alone or in a batch, like this. */
+const UNKNOWN_REPLACE = /^(the method 'replace' is unknown|An operation needs one of)/;
+
+const explained = (error: unknown): unknown =>
+  UNKNOWN_REPLACE.test(toError(error).message) ? lacksReplace() : error;
+
+/** Returns what `call` returns, and rejects if it throws or the connection is closed. */
+function whileOpen<T>(invoker: Invoker, call: () => Promise<T>): Promise<T> {
+  try {
+    invoker.session.checkOpen();
+    return call();
+  } catch (error) {
+    return Promise.reject(toError(error));
+  }
+}
+
+/** A holder refuses filters that are code too, because its role may change at any time. */
+const hasNoFilter = (one: unknown): boolean =>
+  typeof one === 'object' && one !== null && !('get' in one || 'checkAndMutate' in one);
+
+/** One call of a table's method that writes. */
+class RemoteWrite {
+  /** The writes whose refusal was lost, and which were not repeated; by their index in the call. */
+  refused: Map<number, WriteRequest> | null = null;
+  readonly #arguments = new WriteArguments();
+  readonly #conditions: OpenCondition[] = [];
+  readonly #invoker: Invoker;
+  readonly #table: string;
+  readonly #requests: BatchRequest[] = [];
+
+  constructor(invoker: Invoker, table: string) {
+    this.#invoker = invoker;
+    this.#table = table;
+  }
+
+  /** Adds a write, and returns its call. Throws as `toFilterSpec` does. */
+  call(request: WriteRequest): MethodCall {
+    const { repeatsWrites, session, conditions } = this.#invoker;
+    const condition = request.condition && conditionOf(request.condition);
+    // Puts need a nonce too: a repeat must not apply a put again over the increment that followed it.
+    const needsNonce = repeatsWrites && request.mutations.every(({ nonce }) => nonce === null);
+    const nonce = needsNonce ? session.takeNonce() : undefined;
+    const open = repeatsWrites ? conditions.add(this.#table, request, nonce, condition) : null;
+    if (open !== null) this.#conditions.push(open);
+    this.#requests.push(request);
+    return this.#arguments.call(request, nonce, condition);
+  }
+
+  /** As `call`, for an operation of a batch. */
+  operation(request: BatchRequest): unknown {
+    if (request.kind !== 'get') return operationOf(this.call(request));
+    this.#requests.push(request);
+    return { get: request.row, options: readOptions(request) };
+  }
+
+  /** Returns the method's result, after it has called the `onHidden` of the puts. */
+  send<T>([method, ...args]: MethodCall): Promise<T> {
+    const invoker = this.#invoker;
+    const requests = this.#requests;
+    const { listeners } = this.#arguments;
+    const isRepeatable = invoker.repeatsWrites && !writesAfterReading(requests) && 'write';
+    const needsDefault = requests.some(
+      (one) => one.kind !== 'get' && one.mutations.some(({ durability }) => durability === 0),
+    );
+    const target = ['table', this.#table] as const;
+    const call = { target, method, args, isRepeatable, needsDefault } as const;
+    const operations = method === 'batch' ? (args[0] as unknown[]) : null;
+    if (listeners.length === 0) return this.#invoke(call, operations);
+    const reporting = { method: 'reporting', args: [this.#table, method, args] };
+    return this.#invoke<[T, HiddenReport[]]>(
+      { ...call, ...reporting, target: ['session'] },
+      operations,
+    ).then(([value, hidden]) => {
+      for (const [index, put] of hidden) listeners[index]!(put);
+      return value;
+    });
+  }
+
+  #invoke<T>(call: Call, operations: unknown[] | null): Promise<T> {
+    const invoker = this.#invoker;
+    const open = this.#conditions;
+    if (open.length === 0) return invoker.invoke(call);
+    const refuse = (request: WriteRequest): void => {
+      const index = this.#requests.indexOf(request);
+      (this.refused ??= new Map()).set(index, request);
+      if (operations === null) throw overtaken();
+      // The server refuses this one, and runs the others.
+      operations[index] = {};
+    };
+    const revise = (test: IsAnyCommitted): Promise<void> => failOvertaken(open, test, refuse);
+    const close = (): void => open.forEach((one) => invoker.conditions.close(one));
+    return invoker.invoke<T>({ ...call, revise }).then(
+      (value) => (close(), value),
+      async (error: unknown) => {
+        close();
+        const request = operations === null ? this.refused?.get(0) : undefined;
+        throw request === undefined ? error : await this.explainRefusal(request);
+      },
+    );
+  }
+
+  /** Returns the error of a write in `refused`. A read finds it again if it was an unknown family. */
+  explainRefusal({ row, mutations }: WriteRequest): Promise<Error> {
+    const families = [...new Set(mutations.flatMap(cellKeysOf).map(({ family }) => family))];
+    return this.#invoker
+      .read(['table', this.#table], 'exists', row, { families })
+      .then(overtaken, toError);
+  }
+}
+
+const overtaken = (): Error =>
+  new DoNotRetryIOException(
+    'the write was not applied, and cannot be repeated after a later write of its row',
+  );
+
+/** In a repeat of such a batch, a get or a condition would see the write that follows it. */
+function writesAfterReading(requests: readonly BatchRequest[]): boolean {
+  if (requests.length === 1) return false;
+  const read = new Set<string>();
+  for (const { kind, row } of requests) {
+    if (kind !== 'get' && read.size > 0 && read.has(mapKeyOf(row))) return true;
+    if (kind === 'get' || kind === 'checkAndMutate') read.add(mapKeyOf(row));
+  }
+  return false;
+}

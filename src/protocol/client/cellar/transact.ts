@@ -1,0 +1,102 @@
+/**
+ * Interactive transactions on a Cellar server. The server runs the embedded transaction, with its
+ * conflicts and turns, and waits within each attempt while the client runs the caller's work.
+ */
+import type { TransactRequest, WorkOutcome } from '../../../base/front/index.ts';
+import { currentScope, runInScope } from '../../../io/index.ts';
+import type { Nonce, TransactResult } from '../../../base/model/index.ts';
+import { durabilityWord } from '../../../base/mutation/index.ts';
+import type { TableShapes, TransactStep } from '../../wire/extension/index.ts';
+import { ConnectionException } from '../errors.ts';
+import { nonceOf } from './arguments.ts';
+import { Contenders } from './contenders.ts';
+import type { Invoker } from './invoker.ts';
+import { RemoteAttempt } from './transact_attempt.ts';
+
+/** Work that makes its holder or server die must not do so for ever. */
+const LOSSES_MAX = 10;
+
+type Work<T> = (tx: never) => Promise<T>;
+
+/** The transactions of one connection, and of its views with other limits. */
+export class RemoteTransactor {
+  /** Fetched once for each version. Without them, the server alone checks the writes. */
+  #shapes: { version: string; tables: Promise<TableShapes | null> } | null = null;
+  readonly #contenders = new Contenders();
+
+  /**
+   * Runs `work` until the server commits it, and `close` waits for that. With `retryWrites`, work whose
+   * transaction was lost with its socket runs again. Throws as `Connection#transact` does.
+   */
+  run<T>(base: Invoker, request: TransactRequest, work: Work<T>): Promise<TransactResult<T>> {
+    return base.session.run('transact', base.limits, async () => {
+      const invoker = base.withinOperation();
+      const counts = { attempts: 0 };
+      let nonce = request.nonce === null ? undefined : nonceOf(request.nonce);
+      for (let losses = 0; losses < LOSSES_MAX; losses++) {
+        if (invoker.repeatsWrites) nonce ??= invoker.session.takeNonce();
+        const result = await this.#runOnSocket(invoker, request, work, nonce, counts);
+        if (result !== null) return result;
+      }
+      throw new ConnectionException(
+        `a transaction lost its connection ${LOSSES_MAX} times, and was not committed`,
+      );
+    });
+  }
+
+  #shapesOf(invoker: Invoker, version: string | undefined): Promise<TableShapes | null> | null {
+    if (version === undefined) return null;
+    if (this.#shapes?.version === version) return this.#shapes.tables;
+    const tables = invoker
+      .read<TableShapes>(['session'], 'tableShapes')
+      .catch(() => (this.#shapes = null));
+    this.#shapes = { version, tables };
+    return tables;
+  }
+
+  /** Returns null if the transaction was lost with its socket, and did not commit. */
+  async #runOnSocket<T>(
+    invoker: Invoker,
+    request: TransactRequest,
+    work: Work<T>,
+    nonce: Nonce | undefined,
+    counts: { attempts: number },
+  ): Promise<TransactResult<T> | null> {
+    const scope = currentScope();
+    const begin = [...beginArguments(request), nonce];
+    let step = await invoker.read<TransactStep>(['session'], 'transactBegin', ...begin);
+    let attempt!: RemoteAttempt;
+    let outcome!: WorkOutcome<T>;
+    let leave: (() => void) | null = null;
+    try {
+      for (let isRetry = false; step.state === 'work'; isRetry = true) {
+        const shapes = await this.#shapesOf(invoker, step.shapesVersion);
+        attempt = new RemoteAttempt(invoker, request, step, shapes, nonce);
+        counts.attempts++;
+        const run = (): Promise<WorkOutcome<T>> => attempt.run(work);
+        const { timers } = invoker.session.env;
+        outcome = await (isRetry ? runInScope([...scope, step.id], timers, run) : run());
+        // A nested transaction must not wait: the contenders may all be waiting for its caller.
+        if (scope.length === 0 && (attempt.written.size > 0 || 'error' in outcome)) {
+          leave ??= await this.#contenders.enter([...attempt.written]);
+        }
+        step = await attempt.finish(outcome);
+      }
+    } finally {
+      leave?.();
+    }
+    if (step.state === 'lost') return null;
+    if ('error' in outcome) throw outcome.error;
+    const { tso, hidden = [] } = step as Extract<TransactStep, { state: 'committed' }>;
+    for (const [index, put] of hidden) attempt.listeners[index]!(put);
+    return { tso, value: outcome.value, attempts: counts.attempts };
+  }
+}
+
+/** Returns the table, the target and the options. */
+function beginArguments(request: TransactRequest): unknown[] {
+  const { region, attemptsMax, isSnapshot, label } = request;
+  const options = { durability: durabilityWord(request.durability), attemptsMax };
+  if (region !== null) return [region.table, region.target, options];
+  return [null, null, { ...options, label, isolation: isSnapshot ? 'snapshot' : 'serializable' }];
+}

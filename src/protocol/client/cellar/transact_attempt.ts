@@ -1,0 +1,201 @@
+/**
+ * One attempt of a transaction on a Cellar server. Puts and deletes are checked here, against the
+ * shapes of the server's tables, and are sent before the next read or with the commit.
+ */
+import { mapKeyOf } from '../../../base/cell/index.ts';
+import { LACKS_STORE_TIME, OperationList, transactionTable } from '../../../base/front/index.ts';
+import type {
+  TransactRequest,
+  TransactionBackend,
+  WorkOutcome,
+} from '../../../base/front/index.ts';
+import { isError, untilAborted } from '../../../io/index.ts';
+import {
+  TableNotFoundException,
+  TransactionConflictException,
+  canonicalTableName,
+  toValueBytes,
+} from '../../../base/model/index.ts';
+import type { Nonce, TransactTable } from '../../../base/model/index.ts';
+import { checkCells, checkRow, isReplacement } from '../../../base/mutation/index.ts';
+import type { CallerMutation, TableShape } from '../../../base/mutation/index.ts';
+import type {
+  QueuedWrite,
+  TableShapes,
+  TransactStep,
+  WorkStep,
+} from '../../wire/extension/index.ts';
+import { TimeoutException, lacksReplace } from '../errors.ts';
+import { Operation, codeOf } from '../rpc/session.ts';
+import { WriteArguments, nonceOf, readOptions, scanOptions } from './arguments.ts';
+import type { HiddenListener, MethodCall } from './arguments.ts';
+import type { Invoker } from './invoker.ts';
+
+const SESSION = ['session'] as const;
+const POLL_MS = 1000;
+/** The server's time is advanced in these steps, so that quick work sees a test's clock stand still. */
+const TIME_STEP_MS = 100;
+
+/** Returns whether the error says only that a call did not reach its transaction. */
+const isUnsent = (error: unknown, signal: AbortSignal | undefined): boolean =>
+  error === signal?.reason || /^(Connection|Timeout|StoreClosed)Exception$/.test(codeOf(error));
+
+export class RemoteAttempt {
+  /** A name for each row that the work has written. */
+  readonly written: Set<string> = new Set();
+  readonly #invoker: Invoker;
+  readonly #request: TransactRequest;
+  readonly #step: WorkStep;
+  /** Null with a server of an earlier release, which refuses a write only when it arrives. */
+  readonly #shapes: TableShapes | null;
+  readonly #operations = new OperationList();
+  readonly #arguments = new WriteArguments();
+  readonly #writes: QueuedWrite[] = [];
+  /** Those that the commit may have; undefined if a lost transaction is not run again. */
+  readonly #nonces: Nonce[] | undefined;
+  readonly #startMs: number;
+  #needsDefault = false;
+
+  constructor(
+    invoker: Invoker,
+    request: TransactRequest,
+    step: WorkStep,
+    shapes: TableShapes | null,
+    nonce: Nonce | undefined,
+  ) {
+    const own = nonce === undefined ? [] : [nonce];
+    this.#nonces = invoker.session.settings.retryWrites ? own : undefined;
+    this.#invoker = invoker;
+    this.#request = request;
+    this.#step = step;
+    this.#startMs = invoker.session.env.clock.monotonicMs();
+    this.#shapes = shapes;
+  }
+
+  get listeners(): readonly HiddenListener[] {
+    return this.#arguments.listeners;
+  }
+
+  /** Runs the work and all operations that it begins. Never rejects. */
+  run<T>(work: (tx: never) => Promise<T>): Promise<WorkOutcome<T>> {
+    const { region } = this.#request;
+    const prefix = region && { bounds: this.#step.region ?? null, ...region };
+    const table = (name: string): TransactTable =>
+      transactionTable(this.#operations, this.#backend(canonicalTableName(name)), prefix);
+    const wide = this.#step.nowMs === undefined ? { table, [LACKS_STORE_TIME]: true } : { table };
+    return this.#operations.runWork(() => work((region ? table(region.table) : wide) as never));
+  }
+
+  #backend(name: string): TransactionBackend {
+    const table = this.#request.region === null ? name : null;
+    const shape = this.#shapeOf(name, table);
+    const { region, shapesVersion } = this.#step;
+    const write = (mutation: CallerMutation): void =>
+      void this.#writes.push([table, ...this.#note(name, mutation)] as QueuedWrite);
+    return {
+      name,
+      keepsOrder: shape !== null,
+      nowMs: () => this.#nowMs(),
+      get: (row, spec) => this.#call(table, ['get', row, readOptions({ spec, asOf: undefined })]),
+      exists: (row, spec) =>
+        this.#call(table, ['exists', row, readOptions({ spec, asOf: undefined })]),
+      scan: (spec) =>
+        untilAborted(spec.signal, () =>
+          this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })]),
+        ),
+      checkWrite: (mutation) => {
+        if (shapesVersion === undefined && isReplacement(mutation)) throw lacksReplace();
+        if (region) checkRow(mutation.row, { name }, region, 'transact');
+        if (shape !== null) checkCells(shape, mutation);
+      },
+      write,
+      replace: write,
+      change: async (mutation) => {
+        const values = this.#call<Record<string, Uint8Array | bigint>>(
+          table,
+          this.#note(name, mutation),
+        );
+        // The server may have applied a change whose response did not come.
+        const ifLost = (error: unknown): unknown =>
+          error instanceof TimeoutException ? values : null;
+        this.#operations.require(values.catch(ifLost));
+        return Object.values(await values).map((value) => toValueBytes(value));
+      },
+    };
+  }
+
+  #nowMs(): number {
+    const { clock } = this.#invoker.session.env;
+    const steps = Math.floor((clock.monotonicMs() - this.#startMs) / TIME_STEP_MS);
+    return this.#step.nowMs === undefined ? clock.nowMs() : this.#step.nowMs + steps * TIME_STEP_MS;
+  }
+
+  /** Throws what `tx.table` throws on an embedded store. */
+  #shapeOf(name: string, table: string | null): TableShape | null {
+    if (this.#shapes === null) return null;
+    const shape = this.#shapes.get(name);
+    if (shape !== undefined && !isError(shape)) return shape;
+    // If the table was created or altered during this attempt, its use makes the server retry.
+    this.#send([], table, ['scan', { limit: 0 }]).catch(() => undefined);
+    throw shape ?? new TableNotFoundException(`Table '${name}' was not found`);
+  }
+
+  #note(tableName: string, mutation: CallerMutation): MethodCall {
+    if (mutation.nonce !== null) this.#nonces?.push(nonceOf(mutation.nonce));
+    this.written.add(`${tableName}/${mapKeyOf(mutation.row)}`);
+    this.#needsDefault ||= mutation.durability === 0 && this.#request.durability === 0;
+    return this.#arguments.mutation(mutation);
+  }
+
+  /** The queued writes go ahead in a call of their own, whose failure `work` cannot catch. */
+  #call<T>(table: string | null, call: MethodCall): Promise<T> {
+    const last = this.#writes.pop();
+    if (last !== undefined) {
+      const [lastTable, ...lastCall] = last;
+      this.#operations.require(this.#send(this.#writes.splice(0), lastTable, lastCall));
+    }
+    return this.#send([], table, call);
+  }
+
+  /** If the socket is lost, so is the transaction: the repeated call fails with that. */
+  #send<T>(writes: QueuedWrite[], table: string | null, [method, ...args]: MethodCall): Promise<T> {
+    return this.#invoker.read(SESSION, 'transactCall', this.#step.id, writes, table, method, args);
+  }
+
+  /** Ends the attempt, and returns what the server made of it. */
+  async finish(outcome: WorkOutcome<unknown>): Promise<TransactStep> {
+    const invoker = this.#invoker;
+    const { id } = this.#step;
+    const hasFailed = 'error' in outcome;
+    const nonces = hasFailed ? this.#nonces && [] : this.#nonces;
+    const call = {
+      target: SESSION,
+      isRepeatable: hasFailed || (nonces !== undefined && 'write'),
+    } as const;
+    // The wait for a turn is polled, so that the time limit of one call does not end it.
+    const waitMs = Math.min(invoker.limits.timeoutMs / 2, POLL_MS);
+    try {
+      let step = await invoker.invoke<TransactStep>({
+        ...call,
+        method: 'transactEnd',
+        args: [id, hasFailed ? null : this.#writes, nonces, waitMs],
+        needsDefault: this.#needsDefault && !hasFailed,
+      });
+      while (step.state === 'waiting') {
+        const args = [id, nonces, waitMs];
+        step = await invoker
+          .invoke<TransactStep>({ ...call, method: 'transactWait', args })
+          .catch((error: unknown) => {
+            // A transaction that waits before its commit commits without a further call.
+            if (hasFailed || !isUnsent(error, invoker.limits.signal)) throw error;
+            throw new Operation(invoker.session, 'transact', invoker.limits).unknown(error);
+          });
+      }
+      return step;
+    } catch (error) {
+      void invoker.release(id);
+      const isVerdict = error instanceof TransactionConflictException;
+      throw 'error' in outcome && !isVerdict ? outcome.error : error;
+    }
+  }
+}

@@ -1,0 +1,344 @@
+/** A table over HBase's native protocol. */
+import {
+  FIRST_KEY,
+  checkAndMutateAll,
+  deleteRange,
+  sendBatch,
+  toCheckedWrite,
+  toRead,
+  toRegionTransact,
+  toReplace,
+  toRequest,
+  toRowWrite,
+  toRows,
+  toRowsWrite,
+  toScan,
+  toWrite,
+} from '../../../base/front/index.ts';
+import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
+import { NO_BYTES } from '../../../base/cell/index.ts';
+import { canonicalTableName } from '../../../base/model/index.ts';
+import { batchWith } from '../../../base/model/conveniences.ts';
+import type { BatchOptions } from '../../../base/model/index.ts';
+import type {
+  Amounts,
+  Bytes,
+  CheckAndMutate,
+  CheckAndMutateOutcome,
+  CheckAndMutateResult,
+  Condition,
+  DeleteRangeOptions,
+  DeleteSpec,
+  FilterSpec,
+  IncrementOptions,
+  Mutation,
+  MutationOptions,
+  MutationResult,
+  Operation,
+  OperationOutcome,
+  PortableReadOptions,
+  PortableScanOptions,
+  PortableTable,
+  PortableTransaction,
+  ReplaceOptions,
+  Result,
+  ScanSpec,
+  Scanner,
+  TransactOptions,
+  TransactResult,
+  TransactTarget,
+  Values,
+  WithOptionalTso,
+} from '../../../base/model/index.ts';
+import { isBlind, ownRow } from '../../../base/mutation/index.ts';
+import {
+  encodeScanOptions,
+  readRowResponse,
+  writeGet,
+  writeMutation,
+} from '../../wire/client/index.ts';
+import type { RowResponse } from '../../wire/client/index.ts';
+import { ProtoWriter } from '../../wire/index.ts';
+import { notOnHBase } from '../errors.ts';
+import { withSignal } from '../options.ts';
+import type { Limits } from '../options.ts';
+import { toScanFilter } from '../portable_filter.ts';
+import { remoteScanner } from '../scanner.ts';
+import {
+  checkRead,
+  getAction,
+  getOptions,
+  toAction,
+  unwrap,
+  withRetries,
+  writeAction,
+} from './actions.ts';
+import type { Action } from './actions.ts';
+import { groupCells } from './cells.ts';
+import type { RawCell } from './cells.ts';
+import type { Cluster, RegionCall } from './cluster.ts';
+import { MultiRun } from './multi.ts';
+import { RegionScan } from './region_scan.ts';
+import { isReplace, runWithReplaces } from './replace.ts';
+import type { RowAccess } from './replace.ts';
+import { transact } from './transact.ts';
+
+const GET: Uint8Array = Buffer.from('Get');
+const MUTATE: Uint8Array = Buffer.from('Mutate');
+
+type Changed = WithOptionalTso<MutationResult>;
+
+export class HBaseTable implements PortableTable {
+  readonly name: string;
+  readonly #cluster: Cluster;
+  readonly #limits: Limits;
+  #canonical: string | null = null;
+
+  constructor(cluster: Cluster, limits: Limits, name: string) {
+    this.#cluster = cluster;
+    this.#limits = limits;
+    this.name = name;
+  }
+
+  /** An illegal name fails the first operation, as it does on an embedded store. */
+  get #table(): string {
+    return (this.#canonical ??= canonicalTableName(this.name));
+  }
+
+  #call<T>(what: string, call: RegionCall<T>, isPart = false): Promise<T> {
+    const cluster = this.#cluster;
+    return cluster.session.run(
+      `${what} on table '${this.name}'`,
+      this.#limits,
+      (op) => cluster.callRegion(op, call),
+      isPart,
+    );
+  }
+
+  #get(row: Uint8Array, options: Uint8Array, isPart = false): Promise<RowResponse> {
+    return this.#call(
+      'get',
+      {
+        table: this.#table,
+        row,
+        isRepeatable: true,
+        decode: readRowResponse,
+        request: ({ specifier }) => {
+          const writer = new ProtoWriter(32 + specifier.length + row.length + options.length);
+          writer.bytes(1, specifier);
+          writeGet(writer, 2, row, options);
+          return { method: GET, message: writer.take(), cells: NO_BYTES, priority: 0 };
+        },
+      },
+      isPart,
+    );
+  }
+
+  async get(row: Bytes, options?: PortableReadOptions): Promise<Result | null> {
+    return (await this.#get(ownRow(row), getOptions(toRead(options).spec))).result;
+  }
+
+  async exists(row: Bytes, options?: PortableReadOptions): Promise<boolean> {
+    return (await this.#get(ownRow(row), getOptions(toRead(options).spec, true))).flag;
+  }
+
+  async getMany(rows: readonly Bytes[], options?: PortableReadOptions): Promise<(Result | null)[]> {
+    const own = toRows(rows);
+    const encoded = getOptions(toRead(options).spec);
+    const outcomes = await this.#multi(
+      'getMany',
+      own.map((row) => getAction(row, encoded)),
+    );
+    return outcomes.map((outcome) => unwrap(outcome).result);
+  }
+
+  #toAction(request: BatchRequest): Action {
+    const action = toAction(request);
+    this.#cluster.work.check(this.#table, action.mutations);
+    this.#cluster.lostPuts.check(this.#table, action.mutations);
+    return action;
+  }
+
+  #mutate(what: string, given: Mutation): Promise<RowResponse> {
+    const { session } = this.#cluster;
+    const { mutations, isRetried } = withRetries(this.#toAction(toWrite(given)), session);
+    const mutation = mutations[0]!;
+    return this.#call(what, {
+      table: this.#table,
+      row: mutation.row,
+      isRepeatable: isRetried ? 'write' : false,
+      decode: readRowResponse,
+      request: ({ specifier }) => {
+        const writer = new ProtoWriter();
+        const block = new ProtoWriter(mutation.to - mutation.from);
+        writer.bytes(1, specifier);
+        writeMutation(writer, 2, mutation, block);
+        if (mutation.nonce !== null) writer.bigint(4, session.nonceGroup);
+        return { method: MUTATE, message: writer.take(), cells: block.take(), priority: 0 };
+      },
+    });
+  }
+
+  async put(row: Bytes, values: Values, options?: MutationOptions): Promise<null> {
+    await this.#mutate('put', { put: row, values, options });
+    return null;
+  }
+
+  async delete(row: Bytes, spec: DeleteSpec = {}): Promise<null> {
+    await this.#mutate('delete', { delete: row, spec });
+    return null;
+  }
+
+  async replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<null> {
+    const action = this.#toAction(toReplace(row, values, options));
+    unwrap((await this.#run('replace', [action]))[0]!);
+    return null;
+  }
+
+  deleteRange(...args: [range: DeleteRangeOptions]): Promise<number> {
+    const { session, locator } = this.#cluster;
+    const regions = (): ReturnType<typeof locator.list> =>
+      session.run('regions', this.#limits, (op) => locator.list(op, this.#table));
+    return deleteRange({ table: this, regions }, ...args);
+  }
+
+  async increment(row: Bytes, amounts: Amounts, options: IncrementOptions = {}): Promise<Changed> {
+    const { result } = await this.#mutate('increment', { increment: row, amounts, options });
+    return { tso: null, result };
+  }
+
+  async append(row: Bytes, values: Values, options: IncrementOptions = {}): Promise<Changed> {
+    const { result } = await this.#mutate('append', { append: row, values, options });
+    return { tso: null, result };
+  }
+
+  #multi(
+    what: string,
+    actions: readonly Action[],
+    { isIdempotent = false, isPart = false } = {},
+  ): Promise<OperationOutcome[]> {
+    const { session, locator } = this.#cluster;
+    const sent = actions.map((action) => withRetries(action, session));
+    return session.run(
+      `${what} on table '${this.name}'`,
+      this.#limits,
+      (op) => new MultiRun(op, locator, this.#table, sent, isIdempotent).run(),
+      isPart,
+    );
+  }
+
+  /** As `#multi`, for actions of which some may be replaces. */
+  #run(what: string, actions: readonly Action[]): Promise<OperationOutcome[]> {
+    if (!actions.some(isReplace)) return this.#multi(what, actions);
+    const work = (): Promise<OperationOutcome[]> => runWithReplaces(this.#access(what), actions);
+    return this.#cluster.session.run(what, this.#limits, work);
+  }
+
+  #access(what: string): RowAccess {
+    return {
+      env: this.#cluster.session.env,
+      get: async (row, spec) => (await this.#get(row, getOptions(spec), true)).result,
+      scan: (spec) => this.#scan(spec, { type: 'KeyOnlyFilter' }, true).toArray(),
+      multi: (actions) => this.#multi(what, actions, { isPart: true }),
+    };
+  }
+
+  batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]> {
+    if (options === undefined) return this.#batch(operations);
+    return batchWith(options, () => this.#batch(operations));
+  }
+
+  #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
+    const accept = (operation: Operation): Action => this.#toAction(toRequest(operation));
+    return sendBatch(operations, accept, (actions) => {
+      const plain = actions.flatMap(({ isAtomic, mutations }) => (isAtomic ? [] : mutations));
+      // Any other action may divide the batch into calls with different timestamps.
+      if (plain.length === actions.length && plain.every(isBlind))
+        this.#cluster.lostPuts.check(this.name, plain);
+      return this.#run('batch', actions);
+    });
+  }
+
+  async #atomic(request: WriteRequest): Promise<OperationOutcome & { readonly ok: true }> {
+    return unwrap((await this.#multi(request.kind, [this.#toAction(request)]))[0]!);
+  }
+
+  async mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<Changed> {
+    const { result } = await this.#atomic(toRowWrite(row, mutations));
+    return { tso: null, result };
+  }
+
+  /** An atomic RegionAction takes several rows, and needs no coprocessor. */
+  async mutateRows(mutations: readonly Mutation[]): Promise<null> {
+    await this.#atomic(toRowsWrite(mutations));
+    return null;
+  }
+
+  async checkAndMutate(
+    row: Bytes,
+    condition: Condition,
+    action: Mutation | readonly Mutation[],
+  ): Promise<CheckAndMutateResult> {
+    const { processed, result } = await this.#atomic(toCheckedWrite(row, condition, action));
+    return { processed: processed === true, tso: null, result };
+  }
+
+  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
+    return checkAndMutateAll(checks, (operations) => this.#batch(operations));
+  }
+
+  /**
+   * Writes puts and delete markers with their own timestamps, as a raw scan or the change feed
+   * returns them. Writing them twice changes nothing, so an unanswered call is repeated. Throws the
+   * first failure; the other cells may have been written.
+   */
+  async writeCells(cells: Iterable<RawCell>): Promise<void> {
+    (
+      await this.#multi('writeCells', groupCells(cells).map(writeAction), { isIdempotent: true })
+    ).forEach(unwrap);
+  }
+
+  async transact<T>(
+    target: TransactTarget,
+    work: (tx: PortableTransaction) => Promise<T>,
+    options: TransactOptions = {},
+  ): Promise<TransactResult<T>> {
+    const request = toRegionTransact(this.#table, target, work, options);
+    const context = {
+      cluster: this.#cluster,
+      limits: this.#limits,
+      access: this.#access('transact'),
+    };
+    return this.#cluster.session.run('transact', this.#limits, () =>
+      transact(context, request, work),
+    );
+  }
+
+  scan(options?: PortableScanOptions): Scanner {
+    return this.#scan(toScan(options).spec, null);
+  }
+
+  /** `otherwise` is the filter of a scan that has none. */
+  #scan(spec: ScanSpec, otherwise: FilterSpec | null, isPart = false): Scanner {
+    checkRead(spec);
+    const options = encodeScanOptions(spec, toScanFilter(spec) ?? otherwise);
+    const limits = withSignal(this.#limits, spec.signal);
+    const source = new RegionScan(this.#cluster, this.#table, limits, spec, options);
+    source.isPart = isPart;
+    return remoteScanner(source, spec);
+  }
+
+  async count(options?: PortableScanOptions): Promise<number> {
+    const spec = toScan(options).spec;
+    const isPlain = spec.storeOffset === 0 && !spec.raw;
+    const scanner = this.#scan(spec, isPlain ? FIRST_KEY : null);
+    let rows = 0;
+    for await (const result of scanner) if (!result.partial) rows++;
+    return rows;
+  }
+
+  /** @internal For callers without types. */
+  explain(): Promise<never> {
+    return Promise.reject(notOnHBase('explain', "use HBase's scan metrics and slow log"));
+  }
+}

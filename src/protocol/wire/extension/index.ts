@@ -1,0 +1,92 @@
+/**
+ * Cellar's extension of the native RPC. A server announces its version in a field that HBase's
+ * messages do not have, of GetMetaRegionLocationsResponse and of the meta-region-server znode.
+ * CellarService has one method, Invoke, which calls a method of the embedded API:
+ *
+ *     request    the values [authorization, target, method, arguments, scope, number, follows]
+ *     response   the values [true, result] or [false, error]
+ *
+ * `scope` names the transactions from whose retried work the call comes. `number` counts the calls of
+ * the connection, and `follows` is that of the unanswered call before it, or 0. Releases up to 0.2.0
+ * neither send nor read these three, nor the optional members of the types below.
+ */
+import type { HiddenPut, Result } from '../../../base/model/index.ts';
+import type { RegionBounds, TableShape } from '../../../base/mutation/index.ts';
+
+export * from './local_handshake.ts';
+export * from './long_reads.ts';
+export * from './values.ts';
+
+/** On the wire: these never change. */
+export const EXTENSION_FIELD = 7001;
+export const EXTENSION_SERVICE = 'CellarService';
+export const EXTENSION_METHOD = 'Invoke';
+/** The target of the CONNECT request that turns an HTTP connection into one for the RPC. */
+export const TUNNEL_TARGET = 'cellar-rpc:0';
+/** A client uses the extension only if the server announces exactly this version. */
+export const EXTENSION_VERSION = 1;
+
+/** The object of a call. `session` stands for the scanners, pins and transactions of a socket. */
+export type ExtensionTarget =
+  | readonly ['connection' | 'admin' | 'transactions' | 'xa' | 'session']
+  | readonly ['table', name: string];
+
+/** A write of an interactive transaction; the table is null in `table.transact`. */
+export type QueuedWrite = readonly [
+  table: string | null,
+  method: 'put' | 'replace' | 'delete',
+  ...unknown[],
+];
+
+/**
+ * The state of an interactive transaction: its work is to run (again), or it has ended. One that is
+ * `lost` ended with its socket, and did not commit. One that is `waiting` for its turn is polled.
+ */
+export type TransactStep =
+  | WorkStep
+  | { readonly state: 'failed' | 'lost' | 'waiting' }
+  | {
+      readonly state: 'committed';
+      readonly tso: bigint | null;
+      readonly attempts: number;
+      readonly hidden?: readonly HiddenReport[];
+    };
+
+export interface WorkStep {
+  readonly state: 'work';
+  readonly id: string;
+  /** Changes whenever the result of `tableShapes` may. */
+  readonly shapesVersion?: string;
+  /** The store's time. Releases up to 0.5.0 do not send it. */
+  readonly nowMs?: number;
+  /** That of `table.transact`. */
+  readonly region?: RegionBounds | null;
+}
+
+/** For each table by name, its shape or the error that a transaction gets for it. */
+export type TableShapes = ReadonlyMap<string, TableShape | Error>;
+
+/** A call of the `onHidden` that was sent as `{ listener }`. */
+export type HiddenReport = readonly [listener: number, put: HiddenPut];
+
+/** One page of a scan. The server has closed the scanner if `id` is null. */
+export interface ScanPage {
+  readonly id: string | null;
+  readonly results: readonly Result[];
+  /** In a first page that was asked for it: a TSO as of which a read sees what the scan sees. */
+  readonly asOf?: bigint;
+}
+
+/** The feeds of a socket that have a page. An id without the prefix is of a lost socket. */
+export interface ReadyFeeds {
+  readonly idPrefix: string;
+  readonly ids: readonly string[];
+}
+
+/** The state of a task of `backups`: its latest progress and, once it is done, its result. */
+export interface TaskStep {
+  readonly figures: object | null;
+  readonly isDone: boolean;
+  readonly result: unknown;
+}
+export { credentialsRefusal } from './credentials.ts';

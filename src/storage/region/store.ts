@@ -1,0 +1,194 @@
+/**
+ * One family of one `RegionVersion`. Its cells are in the active memstore, in memstores frozen for
+ * a flush and in store files; a read merges them, newest first. Cells that a flush or compaction
+ * dropped are in history files, which only reads as of an earlier TSO use. A store is immutable.
+ */
+import { NO_BYTES, isLess } from '../../base/cell/index.ts';
+import type { CellSource } from '../../base/cell/index.ts';
+import type { KeyHash } from '../hfile/index.ts';
+import type { FamilySettings } from '../../base/model/index.ts';
+import { DeadCells } from './dead/dead_cells.ts';
+import { DroppedAfter } from './drop_tag.ts';
+import { Memstore } from './memstore/index.ts';
+import type { SourceTally, StoreTally } from './explain_sources.ts';
+import { FileWindow } from './file_window.ts';
+import type { StoreFile } from './store_file.ts';
+
+/** A file of cells that a flush or compaction dropped. */
+export interface HistoryFile {
+  readonly file: StoreFile;
+  /** The TSO at which the cells were dropped, in halves; in a merged file, the greatest one. */
+  readonly dropHigh: number;
+  readonly dropLow: number;
+  /** True for a merged file, in which each cell has its drop TSO in a tag. */
+  readonly dropsByCell: boolean;
+}
+
+export interface SourceOptions {
+  /** The read point, in halves. */
+  readonly high: number;
+  readonly low: number;
+  /** The sources serve seeks to single rows only. */
+  readonly points: boolean;
+  readonly cacheBlocks: boolean;
+  /** Rules files out: once for a scan, and at each seek with `points`. Default: all are read. */
+  readonly window?: FileWindow;
+  /** Collects the counters of an explained read. */
+  readonly tally?: StoreTally | null;
+  /** For points: the row's hashes, set before each seek, for the filters of all files. */
+  readonly hash?: KeyHash | null;
+}
+
+/** The fields in which one version of a store may differ from the next. */
+export type StoreFields = Pick<
+  Store,
+  'settings' | 'memstore' | 'frozen' | 'files' | 'history' | 'flushedHigh' | 'flushedLow'
+>;
+
+export class Store {
+  readonly familyId: number;
+  readonly settings: FamilySettings;
+  readonly memstore: Memstore;
+  /** Newest first; waiting to be written to a store file. */
+  readonly frozen: readonly Memstore[];
+  /** Newest first. */
+  readonly files: readonly StoreFile[];
+  readonly history: readonly HistoryFile[];
+  /** Commits up to this TSO (in halves) are in the files, so log replay skips them. */
+  readonly flushedHigh: number;
+  readonly flushedLow: number;
+  /** A cache, which the store's next version does not inherit. */
+  readonly dead: DeadCells = new DeadCells(this);
+
+  private constructor(familyId: number, fields: StoreFields) {
+    this.familyId = familyId;
+    this.settings = fields.settings;
+    this.memstore = fields.memstore;
+    this.frozen = fields.frozen;
+    this.files = fields.files;
+    this.history = fields.history;
+    this.flushedHigh = fields.flushedHigh;
+    this.flushedLow = fields.flushedLow;
+  }
+
+  /** Returns a store without cells. */
+  static empty(familyId: number, settings: FamilySettings): Store {
+    const layers = { memstore: new Memstore(), frozen: [], files: [], history: [] };
+    return new Store(familyId, { settings, ...layers, flushedHigh: 0, flushedLow: 0 });
+  }
+
+  /** Returns a store that differs in these fields. */
+  with(changes: Partial<StoreFields>): Store {
+    const { settings, memstore, frozen, files, history, flushedHigh, flushedLow } = this;
+    const fields = { settings, memstore, frozen, files, history, flushedHigh, flushedLow };
+    return new Store(this.familyId, { ...fields, ...changes });
+  }
+
+  /** The active memstore and the frozen ones, newest first. */
+  get memstores(): Memstore[] {
+    return [this.memstore, ...this.frozen];
+  }
+
+  /** The store files and the history files. */
+  get allFiles(): StoreFile[] {
+    return [...this.files, ...this.history.map(({ file }) => file)];
+  }
+
+  /** Returns whether a store file or a history file has a cell with a write number above this. */
+  hasFileAbove(high: number, low: number): boolean {
+    const isAbove = ({ info }: StoreFile): boolean =>
+      isLess(high, low, info.maxWriteHigh ?? 0, info.maxWriteLow ?? 0);
+    return this.files.some(isAbove) || this.history.some(({ file }) => isAbove(file));
+  }
+
+  /** Returns false only if no memstore or store file has a delete marker at or after this timestamp. */
+  mayHaveMarkerSince(ts: number): boolean {
+    const reaches = (times: { maxTimestampHigh: number; maxTimestampLow: number }): boolean =>
+      times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow >= ts;
+    return (
+      this.memstores.some(({ stats }) => stats.deleteCount > 0 && reaches(stats)) ||
+      this.files.some(({ info }) => reaches(info))
+    );
+  }
+
+  /** Returns whether a reader at this TSO must read history files. */
+  needsHistory(high: number, low: number): boolean {
+    return this.history.some((file) => isDroppedAfter(file, high, low));
+  }
+
+  /**
+   * Returns the files that can have cells for a reader at this TSO, in the order of `sources`. Null
+   * if a merged history file is among them, whose cells only its cursor can judge.
+   */
+  filesAt(high: number, low: number): StoreFile[] | null {
+    const history = this.history.filter((file) => isDroppedAfter(file, high, low));
+    if (history.some(({ dropsByCell }) => dropsByCell)) return null;
+    const window = new FileWindow();
+    window.setRows(NO_BYTES, NO_BYTES, high, low);
+    const files = [...this.files, ...history.map(({ file }) => file)];
+    return files.filter(({ info }) => window.refuses(info) === null);
+  }
+
+  /** Fresh cursors, the newest first. The caller closes them. */
+  sources(options: SourceOptions): CellSource[] {
+    const { points, cacheBlocks, window, hash = null, tally = null } = options;
+    const sources: CellSource[] = [this.memstore.cursor()];
+    for (const memstore of this.frozen) sources.push(memstore.cursor());
+    if (tally !== null) {
+      sources[0] = tally.memstore(sources[0]!, this.memstore, 'memstore');
+      this.frozen.forEach((frozen, i) => {
+        sources[i + 1] = tally.memstore(sources[i + 1]!, frozen, 'frozen');
+      });
+    }
+    const cursorOptions = { cacheBlocks };
+    const open = (file: StoreFile, kind: 'store' | 'history'): CellSource | null => {
+      const counters = tally === null ? null : tally.file(file.info, kind);
+      if (points) return counted(file.pointCursor(cursorOptions, window, hash, counters), counters);
+      const refused = window === undefined ? null : window.refuses(file.info);
+      if (refused === null) return counted(file.cursor(cursorOptions, counters, window), counters);
+      if (counters !== null) counters.ruledOut = refused;
+      return null;
+    };
+    for (const file of this.files) {
+      const source = open(file, 'store');
+      if (source !== null) sources.push(source);
+    }
+    const { high, low } = options;
+    for (const history of this.history) {
+      const { file, dropsByCell } = history;
+      if (!isDroppedAfter(history, high, low)) {
+        if (tally !== null) tally.file(file.info, 'history').ruledOut = 'drop TSO';
+        continue;
+      }
+      const source = open(file, 'history');
+      if (source === null) continue;
+      sources.push(dropsByCell ? new DroppedAfter(source, high, low, points) : source);
+    }
+    return sources;
+  }
+
+  /** Bytes of memory of its memstores, indexes included. */
+  get memstoreHeapBytes(): number {
+    let bytes = this.memstore.heapBytes;
+    for (const memstore of this.frozen) bytes += memstore.heapBytes;
+    return bytes;
+  }
+
+  get memstoreCells(): number {
+    let cells = this.memstore.cellCount;
+    for (const memstore of this.frozen) cells += memstore.cellCount;
+    return cells;
+  }
+
+  get memstoreCellBytes(): number {
+    let bytes = this.memstore.cellBytes;
+    for (const memstore of this.frozen) bytes += memstore.cellBytes;
+    return bytes;
+  }
+}
+
+const isDroppedAfter = ({ dropHigh, dropLow }: HistoryFile, high: number, low: number): boolean =>
+  dropHigh > high || (dropHigh === high && dropLow > low);
+
+const counted = (source: CellSource, tally: SourceTally | null): CellSource =>
+  tally === null ? source : tally.counted(source);

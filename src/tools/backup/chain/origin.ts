@@ -1,0 +1,67 @@
+/** Relates a store to the one that came before it. */
+import { plainOf, richOf } from '../../../base/codec/index.ts';
+import { put } from '../../../storage/manifest/index.ts';
+import type { Edit, ManifestReader } from '../../../storage/manifest/index.ts';
+import type { Ancestor, Backup, Resumption } from './format.ts';
+import { timelineOf } from './timelines.ts';
+
+/** A manifest setting: the id of the store from which this one was restored or forked. */
+const ORIGIN_SETTING = 'store.origin';
+/** A manifest setting: the ancestors of a store that was restored whole, in JSON. */
+const ANCESTORS_SETTING = 'store.ancestors';
+/** A manifest setting: `Resumed` in JSON. */
+const RESUMED_SETTING = 'backup.resumed';
+
+/** A store that continues the chain from which it was restored. */
+export interface Resumed extends Resumption {
+  /** The store id of that chain, which the store's own backups have too. */
+  readonly storeId: string;
+  /** The end of that chain. */
+  readonly fromTso: bigint;
+}
+
+export const putResumed = (resumed: Resumed): Edit =>
+  put('setting', { name: RESUMED_SETTING, value: JSON.stringify(plainOf(resumed)) });
+
+export const resumedOf = (manifest: ManifestReader): Resumed | null =>
+  richOf(JSON.parse(manifest.get('setting', RESUMED_SETTING)?.value ?? 'null')) as Resumed | null;
+
+/** Returns the store id in this store's backups. */
+export const backupStoreId = (manifest: ManifestReader): string =>
+  resumedOf(manifest)?.storeId ?? [...manifest.all('store')][0]?.storeId ?? '';
+
+/** Returns the edit that makes a new store the descendant of a chain, as of `tso`. */
+export function putAncestors(full: Backup, tso: bigint): Edit {
+  const ancestors = [...(full.ancestors ?? []), { timeline: timelineOf(full), tso, mark: null }];
+  return put('setting', { name: ANCESTORS_SETTING, value: JSON.stringify(plainOf(ancestors)) });
+}
+
+/** Returns the ancestors of a restored store, or none. The last one lacks its mark. */
+export const restoredAncestors = (manifest: ManifestReader): Ancestor[] =>
+  richOf(JSON.parse(manifest.get('setting', ANCESTORS_SETTING)?.value ?? '[]')) as Ancestor[];
+
+export const putOrigin = ({ storeId }: Backup): Edit =>
+  put('setting', { name: ORIGIN_SETTING, value: storeId });
+
+/** Returns the id of the store from which this one was restored or forked, or null. */
+export const originOf = (manifest: ManifestReader): string | null =>
+  manifest.get('setting', ORIGIN_SETTING)?.value ?? null;
+
+/**
+ * Returns the last backup of a store in whose `place` this one began empty, or null. That happens
+ * when a program starts again after the loss of its data folder. `backups` are in TSO order.
+ */
+export function findLostStore(
+  backups: readonly Backup[],
+  place: string,
+  manifest: ManifestReader,
+): Backup | null {
+  const [store] = manifest.all('store');
+  if (store === undefined || originOf(manifest) !== null) return null;
+  const lastOfEach = new Map(backups.map((backup) => [backup.storeId, backup]));
+  lastOfEach.delete(store.storeId);
+  // A store with later backups has moved, or runs at the same path on another machine.
+  const isLost = ({ storeDir, createdMs }: Backup): boolean =>
+    storeDir === place && createdMs <= store.createdMs;
+  return [...lastOfEach.values()].findLast(isLost) ?? null;
+}

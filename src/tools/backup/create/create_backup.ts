@@ -1,0 +1,292 @@
+/**
+ * Takes a backup. It is written as a draft and published last, so a backup that is listed is whole.
+ * The store's manifest has a record of it, which keeps the WAL from there on.
+ */
+import { locationKey, packBackupDetail } from '../../../core/engine/index.ts';
+import type { BackupHost, RegionServer } from '../../../core/engine/index.ts';
+import { BucketException, invariant } from '../../../io/index.ts';
+import { put, remove } from '../../../storage/manifest/index.ts';
+import type { BackupRecord } from '../../../storage/manifest/index.ts';
+import { IllegalArgumentException } from '../../../base/model/index.ts';
+import { requireWholeLedger } from '../../../core/txn/index.ts';
+import { encodeBackup, sealedOf } from '../chain/format.ts';
+import type { Backup, BackupBody } from '../chain/format.ts';
+import { requireFolder } from '../common/errors.ts';
+import { storageOf } from '../storage/index.ts';
+import { Work } from '../../work/index.ts';
+import {
+  claimKey,
+  draftTag,
+  newKey,
+  nextId,
+  readKey,
+  refreshKey,
+  removeAbandoned,
+  removeKey,
+  requireKey,
+} from './destination.ts';
+import { chooseTimeline } from './branching.ts';
+import { recordOf } from './classify.ts';
+import { locationOf, surveyBackups } from './own_backups.ts';
+import type { Survey } from './own_backups.ts';
+import { chooseParent, requireChain, requireLinks } from './parent.ts';
+import { tableNames } from './store_state.ts';
+import { fullBackup, incrementalBackup } from './take.ts';
+import type { BackupOptions, Target } from './take.ts';
+import { LeaseNote } from '../chain/lease_note.ts';
+import { readContents } from '../chain/retired.ts';
+import {
+  announce,
+  confirm,
+  findClaim,
+  isClaimedAt,
+  locateStore,
+  saveClaim,
+  saveOvertaken,
+} from './claim.ts';
+
+/** A chain that a schedule has surveyed, and that only it has extended since. */
+export interface KnownChain {
+  readonly parent: Backup;
+  /** The present ids of the full backup and of the parent, which may have been merged. */
+  readonly ids: readonly string[];
+}
+
+/** What a schedule prescribes for its backups. */
+export interface Scheduled {
+  /** The key that the folder must have. */
+  readonly key: string;
+  /** The backup to continue, which need not be the newest while two chains overlap. */
+  readonly parentId?: string;
+  /** Replaces the surveys of the folder, whose cost grows with the number of its backups. */
+  readonly known?: KnownChain;
+  readonly keepMs: number;
+  readonly note: LeaseNote;
+  /** Runs when the backup is written and has no name yet. */
+  readonly afterCopy?: (() => Promise<void>) | undefined;
+}
+
+interface Plan extends Target {
+  readonly dest: string;
+  /** The folder's key, or the one that it gets if it has none. */
+  readonly key: string;
+  readonly hasKey: boolean;
+  readonly note: LeaseNote;
+  /** Null for a full backup. */
+  readonly parent: Backup | null;
+  readonly known: KnownChain | null;
+}
+
+/**
+ * Takes a backup into `dest/<id>` and returns its manifest. Throws BackupException (with the reason
+ * why an incremental one cannot be taken), TableNotFoundException, InterruptedIOException,
+ * CorruptionException or IoException. The folder and the store's chains are then as they were.
+ */
+export async function createBackup(
+  engine: RegionServer,
+  dest: string,
+  options: BackupOptions = {},
+  scheduled: Scheduled | null = null,
+): Promise<Backup> {
+  const plan = await planBackup(engine, dest, options, scheduled);
+  engine.archive.underWay.add(plan.id);
+  try {
+    const backup = await takeBackup(engine, plan, scheduled);
+    await engine.env.giveWay?.();
+    if (backup.leased) await confirm(engine, plan.note, plan.key);
+    if (options.promote === true) await saveOvertaken(engine, plan.key, false);
+    return backup;
+  } finally {
+    engine.archive.underWay.delete(plan.id);
+  }
+}
+
+async function takeBackup(
+  engine: RegionServer,
+  plan: Plan,
+  scheduled: Scheduled | null,
+): Promise<Backup> {
+  const { env } = engine;
+  const { id, dest, draft, parent, known, work } = plan;
+  const storage = storageOf(env, dest);
+  const removeFolders = await storage.prepare();
+  let published: Backup | null = null;
+  try {
+    if (known === null) await removeAbandoned(engine, dest);
+    const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
+    invariant(body.fromTso === (parent?.toTso ?? 0n), 'a backup begins where its parent ends', id);
+    const { keepMs } = scheduled ?? {};
+    const takenBy = scheduled === null ? 'hand' : 'schedule';
+    await scheduled?.afterCopy?.();
+    // A server may take only one write a second to the lease, which a due backup needs first.
+    await env.giveWay?.();
+    const backup = await storage.exclusive(work, known === null ? 'add' : 'append', async () => {
+      const { backup, record } = await publish(plan, {
+        ...body,
+        takenBy,
+        ...(keepMs && { keepMs }),
+      });
+      published = backup;
+      await record();
+      return backup;
+    });
+    await engine.background.releaseLog();
+    return backup;
+  } catch (error) {
+    if (published !== null) {
+      // The backup is whole and has its closing record. The next one repeats these steps.
+      engine.logger.warn({ err: error, id }, 'failed to release the WAL after a backup');
+      return published;
+    }
+    // A sync must not wait for an outage twice, and a cancelled job can no longer reach its target.
+    // Their drafts are removed later, like that of a killed process.
+    const isCancelled = scheduled !== null && plan.options.isStopped?.() === true;
+    if (isCancelled || (known !== null && error instanceof BucketException)) throw error;
+    // An abandoned rename, or a request that failed, may still publish it. The next survey settles
+    // the record.
+    const unrecord =
+      scheduled === null && storage.folder !== null ? [() => forget(engine, id)] : [];
+    await undo(engine, [() => draft.discard(), ...unrecord, removeFolders]);
+    throw error;
+  }
+}
+
+/** Makes every check that needs no write. */
+async function planBackup(
+  engine: RegionServer,
+  dest: string,
+  options: BackupOptions,
+  scheduled: Scheduled | null,
+): Promise<Plan> {
+  const { env } = engine;
+  requireFolder(env, 'backup');
+  const { link = false, standalone = false, incremental = false } = options;
+  if (incremental && (link || standalone)) {
+    throw new IllegalArgumentException('link and standalone are for full backups');
+  }
+  if (options.promote === true && (incremental || options.tables !== undefined)) {
+    throw new IllegalArgumentException('promote is for a full backup of all tables');
+  }
+  const storage = storageOf(env, dest);
+  if (link && storage.folder === null) {
+    throw new IllegalArgumentException('link needs a folder of backups: a bucket has no links');
+  }
+  requireWholeLedger(engine);
+  const work = new Work(env, options);
+  await storage.checkPlace(engine.layout.dir);
+  const tables = options.tables === undefined ? null : tableNames(engine, options.tables);
+  const { parent, ...found } = await findStart(engine, dest, incremental, tables, scheduled);
+  const id = nextId(env, found.ids);
+  const key = found.key ?? newKey(env);
+  return {
+    engine,
+    work,
+    id,
+    draft: storage.draft(id, await draftTag(engine)),
+    options,
+    closingEdit: (body) =>
+      put('backup', {
+        ...recordAt(locationOf(engine, dest, key), body, options),
+        state: 'running',
+      }),
+    dest,
+    key,
+    hasKey: found.key !== null,
+    note: scheduled?.note ?? new LeaseNote(dest),
+    parent,
+    known: scheduled?.known ?? null,
+  };
+}
+
+/** Returns the new backup's parent, the folder's key, and the ids that its own must follow. */
+async function findStart(
+  engine: RegionServer,
+  dest: string,
+  incremental: boolean,
+  tables: readonly string[] | null,
+  scheduled: Scheduled | null,
+): Promise<Pick<Survey, 'key' | 'ids'> & Pick<Plan, 'parent'>> {
+  if (scheduled?.known !== undefined) {
+    const { key, known } = scheduled;
+    requireKey(dest, await readKey(engine.env, dest), key);
+    const own = [...engine.manifest.all('backup')].filter((one) => locationKey(one) === key);
+    return { key, ids: own.map(({ id }) => id).sort(), parent: known.parent };
+  }
+  const survey = await surveyBackups(engine, dest);
+  if (scheduled !== null) requireKey(dest, survey.key, scheduled.key);
+  const parent = incremental
+    ? await chooseParent(engine, survey, tables, scheduled?.parentId)
+    : null;
+  if (parent !== null) await requireChain(engine, survey, parent);
+  return { key: survey.key, ids: survey.ids, parent };
+}
+
+function recordAt(location: string, body: BackupBody, options: BackupOptions): BackupRecord {
+  const { all, tables } = body;
+  const standalone = options.standalone === true;
+  return recordOf(body, location, packBackupDetail({ all, tables, standalone }));
+}
+
+/**
+ * Gives the backup its name, durably, or throws and leaves the folder as it was. The caller is
+ * within `exclusive`, and calls `record` to bring the store's manifest up to date.
+ */
+async function publish(
+  { engine, id, dest, key, hasKey, note, draft, parent, known, options }: Plan,
+  body: BackupBody,
+): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
+  const { env, manifest } = engine;
+  const knownKey = await readKey(env, dest);
+  // A disk that was unmounted since the plan must not pass its key on to its mount point.
+  if (hasKey) requireKey(dest, knownKey, key);
+  try {
+    const location = locationOf(engine, dest, knownKey ?? (await claimKey(env, dest, key)));
+    // A bucket's rule that expires old objects must not reach the key before it reaches a chain.
+    if (parent === null && knownKey !== null) await refreshKey(env, dest, knownKey);
+    // Backups may have been taken, merged or deleted since the plan.
+    const survey = known === null ? await surveyBackups(engine, dest) : null;
+    if (known !== null) await requireLinks(engine, dest, known.ids);
+    else if (parent !== null) await requireChain(engine, survey!, parent);
+    const place = survey?.place ?? (await locateStore(engine));
+    const isPromoted = options.promote === true;
+    let claim = survey === null ? await findClaim(engine, key, place) : survey.claim;
+    // A copy has the tokens of its original, which must find itself replaced.
+    const isCopy = claim === null || !isClaimedAt(claim, place);
+    if (isPromoted && isCopy && (await readContents(env, dest))?.lease) {
+      claim = { tokens: [newKey(env)], ...place, headTso: '0' };
+      await saveClaim(manifest, key, claim);
+    }
+    const by = isPromoted ? 'promotion' : (body.takenBy ?? 'hand');
+    if (claim !== null) await announce(engine, note, key, { id, by, place });
+    const placed = { ...body, ...place, ...(claim && { leased: true as const }) };
+    const timeline =
+      parent === null
+        ? await chooseTimeline(engine, survey!, placed, isPromoted)
+        : parent.branch && { branch: parent.branch };
+    const whole = { ...placed, ...timeline };
+    await draft.publish(encodeBackup(whole));
+    const complete = put('backup', recordAt(location, whole, options));
+    return {
+      backup: sealedOf(whole),
+      record: () => manifest.commit([...(survey?.edits ?? []), complete]),
+    };
+  } catch (error) {
+    if (knownKey === null) await undo(engine, [() => removeKey(env, dest)]);
+    throw error;
+  }
+}
+
+async function forget({ manifest }: BackupHost, id: string): Promise<void> {
+  if (manifest.get('backup', id) === undefined || manifest.hasFailed) return;
+  await manifest.commit([remove('backup', id)]);
+}
+
+/** Runs every step. A failure is only logged, so that it does not hide the backup's own. */
+async function undo(
+  { logger }: BackupHost,
+  steps: readonly (() => Promise<void>)[],
+): Promise<void> {
+  for (const step of steps) {
+    await step().catch((err: unknown) => logger.warn({ err }, 'failed to clean up after a backup'));
+  }
+}

@@ -1,0 +1,73 @@
+/** The folder that a store backs up into: its key, its unfinished backups and the next id. */
+import { crc32 } from 'node:zlib';
+import type { BackupHost } from '../../../core/engine/index.ts';
+import type { Env } from '../../../io/index.ts';
+import { BACKUPS_KEY_FILE as KEY_FILE, resolvePlace } from '../../../storage/manifest/index.ts';
+import { crcText } from '../common/checked_file.ts';
+import { BackupException } from '../common/errors.ts';
+import { storageOf } from '../storage/index.ts';
+
+/** Returns the folder's key, or null if no store has used it for backups yet. */
+export async function readKey(env: Env, dest: string): Promise<string | null> {
+  const bytes = await storageOf(env, dest).read(KEY_FILE);
+  return bytes === null ? null : Buffer.from(bytes).toString('latin1');
+}
+
+/** Throws BackupException unless the key `found` in `dest` is the one that is expected there. */
+export function requireKey(dest: string, found: string | null, expected: string): void {
+  if (found === expected) return;
+  throw new BackupException(
+    `${dest} is not the folder that has this store's backups: mount its disk or, to begin anew there, take a full backup with 'cellar backup create'`,
+  );
+}
+
+export const newKey = (env: Env): string => Buffer.from(env.random.bytes(8)).toString('hex');
+
+/** Gives the storage this key unless it has one, and returns its key. Call it within `exclusive`. */
+export async function claimKey(env: Env, dest: string, key: string): Promise<string> {
+  await storageOf(env, dest).write(KEY_FILE, Buffer.from(key, 'latin1'), true);
+  return (await readKey(env, dest)) ?? key;
+}
+
+/** Writes a bucket's key again, which resets its age. */
+export async function refreshKey(env: Env, dest: string, key: string): Promise<void> {
+  const storage = storageOf(env, dest);
+  if (storage.folder === null) await storage.write(KEY_FILE, Buffer.from(key, 'latin1'));
+}
+
+/** Undoes `claimKey`, also one that failed. In a bucket another store may have the key by now. */
+export async function removeKey(env: Env, dest: string): Promise<void> {
+  const storage = storageOf(env, dest);
+  if (storage.folder !== null) await storage.remove(KEY_FILE);
+}
+
+/**
+ * Returns an id such as `20261130T173500123Z-4f2a`. It sorts after the folder's other ids even if
+ * the clock has gone back, or differs between two machines.
+ */
+export function nextId(env: Env, ids: readonly string[]): string {
+  const newest = /^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)(\d{3})Z.*/s;
+  const lastMs = Date.parse(ids.at(-1)?.replace(newest, '$1-$2-$3:$4:$5.$6Z') ?? '') || 0;
+  const time = new Date(Math.max(env.clock.nowMs(), lastMs + 1)).toISOString();
+  return `${time.replaceAll(/[-:.]/g, '')}-${Buffer.from(env.random.bytes(2)).toString('hex')}`;
+}
+
+const storePrefix = ({ manifest }: BackupHost): string => `${manifest.store.storeId.slice(0, 8)}-`;
+
+/** Returns the tag of the store's unfinished backups. A copy elsewhere has another. */
+export async function draftTag(engine: BackupHost): Promise<string> {
+  const storeDir = await resolvePlace(engine.env.fs, engine.layout.dir);
+  return `${storePrefix(engine)}${crcText(crc32(storeDir))}@`;
+}
+
+/** Removes the unfinished backups that a crash of this store has left. */
+export async function removeAbandoned(engine: BackupHost, dest: string): Promise<void> {
+  const tag = await draftTag(engine);
+  await storageOf(engine.env, dest).removeDrafts(({ label }) => {
+    const id = label.slice(label.indexOf('@') + 1);
+    const isOfOldRelease = label.startsWith(storePrefix(engine)) && id === label;
+    const isRecorded = engine.manifest.get('backup', label)?.state === 'running';
+    const isOwn = label.startsWith(tag) || isOfOldRelease || isRecorded;
+    return isOwn && !engine.archive.underWay.has(id);
+  });
+}

@@ -1,0 +1,231 @@
+/**
+ * I/O on a folder of backups that may be slow or may hang. A system call cannot be cancelled, so a
+ * job that must end abandons it: the call's promise rejects, and the job unwinds and releases what
+ * it holds in the store. For the folder, that is the same as a crash.
+ */
+import { setMaxListeners } from 'node:events';
+import { BucketException, IoException, overriding } from '../../../io/index.ts';
+import type { Bucket, Env, FileHandle, FileSystem, FolderLock } from '../../../io/index.ts';
+import { withTempInStore } from '../common/temp_folders.ts';
+import { BucketCache } from '../storage/bucket_cache.ts';
+import { isLockKey } from '../storage/bucket_lock.ts';
+import { Precedence } from './precedence.ts';
+
+/** Node has four threads for all files. Calls that hang must leave some to the WAL and to reads. */
+const CALLS_MAX = 2;
+const CALL_TIMEOUT_MS: number = 5 * 60_000;
+const UNLOCK_WAIT_MS = 1000;
+
+/**
+ * All but a `backup` give way to backups. A `chore` adds no backup of its own: it merges, prunes or
+ * checks. Chores make one system call at a time, and share a folder's lock with the other roles.
+ */
+export type Role = 'backup' | 'renewal' | 'chore';
+
+/** Runs a call on `path`. `discard` releases a result that arrives after it was abandoned. */
+type Guard = <T>(
+  path: string,
+  call: () => Promise<T>,
+  discard?: (late: T) => Promise<void>,
+) => Promise<T>;
+
+/** The access of one job. */
+export interface TargetAccess {
+  /** Its sleeps keep no process alive. */
+  readonly env: Env;
+  readonly isStopped: () => boolean;
+  /** Fails the job's pending and later calls with an IoException that has this message. */
+  readonly abandon: (message: string) => void;
+}
+
+export class TargetIo {
+  readonly precedence: Precedence;
+  readonly #env: Env;
+  readonly #storeDir: string;
+  readonly #waiting = new Map<() => Promise<void>, Role>();
+  /** The folder locks by path, each with at most one chore and one other job as its holders. */
+  readonly #locks = new Map<string, { readonly lock: FolderLock; readonly holders: Set<string> }>();
+  /** By URL. */
+  readonly #caches = new Map<string, BucketCache>();
+  #running = 0;
+  #isChoreRunning = false;
+
+  /** Every path outside `storeDir` counts as the target's, because its parents may hang with it. */
+  constructor(env: Env, storeDir: string) {
+    this.precedence = new Precedence(env);
+    this.#env = env;
+    this.#storeDir = storeDir;
+  }
+
+  /** Makes all accesses see what other processes have changed in a bucket since it was listed. */
+  refresh(): void {
+    for (const cache of this.#caches.values()) cache.expire();
+  }
+
+  /** Returns a new access. All of them share the limit on concurrent calls. */
+  access(role: Role = 'backup'): TargetAccess {
+    const { fs, timers, buckets } = this.#env;
+    const requests = new AbortController();
+    setMaxListeners(0, requests.signal);
+    const pending = new Set<() => void>();
+    let reason: string | null = null;
+    const abandon = (message: string): void => {
+      reason ??= message;
+      requests.abort(new BucketException(reason, ''));
+      for (const fail of pending) fail();
+    };
+    const guard: Guard = (path, call, discard) => {
+      if (this.#isOfStore(path)) return call();
+      if (reason !== null) return Promise.reject(new IoException(reason, path));
+      return new Promise((resolve, reject) => {
+        const timer = timers.after(CALL_TIMEOUT_MS, () => abandon(`${path} does not respond`));
+        const leave = (): void => {
+          timer.cancel();
+          pending.delete(fail);
+          this.#waiting.delete(start);
+        };
+        const fail = (): void => {
+          leave();
+          reject(new IoException(reason!, path));
+        };
+        const start = (): Promise<void> =>
+          call()
+            .then((result) => (reason === null ? resolve(result) : discard?.(result)))
+            .catch(reject)
+            .finally(leave);
+        pending.add(fail);
+        this.#enqueue(start, role);
+      });
+    };
+    const env: Env = {
+      ...withTempInStore(this.#env, this.#storeDir),
+      ...(role !== 'backup' && { giveWay: () => this.precedence.giveWay() }),
+      buckets: buckets && ((url) => this.#openBucket(url, requests.signal)),
+      fs: this.#guardFs(fs, guard, role),
+      timers: {
+        after: (ms, task, keepsAlive) => timers.after(ms, task, keepsAlive),
+        soon: (task) => timers.soon(task),
+        sleep: (ms) => new Promise((resolve) => timers.after(ms, resolve)),
+      },
+    };
+    return { env, isStopped: () => reason !== null, abandon };
+  }
+
+  /** An abandoned job still deletes its lock, which would keep out the chores of the next run. */
+  #openBucket(url: string, signal: AbortSignal): Bucket {
+    const { buckets, timers } = this.#env;
+    const bucket = this.#cacheOf(url).wrap(buckets!(url, signal));
+    const remove = (key: string): Promise<void> =>
+      bucket.delete(key).catch((error: unknown) => {
+        if (!signal.aborted || !isLockKey(key)) throw error;
+        const last = new AbortController();
+        const timer = timers.after(UNLOCK_WAIT_MS, () => last.abort(error));
+        return buckets!(url, last.signal)
+          .delete(key)
+          .finally(() => timer.cancel());
+      });
+    return { ...bucket, delete: remove };
+  }
+
+  #cacheOf(url: string): BucketCache {
+    const cache = this.#caches.get(url) ?? new BucketCache();
+    this.#caches.set(url, cache);
+    return cache;
+  }
+
+  #isOfStore(path: string): boolean {
+    return `${path}/`.startsWith(`${this.#storeDir}/`);
+  }
+
+  #enqueue(start: () => Promise<void>, role: Role = 'backup'): void {
+    this.#waiting.set(start, role);
+    this.#startCalls();
+  }
+
+  #startCalls(): void {
+    for (const [start, role] of this.#waiting) {
+      if (this.#running === CALLS_MAX) return;
+      if (role !== 'chore' || !this.#isChoreRunning) void this.#call(start, role === 'chore');
+    }
+  }
+
+  async #call(start: () => Promise<void>, isChore: boolean): Promise<void> {
+    this.#waiting.delete(start);
+    this.#running++;
+    if (isChore) this.#isChoreRunning = true;
+    await start();
+    if (isChore) this.#isChoreRunning = false;
+    this.#running--;
+    this.#startCalls();
+  }
+
+  /** As `guard`, for a call that frees a resource: if it is abandoned, it still runs in its turn. */
+  async #free(guard: Guard, path: string, free: () => Promise<void>): Promise<void> {
+    let isStarted = false;
+    try {
+      await guard(path, () => {
+        isStarted = true;
+        return free();
+      });
+    } catch (error) {
+      if (isStarted) throw error;
+      this.#enqueue(() => free().catch(() => undefined));
+    }
+  }
+
+  #guardFs(fs: FileSystem, guard: Guard, role: Role): FileSystem {
+    const close = (handle: FileHandle): Promise<void> => handle.close();
+    const release = (lock: FolderLock): Promise<void> => lock.release();
+    return overriding(fs, {
+      open: async (path, mode) => {
+        const handle = await guard(path, () => fs.open(path, mode), close);
+        return this.#isOfStore(path) ? handle : this.#guardHandle(handle, guard);
+      },
+      lockFolder: async (path, note) => {
+        const holder = role === 'chore' ? role : 'backup';
+        const held = this.#locks.get(path);
+        const { lock, holders = new Set<string>() } =
+          held?.holders.has(holder) === false
+            ? held
+            : { lock: await guard(path, () => fs.lockFolder(path, note), release) };
+        this.#locks.set(path, { lock, holders: holders.add(holder) });
+        return {
+          setAddress: (address) => guard(path, () => lock.setAddress(address)),
+          release: async () => {
+            if (!holders.delete(holder) || holders.size > 0) return;
+            this.#locks.delete(path);
+            await this.#free(guard, path, () => lock.release());
+          },
+        };
+      },
+      lockHolder: (path) => guard(path, () => fs.lockHolder(path)),
+      readFile: (path) => guard(path, () => fs.readFile(path)),
+      list: (path) => guard(path, () => fs.list(path)),
+      stat: (path) => guard(path, () => fs.stat(path)),
+      realPath: (path) => guard(path, () => fs.realPath(path)),
+      ensureFolder: (path) => guard(path, () => fs.ensureFolder(path)),
+      remove: (path) => guard(path, () => fs.remove(path)),
+      syncFolder: (path) => guard(path, () => fs.syncFolder(path)),
+      rename: (from, to) => guard(to, () => fs.rename(from, to)),
+      link: (from, to) => guard(to, () => fs.link(from, to)),
+      copy: (from, to) => guard(to, () => fs.copy(from, to)),
+      clone: (from, to) => guard(to, () => fs.clone(from, to)),
+    });
+  }
+
+  #guardHandle(handle: FileHandle, guard: Guard): FileHandle {
+    const { path } = handle;
+    return {
+      path,
+      read: (buf, at) => guard(path, () => handle.read(buf, at)),
+      write: (data, at) => guard(path, () => handle.write(data, at)),
+      sync: () => guard(path, () => handle.sync()),
+      truncate: (sizeBytes) => guard(path, () => handle.truncate(sizeBytes)),
+      size: () => guard(path, () => handle.size()),
+      close: () => this.#free(guard, path, () => handle.close()),
+      readSync: (buf, at) => handle.readSync(buf, at),
+      writeSync: (data, at) => handle.writeSync(data, at),
+      syncSync: () => handle.syncSync(),
+    };
+  }
+}

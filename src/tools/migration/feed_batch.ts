@@ -1,0 +1,60 @@
+/** Gathers cells of the change feed into writes whose outcome does not depend on retries. */
+import type { ClusterConnection } from '../../protocol/client/index.ts';
+import type { ChangeCell } from '../../core/feed/index.ts';
+import { BATCH_BYTES, BATCH_CELLS, sizeOf } from './copy.ts';
+
+/** Returns bytes as a string that sorts as they do. */
+export const keyText = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+
+/**
+ * A write whose response was lost is sent again, over the part of it that was applied. So a write
+ * holds each key once, and cells whose order matters go into successive writes.
+ */
+export class FeedBatch {
+  /** By table: its writes in order, each with its cells by key. */
+  readonly #writes = new Map<string, Map<string, ChangeCell>[]>();
+  /** By table and row: the write that has the row's last ordered cell, and that cell's commit. */
+  readonly #turns = new Map<string, { index: number; tso: bigint; isPut: boolean }>();
+  cells = 0;
+  bytes = 0;
+
+  get isFull(): boolean {
+    return this.cells >= BATCH_CELLS || this.bytes >= BATCH_BYTES;
+  }
+
+  has(table: string): boolean {
+    return this.#writes.has(table);
+  }
+
+  cellsOf(table: string): ChangeCell[] {
+    return (this.#writes.get(table) ?? []).flatMap((cells) => [...cells.values()]);
+  }
+
+  /** `isOrdered`: the cell's family has NEW_VERSION_BEHAVIOR, where the order of writes counts. */
+  add(cell: ChangeCell, tso: bigint, isOrdered: boolean): void {
+    const { table, family, ts, type } = cell;
+    const row = keyText(cell.row);
+    const writes = this.#writes.get(table) ?? [];
+    this.#writes.set(table, writes);
+    const index = isOrdered ? this.#turnOf(`${table} ${row}`, tso, type === 'Put') : 0;
+    const key = `${type} ${ts} ${row.length} ${row}${family}:${keyText(cell.qualifier)}`;
+    (writes[index] ??= new Map<string, ChangeCell>()).set(key, cell);
+    this.cells++;
+    this.bytes += sizeOf(cell);
+  }
+
+  #turnOf(row: string, tso: bigint, isPut: boolean): number {
+    const last = this.#turns.get(row);
+    if (last?.tso === tso && last.isPut === isPut) return last.index;
+    const index = (last?.index ?? -1) + 1;
+    this.#turns.set(row, { index, tso, isPut });
+    return index;
+  }
+
+  async send(cluster: ClusterConnection): Promise<void> {
+    for (const [table, writes] of this.#writes) {
+      for (const cells of writes) await cluster.table(table).writeCells(cells.values());
+    }
+  }
+}

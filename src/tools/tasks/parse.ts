@@ -1,0 +1,73 @@
+/**
+ * Checks the members of tasks that came from outside, and returns them. The work itself checks most
+ * options. All throw IllegalArgumentException.
+ */
+import {
+  IllegalArgumentException,
+  requireObject,
+  requireText,
+  shown,
+} from '../../base/model/index.ts';
+
+export type Members = Readonly<Record<string, unknown>>;
+
+/** Checks `tables` and `options`, and passes the other members on. */
+export function parseCommon(given: Members): object {
+  const { tables = null } = given;
+  const isNames = Array.isArray(tables) && tables.every((name) => typeof name === 'string');
+  if (tables !== null && !isNames) {
+    throw new IllegalArgumentException('tables must be a list of names, or null for all');
+  }
+  const options = given['options'] ?? {};
+  if (typeof options !== 'object') throw new IllegalArgumentException('options must be an object');
+  return { ...given, tables, options };
+}
+
+export function parseTable({ table }: Members): string {
+  if (typeof table === 'string') return table;
+  throw new IllegalArgumentException('table must be a name');
+}
+
+export function parseArchive({ keep = null }: Members): object {
+  if (keep === null || typeof keep === 'boolean') return { keep };
+  throw new IllegalArgumentException('keep must be true, false or null');
+}
+
+export function parseDiff(given: Members): object {
+  const { from, to = 'now', options = {} } = given;
+  const table = parseTable(given);
+  if (![from, to].every((at) => at === 'now' || typeof at === 'bigint' || at instanceof Date)) {
+    throw new IllegalArgumentException("from and to must be TSOs, times or 'now'");
+  }
+  if (typeof options === 'object' && options !== null) return { table, from, to, options };
+  throw new IllegalArgumentException('options must be an object');
+}
+
+export function parseRead(given: Members): object {
+  const { get, scan, count, options } = given;
+  const table = parseTable(given);
+  const types = given['types'] === true ? { types: true } : {};
+  if (get instanceof Uint8Array) return { table, get, options: options ?? {}, ...types };
+  if (typeof scan === 'object' && scan !== null) return { table, scan, ...types };
+  if (typeof count === 'object' && count !== null) return { table, count };
+  throw new IllegalArgumentException('a read is a get of bytes, a scan or a count with options');
+}
+
+export function checkSnapshotName({ snapshot }: Members): void {
+  if (typeof snapshot !== 'string') throw new IllegalArgumentException('snapshot must be a name');
+}
+
+/** Returns the parser of a push or pull task. `types` has the `typeof` of each allowed option. */
+export function parseMigration(types: Members, required?: 'url'): (given: Members) => object {
+  return ({ task, url, options = {} }) => {
+    if (required !== undefined) requireText(required, url);
+    requireObject(options, 'options');
+    for (const [name, value] of Object.entries(options)) {
+      const isTyped = value !== null && typeof value === types[name];
+      if (isTyped && (name !== 'tables' || Array.isArray(value))) continue;
+      const refusal = `${task as string} does not take ${shown(value)} as option ${name}`;
+      throw new IllegalArgumentException(refusal);
+    }
+    return { url, options };
+  };
+}

@@ -1,0 +1,92 @@
+/** Gets, scans and counts as tasks. Results go out in pieces, so that they can be streamed. */
+import type { Env } from '../../io/index.ts';
+import { Result, recordedTypes } from '../../base/model/index.ts';
+import type {
+  PortableConnection,
+  ReadOptions,
+  ScanOptions,
+  ValueType,
+} from '../../base/model/index.ts';
+import { Work, countFor, scanFor } from '../work/index.ts';
+import type { WorkOptions } from '../work/index.ts';
+
+/** A piece ends with the result that reaches this size. */
+const PIECE_BYTES = 64 * 1024;
+const RESULTS_AT_ONCE = 100;
+
+export type ReadTask = (
+  | { readonly get: Uint8Array; readonly options: ReadOptions }
+  | { readonly scan: ScanOptions }
+  | { readonly count: ScanOptions }
+) & {
+  /** Sends the column types first. Only command lines up to 0.3.0 ask, and they know no dates. */
+  readonly types?: boolean;
+};
+
+/** Results as they are sent: their packed cells. */
+export interface ReadRows {
+  readonly types?: readonly (readonly [string, ValueType])[];
+  readonly results: readonly {
+    readonly packed: Uint8Array;
+    readonly size: number;
+    readonly partial: boolean;
+  }[];
+}
+
+export interface ReadReport {
+  /** Rows found. */
+  readonly rows: number;
+}
+
+/** Returns the results of a piece. */
+export const resultsOf = ({ results }: ReadRows): Result[] =>
+  results.map(({ packed, size, partial }) => new Result(packed, 0, packed.length, size, partial));
+
+/** Runs the read and passes its pieces to `onItem`. Throws what gets and scans throw, and InterruptedIOException. */
+export async function readFor(
+  connection: PortableConnection,
+  tableName: string,
+  read: ReadTask,
+  { onItem, ...options }: WorkOptions & { onItem?: (item: ReadRows) => Promise<boolean> },
+  env: Env,
+): Promise<ReadReport> {
+  const work = new Work(env, options);
+  work.begin(tableName);
+  const table = connection.table(tableName);
+  if ('count' in read) return { rows: await countFor(work, table, read.count) };
+  if (read.types === true) {
+    const saved = [...(await recordedTypes(connection.admin, tableName))];
+    const types = saved.map(([name, type]) => [name, type === 'date' ? 'long' : type] as const);
+    await onItem?.({ results: [], types });
+  }
+  const send = async (results: readonly Result[]): Promise<boolean> =>
+    (await onItem?.({
+      results: results.map(({ packed, size, partial }) => ({ packed, size, partial })),
+    })) !== false;
+  if ('get' in read) {
+    const result = await table.get(read.get, read.options);
+    if (result !== null) await send([result]);
+    return { rows: result === null ? 0 : 1 };
+  }
+  await using scanner = scanFor(work, table, read.scan);
+  let piece: Result[] = [];
+  let bytes = 0;
+  for (;;) {
+    work.check();
+    const results = await scanner.nextBatch(RESULTS_AT_ONCE);
+    for (const result of results) {
+      piece.push(result);
+      bytes += result.packed.length;
+      if (!result.partial) work.rows++;
+      if (bytes < PIECE_BYTES) continue;
+      work.bytes += bytes;
+      work.tell();
+      if (!(await send(piece))) return { rows: work.rows };
+      piece = [];
+      bytes = 0;
+    }
+    if (results.length === 0) break;
+  }
+  if (piece.length > 0) await send(piece);
+  return { rows: work.rows };
+}

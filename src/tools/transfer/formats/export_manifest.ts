@@ -1,0 +1,129 @@
+/**
+ * The manifest of an export: `_cellar.json` in its folder (sealed_json.ts). Hadoop's tools pass over names that begin with `_`.
+ *
+ *     format "cellar-export", version 1; 2 if a folder has an encoded name (disk_names.ts);
+ *                    3 if CSV has an escaped family name (text_cells.ts)
+ *     id             16 hex digits
+ *     tso, time      the moment that was exported
+ *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
+ *     options        what was asked for
+ *     tables         name, dir, schema, rows, cells, puts, deletes, files: path, sizeBytes, crc32, rows, cells
+ *     notes          remarks for the reader
+ */
+import type { Env } from '../../../io/index.ts';
+import type { TableSchema } from '../../../base/model/index.ts';
+import { EXPORT_MANIFEST, exchangeName } from '../../../storage/manifest/index.ts';
+import { parseTableName } from '../../../base/model/index.ts';
+import { escapeFormulas } from '../../../base/text/index.ts';
+import type { FileEntry } from '../../backup/common/checked_file.ts';
+import { ExportFormatException } from '../../backup/common/errors.ts';
+import { decodeSealed, encodeSealed, leavesFolder } from '../../backup/common/sealed_json.ts';
+import { replaceFile } from '../../backup/common/file_sink.ts';
+
+/** The file format of an export. `sequencefile` is that of HBase's Export tool. */
+export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';
+export const EXPORT_FORMATS: readonly ExportFormat[] = ['sequencefile', 'hfile', 'jsonl', 'csv'];
+
+const SEAL = { format: 'cellar-export', version: 3 };
+
+/** One file of an export, with its counts. */
+export interface ExportedFile extends FileEntry {
+  readonly rows: number;
+  readonly cells: number;
+}
+
+/** One table of an export: its schema, counts and files. */
+export interface ExportedTable {
+  readonly name: string;
+  /** Its folder, relative to the export's. */
+  readonly dir: string;
+  readonly schema: TableSchema;
+  readonly rows: number;
+  readonly cells: number;
+  readonly puts: number;
+  /** Delete markers of all types. */
+  readonly deletes: number;
+  readonly files: readonly ExportedFile[];
+}
+
+/** Describes a finished export: its format, its point in time and its tables. */
+export interface ExportManifest {
+  readonly format: string;
+  readonly version: number;
+  readonly id: string;
+  readonly createdMs: number;
+  readonly tso: string;
+  readonly time: string;
+  readonly exportFormat: ExportFormat;
+  readonly compress: string;
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly tables: readonly ExportedTable[];
+  readonly notes: readonly string[];
+}
+
+/** Returns the folder of `table` in an output that holds the tables `all`. */
+export function tableDir(table: string, all: readonly string[]): string {
+  const { namespace, qualifier } = parseTableName(table);
+  const names = all.map((name) => parseTableName(name));
+  const namespaces = names.map((name) => name.namespace);
+  const siblings = names.flatMap((name) => (name.namespace === namespace ? name.qualifier : []));
+  return `${exchangeName(namespace, namespaces)}/${exchangeName(qualifier, siblings)}`;
+}
+
+function hasEncodedFolder({ name, dir, schema }: ExportedTable, format: ExportFormat): boolean {
+  const { namespace, qualifier } = parseTableName(name);
+  const families = format === 'hfile' ? schema.families.map((family) => family.name) : [];
+  return (
+    dir !== `${namespace}/${qualifier}` ||
+    families.some((family) => exchangeName(family, families) !== family)
+  );
+}
+
+/**
+ * Writes the manifest and returns it as written. It gets a later version only if an older reader
+ * would take an encoded folder or family name for the name itself.
+ */
+export async function writeExportManifest(
+  env: Env,
+  dir: string,
+  manifest: Omit<ExportManifest, 'format' | 'version'>,
+): Promise<ExportManifest> {
+  const isEncoded = manifest.tables.some((table) => hasEncodedFolder(table, manifest.exportFormat));
+  const isEscaped =
+    manifest.exportFormat === 'csv' &&
+    manifest.tables.some(({ schema }) =>
+      schema.families.some(({ name }) => escapeFormulas(name) !== name),
+    );
+  const sealed = { ...SEAL, version: isEscaped ? 3 : isEncoded ? 2 : 1, ...manifest };
+  await replaceFile(env, `${dir}/${EXPORT_MANIFEST}`, encodeSealed(sealed));
+  return sealed;
+}
+
+/** Null if the folder has none. Throws CorruptionException and ExportFormatException for one that cannot be trusted. */
+export async function readExportManifest(env: Env, dir: string): Promise<ExportManifest | null> {
+  const path = `${dir}/${EXPORT_MANIFEST}`;
+  if ((await env.fs.stat(path)) === null) return null;
+  const manifest: unknown = decodeSealed(await env.fs.readFile(path), path, SEAL);
+  if (!isManifest(manifest)) throw new ExportFormatException(`${path} lacks members of an export`);
+  return manifest;
+}
+
+function isManifest(body: unknown): body is ExportManifest {
+  const { tables, exportFormat, notes } = body as Readonly<Record<string, unknown>>;
+  return (
+    Array.isArray(tables) &&
+    Array.isArray(notes) &&
+    EXPORT_FORMATS.some((format) => format === exportFormat) &&
+    (tables as readonly unknown[]).every(isTable)
+  );
+}
+
+function isTable(table: unknown): boolean {
+  const { name, dir, files } = table as Readonly<Record<string, unknown>>;
+  if (typeof name !== 'string' || !Array.isArray(files)) return false;
+  const paths = [
+    dir,
+    ...(files as readonly ({ path?: unknown } | null)[]).map((file) => file?.path),
+  ];
+  return paths.every((path) => !leavesFolder(path));
+}

@@ -1,0 +1,82 @@
+/**
+ * HBase's `Result` message, as Export writes it into SequenceFiles: cells by their fields (Client.proto: Result, Cell.proto:
+ * Cell).
+ *
+ *     Result: 1 cell (repeated)  2 associated_cell_count  3 exists  4 stale  5 partial
+ *     Cell:   1 row  2 family  3 qualifier  4 timestamp  5 cell_type  6 value  7 tags
+ */
+import type { Result } from '../../../base/model/index.ts';
+import { LATEST_HIGH, joinHalves, keyValueSize, writeKeyValue } from '../../../base/cell/index.ts';
+import type { KeyValueParts } from '../../../base/cell/index.ts';
+import {
+  CellWriter,
+  MalformedMessageException,
+  ProtoReader,
+  ProtoWriter,
+  readCell,
+  varintSize,
+} from '../../../protocol/wire/index.ts';
+
+const FIELD_CELL = 1;
+const FIELD_STALE = 4;
+const FIELD_PARTIAL = 5;
+/** The space before a message for its length. */
+const LENGTH_SIZE_MAX = 5;
+
+/** Writes results into one buffer that grows. */
+export class ResultWriter {
+  readonly #writer = new ProtoWriter(64 * 1024);
+  readonly #cells = new CellWriter(this.#writer, true);
+
+  /** Returns the result's message with its length before it: a view, valid until the next call. */
+  delimited(result: Result): Uint8Array {
+    const writer = this.#writer;
+    writer.at = LENGTH_SIZE_MAX;
+    this.#cells.writePacked(result.packed);
+    writer.bool(FIELD_STALE, false);
+    writer.bool(FIELD_PARTIAL, result.partial);
+    const length = writer.at - LENGTH_SIZE_MAX;
+    const from = (writer.at = LENGTH_SIZE_MAX - varintSize(length));
+    writer.uint32Bare(length);
+    return writer.buf.subarray(from, LENGTH_SIZE_MAX + length);
+  }
+}
+
+/** The message is not a valid Result. The file's reader adds the path and offset. */
+export class MessageFault extends Error {
+  override readonly name = 'MessageFault';
+}
+
+/** Passes each cell of a delimited Result to `take`, as a KeyValue. Throws MessageFault. */
+export function readResult(buf: Uint8Array, take: (keyValue: Uint8Array) => void): void {
+  try {
+    const result = new ProtoReader(buf);
+    result.uint64Bare();
+    if (result.high !== 0 || result.low !== buf.length - result.at) {
+      throw new MessageFault('a Result has another length');
+    }
+    while (result.next()) {
+      if (result.field !== FIELD_CELL) result.skip();
+      else take(keyValueOf(readCell(result.message())));
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedMessageException)) throw error;
+    throw new MessageFault(error.message, { cause: error });
+  }
+}
+
+/** The parts of a cell as a KeyValue; lengths that no cell can have throw MessageFault. */
+export function keyValueOf(cell: KeyValueParts): Uint8Array {
+  const { row, family, qualifier, value, tags, timestampHigh, timestampLow, type } = cell;
+  if (row.length === 0 || row.length > 0x7fff)
+    throw new MessageFault(`a row of ${row.length} bytes`);
+  if (family.length > 127) throw new MessageFault(`a family of ${family.length} bytes`);
+  if (tags.length > 0xffff) throw new MessageFault(`tags of ${tags.length} bytes`);
+  if (timestampHigh > LATEST_HIGH)
+    throw new MessageFault(`timestamp ${joinHalves(timestampHigh, timestampLow)} is out of range`);
+  if (type < 0 || type > 255) throw new MessageFault(`cell type ${type}`);
+  const size = keyValueSize(row.length, family.length, qualifier.length, value.length, tags.length);
+  const buf = Buffer.allocUnsafe(size);
+  writeKeyValue(buf, 0, cell);
+  return buf;
+}

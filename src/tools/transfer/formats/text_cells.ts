@@ -1,0 +1,190 @@
+/**
+ * Cells as lines of text, for people and pipelines. Bytes are written as HBase's `toStringBinary` (printable ASCII as it is,
+ * everything else and the backslash as `\xNN`), so nothing is lost.
+ *
+ *     jsonl   {"row":"…","family":"…","qualifier":"…","ts":123,"type":"Put","value":"…","tags":"…"}
+ *             `ts` is a number with all its digits; `value` only of puts, `tags` only if there are any
+ *     csv     row,family,qualifier,ts,type,value,tags     a header line; RFC 4180 quotes where a field needs them
+ *             a character that would begin a spreadsheet formula is `\xNN` too, also in `family`
+ */
+import { fromStringBinary, highOf, lowOf } from '../../../base/cell/index.ts';
+import { closest, type Cell, type CellType } from '../../../base/model/index.ts';
+import { escapeFormulas } from '../../../base/text/index.ts';
+import { keyValueOf, MessageFault } from './result_message.ts';
+
+export const CSV_HEADER = 'row,family,qualifier,ts,type,value,tags';
+
+const TYPE_CODES: ReadonlyMap<string, number> = new Map<CellType, number>([
+  ['Put', 4],
+  ['Delete', 8],
+  ['DeleteFamilyVersion', 10],
+  ['DeleteColumn', 12],
+  ['DeleteFamily', 14],
+]);
+
+const HEX = '0123456789ABCDEF';
+
+/** How each byte is shown: by itself or as \xNN; within JSON text with its backslash and quote escaped. */
+const TEXTS: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
+  const isPlain = byte >= 0x20 && byte <= 0x7e && byte !== 0x5c;
+  return isPlain ? String.fromCharCode(byte) : `\\x${HEX[byte >> 4]}${HEX[byte & 15]}`;
+});
+
+/** The characters of each byte, a row of eight. */
+interface Shown {
+  readonly lengths: Uint8Array;
+  readonly characters: Uint8Array;
+}
+
+function shownAs(texts: readonly string[]): Shown {
+  const characters = new Uint8Array(256 * 8);
+  for (const [byte, text] of texts.entries()) characters.set(Buffer.from(text, 'latin1'), byte * 8);
+  return { lengths: Uint8Array.from(texts, ({ length }) => length), characters };
+}
+
+const SHOWN: Shown = shownAs(TEXTS);
+const SHOWN_IN_JSON: Shown = shownAs(TEXTS.map((text) => JSON.stringify(text).slice(1, -1)));
+
+/** Builds the text as bytes: a string grown by characters keeps every step until it is read. */
+function textOf(bytes: Uint8Array, { lengths, characters }: Shown): string {
+  let length = 0;
+  for (let i = 0; i < bytes.length; i++) length += lengths[bytes[i]!]!;
+  const text = Buffer.allocUnsafe(length);
+  let at = 0;
+  for (let i = 0; i < bytes.length; i++) {
+    const byte = bytes[i]!;
+    const from = byte * 8;
+    const to = from + lengths[byte]!;
+    for (let k = from; k < to; k++) text[at++] = characters[k]!;
+  }
+  return text.toString('latin1');
+}
+
+/** One line, without its end. */
+export function jsonLine(cell: Cell): string {
+  const value = cell.type === 'Put' ? `,"value":${quoted(cell.value)}` : '';
+  const tags = cell.tags.length === 0 ? '' : `,"tags":${quoted(cell.tags)}`;
+  return `{"row":${quoted(cell.row)},"family":${JSON.stringify(cell.family)},"qualifier":${quoted(cell.qualifier)},"ts":${cell.ts},"type":"${cell.type}"${value}${tags}}`;
+}
+
+const quoted = (bytes: Uint8Array): string => `"${textOf(bytes, SHOWN_IN_JSON)}"`;
+
+/** One line, without its end. */
+export function csvLine(cell: Cell): string {
+  return [
+    field(textOf(cell.row, SHOWN)),
+    field(cell.family),
+    field(textOf(cell.qualifier, SHOWN)),
+    String(cell.ts),
+    cell.type,
+    field(textOf(cell.value, SHOWN)),
+    field(textOf(cell.tags, SHOWN)),
+  ].join(',');
+}
+
+function field(plain: string): string {
+  const text = escapeFormulas(plain);
+  return /[",\r\n]/.test(text) || text.startsWith(' ') || text.endsWith(' ')
+    ? `"${text.replaceAll('"', '""')}"`
+    : text;
+}
+
+const NAMES = ['row', 'family', 'qualifier', 'ts', 'type', 'value', 'tags'] as const;
+type Name = (typeof NAMES)[number];
+const DEFAULTS: Partial<Record<Name, string>> = { qualifier: '', type: 'Put', value: '', tags: '' };
+
+/** Returns the KeyValue of a line of JSON. Throws MessageFault, which says what is wrong. */
+export function parseJsonLine(line: string): Uint8Array {
+  let parsed: unknown;
+  try {
+    // Numbers above 2^53 would lose digits, so they are read as text. A quote inside a string has
+    // a backslash before it, and cannot match.
+    parsed = JSON.parse(line.replace(/("ts"\s*:\s*)(\d+)(?:\.0+)?(?=\s*[,}])/, '$1"$2"'));
+  } catch (cause) {
+    throw new MessageFault('this is not a JSON object', { cause });
+  }
+  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
+    throw new MessageFault('this is not a JSON object');
+  }
+  const members = parsed as Record<string, unknown>;
+  for (const name of Object.keys(members)) {
+    if (NAMES.includes(name as Name)) continue;
+    // Further members are ignored, unless they may be meant for one that is absent.
+    const absent = NAMES.filter((one) => !(one in members));
+    const isPut = (members['type'] ?? 'Put') === 'Put';
+    const meant =
+      absent.find((one) => one === 'qualifier' || (one === 'value' && isPut)) ??
+      closest(
+        name,
+        absent.filter((one) => one !== 'tags' || name.length > 3),
+      );
+    if (meant !== null)
+      throw new MessageFault(`member ${name} is unknown, and ${meant} is missing`);
+  }
+  return buildCell((name) => {
+    const member = members[name] ?? DEFAULTS[name];
+    if (typeof member === 'number' && name === 'ts' && Number.isSafeInteger(member))
+      return String(member);
+    if (typeof member !== 'string') throw new MessageFault(`member ${name} is missing or not text`);
+    return member;
+  });
+}
+
+/** The order of the fields in a CSV file without a header. */
+export const CSV_COLUMNS: readonly string[] = NAMES;
+
+/**
+ * Returns the columns that a record of CSV names, in its order; null if it is not a header of
+ * these names. Throws MessageFault for a header with a repeated or missing column.
+ */
+export function parseCsvHeader(fields: readonly string[]): string[] | null {
+  const names = fields
+    .map((one) => one.trim().toLowerCase())
+    .map((one) => (one === 'timestamp' ? 'ts' : one));
+  const isInOrder = names.every((name, i) => !CSV_COLUMNS.includes(name) || name === NAMES[i]);
+  // A header in other words is accepted if it has the shape of ours and contradicts it nowhere.
+  const hasShape = [6, 7].includes(names.length) && names.every((name) => /^[^\d\\]+$/.test(name));
+  if (hasShape && isInOrder) return [...NAMES];
+  if (names.filter((name) => CSV_COLUMNS.includes(name)).length < 3) return null;
+  const twice = names.find((name, i) => CSV_COLUMNS.includes(name) && names.indexOf(name) < i);
+  if (twice !== undefined) throw new MessageFault(`the header has column ${twice} twice`);
+  // A further column is ignored, unless it may be meant for one that is absent.
+  const unknown = names.find((name) => name !== '' && !CSV_COLUMNS.includes(name));
+  const absent = NAMES.find((name) => !names.includes(name));
+  if (unknown !== undefined && absent !== undefined) {
+    throw new MessageFault(`column ${unknown} of the header is unknown, and ${absent} is missing`);
+  }
+  const missing = ['row', 'family', 'qualifier', 'ts', 'value'].find(
+    (name) => !names.includes(name),
+  );
+  if (missing !== undefined) throw new MessageFault(`the header has no column ${missing}`);
+  return names;
+}
+
+/** Returns the KeyValue of a record of CSV with these columns. Throws MessageFault. */
+export function parseCsvFields(fields: readonly string[], columns: readonly string[]): Uint8Array {
+  const isShort = columns.some((name, i) => i >= fields.length && name !== 'tags' && name !== '');
+  if (isShort || fields.some((text, i) => text !== '' && (columns[i] ?? '') === '')) {
+    throw new MessageFault(`${fields.length} fields, not ${columns.length}: ${columns.join(',')}`);
+  }
+  return buildCell((name) => fields[columns.indexOf(name)] ?? DEFAULTS[name] ?? '');
+}
+
+function buildCell(textOfField: (name: Name) => string): Uint8Array {
+  const type = TYPE_CODES.get(textOfField('type').trim());
+  if (type === undefined) throw new MessageFault(`type '${textOfField('type')}' is unknown`);
+  const ts = textOfField('ts').trim().replace(/\.0$/, '');
+  if (!/^\d{1,19}$/.test(ts))
+    throw new MessageFault(`timestamp '${ts}' is not a whole number with all its digits`);
+  return keyValueOf({
+    row: fromStringBinary(textOfField('row')),
+    // A family's name is ASCII without backslashes, so no literal name reads as an escape.
+    family: fromStringBinary(textOfField('family')),
+    qualifier: fromStringBinary(textOfField('qualifier')),
+    timestampHigh: highOf(BigInt(ts)),
+    timestampLow: lowOf(BigInt(ts)),
+    type,
+    value: fromStringBinary(textOfField('value')),
+    tags: fromStringBinary(textOfField('tags')),
+  });
+}

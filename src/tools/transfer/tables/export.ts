@@ -1,0 +1,396 @@
+/**
+ * Exports tables into a folder, as of one moment for all of them (HBase: Export). Each region is
+ * scanned into a part of its own. The manifest is written last: a folder without it is no export.
+ */
+import {
+  afterPrefix,
+  compareBytes,
+  lesserEnd,
+  toBytes,
+  toStringBinary,
+} from '../../../base/cell/index.ts';
+import { scanWithRecordTtls, type RemoteConnection } from '../../../protocol/client/index.ts';
+import { EmbeddedConnection } from '../../../core/engine/index.ts';
+import { compressionNamed } from '../../../base/codec/index.ts';
+import { parentOf } from '../../../io/index.ts';
+import type { Env } from '../../../io/index.ts';
+import {
+  DoNotRetryIOException,
+  IllegalArgumentException,
+  SYSTEM_NAMESPACE,
+  canonicalTableName,
+  familySettings,
+  isOnHBase,
+  scanOfRecords,
+  withoutEntries,
+  parseTableName,
+} from '../../../base/model/index.ts';
+import type {
+  Bytes,
+  Column,
+  Connection,
+  FilterInput,
+  PortableConnection,
+  ScanOptions,
+  TableDescription,
+} from '../../../base/model/index.ts';
+import { syncFolders } from '../../backup/common/checked_file.ts';
+import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
+import type {
+  ExportedFile,
+  ExportedTable,
+  ExportFormat,
+  ExportManifest,
+} from '../formats/export_manifest.ts';
+import { countPuts, openSink } from '../formats/export_sinks.ts';
+import { BackdatedMarkers } from './backdated_markers.ts';
+import { writeOut } from './export_folder.ts';
+import { holdMoment } from './export_moment.ts';
+import type { ExportMoment, MomentOptions } from './export_moment.ts';
+import { keepsMarkers } from './markers.ts';
+import { findSkippedRows, without } from './skip_damage.ts';
+import type { KeyRange, SkippedRows } from './skip_damage.ts';
+import { ReadOnlyConnection } from '../views/read_only.ts';
+import { SEQUENCE_COMPRESSIONS } from '../formats/sequence_file.ts';
+import { scanFor, sideBySide, Work } from '../../work/index.ts';
+import type { WorkOptions } from '../../work/index.ts';
+
+/** The options of {@link Backups.export}. Rows and columns are selected as in a scan. */
+export interface ExportOptions extends WorkOptions, MomentOptions {
+  /** Default `sequencefile`. */
+  readonly format?: ExportFormat;
+  /** The maximum number of versions of each column. Default 1, or all with `raw`. */
+  readonly versions?: number;
+  /** Also exports delete markers and the cells that they hide. */
+  readonly raw?: boolean;
+  readonly columns?: readonly Column[];
+  readonly prefix?: Bytes;
+  readonly start?: Bytes;
+  readonly stop?: Bytes;
+  readonly filter?: FilterInput;
+  /**
+   * The compression, as `cellar export --compress` takes it. Text formats take `none` or `gz`.
+   * Default: none, or the family's for HFiles.
+   */
+  readonly compress?: string;
+  /** The number of regions exported at a time. Default 2. */
+  readonly parallel?: number;
+}
+
+const VERSIONS_ALL = 0x7fffffff;
+const BATCH_ROWS = 500;
+/**
+ * Cells of a row that are held at once. Not applied with a filter, which may need the whole row.
+ */
+const BATCH_CELLS = 10_000;
+
+/** The resolved options. */
+interface Plan {
+  readonly format: ExportFormat;
+  readonly compress: string;
+  readonly raw: boolean;
+  readonly keys: KeyRange;
+  readonly scan: ScanOptions;
+  readonly notes: readonly string[];
+  readonly options: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * Exports the tables (null: all) into `out`, which must be empty or absent, or hold an unfinished
+ * export. Returns the manifest. After a failure or a stop, what it wrote is removed. Throws
+ * InterruptedIOException, IllegalArgumentException, IoException and what scans throw.
+ */
+export async function exportTables(
+  store: Connection | RemoteConnection,
+  env: Env,
+  tables: readonly string[] | null,
+  out: string,
+  options: ExportOptions = {},
+): Promise<ExportManifest> {
+  const work = new Work(env, options);
+  if (tables?.length === 0) throw new IllegalArgumentException('name a table to export, or all');
+  const moment = await holdMoment(store, env, options);
+  try {
+    const plan = planOf(options, moment);
+    const described = await tablesAt(store, tables, moment.tso);
+    for (const table of described) refuseRaw(table, plan);
+    const names = described.map(({ name }) => name);
+    const skipped =
+      options.skipDamaged === true ? await findSkippedRows(store, names, moment.tso, options) : [];
+    const run = { store, work, out, plan, moment, skipped };
+    return await writeOut(work, out, () => exportAll(run, described, options.parallel ?? 2));
+  } finally {
+    await moment.release();
+  }
+}
+
+/** Describes the tables (null: all) as of the export's TSO, or as of now if the store cannot. */
+async function tablesAt(
+  store: PortableConnection,
+  tables: readonly string[] | null,
+  tso: bigint,
+): Promise<TableDescription[]> {
+  const isBackup = store instanceof ReadOnlyConnection && store.moment !== null;
+  const past = store instanceof EmbeddedConnection && !isBackup ? store.engine.past : null;
+  const isOwn = (name: string): boolean => parseTableName(name).namespace !== SYSTEM_NAMESPACE;
+  const names =
+    tables?.map(canonicalTableName) ??
+    (past?.namesAt(tso) ?? (await store.admin.listTables())).filter(isOwn);
+  const described: TableDescription[] = [];
+  for (const name of new Set(names)) {
+    described.push(
+      withoutEntries(past?.describeAt(name, tso) ?? (await store.admin.describeTable(name))),
+    );
+  }
+  return described;
+}
+
+function planOf(options: ExportOptions, moment: ExportMoment): Plan {
+  const { format = 'sequencefile', raw = false } = options;
+  if (!EXPORT_FORMATS.includes(format)) {
+    throw new IllegalArgumentException(
+      `format '${format}' is none of ${EXPORT_FORMATS.join(', ')}`,
+    );
+  }
+  const compress = compressOf(format, options.compress);
+  const notes = [...moment.notes];
+  const range = moment.scan.timeRange ?? null;
+  const versions = options.versions ?? (raw ? VERSIONS_ALL : 1);
+  if (!raw) notes.push('delete markers are not exported (raw exports have them)');
+  const { columns, prefix, start, stop, filter } = options;
+  if (prefix !== undefined && (start !== undefined || stop !== undefined)) {
+    throw new IllegalArgumentException('prefix and start or stop exclude each other');
+  }
+  if (raw && filter !== undefined && !keepsMarkers(filter)) {
+    throw new IllegalArgumentException(
+      'cannot export raw with a filter on cells: it may drop a delete marker and keep the deleted cell; filter by row, or export without raw',
+    );
+  }
+  // A prefix becomes a key range, which each part can cut.
+  const keys =
+    prefix === undefined
+      ? { from: toBytes(start ?? ''), to: toBytes(stop ?? '') }
+      : { from: toBytes(prefix), to: afterPrefix(toBytes(prefix)) };
+  const scan: ScanOptions = {
+    versions,
+    cacheBlocks: false,
+    ...(raw ? { raw } : {}),
+    ...moment.scan,
+    ...(columns === undefined ? {} : { columns }),
+    ...(filter === undefined ? { batch: BATCH_CELLS } : { filter }),
+  };
+  const text = (bytes: Bytes | undefined): string | undefined =>
+    typeof bytes === 'string' || bytes === undefined ? bytes : toStringBinary(bytes);
+  return {
+    format,
+    compress,
+    raw,
+    keys,
+    scan,
+    notes,
+    options: {
+      versions: versions === VERSIONS_ALL ? 'ALL' : versions,
+      raw,
+      startTime: range === null ? undefined : String(range.min),
+      endTime: range === null ? undefined : String(range.max),
+      columns: columns?.map((column) =>
+        typeof column === 'string' ? column : `${column[0]}:${text(column[1])}`,
+      ),
+      prefix: text(prefix),
+      start: text(start),
+      stop: text(stop),
+      filter: typeof filter === 'string' ? filter : filter === undefined ? undefined : 'given',
+    },
+  };
+}
+
+function compressOf(format: ExportFormat, wanted: string | undefined): string {
+  const name = wanted?.toLowerCase() ?? (format === 'hfile' ? '' : 'none');
+  const known =
+    format === 'hfile'
+      ? name === '' || compressionNamed(name) !== null
+      : format === 'sequencefile'
+        ? SEQUENCE_COMPRESSIONS.some((compression) => compression === name)
+        : name === 'none' || name === 'gz';
+  if (!known)
+    throw new IllegalArgumentException(`compression '${wanted}' is not known for ${format}`);
+  return name;
+}
+
+/** No format has write numbers, by which NEW_VERSION_BEHAVIOR decides what a marker hides. */
+function refuseRaw(table: TableDescription, { raw, scan }: Plan): void {
+  if (!raw) return;
+  const wanted = scan.columns?.map((one) => (typeof one === 'string' ? one.split(':')[0] : one[0]));
+  const family = table.families.find(
+    (known) => familySettings(known).newVersionBehavior && (wanted?.includes(known.name) ?? true),
+  );
+  if (family === undefined) return;
+  throw new DoNotRetryIOException(
+    `cannot export table ${table.name} raw: family ${family.name} has NEW_VERSION_BEHAVIOR, and an import would bring its deleted cells back; export it without raw, or take a backup`,
+  );
+}
+
+interface ExportContext {
+  readonly store: PortableConnection;
+  readonly work: Work;
+  readonly out: string;
+  readonly plan: Plan;
+  readonly moment: ExportMoment;
+  readonly skipped: readonly SkippedRows[];
+}
+
+async function exportAll(
+  run: ExportContext,
+  tables: readonly TableDescription[],
+  parallel: number,
+): Promise<ExportManifest> {
+  const { work, out, plan, moment } = run;
+  const { env } = work;
+  const id = Buffer.from(env.random.bytes(8)).toString('hex');
+  const names = tables.map(({ name }) => name);
+
+  const parts = tables.flatMap((table) => partsOf(table, id, tableDir(table.name, names)));
+  await sideBySide(parts, parallel, (part) => exportPart(run, part));
+  const exported = tables.map((table) => tableOf(table, parts));
+  const paths = exported.flatMap(({ files }) => files.map(({ path }) => `${out}/${path}`));
+  await syncFolders(env, paths.map(parentOf), out);
+  const deletes = exported.reduce((sum, table) => sum + table.deletes, 0);
+  return writeExportManifest(env, out, {
+    id,
+    createdMs: env.clock.nowMs(),
+    tso: String(moment.tso),
+    time: new Date(moment.ms).toISOString(),
+    exportFormat: plan.format,
+    compress: plan.compress,
+    options: plan.options,
+    tables: exported,
+    notes: [
+      ...plan.notes,
+      ...(plan.raw ? [`${deletes} delete markers are included`] : []),
+      ...run.skipped.map(skipNote),
+      ...(await moment.leftOut(names)),
+    ],
+  });
+}
+
+function skipNote({ table, from, to, path }: SkippedRows): string {
+  const rows = `['${toStringBinary(from)}', '${toStringBinary(to)}')`;
+  return `rows ${rows} of table ${table} are left out: ${path} is damaged`;
+}
+
+/** The rows of one region. */
+interface Part {
+  readonly table: TableDescription;
+  /** The table's folder in the export. */
+  readonly dir: string;
+  readonly id: string;
+  readonly number: number;
+  readonly from: Uint8Array;
+  /** Exclusive; empty: no end. */
+  readonly to: Uint8Array;
+  rows: number;
+  cells: number;
+  puts: number;
+  files: readonly ExportedFile[];
+}
+
+function partsOf(table: TableDescription, id: string, dir: string): Part[] {
+  const startKeys = table.splits.length === 0 ? [new Uint8Array(0)] : table.splits;
+  return startKeys.map((startKey, number) => ({
+    table,
+    dir,
+    id,
+    number,
+    // While a cluster's first region splits, hbase:meta may not list it.
+    from: number === 0 ? new Uint8Array(0) : startKey,
+    to: table.splits[number + 1] ?? new Uint8Array(0),
+    rows: 0,
+    cells: 0,
+    puts: 0,
+    files: [],
+  }));
+}
+
+async function exportPart(run: ExportContext, part: Part): Promise<void> {
+  const { work, out, plan, moment } = run;
+  const holes = run.skipped.filter(({ table }) => table === part.table.name);
+  const scans = without(part, holes).flatMap((range) => cutScan(plan, range) ?? []);
+  if (scans.length === 0) return;
+  const { table, number, id } = part;
+  work.begin(table.name);
+  const sink = await openSink({
+    work,
+    out,
+    dir: part.dir,
+    format: plan.format,
+    part: number,
+    compress: plan.compress,
+    schema: { ...table },
+    raw: plan.raw,
+    exportId: id,
+    momentMs: moment.ms,
+  });
+  try {
+    for (const scan of scans) await copyRows(run, part, scan, sink);
+    part.files = await sink.finish(part);
+  } catch (error) {
+    await sink.abort();
+    throw error;
+  }
+}
+
+async function copyRows(
+  { store, work, plan, moment }: ExportContext,
+  part: Part,
+  scan: ScanOptions,
+  sink: Awaited<ReturnType<typeof openSink>>,
+): Promise<void> {
+  const markers = BackdatedMarkers.of(store, part.table, scan, moment);
+  const wanted = scanOfRecords(part.table, {
+    ...scan,
+    ...(markers && { timeRange: markers.timeRange }),
+  });
+  const table = store.table(part.table.name);
+  await using scanner = isOnHBase(store)
+    ? scanWithRecordTtls(table, part.table, wanted)
+    : scanFor(work, table, wanted);
+  for (;;) {
+    const results = await scanner.nextBatch(BATCH_ROWS);
+    for (const result of markers?.select(results) ?? results) {
+      const full = sink.add(result);
+      if (full !== null) await full;
+      part.puts += plan.raw ? countPuts(result) : result.size;
+      part.cells += result.size;
+      if (!result.partial) part.rows++;
+    }
+    if (results.length === 0) break;
+    work.rows += results.length;
+    work.check();
+  }
+}
+
+/** Returns the scan of the wanted rows that lie in a range; null if none do. */
+function cutScan({ scan, keys }: Plan, { from, to }: KeyRange): ScanOptions | null {
+  const start = compareBytes(keys.from, from) > 0 ? keys.from : from;
+  const stop = lesserEnd(keys.to, to);
+  if (stop.length === 0) return { ...scan, start };
+  return compareBytes(start, stop) < 0 ? { ...scan, start, stop } : null;
+}
+
+function tableOf(table: TableDescription, all: readonly Part[]): ExportedTable {
+  const parts = all.filter((part) => part.table === table);
+  const sum = (of: (part: Part) => number): number => parts.reduce((n, part) => n + of(part), 0);
+  const cells = sum((part) => part.cells);
+  const puts = sum((part) => part.puts);
+  const { name, attributes, configuration, families } = table;
+  return {
+    name,
+    dir: parts[0]!.dir,
+    schema: { name, attributes, configuration, families },
+    rows: sum((part) => part.rows),
+    cells,
+    puts,
+    deletes: cells - puts,
+    files: parts.flatMap((part) => part.files),
+  };
+}

@@ -1,0 +1,551 @@
+/**
+ * Imports an export into tables (HBase: Import), as puts and markers with their own timestamps.
+ * HFiles are bulk loaded if nothing is filtered, renamed or indexed. An interrupted import resumes when
+ * the same folder is imported into the same table again; its progress is a setting of the manifest.
+ * Writing a cell twice is harmless, because it has its timestamp.
+ *
+ *     setting                       value
+ *     import.<id of export>.<table> <file>:<cells of it that are written>:<table id>:<choice>
+ *
+ * `choice` is a digest of the source table, the filter and the renames. If it or the table id
+ * differs, the import starts from the beginning.
+ */
+import { createHash } from 'node:crypto';
+import { inspect } from 'node:util';
+import { TIMESTAMP_SIZE, TYPE_PUT, equalBytes, rowIn } from '../../../base/cell/index.ts';
+import { KnownIndexes, buildUnready } from '../../../base/records/index.ts';
+import type { RemoteConnection } from '../../../protocol/client/index.ts';
+import { EmbeddedConnection, withoutFaults } from '../../../core/engine/index.ts';
+import { filterMaker, isIncluded } from '../../../base/filter/index.ts';
+import type { CellFilter } from '../../../base/filter/index.ts';
+import { CorruptionException } from '../../../io/index.ts';
+import type { Env } from '../../../io/index.ts';
+import { familySpecOf } from '../../../base/model/descriptors/changes.ts';
+import {
+  DoNotRetryIOException,
+  IllegalArgumentException,
+  NoSuchColumnFamilyException,
+  withCurrentTypes,
+  TableNotEnabledException,
+  TableNotFoundException,
+  canonicalTableName,
+  familySettings,
+  BY_SERVER,
+  parseTable,
+  parseTableName,
+  readIndexes,
+  isOnHBase,
+} from '../../../base/model/index.ts';
+import type {
+  Connection,
+  Durability,
+  FilterInput,
+  PortableConnection,
+  TableDescription,
+  TableSchema,
+  TableSpec,
+} from '../../../base/model/index.ts';
+import { PackedCell } from '../../../storage/region/index.ts';
+import { SKIP_WAL } from '../../../base/mutation/index.ts';
+import { CellWriter } from './cell_writer.ts';
+import { DeferredRows } from './deferred_rows.ts';
+import { LeftOutMarkers } from './markers.ts';
+import { entryFault } from '../../backup/common/checked_file.ts';
+import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
+import type { ExportedTable } from '../formats/export_manifest.ts';
+import { checkExportPart } from '../formats/export_part.ts';
+import { openSource, readCells } from '../formats/import_source.ts';
+import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
+import type { WorkOptions } from '../../work/index.ts';
+
+/** The options of {@link Backups.import}. */
+export interface ImportOptions extends WorkOptions {
+  /** Imports only these tables of the export. */
+  readonly tables?: readonly string[];
+  /** New table names by old name. The key '' renames the only imported table. */
+  readonly rename?: Readonly<Record<string, string>>;
+  /** The number of tables, and over the network of parts, imported at a time. Default 2. */
+  readonly parallel?: number;
+  /** Other names for families. */
+  readonly renameFamilies?: Readonly<Record<string, string>>;
+  /** Rows and cells to take, as HBase's Import filters: by row key, then cell by cell. */
+  readonly filter?: FilterInput;
+  /** Creates missing tables and namespaces from the export's schemas. */
+  readonly create?: boolean;
+  readonly durability?: Durability;
+  /** Cells written at once; default 2000. */
+  readonly batch?: number;
+  /** Leave out the check of all checksums before the first cell is written. */
+  readonly skipVerify?: boolean;
+}
+
+/** The counts of one imported table. */
+export interface ImportedTable {
+  readonly table: string;
+  readonly puts: number;
+  readonly deletes: number;
+  /** Left out by the filter. */
+  readonly filtered: number;
+  /** Cells that an earlier run had written. */
+  readonly resumed: number;
+  /** Tags other than TTL, which cannot be written by clients. */
+  readonly tagsLost: number;
+  /** The table's indexes that the import has built, if any. */
+  readonly builtIndexes?: readonly string[];
+  /** Those that it has left unbuilt, if any. */
+  readonly unbuiltIndexes?: readonly string[];
+  /** For a folder within an export: the files that are missing, added or changed, if any. */
+  readonly warnings?: readonly string[];
+}
+
+const BATCH_CELLS = 2000;
+/** Cells between two saves of the progress. */
+const NOTE_EVERY = 50_000;
+
+/**
+ * Imports the folder. Throws TableNotFoundException, CorruptionException (before anything is written, unless `skipVerify`),
+ * ExportFormatException, InterruptedIOException, and what writing throws.
+ */
+export async function importTables(
+  store: Connection | RemoteConnection,
+  env: Env,
+  dir: string,
+  options: ImportOptions = {},
+): Promise<ImportedTable[]> {
+  const work = new Work(env, options);
+  const source = await openSource(env, dir);
+  const warnings = await checkExportPart(work, source, options.skipVerify !== true);
+  const chosen = chooseTables(source, options);
+  const missing = await missingTables(store, chosen, options);
+  if (options.skipVerify !== true) await checkFiles(work, dir, source);
+  // An export may predate a schema check, or name a class that only its cluster has.
+  const isCellar = !isOnHBase(store);
+  const specs = [...missing].map(([name, schema]) =>
+    specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
+  );
+  for (const spec of specs) parseTable(spec, isCellar ? {} : BY_SERVER);
+  const context: ImportContext = { store, work, source, options, deferred: new Map() };
+  for (const one of chosen)
+    if (!missing.has(one.target)) await new TableImport(context, one).check();
+  for (const spec of specs) await createTable(store, spec);
+  for (const { target } of chosen) {
+    const rows = await DeferredRows.of(store, target);
+    if (rows !== null) context.deferred.set(target, rows);
+  }
+  const parts = chosen.flatMap((one) => {
+    const { table } = one;
+    const isSplit = 'kind' in store && isSeparable(source, table, options);
+    const groups = isSplit ? table.files.map((file) => [file]) : [table.files];
+    return groups.map((files) => ({ of: one, table: { ...table, files } }));
+  });
+  const done = new Map(chosen.map((one) => [one, NOTHING]));
+  await sideBySide(parts, options.parallel ?? 2, async ({ of, table }) => {
+    work.begin(of.target);
+    const counts = await new TableImport(context, { ...of, table }).run();
+    done.set(of, sumOf(done.get(of)!, counts));
+  });
+  for (const rows of context.deferred.values()) await rows.commit(work);
+  const targets = chosen.map(({ target }) => target);
+  const indexes = await buildUnready(store, targets, work, 'All records are imported', {
+    isStrict: true,
+  });
+  return chosen.map((one) => ({
+    table: one.target,
+    ...done.get(one)!,
+    ...indexes.get(one.target),
+    ...(warnings.length > 0 && { warnings }),
+  }));
+}
+
+/**
+ * Whether the table's files can be written in any order. The parts of an export hold one region
+ * each; other files may overlap, and a filter may carry state from row to row.
+ */
+function isSeparable(source: ImportSource, table: SourceTable, { filter }: ImportOptions): boolean {
+  return filter === undefined && (source.manifest !== null || table.format === 'sequencefile');
+}
+
+type Counts = Omit<ImportedTable, 'table' | 'builtIndexes' | 'unbuiltIndexes'>;
+
+const NOTHING: Counts = { puts: 0, deletes: 0, filtered: 0, resumed: 0, tagsLost: 0 };
+
+const sumOf = (a: Counts, b: Counts): Counts => ({
+  puts: a.puts + b.puts,
+  deletes: a.deletes + b.deletes,
+  filtered: a.filtered + b.filtered,
+  resumed: a.resumed + b.resumed,
+  tagsLost: a.tagsLost + b.tagsLost,
+});
+
+interface ImportContext {
+  readonly store: Connection | RemoteConnection;
+  readonly work: Work;
+  readonly source: ImportSource;
+  readonly options: ImportOptions;
+  /** For each target that has a unique index or an expiry horizon. */
+  readonly deferred: Map<string, DeferredRows>;
+}
+
+interface Chosen {
+  readonly table: SourceTable;
+  readonly target: string;
+}
+
+function chooseTables(source: ImportSource, options: ImportOptions): Chosen[] {
+  const { tables } = options;
+  const rename = new Map(
+    Object.entries(options.rename ?? {}).map(([from, to]) => [
+      from === '' ? '' : canonicalTableName(from),
+      to,
+    ]),
+  );
+  const wanted = tables?.map(canonicalTableName);
+  const known = source.tables.flatMap(({ name }) => (name === null ? [] : [name]));
+  const stranger = [...(wanted ?? []), ...rename.keys()].find(
+    (name) => name !== '' && known.length > 0 && !known.includes(name),
+  );
+  if (stranger !== undefined) {
+    throw new TableNotFoundException(
+      `the export has no table ${stranger}; it has ${known.join(', ')}`,
+    );
+  }
+  const taken = source.tables.filter(
+    ({ name }) => name === null || wanted === undefined || wanted.includes(name),
+  );
+  if (rename.has('') && taken.length > 1) {
+    throw new IllegalArgumentException(
+      `the export has tables ${known.join(', ')}: choose the one for ${rename.get('')}, or rename each`,
+    );
+  }
+  return taken.map((table) => {
+    const target =
+      rename.get(table.name ?? '') ?? rename.get('') ?? table.name ?? wanted?.[0] ?? null;
+    if (target === null) {
+      throw new IllegalArgumentException(`${table.dir} names no table: give one with --table`);
+    }
+    return { table, target: canonicalTableName(target) };
+  });
+}
+
+/** The tables to make, by name. Throws TableNotFoundException for one that may not be made. */
+async function missingTables(
+  store: PortableConnection,
+  chosen: readonly Chosen[],
+  options: ImportOptions,
+): Promise<Map<string, TableSchema>> {
+  const missing = new Map<string, TableSchema>();
+  for (const { table, target } of chosen) {
+    if (await store.admin.tableExists(target)) continue;
+    if (options.create !== true || table.schema === null) {
+      throw new TableNotFoundException(`Table '${target}' was not found: create it first`);
+    }
+    if (!missing.has(target)) missing.set(target, table.schema);
+  }
+  return missing;
+}
+
+async function createTable({ admin }: PortableConnection, spec: TableSpec): Promise<void> {
+  const { namespace } = parseTableName(spec.name);
+  if (!(await admin.listNamespaces()).includes(namespace)) await admin.createNamespace(namespace);
+  await admin.createTable(spec);
+}
+
+function specOf(schema: TableSchema, options: ImportOptions): TableSpec {
+  const renamed = new Map(Object.entries(options.renameFamilies ?? {}));
+  const families = schema.families.map((family) =>
+    familySpecOf({ ...family, name: renamed.get(family.name) ?? family.name }),
+  );
+  const attributes = withCurrentTypes({ attributes: schema.attributes, families }, renamed);
+  return {
+    name: schema.name,
+    // A read-only table would refuse the import. A push leaves its tables so at the cut-over.
+    METADATA: { ...attributes, READONLY: null },
+    CONFIGURATION: schema.configuration,
+    families,
+  };
+}
+
+async function checkFiles(work: Work, dir: string, source: ImportSource): Promise<void> {
+  work.begin('checking');
+  for (const entry of source.manifest?.tables.flatMap(({ files }) => files) ?? []) {
+    const fault = await entryFault(work, dir, entry);
+    if (fault === null) continue;
+    throw new CorruptionException(`the export is damaged: ${fault};`, `${dir}/${entry.path}`, 0);
+  }
+}
+
+class TableImport {
+  readonly #store: Connection | RemoteConnection;
+  readonly #work: Work;
+  readonly #source: ImportSource;
+  readonly #from: SourceTable;
+  readonly #target: string;
+  readonly #options: ImportOptions;
+  readonly #writer: CellWriter;
+  readonly #deferred: DeferredRows | null;
+  readonly #filter: CellFilter | null;
+  readonly #view = new PackedCell();
+  /** The table's id at the start. A truncation removes the imported cells, and changes the id. */
+  readonly #tableId: number | null;
+  readonly #leftOut = new LeftOutMarkers();
+  /** Families of the target that have NEW_VERSION_BEHAVIOR. */
+  #orderedFamilies: readonly string[] = [];
+  /** A bulk load would bypass an index of the target. */
+  #isIndexed = false;
+  #filtered = 0;
+  #resumed = 0;
+  #row: Uint8Array = new Uint8Array(0);
+  #isRowFiltered = false;
+
+  constructor(
+    { store, work, source, options, deferred }: ImportContext,
+    { table, target }: Chosen,
+  ) {
+    this.#store = store;
+    this.#work = work;
+    this.#source = source;
+    this.#from = table;
+    this.#target = target;
+    this.#options = options;
+    this.#deferred = deferred.get(target) ?? null;
+    this.#writer = new CellWriter(store.table(target), options, this.#deferred);
+    this.#tableId =
+      store instanceof EmbeddedConnection ? store.engine.catalog.get(target).id : null;
+    const { filter } = options;
+    const random = (below: number): number => work.env.random.int(below);
+    this.#filter = filter === undefined ? null : filterMaker(filter)({ reversed: false, random });
+  }
+
+  /**
+   * Throws what the target would refuse, and writes nothing. The cells are read only if the export's
+   * manifest leaves a doubt; without a manifest, unless `skipVerify`.
+   */
+  async check(): Promise<void> {
+    const described = await this.#describeTarget();
+    const { enabled, families } = described;
+    const [index] = KnownIndexes.of(this.#store, this.#target, described).maintained;
+    if (index !== undefined) {
+      throw new DoNotRetryIOException(
+        `cannot import into ${this.#target}: on Apache HBase that would bypass index ${index.index.name}. Drop it, and declare it again afterwards`,
+      );
+    }
+    if (!enabled) {
+      throw new TableNotEnabledException(`cannot import into ${this.#target}: it is disabled`);
+    }
+    const has = (family: string): boolean => families.some(({ name }) => name === family);
+    const exported = this.#exported();
+    const isSettled =
+      exported === undefined
+        ? this.#options.skipVerify === true || this.#loadingStore() !== null
+        : exported.schema.families.every(({ name }) => has(this.#renamed(name))) &&
+          (exported.deletes === 0 || this.#orderedFamilies.length === 0);
+    if (isSettled) return;
+    for (const file of this.#from.files) {
+      for await (const cells of readCells(this.#work.env, this.#from.format, file)) {
+        const lacking = this.#admit(cells).find((cell) => !has(this.#familyOf(cell)));
+        if (lacking !== undefined) {
+          throw new NoSuchColumnFamilyException(
+            `cannot import into ${this.#target}: it has no family ${this.#familyOf(lacking)}; add it, or use --rename-family`,
+          );
+        }
+        this.#work.check();
+      }
+    }
+  }
+
+  async #describeTarget(): Promise<TableDescription> {
+    const described = await this.#store.admin.describeTable(this.#target);
+    this.#orderedFamilies = described.families
+      .filter((family) => familySettings(family).newVersionBehavior)
+      .map(({ name }) => name);
+    this.#isIndexed = readIndexes(described).some(({ state }) => state !== 'unbuilt');
+    return described;
+  }
+
+  /** Returns the store if it takes the files by a bulk load. A server cannot see them. */
+  #loadingStore(): Connection | null {
+    const store = this.#store;
+    const renames = Object.keys(this.#options.renameFamilies ?? {}).length > 0;
+    const isWhole = this.#from.format === 'hfile' && this.#filter === null && !renames;
+    return isWhole && !this.#isIndexed && !('kind' in store) ? store : null;
+  }
+
+  async run(): Promise<Counts> {
+    await this.#describeTarget();
+    const store = this.#loadingStore();
+    if (store !== null) await this.#bulkLoad(store);
+    else await this.#writeAll();
+    const { puts, deletes, tagsLost } = this.#writer;
+    return { puts, deletes, filtered: this.#filtered, resumed: this.#resumed, tagsLost };
+  }
+
+  async #bulkLoad({ admin }: Connection): Promise<void> {
+    // A table without rows has no folder.
+    if (this.#from.files.length === 0) return;
+    const { cells } = await admin.bulkLoad(this.#target, this.#from.dir);
+    const counted = this.#exported();
+    this.#writer.puts = counted?.puts ?? cells;
+    this.#writer.deletes = counted?.deletes ?? 0;
+  }
+
+  /** Returns the table's entry in the export's manifest. */
+  #exported(): ExportedTable | undefined {
+    return this.#source.manifest?.tables.find(({ name }) => name === this.#from.name);
+  }
+
+  async #writeAll(): Promise<void> {
+    const began = this.#progress();
+    for (const [index, file] of this.#from.files.entries()) {
+      if (index < began.file) {
+        this.#resumed += this.#exported()?.files[index]?.cells ?? 0;
+        continue;
+      }
+      await this.#writeFile(index, file, index === began.file ? began.cells : 0);
+      await this.#note(index + 1, 0);
+    }
+    if (!(this.#store instanceof EmbeddedConnection)) return;
+    await this.#store.engine.manifest.saveSetting(this.#setting, null);
+  }
+
+  /** Writes the cells of a file after the first `skip`. */
+  async #writeFile(index: number, file: SourceFile, skip: number): Promise<void> {
+    const { batch = BATCH_CELLS } = this.#options;
+    let seen = 0;
+    let noted = skip;
+    let pending: Uint8Array[] = [];
+    for await (const cells of readCells(this.#work.env, this.#from.format, file)) {
+      for (const cell of cells) {
+        if (pending.length >= batch && !this.#continuesRecord(pending, cell, batch)) {
+          await this.#write(pending).catch(async (error: unknown) => {
+            // A cancellation is noticed only after the write, so that progress is saved.
+            if (error instanceof InterruptedIOException) await this.#note(index, seen, true);
+            throw error;
+          });
+          pending = [];
+          if (seen - noted >= NOTE_EVERY) await this.#note(index, (noted = seen));
+        }
+        if (++seen <= skip) this.#resumed++;
+        else pending.push(cell);
+      }
+    }
+    await this.#write(pending);
+  }
+
+  /** Returns whether a full batch must take the cell too, so that a duplicate leaves no half record. */
+  #continuesRecord(pending: readonly Uint8Array[], cell: Uint8Array, batch: number): boolean {
+    if (this.#deferred === null || pending.length >= batch + BATCH_CELLS) return false;
+    return equalBytes(rowIn(pending.at(-1)!, 0), rowIn(cell, 0));
+  }
+
+  get #setting(): string {
+    return `import.${this.#source.id}.${this.#target}`;
+  }
+
+  get #choice(): string {
+    const { filter, renameFamilies = {} } = this.#options;
+    const whole = {
+      depth: null,
+      maxArrayLength: null,
+      maxStringLength: null,
+      sorted: true,
+      customInspect: false,
+    };
+    const text = inspect([this.#from.name, filter, renameFamilies], whole);
+    return createHash('sha256').update(text).digest('hex').slice(0, 16);
+  }
+
+  /** Where an earlier run stopped. */
+  #progress(): { readonly file: number; readonly cells: number } {
+    const none = { file: 0, cells: 0 };
+    if (!(this.#store instanceof EmbeddedConnection)) return none;
+    const value = this.#store.engine.manifest.get('setting', this.#setting)?.value;
+    const match = /^(\d+):(\d+):(\d+):(\w+)$/.exec(value ?? '');
+    // A table that was dropped or truncated since has lost the imported cells.
+    if (match === null || Number(match[3]) !== this.#tableId) return none;
+    if (match[4] !== this.#choice) return none;
+    return { file: Number(match[1]), cells: Number(match[2]) };
+  }
+
+  /** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
+  #skipsLog({ engine }: EmbeddedConnection): boolean {
+    const { durability = 'USE_DEFAULT' } = this.#options;
+    if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
+    const isDefault = engine.settings.durability === 'SKIP_WAL';
+    const { familyDurability } = engine.catalog.get(this.#target);
+    return familyDurability.some((own) => own === SKIP_WAL || (own === 0 && isDefault));
+  }
+
+  async #note(file: number, cells: number, isLast: boolean = false): Promise<void> {
+    if (!(this.#store instanceof EmbeddedConnection)) return;
+    // A resumed import must read the deferred rows again.
+    if (this.#deferred?.isEmpty === false) return;
+    // The saved progress must be on disk. With SKIP_WAL that takes a flush, which would cost more
+    // than it gains, so only the last progress is saved.
+    if (this.#skipsLog(this.#store)) {
+      if (!isLast) return;
+      const { background, catalog } = this.#store.engine;
+      await background.flushTable(catalog.get(this.#target));
+    }
+    await this.#store.sync();
+    const value = `${file}:${cells}:${this.#tableId}:${this.#choice}`;
+    await this.#store.engine.manifest.saveSetting(this.#setting, value);
+  }
+
+  /** Returns the cells that the filter keeps. Throws for a marker that the target cannot take. */
+  #admit(cells: readonly Uint8Array[]): readonly Uint8Array[] {
+    if (this.#orderedFamilies.length > 0) for (const cell of cells) this.#refuseOrderedMarker(cell);
+    return this.#filter === null ? cells : cells.filter((cell) => !this.#isFiltered(cell));
+  }
+
+  #renamed(family: string): string {
+    const { renameFamilies = {} } = this.#options;
+    return Object.hasOwn(renameFamilies, family) ? renameFamilies[family]! : family;
+  }
+
+  /** Returns the family of the target that a cell goes to. */
+  #familyOf(cell: Uint8Array): string {
+    this.#view.setKeyValue(cell, 0, cell.length);
+    const { rowAt, rowLength, qualifierAt } = this.#view;
+    const name = cell.subarray(rowAt + rowLength + 1, qualifierAt);
+    return this.#renamed(Buffer.from(name).toString('latin1'));
+  }
+
+  async #write(cells: readonly Uint8Array[]): Promise<void> {
+    const kept = this.#admit(cells);
+    this.#filtered += cells.length - kept.length;
+    await this.#writer.write(kept);
+    this.#work.cells += cells.length;
+    await this.#work.step(cells.reduce((sum, cell) => sum + cell.length, 0));
+  }
+
+  #isFiltered(cell: Uint8Array): boolean {
+    const filter = this.#filter!;
+    this.#view.setKeyValue(cell, 0, cell.length);
+    const { rowAt, rowLength } = this.#view;
+    const row = cell.subarray(rowAt, rowAt + rowLength);
+    if (Buffer.compare(row, this.#row) !== 0) {
+      this.#row = row;
+      filter.reset();
+      this.#leftOut.reset();
+      this.#isRowFiltered = filter.filterRowKey(this.#view);
+    }
+    if (this.#isRowFiltered || this.#leftOut.hides(this.#view)) return true;
+    if (isIncluded(filter.filterCell(this.#view))) return false;
+    this.#leftOut.add(cell);
+    return true;
+  }
+
+  /**
+   * Refuses a marker for a family with NEW_VERSION_BEHAVIOR. An export has a marker before the puts
+   * that it hides, and written in that order it would hide none of them.
+   */
+  #refuseOrderedMarker(cell: Uint8Array): void {
+    this.#view.setKeyValue(cell, 0, cell.length);
+    if (cell[this.#view.timestampAt + TIMESTAMP_SIZE] === TYPE_PUT) return;
+    const family = this.#familyOf(cell);
+    if (!this.#orderedFamilies.includes(family)) return;
+    throw new DoNotRetryIOException(
+      `cannot import delete markers into table ${this.#target}: family ${family} has NEW_VERSION_BEHAVIOR, so deleted cells would come back; export without raw`,
+    );
+  }
+}

@@ -1,0 +1,29 @@
+/** Scans within a long job. */
+import { EmbeddedConnection, EmbeddedTable } from '../../core/engine/index.ts';
+import { canonicalTableName } from '../../base/model/index.ts';
+import type { Connection, PortableTable, ScanOptions, Scanner } from '../../base/model/index.ts';
+import type { Work } from './work.ts';
+
+/** A scan that a stop ends within a batch, too: a filter may let nothing through for long. */
+export function scanFor(work: Work, table: PortableTable, options: ScanOptions): Scanner {
+  if (!(table instanceof EmbeddedTable)) return table.scan(options);
+  return table.scan(options, () => work.check());
+}
+
+/** A count that a stop ends. */
+export function countFor(work: Work, table: PortableTable, options: ScanOptions): Promise<number> {
+  if (!(table instanceof EmbeddedTable)) return table.count(options);
+  return table.count(options, () => work.check());
+}
+
+/** About how many bytes a scan of these tables goes through: that of their files. 0 for a store that does not say. */
+export function scanBytes(store: Connection, tables: readonly string[]): number {
+  if (!(store instanceof EmbeddedConnection)) return 0;
+  const { manifest, catalog } = store.engine;
+  const ids = new Set(tables.map((name) => catalog.find(canonicalTableName(name))?.id));
+  let bytes = 0;
+  for (const { tableId, regionId, removedTso, sizeBytes } of manifest.all('file')) {
+    if (regionId !== null && removedTso === null && ids.has(tableId)) bytes += sizeBytes;
+  }
+  return bytes;
+}

@@ -1,4 +1,0 @@
-/** The context of a long job, such as a backup: its cancellation, rate limit and progress. */
-export * from './scans.ts';
-export * from './work.ts';
-export { InterruptedIOException, type WorkFigures } from '../model/index.ts';

@@ -1,0 +1,217 @@
+/** A change of a declaration harms no record. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { openToolTable } from '../../../../src/base/records/index.ts';
+import { codecs, declareTable, mapOf, required } from '../../../../src/index.ts';
+import { TestMachine } from '../../../../src/testing/index.ts';
+import { WAYS, reach } from '../../../support/ways.ts';
+
+const { text } = codecs;
+const FULL = { plan: required(text), note: text };
+const OPTIONAL = { plan: text, note: text };
+
+async function start() {
+  const machine = new TestMachine();
+  const db = await machine.open();
+  onTestFinished(() => db.close());
+  const declare = (fields, more = {}) => declareTable(db, { name: 't', fields, ...more });
+  async function leaveValueBehind(table) {
+    await table.put('expired', { plan: 'free' }, { ttl: 5000 });
+    await table.update('expired', { note: 'stays' });
+    machine.clock.advance(10_000);
+  }
+  return { machine, db, declare, leaveValueBehind };
+}
+
+test.each([
+  [(t) => t.put('new', { note: 'n' }), { note: text }],
+  [(t) => t.batch([{ replace: 'new', values: { note: 'n' } }]), OPTIONAL],
+  [(t) => t.transact('', async (tx) => tx.put('new', { m: { k: 'v' } })), { m: mapOf(text) }],
+  [(t) => t.increment('new', { n: 1 }), { n: codecs.long }],
+])('a field is checked again after %s, but not in leftovers', async (write, fields) => {
+  const { declare, leaveValueBehind } = await start();
+  await leaveValueBehind(await declare(FULL));
+  await write(await declare(fields));
+  await expect(declare(FULL)).rejects.toThrow("'new' lacks the required field plan");
+  await (await declare(OPTIONAL)).put('new', { plan: 'free' });
+  expect(await (await declare(FULL)).count()).toBe(1);
+});
+
+test.each(['a program', 'a tool'])('a field that %s has removed is missed', async (writer) => {
+  const { machine, db, declare } = await start();
+  await (await declare(FULL)).put('a', { plan: 'free', note: 'n' });
+  machine.clock.advance(10_000);
+  const table = await declare(OPTIONAL);
+  if (writer === 'a program') await table.update('a', {}, { remove: ['plan'] });
+  else {
+    const tool = await openToolTable(db, 't', await db.admin.describeTable('t'), 'cells');
+    await tool.delete('a', { columns: ['d:plan'] });
+  }
+  await expect(declare(FULL)).rejects.toThrow("'a' lacks");
+});
+
+test.each([{ note: text }, OPTIONAL])(
+  'script %# only reads, and fails no start',
+  async (fields) => {
+    const { declare, leaveValueBehind } = await start();
+    const table = await declare(FULL);
+    await (await declare(fields)).count();
+    await leaveValueBehind(table);
+    expect(await (await declare(FULL)).count()).toBe(0);
+    expect(await (await declare({ renamed: required(text), note: text })).count()).toBe(0);
+  },
+);
+
+test.each([(t) => t.put('a', { hits: 1n }), (t) => t.increment('a', { hits: 1 })])(
+  'a value of %s outlives its record, and fails no start',
+  async (write) => {
+    const { machine, declare } = await start();
+    await (await declare(FULL, { ttl: 10_000 })).put('a', { plan: 'free' });
+    machine.clock.advance(6000);
+    await write(await declare({ hits: codecs.long }));
+    machine.clock.advance(6000);
+    const table = await declare(FULL);
+    expect([await table.count(), await table.raw.count()]).toEqual([0, 1]);
+  },
+);
+
+test.each([
+  [OPTIONAL, 'value'],
+  [{ note: required(text) }, 'value'],
+  [{ note: text }, 'record'],
+])('rollback %# is checked in a table with a ttl', async (fields, expiry) => {
+  const { declare } = await start();
+  await declare(FULL, { ttl: 10_000, expiry });
+  await (await declare(fields)).put('new', { note: 'n' });
+  await expect(declare(FULL)).rejects.toThrow("'new' lacks");
+});
+
+test.each(['a start', 'a restore'])('an older handle is still checked after %s', async (event) => {
+  const { db, declare } = await start();
+  await (await declare(FULL)).put('a', { plan: 'free' });
+  await db.admin.snapshot('s', 't');
+  const older = await declare({ note: text });
+  await older.put('a', { note: 'n' });
+  if (event === 'a start') await declare(FULL);
+  else {
+    await db.admin.disableTable('t');
+    await db.admin.restoreSnapshot('s');
+    await db.admin.enableTable('t');
+  }
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 1000);
+  await older.put('late', { note: 'n' });
+  await expect(declare(FULL)).rejects.toThrow("'late' lacks");
+});
+
+test('no deadline remains when an older version removes the last value of its record', async () => {
+  const { declare } = await start();
+  await declare(FULL, { expiry: 'record' });
+  const older = await declare({ note: text });
+  await older.put('a', { note: 'n' });
+  await older.delete('a', { columns: ['note'] });
+  expect(await older.raw.count()).toBe(0);
+});
+
+test("a batch of expiring records keeps its order under another declaration's unique index", async () => {
+  const { declare } = await start();
+  const older = await declare(OPTIONAL, { expiry: 'record' });
+  await declare(OPTIONAL, { indexes: { byNote: { on: ['note'], unique: true } } });
+  const outcomes = await older.batch(
+    ['ax', 'ay', 'bx', 'cy'].map(([put, note]) => ({ put, values: { note } })),
+  );
+  expect(outcomes.map(({ ok }) => ok)).toEqual([true, true, true, false]);
+});
+
+test('a removal keeps the other values of a row from before record expiry', async () => {
+  const { declare } = await start();
+  const { raw } = await declare(FULL, { expiry: 'record' });
+  await raw.put('a', { 'd:note': 'n', 'd:city': 'Bern' });
+  const older = await declare({ note: text, city: text });
+  await older.delete('a', { columns: ['note'] });
+  expect(await older.get('a')).toEqual({ city: 'Bern' });
+});
+
+test('a writer that gives its optional field causes no check', async () => {
+  const { declare, leaveValueBehind } = await start();
+  await declare(FULL);
+  await leaveValueBehind(await declare(OPTIONAL));
+  expect(await (await declare(FULL)).count()).toBe(0);
+});
+
+test('a record of an older handle is found and completed through an optional field', async () => {
+  const { declare } = await start();
+  const older = await declare({ note: text });
+  const newer = await declare(FULL);
+  await older.put('late', { note: 'n' });
+  const between = await declare(OPTIONAL);
+  for await (const { row } of between.scan({ where: { plan: { exists: false } } }))
+    await between.update(row, { plan: 'free' });
+  expect(await newer.get('late')).toEqual({ plan: 'free', note: 'n' });
+});
+
+test.each([{ city: text }, {}])(
+  'a ttl leaves the map of another family alone, case %#',
+  async (more) => {
+    const { machine, db, declare } = await start();
+    await db.admin.createTable({ name: 't', families: ['d', 'login'] });
+    const profiles = await declare({ ...more, likes: mapOf(text) });
+    await profiles.put('a', { likes: { tea: 'green' } });
+    for (const ttl of [2000, 1000]) await declare({ token: text }, { family: 'login', ttl });
+    machine.clock.advance(10_000);
+    expect(await profiles.get('a')).toEqual({ likes: { tea: 'green' } });
+  },
+);
+
+test.each(WAYS)('on %s, the past is readable across a new map and a new index', async (way) => {
+  const db = await reach(way);
+  const fields = { ...FULL, old: mapOf(text) };
+  const indexes = { byPlan: { on: ['plan'] } };
+  const first = await declareTable(db, { name: 'u', fields, indexes });
+  const asOf = await first.put('a', { plan: 'free', old: { k: 'v' } });
+  await using pin = await db.snapshot();
+  const now = await declareTable(db, {
+    name: 'u',
+    fields: { ...fields, m: mapOf(text) },
+    indexes: { ...indexes, byNote: { on: ['note'] } },
+  });
+  await now.put('a', { plan: 'paid', m: { k: 'v' } });
+  const then = { plan: 'free', old: { k: 'v' }, m: {} };
+  for (const [table, at] of [
+    [now, { asOf }],
+    [now.within(pin), {}],
+  ]) {
+    expect(await table.getMany(['a', 'b'], at)).toEqual([then, null]);
+    expect(await table.get('a', { ...at, select: ['m:k'] })).toEqual({ m: {} });
+    expect(await table.exists('a', { ...at, columns: ['m'] })).toBe(false);
+    expect(await table.history('a', 'm:k', at)).toEqual([]);
+    expect((await table.raw.get('a', at)).cells).toHaveLength(2);
+    expect(await table.raw.count(at)).toBe(1);
+    for (const reader of [table, table.index('byPlan')]) {
+      expect((await reader.scan(at).toArray())[0].values).toEqual(then);
+      expect((await reader.page(at)).records[0].values).toEqual(then);
+      expect(await reader.count({ ...at, where: { m: { k: 'v' } } })).toBe(0);
+      expect(await reader.count({ ...at, where: { m: { k: { exists: false } } } })).toBe(1);
+    }
+  }
+  expect((await now.batch([{ get: 'a', options: { asOf } }]))[0].values).toEqual(then);
+});
+
+test.each([true, false])(
+  'equality follows a codec that was wrapped later, unique: %s',
+  async (unique) => {
+    const { declare } = await start();
+    const more = { indexes: { by: { on: ['email'], unique } } };
+    const plain = await declare({ email: text }, more);
+    for (const email of ['Old@x', 'invalid']) await plain.put(email, { email });
+    const encode = (value) => text.encode(value.includes('@') ? value.toLowerCase() : null);
+    const table = await declare({ email: { ...text, encode } }, more);
+    await table.put('New@x', { email: 'New@x' });
+    for (const email of ['Old@x', 'invalid', 'New@x']) {
+      expect((await table.index('by').get([email])).row).toBe(email);
+      const counts = [email, { in: [email] }, { ne: email }].map((one) =>
+        table.count({ where: { email: one } }),
+      );
+      expect(await Promise.all(counts)).toEqual([1, 1, 2]);
+    }
+    expect(await table.count({ where: { email: { prefix: 'New@' } } })).toBe(0);
+  },
+);

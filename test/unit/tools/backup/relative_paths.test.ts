@@ -1,0 +1,22 @@
+/** A relative path names another folder in each working directory. */
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { open } from '../../../../src/embedded/index.ts';
+import { realEnv } from '../../../../src/io/index.ts';
+
+test('a chain is recorded under its absolute path, by which it can be released', async () => {
+  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-relative-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dest = path.join(dir, 'backups');
+  mkdirSync(dest);
+  await using db = await open(path.join(dir, 'db'), { env: realEnv({ workersMax: 0 }) });
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const owners = () => db.engine.archive.needs().map(({ owner }) => owner);
+  const { id } = await db.backups.create(path.relative('.', dest));
+  expect(owners()).toEqual([`backup ${id} in ${dest}`]);
+  rmSync(dest, { recursive: true });
+  await db.backups.create(dest, { standalone: true });
+  expect(owners()).toEqual([]);
+});
