@@ -1,19 +1,19 @@
 /** `npm run bench`: Cellar beside embedded peers, and its server beside Apache HBase. See docs/bench.md. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { load, machine } from './common/machine.ts';
-import { cellarVersion } from './common/peers.ts';
-import { BASELINE, embeddedField } from './embedded/field.ts';
-import { describeRow } from './report/figures.ts';
-import { writePages } from './report/pages.ts';
-import { mergeRows, readResult, writeResult } from './report/results.ts';
-import { USAGE, listWorkloads, parseOptions } from './run/options.ts';
-import type { Options } from './run/options.ts';
-import { runDataset } from './run/turns.ts';
-import type { Row } from './run/turns.ts';
-import { planPart } from './run/workloads.ts';
-import type { Part } from './run/workloads.ts';
-import { serverField } from './server/field.ts';
+import { load, machine } from './harness/common/machine.ts';
+import { cellarVersion } from './harness/common/peers.ts';
+import { BASELINE, embeddedField } from './workloads/embedded/field.ts';
+import { describeRow } from './harness/report/figures.ts';
+import { writePages } from './harness/report/pages.ts';
+import { mergeRows, readResult, writeResult } from './harness/report/results.ts';
+import { USAGE, listWorkloads, parseOptions } from './harness/run/options.ts';
+import type { Options } from './harness/run/options.ts';
+import { runDataset } from './harness/run/turns.ts';
+import type { Row } from './harness/run/turns.ts';
+import { planPart } from './harness/run/workloads.ts';
+import type { Part } from './harness/run/workloads.ts';
+import { serverField } from './workloads/server/field.ts';
 
 async function main(options: Options): Promise<void> {
   if (options.command === 'help') return console.log(USAGE);

@@ -14,11 +14,11 @@ case $name in
   peers) exec bash bench/peers/install.sh "$@" ;;
   main) compile --noCheck && exec node $compiled/main.js "$@" ;;
   memory) compile --noCheck && exec node $compiled/main.js --part memory "$@" ;;
-  backup | bucket | check | client | flink | indexes | micro | service | sessions | shared | txn) compile && exec node "$compiled/$name/main.js" "$@" ;;
-  gateway) build && exec sh bench/gateway/run.sh "$@" ;;
-  order) build && exec node bench/order/main.mjs "$@" ;;
-  kit) exec bash bench/kit/run.sh "$@" ;;
-  startup) build && exec node bench/startup/startup.mjs "$@" ;;
+  backup | bucket | check | client | flink | indexes | micro | service | sessions | shared | txn) compile && exec node "$compiled/workloads/$name/main.js" "$@" ;;
+  gateway) build && exec sh bench/workloads/gateway/run.sh "$@" ;;
+  order) build && exec node bench/workloads/order/main.mjs "$@" ;;
+  kit) exec bash bench/workloads/kit/run.sh "$@" ;;
+  startup) build && exec node bench/workloads/startup/startup.mjs "$@" ;;
   *)
     echo "no benchmark is called $name; docs/bench.md lists them" >&2
     exit 2

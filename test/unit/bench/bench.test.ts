@@ -1,18 +1,18 @@
 /** The benchmark's own logic: what it asks of a store, and how samples become figures. */
 import { describe, expect, test } from 'vitest';
-import { Random, Zipf, ascendingKey, hashedKey } from '../../../bench/common/rows.ts';
-import { Driver } from '../../../bench/embedded/driver.ts';
-import type { Store } from '../../../bench/embedded/store.ts';
-import { figureOf, rankPeers, ratioOf } from '../../../bench/report/figures.ts';
-import { LISTED, PLOTTED, plotHeadlines } from '../../../bench/report/headlines.ts';
-import { mergeRows } from '../../../bench/report/results.ts';
-import { partTables, replaceBlock } from '../../../bench/report/tables.ts';
-import { listWorkloads, parseOptions } from '../../../bench/run/options.ts';
-import type { Field, Unit } from '../../../bench/run/plan.ts';
-import { orderOfRound, runDataset } from '../../../bench/run/turns.ts';
-import type { Row } from '../../../bench/run/turns.ts';
-import { planPart } from '../../../bench/run/workloads.ts';
-import { plot as plotSoak } from '../../../bench/soak/report.mjs';
+import { Random, Zipf, ascendingKey, hashedKey } from '../../../bench/harness/common/rows.ts';
+import { Driver } from '../../../bench/workloads/embedded/driver.ts';
+import type { Store } from '../../../bench/workloads/embedded/store.ts';
+import { figureOf, rankPeers, ratioOf } from '../../../bench/harness/report/figures.ts';
+import { LISTED, PLOTTED, plotHeadlines } from '../../../bench/harness/report/headlines.ts';
+import { mergeRows } from '../../../bench/harness/report/results.ts';
+import { partTables, replaceBlock } from '../../../bench/harness/report/tables.ts';
+import { listWorkloads, parseOptions } from '../../../bench/harness/run/options.ts';
+import type { Field, Unit } from '../../../bench/harness/run/plan.ts';
+import { orderOfRound, runDataset } from '../../../bench/harness/run/turns.ts';
+import type { Row } from '../../../bench/harness/run/turns.ts';
+import { planPart } from '../../../bench/harness/run/workloads.ts';
+import { plot as plotSoak } from '../../../bench/workloads/soak/report.mjs';
 
 const text = (key: Uint8Array): string => Buffer.from(key).toString();
 const SMALL = planPart('embedded', { rows: 0.005, time: 0.001 });

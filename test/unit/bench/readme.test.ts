@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
-import { cellarVersion } from '../../../bench/common/peers.ts';
-import { describeVersions, listHeadlines, plotHeadlines } from '../../../bench/report/headlines.ts';
-import { readResult } from '../../../bench/report/results.ts';
+import { cellarVersion } from '../../../bench/harness/common/peers.ts';
+import {
+  describeVersions,
+  listHeadlines,
+  plotHeadlines,
+} from '../../../bench/harness/report/headlines.ts';
+import { readResult } from '../../../bench/harness/report/results.ts';
 import { textOf } from '../../support/pages.ts';
 
 test("the README's figures are those of this version", () => {

@@ -1,0 +1,189 @@
+/** Each store as its manual suggests for an application: with text keys and its own typed values. */
+import { mkdirSync } from 'node:fs';
+import path from 'node:path';
+import type * as Cellar from '../../../src/index.ts';
+import { loadPeer } from '../../harness/common/peers.ts';
+import { importCellar } from '../embedded/stores/cellar.ts';
+import { TUNED_PRAGMAS } from '../embedded/stores/index.ts';
+import { groupWrites, openSqlite } from '../embedded/stores/sqlite.ts';
+import type { MemberKey, OpenApplication, Person, Value } from './store.ts';
+
+const cellar: OpenApplication = async ({ dir, dist }) => {
+  const { open, typedTable, orderedKey, codecs } = await importCellar<typeof Cellar>(dist);
+  const db = await open(dir);
+  await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
+  const table = db.table('t');
+  const { text, int, double, boolean } = codecs;
+  const columns = {
+    'f:name': text,
+    'f:email': text,
+    'f:city': text,
+    'f:note': text,
+    'f:age': int,
+    'f:visits': int,
+    'f:score': double,
+    'f:active': boolean,
+  };
+  const people = typedTable(table, columns);
+  const members = typedTable(table, columns, { key: orderedKey('text', 'int') });
+  const recordOf = ({ name, email, city, note, age, visits, score, active }: Person) => ({
+    'f:name': name,
+    'f:email': email,
+    'f:city': city,
+    'f:note': note,
+    'f:age': age,
+    'f:visits': visits,
+    'f:score': score,
+    'f:active': active,
+  });
+  return {
+    members: {
+      put: (key, person) => members.put(key, recordOf(person)),
+      setVisits: (key, visits) => members.put(key, { 'f:visits': visits }),
+      delete: (key) => members.delete(key),
+      getVisits: async (key) => (await members.get(key))?.['f:visits'],
+      async sumVisits(start, limit) {
+        let sum = 0;
+        for await (const { values } of members.scan({ start, limit })) sum += values['f:visits']!;
+        return sum;
+      },
+    },
+    putPerson: (key, person) => people.put(key, recordOf(person)),
+    getVisits: async (key) => (await people.get(key))!['f:visits']!,
+    async sumVisits(start, limit) {
+      let sum = 0;
+      for await (const { values } of people.scan({ start, limit })) sum += values['f:visits']!;
+      return sum;
+    },
+    put: (key, value) => table.put(key, { 'f:v': value }),
+    get: async (key) => (await table.get(key))?.value('f:v'),
+    delete: (key) => table.delete(key),
+    firstKey: async () => (await table.scan({ limit: 1 }).toArray())[0]?.rowText,
+    count: () => table.count(),
+    setBalance: (key, balance) => table.put(key, { 'f:n': BigInt(balance) }),
+    getBalance: async (key) => Number((await table.get(key))!.int64('f:n')),
+    transfer: (from, to) =>
+      db.transact(async (tx) => {
+        const accounts = tx.table('t');
+        const [source, target] = [await accounts.get(from), await accounts.get(to)];
+        accounts.put(from, { 'f:n': source!.int64('f:n')! - 1n });
+        accounts.put(to, { 'f:n': target!.int64('f:n')! + 1n });
+      }),
+    close: () => db.close(),
+  };
+};
+
+interface Lmdb {
+  get<T>(key: string | MemberKey): T;
+  put(key: string | MemberKey, value: unknown): Promise<unknown>;
+  remove(key: string | MemberKey): Promise<unknown>;
+  getRange(range: object): Iterable<{ value: Person }>;
+  getKeys(range: object): Iterable<string>;
+  getKeysCount(range: object): number;
+  transaction(task: () => void): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+const lmdb: OpenApplication = ({ dir }) => {
+  const db = loadPeer<{ open(options: object): Lmdb }>('lmdb').open({
+    path: dir,
+    overlappingSync: false,
+    sharedStructuresKey: Symbol.for('structures'),
+  });
+  const sumVisits = (start: string | MemberKey, limit: number): number => {
+    let sum = 0;
+    for (const { value } of db.getRange({ start, limit })) sum += value.visits;
+    return sum;
+  };
+  return {
+    members: {
+      put: (key, person) => db.put(key, person),
+      setVisits: (key, visits) => db.put(key, { ...db.get<Person>(key), visits }),
+      delete: (key) => db.remove(key),
+      getVisits: (key) => db.get<Person | undefined>(key)?.visits,
+      sumVisits,
+    },
+    putPerson: (key, person) => db.put(key, person),
+    getVisits: (key) => db.get<Person>(key).visits,
+    sumVisits,
+    put: (key, value) => db.put(key, value),
+    get: (key) => db.get<Value>(key),
+    delete: (key) => db.remove(key),
+    // The key of the shared structures sorts before all text.
+    firstKey: () => [...db.getKeys({ start: '0', limit: 1 })][0],
+    count: () => db.getKeysCount({ start: '0' }),
+    setBalance: (key, balance) => db.put(key, balance),
+    getBalance: (key) => db.get<number>(key),
+    transfer: (from, to) =>
+      db.transaction(() => {
+        void db.put(from, db.get<number>(from) - 1);
+        void db.put(to, db.get<number>(to) + 1);
+      }),
+    close: () => db.close(),
+  };
+};
+
+const sqlite: OpenApplication = ({ dir }) => {
+  mkdirSync(dir, { recursive: true });
+  const db = openSqlite(path.join(dir, 'sqlite.db'), TUNED_PRAGMAS);
+  const fields = 'name, email, city, note, age, visits, score, active';
+  db.exec('CREATE TABLE IF NOT EXISTS t (k TEXT PRIMARY KEY, v) WITHOUT ROWID');
+  db.exec(`CREATE TABLE IF NOT EXISTS people (k TEXT PRIMARY KEY, ${fields}) WITHOUT ROWID`);
+  db.exec(
+    `CREATE TABLE IF NOT EXISTS members (team TEXT, n INTEGER, ${fields}, PRIMARY KEY (team, n)) WITHOUT ROWID`,
+  );
+  const putMember = db.prepare(`REPLACE INTO members VALUES (?, ?${', ?'.repeat(8)})`);
+  const setVisits = db.prepare('UPDATE members SET visits = ? WHERE team = ? AND n = ?');
+  const removeMember = db.prepare('DELETE FROM members WHERE team = ? AND n = ?');
+  const getMember = db.prepare<Person>('SELECT * FROM members WHERE team = ? AND n = ?');
+  const scanMembers = db.prepare<Person>(
+    'SELECT * FROM members WHERE (team, n) >= (?, ?) ORDER BY team, n LIMIT ?',
+  );
+  const putPerson = db.prepare(`REPLACE INTO people VALUES (?${', ?'.repeat(8)})`);
+  const getPerson = db.prepare<Person>('SELECT * FROM people WHERE k = ?');
+  const scanPeople = db.prepare<Person>('SELECT * FROM people WHERE k >= ? ORDER BY k LIMIT ?');
+  const put = db.prepare('REPLACE INTO t VALUES (?, ?)');
+  const get = db.prepare<Value>('SELECT v FROM t WHERE k = ?').pluck();
+  const remove = db.prepare('DELETE FROM t WHERE k = ?');
+  const first = db.prepare<string>('SELECT k FROM t ORDER BY k LIMIT 1').pluck();
+  const count = db.prepare<number>('SELECT count(*) FROM t').pluck();
+  const getBalance = (key: string): number => Number(get.get(key));
+  const write = groupWrites(db);
+  return {
+    members: {
+      put: (key, { name, email, city, note, age, visits, score, active }) =>
+        write(() =>
+          putMember.run(...key, name, email, city, note, age, visits, score, Number(active)),
+        ),
+      setVisits: (key, visits) => write(() => setVisits.run(visits, ...key)),
+      delete: (key) => write(() => removeMember.run(...key)),
+      getVisits: (key) => getMember.get(...key)?.visits,
+      sumVisits: (start, limit) =>
+        scanMembers.all(...start, limit).reduce((sum, { visits }) => sum + visits, 0),
+    },
+    putPerson: (key, { name, email, city, note, age, visits, score, active }) =>
+      write(() => putPerson.run(key, name, email, city, note, age, visits, score, Number(active))),
+    getVisits: (key) => getPerson.get(key)!.visits,
+    sumVisits: (start, limit) =>
+      scanPeople.all(start, limit).reduce((sum, { visits }) => sum + visits, 0),
+    put: (key, value) => write(() => put.run(key, value)),
+    get: (key) => get.get(key),
+    delete: (key) => write(() => remove.run(key)),
+    firstKey: () => first.get(),
+    count: () => count.get()!,
+    setBalance: (key, balance) => write(() => put.run(key, balance)),
+    getBalance,
+    transfer: (from, to) =>
+      write(() => {
+        put.run(from, getBalance(from) - 1);
+        put.run(to, getBalance(to) + 1);
+      }),
+    close: () => db.close(),
+  };
+};
+
+export const APPLICATION_STORES: Readonly<Record<string, OpenApplication>> = {
+  cellar,
+  lmdb,
+  sqlite,
+};

@@ -1,0 +1,54 @@
+/** The process of one embedded store. It responds to each request of its parent with one message. */
+import { ApplicationDriver } from '../applications/driver.ts';
+import { APPLICATION_STORES } from '../applications/stores.ts';
+import { QueryDriver } from '../queries/driver.ts';
+import { QUERY_STORES } from '../queries/stores.ts';
+import type { Sample, Turn } from '../../harness/run/plan.ts';
+import { Driver } from './driver.ts';
+import { startProfile } from './profile.ts';
+import type { StoreOptions } from './store.ts';
+import { STORES } from './stores/index.ts';
+
+export type Request =
+  | { readonly open: string; readonly options: StoreOptions }
+  | { readonly turn: Turn }
+  | { readonly profile: string | null }
+  | { readonly close: true };
+
+export interface Response {
+  readonly sample?: Sample;
+  readonly error?: string;
+}
+
+let driver: Driver | ApplicationDriver | QueryDriver;
+let printProfile: () => Promise<void>;
+
+async function handle(request: Request): Promise<Response> {
+  if ('turn' in request) return { sample: await driver.take(request.turn) };
+  if ('open' in request && request.options.layout.isApplication) {
+    driver = new ApplicationDriver(APPLICATION_STORES[request.open]!, request.options);
+  } else if ('open' in request && request.options.layout.isQueried) {
+    const { options } = request;
+    driver = new QueryDriver(await QUERY_STORES[request.open]!(options.dist), options);
+  } else if ('open' in request) {
+    const { options } = request;
+    const open = STORES[request.open]!;
+    const reopen = (): ReturnType<typeof open> => open({ ...options, create: false });
+    driver = new Driver(await open(options), options.layout, reopen);
+  } else if ('close' in request) {
+    await driver.close();
+  } else if (request.profile === null) {
+    await printProfile();
+  } else {
+    const stop = await startProfile();
+    printProfile = async () => console.log(`profile of ${request.profile}\n${await stop()}`);
+  }
+  return {};
+}
+
+process.on('message', (request: Request) => {
+  void handle(request)
+    .catch((error: unknown): Response => ({ error: String(error) }))
+    .then((response) => process.send!(response));
+});
+process.on('disconnect', () => process.exit());

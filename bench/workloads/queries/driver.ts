@@ -1,0 +1,203 @@
+/** Carries out the turns of the part `queries` on one store, and checks every result. */
+import { equal } from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Person } from '../applications/store.ts';
+import { Random } from '../../harness/common/rows.ts';
+import { peakMemory, settleProcess } from '../embedded/driver.ts';
+import type { StoreOptions } from '../embedded/store.ts';
+import type { Query, Sample, Turn } from '../../harness/run/plan.ts';
+import type { People, QueryProduct, QueryStore } from './stores.ts';
+
+const TABLE = 'people';
+const CITIES = 100;
+const WRITES_AT_ONCE = 500;
+const LISTED_EMAILS = 200;
+const TEST_RECORDS = 50;
+
+const keyOf = (row: number): string => `u${String(row).padStart(8, '0')}`;
+const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
+
+const personOf = (row: number): Person => ({
+  name: `Person ${row}`,
+  email: `p${Math.imul(row, 0x9e3779b1) >>> 0}@example.org`,
+  city: `City ${row % CITIES}`,
+  note: `${'note '.repeat(8)}${row}`,
+  age: row % 90,
+  visits: row,
+  score: (row % 1000) / 4,
+  active: row % 2 === 0,
+});
+
+export class QueryDriver {
+  readonly #product: QueryProduct;
+  readonly #dir: string;
+  readonly #rows: number;
+  readonly #random = new Random(59);
+  /** Filled by the first turn that needs it, so that each workload can run alone. */
+  #store: QueryStore | null = null;
+  #isEdited = false;
+
+  constructor(product: QueryProduct, { dir, layout }: StoreOptions) {
+    this.#product = product;
+    this.#dir = dir;
+    this.#rows = layout.rows;
+  }
+
+  /** Returns the turn's sample. Throws if the store fails or returns a wrong result. */
+  async take(turn: Turn): Promise<Sample> {
+    if (turn.kind === 'memory') return peakMemory();
+    if (turn.kind !== 'query') throw new Error(`queries have no turn of kind ${turn.kind}`);
+    return { value: await this.#measure(turn.query, turn.ms), seconds: 0 };
+  }
+
+  async close(): Promise<void> {
+    await this.#store?.close();
+  }
+
+  async #measure(query: Query, ms: number): Promise<number> {
+    if (query === 'test') return meanMs(() => this.#runTest(), ms);
+    if (query === 'load-csv') return this.#timeLoad();
+    const store = (this.#store ??= await this.#fill());
+    if (query === 'index-build') return this.#timeBuild(store);
+    const people = await store.declare(TABLE, query === 'index-count');
+    if (query === 'where-edited' && !this.#isEdited) {
+      await writeAll(this.#rows / 10, (i) =>
+        people.setAge(keyOf(10 * i + this.#random.int(10)), 1),
+      );
+      this.#isEdited = true;
+    }
+    const ask = (): Promise<void> => this.#ask(people, query);
+    return query === 'stall' ? longestDelayMs(ask) : meanMs(ask, ms);
+  }
+
+  async #fill(): Promise<QueryStore> {
+    const dir = path.join(this.#dir, 'store');
+    await this.#visit(dir, (people) =>
+      writeAll(this.#rows, (row) => people.put(keyOf(row), personOf(row))),
+    );
+    const store = await this.#product.open(dir);
+    await settleProcess();
+    return store;
+  }
+
+  async #visit(dir: string, work: (people: People) => unknown): Promise<void> {
+    const store = await this.#product.open(dir);
+    await work(await store.declare(TABLE, false));
+    await store.close();
+  }
+
+  async #ask(
+    people: People,
+    query: Exclude<Query, 'test' | 'load-csv' | 'index-build'>,
+  ): Promise<void> {
+    const rows = this.#rows;
+    const hits = rows / CITIES;
+    const first = this.#random.int(CITIES);
+    const { city } = personOf(first);
+    const visits = hits * (first + (CITIES * (hits - 1)) / 2);
+    switch (query) {
+      case 'count':
+        return equal(await people.count(), rows);
+      case 'count-equal':
+        return equal(await people.countInCity(city), hits);
+      case 'count-between':
+        return equal(await people.countScores(first, first + 2.5), hits);
+      case 'count-in': {
+        const listed = range(LISTED_EMAILS).map((i) => first + CITIES * i);
+        const [emails, stop] = [listed.map((row) => personOf(row).email), rows / 25];
+        return equal(
+          await people.countEmails(emails, keyOf(stop)),
+          listed.filter((row) => row < stop).length,
+        );
+      }
+      case 'index-count':
+        return equal(await people.countByIndex(city), hits);
+      case 'where':
+      case 'where-edited':
+      case 'stall':
+        return equal(await people.sumInCity(city), visits);
+      case 'watch':
+        return equal(await people.sumWatched(city), visits);
+      case 'select': {
+        const count = rows / 50;
+        const from = this.#random.int(rows - count);
+        return equal(
+          await people.sumSelected(keyOf(from), keyOf(from + count)),
+          count * (from + (count - 1) / 2),
+        );
+      }
+      case 'update': {
+        const keys = range(WRITES_AT_ONCE).map(() => keyOf(this.#random.int(rows)));
+        await Promise.all(keys.map((key) => people.setAge(key, 100 + first)));
+        return equal(await people.getAge(keys[0]!), 100 + first);
+      }
+    }
+  }
+
+  async #timeBuild(store: QueryStore): Promise<number> {
+    const ms = await meanMs(() => store.declare(TABLE, true), 0);
+    const people = await store.declare(TABLE, true);
+    await this.#ask(people, 'index-count');
+    await people.dropIndexes();
+    return ms;
+  }
+
+  async #timeLoad(): Promise<number> {
+    const [dir, csv] = [path.join(this.#dir, 'loaded'), path.join(this.#dir, 'people.csv')];
+    const lines = range(this.#rows).map(
+      (row) => `${keyOf(row)},${Object.values(personOf(row)).join()}\n`,
+    );
+    writeFileSync(csv, `id,${Object.keys(personOf(0)).join()}\n${lines.join('')}`, { flush: true });
+    await this.#visit(dir, () => undefined);
+    const ms = await meanMs(() => this.#product.load(dir, TABLE, csv), 0);
+    await this.#visit(dir, async (people) => {
+      await this.#ask(people, 'count');
+      await this.#ask(people, 'count-between');
+    });
+    rmSync(dir, { recursive: true });
+    return ms;
+  }
+
+  /** Does what a unit test of an application does, on a store in memory. */
+  async #runTest(): Promise<void> {
+    const store = await this.#product.open();
+    const tables: People[] = [];
+    for (const name of ['users', 'staff', 'guests']) tables.push(await store.declare(name, true));
+    for (const row of range(TEST_RECORDS)) await tables[row % 3]!.put(keyOf(row), personOf(row));
+    const users = tables[0]!;
+    await users.setAge(keyOf(3), 77);
+    equal(await users.getAge(keyOf(3)), 77);
+    equal(await users.sumIndexPage('City 6'), 6);
+    equal(await users.countScores(0, 1), 2);
+    await store.close();
+  }
+}
+
+async function writeAll(count: number, write: (index: number) => unknown): Promise<void> {
+  for (let from = 0; from < count; from += WRITES_AT_ONCE)
+    await Promise.all(range(Math.min(WRITES_AT_ONCE, count - from)).map((i) => write(from + i)));
+}
+
+/** Repeats the step for `ms`, at least once, and returns its mean time. */
+async function meanMs(step: () => unknown, ms: number): Promise<number> {
+  const start = performance.now();
+  for (let steps = 1; ; steps++) {
+    await step();
+    const spent = performance.now() - start;
+    if (spent >= ms) return spent / steps;
+  }
+}
+
+async function longestDelayMs(work: () => Promise<void>): Promise<number> {
+  const delay = monitorEventLoopDelay({ resolution: 1 });
+  delay.enable();
+  // The monitor needs a tick on each side of a delay.
+  await sleep(3);
+  await work();
+  await sleep(3);
+  delay.disable();
+  return delay.max / 1e6;
+}

@@ -1,0 +1,43 @@
+/** The workloads of the part `queries`: what programs ask of a table besides gets and plain scans. */
+import type { Dataset, Query, Scale, Timing, Turn, Workload } from '../../harness/run/plan.ts';
+
+/** Conditions select the same share of every thousand records. */
+const ROWS_STEP = 1000;
+
+/** Returns the datasets. Each begins with a new process and an empty store. */
+export function planQueries(timing: Timing, scale: Scale): Dataset[] {
+  const dataset = (id: string, fullRows: number, what: string, workloads: Workload[]): Dataset => {
+    const rows = ROWS_STEP * Math.ceil((fullRows * scale.rows) / ROWS_STEP);
+    const layout = { rows, columns: 8, valueLength: 0, regions: 1, isQueried: true } as const;
+    return { id, title: `${rows.toLocaleString('en')} ${what}`, layout, workloads };
+  };
+  const timed = (query: Query, title: string): Workload => ({
+    id: query,
+    title,
+    unit: 'ms',
+    warmUp: [{ kind: 'query', query, ms: timing.warmMs }],
+    turns: Array<Turn>(timing.turns).fill({ kind: 'query', query, ms: timing.turnMs }),
+  });
+  const memory = { id: 'memory', title: 'peak resident memory', unit: 'MiB' } as const;
+  return [
+    dataset('searched', 500_000, 'records without an index', [
+      timed('count', '`count()`'),
+      timed('count-equal', 'count by one value'),
+      timed('count-between', 'count by two bounds'),
+      timed('count-in', 'count by `in` of 200 values, in 4 % of the table'),
+      timed('where', '`where` scan'),
+      timed('stall', 'its longest delay of the event loop'),
+      timed('watch', 'watch with `where`, until `ready`'),
+      timed('select', '`select` of two fields, in 2 % of the table'),
+      timed('where-edited', '`where` scan after a tenth were updated'),
+      timed('update', '500 updates at once'),
+      { ...memory, warmUp: [], turns: [{ kind: 'memory' }] },
+    ]),
+    dataset('prepared', 50_000, 'records, or a new store', [
+      timed('index-build', 'building two indexes'),
+      timed('index-count', 'count by an index, which reads each record'),
+      timed('load-csv', 'loading a typed CSV file'),
+      timed('test', 'warm test with three indexed tables'),
+    ]),
+  ];
+}
