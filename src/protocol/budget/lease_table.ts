@@ -2,7 +2,7 @@
 import type { Env, Timer } from '../../io/index.ts';
 import type { Pool, RequestMemory } from './request_memory.ts';
 
-export interface Lease {
+export interface LeasedResource {
   readonly id: number | string;
   /** Of the request that opened it. A scanner keeps its rows, columns and filter. */
   readonly requestBytes: number;
@@ -31,7 +31,7 @@ export const SWEEP_MS = 500;
 /** The ceiling refuses no scan up to this size, so that clients can always locate their regions. */
 const SMALL_SCAN_BYTES = 4096;
 
-export class LeaseTable<T extends Lease> {
+export class LeaseTable<T extends LeasedResource> {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #pool: Pool;
   readonly #options: LeaseOptions<T>;

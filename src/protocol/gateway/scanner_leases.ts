@@ -1,6 +1,6 @@
 /** The open scanners of a gateway: their ids, and the order of the calls on each. */
 import { LeaseTable } from '../budget/index.ts';
-import type { Lease, RequestMemory } from '../budget/index.ts';
+import type { LeasedResource, RequestMemory } from '../budget/index.ts';
 import { Mutex, StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { GatewayLimits } from './limits.ts';
@@ -21,7 +21,7 @@ interface Closable {
   close(): Promise<void>;
 }
 
-interface OpenScanner<T> extends Lease {
+interface OpenScanner<T> extends LeasedResource {
   readonly scanner: T;
   isBusy: boolean;
   readonly calls: Mutex;

@@ -1,6 +1,6 @@
 /** The scanners, pins, feeds, tasks and transactions of one client socket. They end with it. */
 import { LeaseTable } from '../../protocol/budget/index.ts';
-import type { Lease } from '../../protocol/budget/index.ts';
+import type { LeasedResource } from '../../protocol/budget/index.ts';
 import { toRegionTransact, toScan, toTransact } from '../../base/front/index.ts';
 import type { WatchedRows } from '../../base/records/index.ts';
 import type { Timers } from '../../io/index.ts';
@@ -59,7 +59,7 @@ interface Resource {
   close(): unknown;
 }
 
-interface KeptResource extends Lease {
+interface KeptResource extends LeasedResource {
   readonly resource: Resource;
   readonly table: string | null;
   /** For a scanner, the number of the call that opened it. */

@@ -25,7 +25,7 @@ type Tx = GroupTransaction | WideTransaction;
 /** The client's work failed with an error that only the client has. */
 class WorkFailed extends Error {}
 
-interface Work {
+interface ClientWork {
   readonly tx: Tx;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -41,7 +41,7 @@ export class DrivenTransaction {
   readonly #id: string;
   readonly #describeStore: () => StoreState;
   readonly #hidden: HiddenReport[] = [];
-  #work: Work | null = null;
+  #work: ClientWork | null = null;
   #isAbandoned = false;
   /** Stops the scans of the running attempt, whose end would wait for them. */
   #scans: AbortController | null = null;
@@ -115,7 +115,7 @@ export class DrivenTransaction {
     return step;
   }
 
-  #apply(writes: readonly QueuedWrite[]): Work {
+  #apply(writes: readonly QueuedWrite[]): ClientWork {
     const work = this.#work;
     if (work === null) throw new IllegalArgumentException('the transaction is over');
     try {

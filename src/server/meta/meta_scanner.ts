@@ -7,7 +7,7 @@ import { END, WAIT } from '../../base/cell/index.ts';
 import type { SourceState } from '../../base/cell/index.ts';
 import type { ScanSpec } from '../../base/model/index.ts';
 import type { BatchLimits, CellBatch } from '../../storage/region/index.ts';
-import type { RowScanner } from '../rpc/service.ts';
+import type { BatchScanner } from '../rpc/service.ts';
 import { compareMetaRows } from './row_order.ts';
 
 /** Rows in the order of hbase:meta. `places` has the index of each in byte order. */
@@ -64,13 +64,13 @@ function lowerBound(rows: readonly Uint8Array[], key: Uint8Array): number {
 }
 
 /** Runs several scanners in turn. Each gets a new filter. */
-export class RunScanner implements RowScanner {
-  readonly #open: readonly ((limit: number) => RowScanner | null)[];
+export class RunScanner implements BatchScanner {
+  readonly #open: readonly ((limit: number) => BatchScanner | null)[];
   #at = 0;
-  #current: RowScanner | null = null;
+  #current: BatchScanner | null = null;
   #rowsLeft: number;
 
-  constructor(open: readonly ((limit: number) => RowScanner | null)[], limit: number) {
+  constructor(open: readonly ((limit: number) => BatchScanner | null)[], limit: number) {
     this.#open = open;
     this.#rowsLeft = limit;
   }
@@ -103,12 +103,12 @@ export class RunScanner implements RowScanner {
 }
 
 /** A scanner that is created asynchronously, by the first `load`. */
-export class LateScanner implements RowScanner {
-  readonly #make: () => Promise<RowScanner>;
-  #made: RowScanner | null = null;
+export class LateScanner implements BatchScanner {
+  readonly #make: () => Promise<BatchScanner>;
+  #made: BatchScanner | null = null;
   #isClosed = false;
 
-  constructor(make: () => Promise<RowScanner>) {
+  constructor(make: () => Promise<BatchScanner>) {
     this.#make = make;
   }
 

@@ -17,7 +17,7 @@ import { fileRowOf } from './file_rows.ts';
 import { metaRowsOf, regionInfosOf } from './meta_rows.ts';
 import type { MetaRow, TableRows } from './meta_rows.ts';
 import type { ServerPlace } from '../net/place.ts';
-import type { RowScanner, SystemRegion } from '../rpc/service.ts';
+import type { BatchScanner, SystemRegion } from '../rpc/service.ts';
 import { LateScanner, RunScanner, orderRows, runsOf } from './meta_scanner.ts';
 import type { OrderedRows } from './meta_scanner.ts';
 import { justAfterMetaRow } from './row_order.ts';
@@ -173,7 +173,7 @@ export class SystemTables {
     return this.#store.service.catalog.get(name);
   }
 
-  #openMeta(spec: ScanSpec, peer: { readonly localAddress: string }): RowScanner {
+  #openMeta(spec: ScanSpec, peer: { readonly localAddress: string }): BatchScanner {
     checkFamilies(this.#metaSchema, spec);
     const server = { ...this.#place.addressFor(peer), startCode: this.#place.startCode };
     return new LateScanner(async () => {
@@ -203,7 +203,7 @@ export class SystemTables {
     name: string,
     ranges: readonly Pick<ScanSpec, 'from' | 'to'>[],
     spec: ScanSpec,
-  ): Promise<RowScanner> {
+  ): Promise<BatchScanner> {
     const { reads } = this.#store.service;
     const own = { ...spec, asOf: null };
     const moment = await reads.moment(own, undefined);

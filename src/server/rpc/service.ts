@@ -118,7 +118,7 @@ export interface ServerDependencies {
 }
 
 /** Reads rows into a batch, like HBase's RegionScanner. */
-export interface RowScanner {
+export interface BatchScanner {
   /**
    * Adds results to `batch`. Returns READY at a limit, END after the last row, or WAIT if the
    * caller must await `load` and call again.
@@ -156,5 +156,5 @@ export interface SystemRegion {
    * Returns a scanner of the rows as this client sees them. `spec.from` is inclusive and `spec.to`
    * exclusive. A get comes as a scan of one row. Throws NoSuchColumnFamilyException.
    */
-  open(spec: ScanSpec, peer: RpcPeer): RowScanner;
+  open(spec: ScanSpec, peer: RpcPeer): BatchScanner;
 }

@@ -25,7 +25,7 @@ export interface LeaseHolder {
   readonly leaseMs: number;
 }
 
-export interface Lease {
+export interface MasterLease {
   /** Grows by one at each takeover. */
   readonly term: number;
   /** Null after the master has resigned. */
@@ -33,7 +33,7 @@ export interface Lease {
   readonly oracle: OracleRecord;
 }
 
-export interface StoredLease extends Lease {
+export interface StoredLease extends MasterLease {
   /** The cell timestamp, which grows with each write. */
   readonly version: number;
   /** The cell's value; null while there is no cell. */
@@ -83,7 +83,7 @@ export class LeaseRow {
    * Returns the new state, or null if the cell no longer is `old`. If it throws, the write may have
    * been applied or may still be, but not after another write has replaced `old`.
    */
-  async replace(old: StoredLease, lease: Lease): Promise<StoredLease | null> {
+  async replace(old: StoredLease, lease: MasterLease): Promise<StoredLease | null> {
     // With the region server's own timestamp, a clock that is behind could hide the write.
     const version = Math.max(old.version + 1, this.#clock.nowMs());
     const text = encode(lease, version);
@@ -120,7 +120,7 @@ interface LeaseJson {
   readonly cleanCursor: string | null;
 }
 
-function encode({ term, holder, oracle }: Lease, version: number): string {
+function encode({ term, holder, oracle }: MasterLease, version: number): string {
   const { windowEndMs, external } = oracle;
   const cleanCursor = oracle.cleanCursor?.toString() ?? null;
   const json = { format: FORMAT, version, term, holder, windowEndMs, external, cleanCursor };

@@ -10,7 +10,7 @@ export const LINE_START = 3;
 export const LINE_END_AT = 4;
 export const WORD_BOUNDARY = 5;
 export const NO_WORD_BOUNDARY = 6;
-export type Place =
+export type TextPlace =
   | typeof TEXT_START
   | typeof TEXT_END
   | typeof TEXT_END_LINE
@@ -23,7 +23,7 @@ export type Node =
   | { readonly kind: 'empty' }
   | { readonly kind: 'set'; readonly set: CharSet }
   /** `unixLines`: only \n ends a line. */
-  | { readonly kind: 'place'; readonly place: Place; readonly unixLines: boolean }
+  | { readonly kind: 'place'; readonly place: TextPlace; readonly unixLines: boolean }
   | { readonly kind: 'all'; readonly items: readonly Node[] }
   | { readonly kind: 'one'; readonly items: readonly Node[] }
   | RepeatNode

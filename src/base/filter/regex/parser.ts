@@ -9,7 +9,7 @@ import {
   TEXT_START,
   WORD_BOUNDARY,
 } from './ast.ts';
-import type { Expression, Node, Place, RepeatNode } from './ast.ts';
+import type { Expression, Node, TextPlace, RepeatNode } from './ast.ts';
 import { CharSet, EVERYTHING, LINE_END, VERTICAL } from './char_set.ts';
 import {
   CANON_EQ,
@@ -150,7 +150,7 @@ class Parser {
     return (this.#reader.has(UNIX_LINES) ? CharSet.one(10) : LINE_END).negated();
   }
 
-  #place(place: Place): Node {
+  #place(place: TextPlace): Node {
     return { kind: 'place', place, unixLines: this.#reader.has(UNIX_LINES) };
   }
 
@@ -330,7 +330,7 @@ function allOf(items: readonly Node[]): Node {
   return items.length === 1 ? items[0]! : { kind: 'all', items };
 }
 
-function placeOf(letter: string): Place | null {
+function placeOf(letter: string): TextPlace | null {
   switch (letter) {
     case 'A':
       return TEXT_START;

@@ -8,7 +8,7 @@ import type { TransactClient } from '../commit/turns.ts';
 import type { RegionServer } from '../region_server.ts';
 import { checkUserTable } from '../state/catalog.ts';
 import { transact } from '../transact/transact.ts';
-import type { Work } from '../transact/transact.ts';
+import type { TransactWork } from '../transact/transact.ts';
 import { EmbeddedScanner } from './scanner.ts';
 import { EmbeddedTable } from './table.ts';
 
@@ -73,7 +73,7 @@ export class Caller {
   transact(
     request: TransactRequest,
     client: TransactClient,
-    work: Work<void>,
+    work: TransactWork<void>,
   ): Promise<TransactResult<void>> {
     if (request.region !== null) checkUserTable(request.region.table);
     const caller = { durability: this.#durability, client };

@@ -16,7 +16,7 @@ import type { FamilyState, TableState } from '../state/table_state.ts';
 import type { Watches } from '../watch/watches.ts';
 import { Admission } from './admission.ts';
 import type { AdmissionDependencies, AdmissionLog } from './admission.ts';
-import { Indexer } from './indexer.ts';
+import { BacklogIndexer } from './backlog_indexer.ts';
 import type { MemstoreBudget, RegionCells } from './memstore_budget.ts';
 import { RecentPuts } from './recent_puts.ts';
 import { RowTimes } from './row_times.ts';
@@ -100,7 +100,7 @@ export class CommitQueue {
   readonly #log: CommitLog;
   readonly #clock: Oracle;
   readonly #readPoint: ReadPoint;
-  readonly #indexer: Indexer;
+  readonly #indexer: BacklogIndexer;
   #commits = 0;
   readonly #header: { -readonly [K in keyof RecordHead]: RecordHead[K] } = {
     kind: KIND_COMMIT,
@@ -118,7 +118,7 @@ export class CommitQueue {
     this.#log = log;
     this.#clock = clock;
     this.#readPoint = readPoint;
-    this.#indexer = new Indexer(env.timers);
+    this.#indexer = new BacklogIndexer(env.timers);
     this.memory = memory;
     this.pacer = pacer;
     const rowTimes = (this.rowTimes = new RowTimes(clock));

@@ -31,7 +31,7 @@ export interface TransactCaller {
 }
 
 /** `region` is that of `table.transact`, and null in a transaction over all tables. */
-export type Work<T> = (
+export type TransactWork<T> = (
   tx: GroupTransaction & WideTransaction,
   region: RegionBounds | null,
 ) => Promise<T>;
@@ -44,7 +44,7 @@ export function transact<T>(
   engine: RegionServer,
   request: TransactRequest,
   caller: TransactCaller,
-  work: Work<T>,
+  work: TransactWork<T>,
 ): Promise<TransactResult<T>> {
   return new Transaction(engine, request, caller).run(work);
 }
@@ -64,7 +64,7 @@ class Transaction {
     this.#age = engine.turns.nextAge();
   }
 
-  async run<T>(work: Work<T>): Promise<TransactResult<T>> {
+  async run<T>(work: TransactWork<T>): Promise<TransactResult<T>> {
     const { env, turns } = this.#engine;
     // A client's work always waits for its socket.
     const start = this.#caller.client === null ? turns.starts.enter(this) : null;
@@ -106,7 +106,7 @@ class Transaction {
   }
 
   /** Runs the work again, in an async scope that attributes its calls to this transaction. */
-  async #retry<T>(attempt: Attempt, work: Work<T>): Promise<WorkOutcome<T>> {
+  async #retry<T>(attempt: Attempt, work: TransactWork<T>): Promise<WorkOutcome<T>> {
     const { env, turns } = this.#engine;
     const contender = this.#contend();
     contender.reads = attempt.tested;

@@ -16,14 +16,14 @@ const STARTS_PER_TURN = 256;
 interface Queue {
   readonly key: string;
   /** The writes from `first` on; the earlier slots are cleared. */
-  places: (Place | null)[];
+  places: (QueuePlace | null)[];
   first: number;
   /** When the row last waited for the clock, by the monotonic clock; -1 if it has not. */
   parkedMs: number;
 }
 
 /** A write's place in the queues of its rows. */
-export interface Place {
+export interface QueuePlace {
   readonly keys: readonly string[];
   /** Empty once the write has left, or has stepped aside. */
   queues: readonly Queue[];
@@ -43,7 +43,7 @@ export class RowQueues {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #queues = new Map<string, Queue>();
   /** The writes that lead all their queues, and wait for the next turn of the event loop. */
-  #due: Place[] = [];
+  #due: QueuePlace[] = [];
   #starts = 0;
   #places = 0;
   #whenIdle: (() => void) | null = null;
@@ -61,10 +61,14 @@ export class RowQueues {
    * Calls `start` after the earlier writes of these rows have left, synchronously if there are none,
    * and settles as it does. `start` must not throw, and must see to it that `leave` is called.
    */
-  run<T>(keys: readonly string[], bytes: number, start: (place: Place) => Promise<T>): Promise<T> {
+  run<T>(
+    keys: readonly string[],
+    bytes: number,
+    start: (place: QueuePlace) => Promise<T>,
+  ): Promise<T> {
     const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
     const queues = distinct.map((key) => this.#queueOf(key));
-    const place: Place = {
+    const place: QueuePlace = {
       keys: distinct,
       queues,
       bytes,
@@ -88,7 +92,7 @@ export class RowQueues {
   }
 
   /** Parks a write that waits for the clock, and every write that waits for it. */
-  park(waiting: Place): void {
+  park(waiting: QueuePlace): void {
     const nowMs = Math.ceil(this.#env.clock.monotonicMs());
     // A write that has stepped aside holds the row locks that the first of each queue waits for.
     const places =
@@ -103,13 +107,13 @@ export class RowQueues {
     }
   }
 
-  #firstOf(key: string): Place[] {
+  #firstOf(key: string): QueuePlace[] {
     const queue = this.#queues.get(key);
     return queue === undefined ? [] : [queue.places[queue.first]!];
   }
 
   /** Returns `sinceMs`, or the later time at which one of the write's rows waited for the clock. */
-  stalledSince({ queues }: Place, sinceMs: number): number {
+  stalledSince({ queues }: QueuePlace, sinceMs: number): number {
     return queues.reduce((ms, { parkedMs }) => Math.max(ms, parkedMs), sinceMs);
   }
 
@@ -124,7 +128,7 @@ export class RowQueues {
   }
 
   /** Ends the place of a write that has started, and starts those that waited for it. Idempotent. */
-  leave(place: Place): void {
+  leave(place: QueuePlace): void {
     if (place.isParked) this.parked.remove(place.bytes);
     place.isParked = false;
     this.#vacate(place);
@@ -134,17 +138,17 @@ export class RowQueues {
    * Starts the writes that wait for one that has met a write intent, so that their timeouts run
    * together. The row locks keep their order from here on. It counts as parked until `leave`.
    */
-  stepAside(place: Place): void {
+  stepAside(place: QueuePlace): void {
     if (!place.isParked) this.parked.add(place.bytes);
     place.isParked = true;
     this.#vacate(place);
   }
 
-  #vacate(place: Place): void {
+  #vacate(place: QueuePlace): void {
     const { queues } = place;
     if (queues.length === 0) return;
     place.queues = [];
-    const free: Place[] = [];
+    const free: QueuePlace[] = [];
     for (const queue of queues) {
       const next = shift(queue);
       if (next === null) this.#queues.delete(queue.key);
@@ -163,7 +167,7 @@ export class RowQueues {
     if (--this.#places === 0) this.#whenIdle?.();
   }
 
-  #start(place: Place): void {
+  #start(place: QueuePlace): void {
     if (this.#starts === 0) this.#env.timers.soon(this.#nextTurn);
     if (this.#starts++ < STARTS_PER_TURN) place.start!();
     else this.#due.push(place);
@@ -178,7 +182,7 @@ export class RowQueues {
 }
 
 /** Removes the first write of a queue, and returns the next one or null. */
-function shift(queue: Queue): Place | null {
+function shift(queue: Queue): QueuePlace | null {
   queue.places[queue.first++] = null;
   // Trim the array only when half of it is consumed, for a constant amortized cost.
   if (2 * queue.first >= queue.places.length) {

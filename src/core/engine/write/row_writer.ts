@@ -36,7 +36,7 @@ import {
 import type { CommitDependencies, WritePlan } from './locked_commit.ts';
 import type { ParkedWrites } from './parked_writes.ts';
 import { RowQueues, queueKey } from './row_queues.ts';
-import type { Place } from './row_queues.ts';
+import type { QueuePlace } from './row_queues.ts';
 import type { TableRows } from '../state/row_set.ts';
 import { WriteLine } from './write_line.ts';
 import type { Timing } from '../commit/row_times.ts';
@@ -96,7 +96,7 @@ type Line = WriteLine<RowOperation<unknown> | null>;
 /** Where a write has waited, and since when. `recentMs` is that of `Waiter`. */
 interface Queued {
   readonly line: Line;
-  readonly place: Place;
+  readonly place: QueuePlace;
   readonly sinceMs: number;
   readonly recentMs: number;
 }

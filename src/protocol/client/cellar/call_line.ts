@@ -6,7 +6,7 @@
 import { inMicrotask, toError } from '../../../io/index.ts';
 
 /** A call's place in the line, from `join` to `leave`. */
-export interface Place {
+export interface LinePlace {
   readonly number: number;
   /** Set while it is ready to be sent and waits for an earlier call. */
   send: (() => void) | null;
@@ -14,10 +14,10 @@ export interface Place {
 
 export class CallLine {
   #count = 0;
-  readonly #sent = new Set<Place>();
-  #lastSent: Place | null = null;
+  readonly #sent = new Set<LinePlace>();
+  #lastSent: LinePlace | null = null;
   /** In the order of their numbers, unless `#hasReturns`. */
-  #waiting = new Set<Place>();
+  #waiting = new Set<LinePlace>();
   /** A call has come back to be sent again. */
   #hasReturns = false;
   #isDue = false;
@@ -33,7 +33,7 @@ export class CallLine {
   }
 
   /** Returns the place of a new call. Call `send` with it in the same synchronous step. */
-  join(): Place {
+  join(): LinePlace {
     return { number: ++this.#count, send: null };
   }
 
@@ -42,7 +42,7 @@ export class CallLine {
    * settles as that does. `bound` limits the wait for the turn.
    */
   send<T>(
-    place: Place,
+    place: LinePlace,
     send: (follows: number) => Promise<T>,
     bound: (turn: Promise<void>) => Promise<void>,
   ): Promise<T> {
@@ -69,14 +69,14 @@ export class CallLine {
   }
 
   /** Takes back a call that must be sent again. It holds up all later ones until then. */
-  takeBack(place: Place): void {
+  takeBack(place: LinePlace): void {
     this.leave(place);
     this.#waiting.add(place);
     this.#hasReturns = true;
   }
 
   /** Ends a call's place. Idempotent. */
-  leave(place: Place): void {
+  leave(place: LinePlace): void {
     this.#sent.delete(place);
     if (this.#lastSent === place) this.#lastSent = null;
     if (this.#waiting.size === 0) return;
@@ -88,7 +88,7 @@ export class CallLine {
     return this.#sent.size === 0 || !this.#isLocal();
   }
 
-  #markSent(place: Place): number {
+  #markSent(place: LinePlace): number {
     const follows = this.#lastSent?.number ?? 0;
     place.send = null;
     this.#sent.add((this.#lastSent = place));

@@ -30,7 +30,7 @@ import { Unanswered } from '../rpc/channel.ts';
 import type { Channel } from '../rpc/channel.ts';
 import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import { CallLine } from './call_line.ts';
-import type { Place } from './call_line.ts';
+import type { LinePlace } from './call_line.ts';
 import { FeedWaits } from './feed_waits.ts';
 import { OpenConditions } from './open_conditions.ts';
 import type { IsAnyCommitted } from './open_conditions.ts';
@@ -176,12 +176,17 @@ export class Link {
     return response[1];
   }
 
-  #cancel({ number }: Place): void {
+  #cancel({ number }: LinePlace): void {
     const send = (op: Operation): Promise<unknown> => this.send(op, noticeOf('cancel', number));
     this.session.run('cancel', NOTICE_LIMITS, send).catch(() => undefined);
   }
 
-  #runLocal(op: Operation, place: Place, message: Uint8Array, scope: WorkScope): Promise<Response> {
+  #runLocal(
+    op: Operation,
+    place: LinePlace,
+    message: Uint8Array,
+    scope: WorkScope,
+  ): Promise<Response> {
     this.#line.leave(place);
     const [, ...call] = decodeValues(sharedBytes(Buffer.from(message)), reviveError);
     if (op.signal !== undefined) attachSignal(call[1], call[2] as unknown[], op.signal);
@@ -196,7 +201,7 @@ export class Link {
   /** Returns null if the call was not sent, because the socket is new and had to be greeted first. */
   #sendRemote(
     op: Operation,
-    place: Place,
+    place: LinePlace,
     call: Call,
     message: Uint8Array,
   ): Promise<Response | null> {

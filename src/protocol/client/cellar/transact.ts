@@ -16,7 +16,7 @@ import { RemoteAttempt } from './transact_attempt.ts';
 /** Work that makes its holder or server die must not do so for ever. */
 const LOSSES_MAX = 10;
 
-type Work<T> = (tx: never) => Promise<T>;
+type RemoteWork<T> = (tx: never) => Promise<T>;
 
 /** The transactions of one connection, and of its views with other limits. */
 export class RemoteTransactor {
@@ -28,7 +28,7 @@ export class RemoteTransactor {
    * Runs `work` until the server commits it, and `close` waits for that. With `retryWrites`, work whose
    * transaction was lost with its socket runs again. Throws as `Connection#transact` does.
    */
-  run<T>(base: Invoker, request: TransactRequest, work: Work<T>): Promise<TransactResult<T>> {
+  run<T>(base: Invoker, request: TransactRequest, work: RemoteWork<T>): Promise<TransactResult<T>> {
     return base.session.run('transact', base.limits, async () => {
       const invoker = base.withinOperation();
       const counts = { attempts: 0 };
@@ -58,7 +58,7 @@ export class RemoteTransactor {
   async #runOnSocket<T>(
     invoker: Invoker,
     request: TransactRequest,
-    work: Work<T>,
+    work: RemoteWork<T>,
     nonce: Nonce | undefined,
     counts: { attempts: number },
   ): Promise<TransactResult<T> | null> {

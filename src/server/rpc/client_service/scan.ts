@@ -17,7 +17,7 @@ import type { ScanMessage, UserClasses } from '../../../protocol/wire/index.ts';
 import { SMALL_BUFFER_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';
-import type { RowScanner, RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
+import type { BatchScanner, RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
 import { isFamilyEssential } from './essential.ts';
 import { isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
@@ -120,14 +120,14 @@ export class Scans {
     const { spec } = message;
     const moment = this.#moment(found, message);
     let hold: PastHold | null = null;
-    let scanner: RowScanner;
+    let scanner: BatchScanner;
     let ahead: ScanAhead | null = null;
     if (isStoreRegion(found)) {
       const { reads } = this.#engine;
       for (const { family } of spec.families ?? []) found.table.familyIndex(family);
       checkEssential(found, message);
       const pin = (hold = reads.hold(moment));
-      const open = (rows: ScanSpec): RowScanner =>
+      const open = (rows: ScanSpec): BatchScanner =>
         reads.openScan(found.table, found.region, rows, moment, pin) ?? NO_ROWS;
       try {
         scanner = open(spec);
@@ -398,7 +398,7 @@ const EMPTY_FETCH: Fetched = { isEnd: false, isHeartbeat: false };
 const HEARTBEAT: Fetched = { isEnd: false, isHeartbeat: true };
 
 /** A scanner of a range without rows. */
-const NO_ROWS: RowScanner = {
+const NO_ROWS: BatchScanner = {
   next: () => END,
   load: () => Promise.resolve(),
   close: () => undefined,

@@ -10,7 +10,7 @@
 import type { Pool } from '../../../protocol/budget/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
 import type { BatchLimits, CellBatch } from '../../../storage/region/index.ts';
-import type { RowScanner } from '../service.ts';
+import type { BatchScanner } from '../service.ts';
 import type { ScanRequest } from './scan_message.ts';
 
 /** The budget of all prefetched pages. It is overdrawn by one page at most. */
@@ -22,7 +22,7 @@ export interface AheadRoom {
 
 /** The part of a client's scanner that a prefetch uses. */
 interface Paged {
-  scanner: RowScanner;
+  scanner: BatchScanner;
   readonly batch: CellBatch;
 }
 
@@ -34,7 +34,7 @@ const ZERO: Uint8Array = Uint8Array.of(0);
 
 export class ScanAhead {
   readonly #spec: ScanSpec;
-  readonly #open: (spec: ScanSpec) => RowScanner;
+  readonly #open: (spec: ScanSpec) => BatchScanner;
   readonly #room: AheadRoom;
   /** The last call's limits; null if its kind of page cannot be prefetched. */
   #limits: BatchLimits | null = null;
@@ -45,7 +45,7 @@ export class ScanAhead {
   #page: 'none' | 'read' | 'spoiled' = 'none';
   #pageBytes = 0;
 
-  private constructor(spec: ScanSpec, open: (spec: ScanSpec) => RowScanner, room: AheadRoom) {
+  private constructor(spec: ScanSpec, open: (spec: ScanSpec) => BatchScanner, room: AheadRoom) {
     this.#spec = spec;
     this.#open = open;
     this.#room = room;
@@ -56,7 +56,7 @@ export class ScanAhead {
    */
   static of(
     spec: ScanSpec,
-    open: (spec: ScanSpec) => RowScanner,
+    open: (spec: ScanSpec) => BatchScanner,
     room: AheadRoom,
   ): ScanAhead | null {
     return spec.filter === null && !spec.readUncommitted ? new ScanAhead(spec, open, room) : null;

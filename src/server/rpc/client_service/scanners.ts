@@ -1,20 +1,20 @@
 /** The open scanners of all clients, each with a lease that every call renews. */
 import { LeaseTable } from '../../../protocol/budget/index.ts';
-import type { Lease, RequestMemory } from '../../../protocol/budget/index.ts';
+import type { LeasedResource, RequestMemory } from '../../../protocol/budget/index.ts';
 import type { PastHold } from '../../../core/engine/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { CellBatch } from '../../../storage/region/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';
-import type { RowScanner, SystemRegion } from '../service.ts';
+import type { BatchScanner, SystemRegion } from '../service.ts';
 import type { FoundRegion } from './regions.ts';
 import type { ScanAhead } from './scan_ahead.ts';
 
 /** A client's scan of one region. */
-export interface ClientScanner extends Lease {
+export interface ClientScanner extends LeasedResource {
   readonly id: number;
   readonly found: FoundRegion | SystemRegion;
-  scanner: RowScanner;
+  scanner: BatchScanner;
   /** Null if the scan's pages cannot be prefetched. */
   readonly ahead: ScanAhead | null;
   readonly batch: CellBatch;

@@ -8,13 +8,17 @@ import { type RowRange, writeBlocks } from './rewrite.ts';
 import { loadIndexed } from './verify.ts';
 import { HFileReader } from '../reader.ts';
 
-interface Place {
+interface FileLocation {
   readonly fs: FileSystem;
   readonly path: string;
 }
 
 /** Returns false, and leaves no file, if the range has no cells. Throws CorruptionException. */
-export async function copyRows(from: Place, to: Place, rows: RowRange): Promise<boolean> {
+export async function copyRows(
+  from: FileLocation,
+  to: FileLocation,
+  rows: RowRange,
+): Promise<boolean> {
   const reader = await HFileReader.open(from.fs, from.path, new BlockCache(0));
   try {
     const { hasTags, encoding, bloomType, bloomPrefixLength, createdMs } = reader.properties;

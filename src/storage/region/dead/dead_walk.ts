@@ -3,7 +3,7 @@ import { READY, WAIT } from '../../../base/cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../../../base/cell/index.ts';
 import type { MatchSpec } from '../scan/store_matcher.ts';
 import { SURVEYING, Skipper, ignoresDeadCells } from './skipper.ts';
-import type { RowView, ScannedRows, Skip, Skippable, Work } from './skipper.ts';
+import type { RowView, ScannedRows, Skip, Skippable, StepCost } from './skipper.ts';
 
 export class DeadWalk {
   /** Successive rows in which nothing alive was found, the current one included. */
@@ -64,7 +64,7 @@ export class DeadWalk {
   }
 
   /** As `Skipper#skipRows`, once for each dead row. */
-  findSkip(next: RowView, rows: ScannedRows, work: Work): Skip {
+  findSkip(next: RowView, rows: ScannedRows, work: StepCost): Skip {
     const skip = this.skipper?.skipRows(next, this.rows, rows, work) ?? null;
     if (skip !== WAIT && skip !== SURVEYING) this.#skippedAt = this.rows;
     return skip;
@@ -74,7 +74,7 @@ export class DeadWalk {
    * Moves a source that stands at the start of a row past known dead rows, if the last row was dead.
    * Returns its state, or else WAIT or SURVEYING, after which the same call goes on.
    */
-  skipRows(source: CellSource, rows: ScannedRows, work: Work): SourceState | typeof SURVEYING {
+  skipRows(source: CellSource, rows: ScannedRows, work: StepCost): SourceState | typeof SURVEYING {
     const skip = this.#skipTo ?? (this.maySkip ? this.findSkip(source.cell, rows, work) : null);
     if (skip === null) return READY;
     if (skip === WAIT || skip === SURVEYING) return skip;

@@ -60,7 +60,7 @@ export interface SkipperOptions extends Skippable {
 }
 
 /** Counts the cells that a step of a read has examined, so that it can pause. */
-export interface Work {
+export interface StepCost {
   examined: number;
 }
 
@@ -119,7 +119,7 @@ export class Skipper {
    * Returns the row that a scan should seek to or, if it is reversed, seek before. `cell` is the
    * first cell of an unread row that follows `deadRows` dead rows.
    */
-  skipRows(cell: RowView, deadRows: number, rows: ScannedRows, work: Work): Skip {
+  skipRows(cell: RowView, deadRows: number, rows: ScannedRows, work: StepCost): Skip {
     const { reversed } = rows;
     const streak = this.#rows;
     if (deadRows === 1) streak.start = null;
@@ -143,7 +143,7 @@ export class Skipper {
    * Returns a seek target: a later column of the row, or the start of the next row. `cell` has not
    * been matched yet, and follows `deadCells` dead cells, at least DEAD_STREAK_MIN.
    */
-  skipColumns(cell: CellView, deadCells: number, work: Work): Skip {
+  skipColumns(cell: CellView, deadCells: number, work: StepCost): Skip {
     const streak = this.#cells;
     // A skip leaves the count as it is. A new streak after it would record a range that does not
     // touch the last one, and reads would hop over ever more ranges.
@@ -207,7 +207,7 @@ export class Skipper {
     streak: Streak,
     bound: Position,
     rows: ScannedRows | null,
-    work: Work,
+    work: StepCost,
   ): Exclude<Skip, SeekKey> {
     if (this.#survey === null && (!this.#maySurvey || this.#options.dead.isRetired)) {
       streak.surveyAt = Infinity;

@@ -17,7 +17,7 @@ import { invariant } from '../../../io/index.ts';
 import { IncompatibleFilterException, STORE_LIMIT_NONE } from '../../../base/model/index.ts';
 import type { FamilySettings, ScanSpec, TimeRangeSpec } from '../../../base/model/index.ts';
 import { SURVEYING } from '../dead/skipper.ts';
-import type { Skippable, Work } from '../dead/skipper.ts';
+import type { Skippable, StepCost } from '../dead/skipper.ts';
 import type { BatchLimits, CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 import { compareRows, sameRowAs } from './keys.ts';
@@ -222,7 +222,7 @@ export class RegionScanner {
   }
 
   /** Brings every store to the first cell of its next row. */
-  #seekStores(work: Work): SourceState | typeof SURVEYING {
+  #seekStores(work: StepCost): SourceState | typeof SURVEYING {
     const stores = this.#stores;
     for (; this.#storeAt < stores.length; this.#storeAt++) {
       const store = stores[this.#storeAt]!;

@@ -21,7 +21,7 @@ import type { CellFilter } from '../../../base/filter/index.ts';
 import { CHECKED } from '../../../io/index.ts';
 import { DeadWalk } from '../dead/dead_walk.ts';
 import { DEAD_STREAK_MIN, SURVEYING } from '../dead/skipper.ts';
-import type { ScannedRows, Skippable, Skipper, Work } from '../dead/skipper.ts';
+import type { ScannedRows, Skippable, Skipper, StepCost } from '../dead/skipper.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { HIDDEN_FILTER, HIDDEN_READ_POINT, HIDDEN_STORE_LIMIT } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
@@ -278,7 +278,7 @@ export class StoreScanner {
    * After `advance`: moves on past rows that are known to be dead, if the last row was. Returns the
    * new `state`, or else WAIT or SURVEYING, after which the same call goes on.
    */
-  skipDeadRows(rows: ScannedRows, work: Work): SourceState | typeof SURVEYING {
+  skipDeadRows(rows: ScannedRows, work: StepCost): SourceState | typeof SURVEYING {
     if (this.#matcher.metLivePut) this.#dead.foundAlive();
     if (this.state === END || this.#isMidRow) return this.state;
     const state = this.#dead.skipRows(this.source, rows, work);
@@ -289,7 +289,7 @@ export class StoreScanner {
   /**
    * Schedules a seek past dead columns. Returns END if there is none, and the cell must be matched.
    */
-  #skipDeadColumns(cell: CellView, work: Work): SourceState {
+  #skipDeadColumns(cell: CellView, work: StepCost): SourceState {
     const skip = this.#dead.skipper?.skipColumns(cell, this.#matcher.deadCells, work) ?? null;
     if (skip === null) return END;
     if (skip === WAIT) return WAIT;

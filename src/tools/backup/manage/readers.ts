@@ -28,7 +28,7 @@ interface Choice {
   readonly chain: readonly Backup[];
 }
 
-export interface Lease<C> {
+export interface ReaderLease<C> {
   readonly choice: C;
   /** Ends the lease. It may be called again. */
   readonly release: () => Promise<void>;
@@ -39,7 +39,7 @@ export async function leaseBackups<C extends Choice>(
   env: Env,
   dest: string,
   choose: (set: BackupSet) => C | Promise<C>,
-): Promise<Lease<C>> {
+): Promise<ReaderLease<C>> {
   if (storageOf(env, dest).folder === null) {
     return { choice: await choose(await listBackups(env, dest)), release: () => Promise.resolve() };
   }

@@ -9,7 +9,7 @@ import { PackedCell } from '../../../../src/storage/region/scan/cell_batch.ts';
 import { ScanAhead } from '../../../../src/server/rpc/client_service/scan_ahead.ts';
 import type { AheadRoom } from '../../../../src/server/rpc/client_service/scan_ahead.ts';
 import { readScanRequest } from '../../../../src/server/rpc/client_service/scan_message.ts';
-import type { RowScanner } from '../../../../src/server/rpc/service.ts';
+import type { BatchScanner } from '../../../../src/server/rpc/service.ts';
 import { encode } from '../../../support/memstore_model.ts';
 import { cellTexts, nextScan, openScan, scanAnswer } from '../../../unit/server/rpc/messages.ts';
 import type { ScanCallFields, ScanFields } from '../../../unit/server/rpc/messages.ts';
@@ -79,7 +79,7 @@ test.each<[ScanFields, number]>([
 /** A scan whose every step gives one row of 20 KB, after two calls of the same kind. */
 function steadyScan(room: AheadRoom): {
   readonly ahead: ScanAhead;
-  readonly scan: { scanner: RowScanner; readonly batch: CellBatch };
+  readonly scan: { scanner: BatchScanner; readonly batch: CellBatch };
   readonly openedFrom: string[];
   ask(): void;
 } {
@@ -88,7 +88,7 @@ function steadyScan(room: AheadRoom): {
   const bytes = encode({ ...key, value: Buffer.alloc(20_000), tags: none });
   const cell = new PackedCell();
   cell.setKeyValue(bytes, 0, bytes.length);
-  const scanner: RowScanner = {
+  const scanner: BatchScanner = {
     next: (batch) => {
       batch.append(cell);
       batch.closeRow(false);
@@ -98,7 +98,7 @@ function steadyScan(room: AheadRoom): {
     close: () => undefined,
   };
   const openedFrom: string[] = [];
-  const open = ({ from }: { from: Uint8Array }): RowScanner => {
+  const open = ({ from }: { from: Uint8Array }): BatchScanner => {
     openedFrom.push(Buffer.from(from).toString());
     return scanner;
   };

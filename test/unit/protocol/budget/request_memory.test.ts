@@ -4,7 +4,7 @@ import {
   RequestMemory,
   SMALL_REQUEST_BYTES,
 } from '../../../../src/protocol/budget/index.ts';
-import type { Hold, Lease, Pool } from '../../../../src/protocol/budget/index.ts';
+import type { Hold, LeasedResource, Pool } from '../../../../src/protocol/budget/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { createRequestMemory } from '../../../../src/server/index.ts';
 
@@ -117,7 +117,7 @@ test('the scans of all tables of leases share the ceiling, which refuses no smal
 
 test('a lease expires unless it is renewed or busy', async () => {
   const env = simEnv({ seed: 1 });
-  const table: LeaseTable<Lease> = new LeaseTable(env, new RequestMemory(), {
+  const table: LeaseTable<LeasedResource> = new LeaseTable(env, new RequestMemory(), {
     countMax: 10,
     expiry: { leaseMs: 2000, expire: (expired) => table.delete(expired) },
   });

@@ -21,7 +21,7 @@ import { CHECKED, invariant } from '../../../../io/index.ts';
 import { RowTooBigException, STORE_LIMIT_NONE, justAfter } from '../../../../base/model/index.ts';
 import type { ScanSpec } from '../../../../base/model/index.ts';
 import { SURVEYING } from '../../dead/skipper.ts';
-import type { Work } from '../../dead/skipper.ts';
+import type { StepCost } from '../../dead/skipper.ts';
 import type { BatchLimits, CellBatch } from '../cell_batch.ts';
 import { checkFastRead, newBatchLike } from '../fast_read_check.ts';
 import type { RegionRows, RegionScanOptions, RegionScanner } from '../region_scanner.ts';
@@ -203,7 +203,7 @@ export class RowScanner implements RegionRows {
     this.#end = end.length === 0 ? null : rowStart(end);
   }
 
-  #advance(work: Work): SourceState | typeof SURVEYING {
+  #advance(work: StepCost): SourceState | typeof SURVEYING {
     const stores = this.#stores;
     for (let i = 0; i < stores.length; i++) {
       const state = stores[i]!.advance(this.#spec, work);

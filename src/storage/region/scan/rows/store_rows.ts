@@ -17,7 +17,7 @@ import type { RowCondition } from '../../../../base/filter/index.ts';
 import { CHECKED } from '../../../../io/index.ts';
 import type { FamilyReadSpec, ScanSpec } from '../../../../base/model/index.ts';
 import { DeadWalk } from '../../dead/dead_walk.ts';
-import type { SURVEYING, Work } from '../../dead/skipper.ts';
+import type { SURVEYING, StepCost } from '../../dead/skipper.ts';
 import { FileWindow } from '../../file_window.ts';
 import type { StoreFile } from '../../store_file.ts';
 import type { Store } from '../../store.ts';
@@ -139,7 +139,7 @@ export class StoreRows {
    * Moves past the row that was read, and past dead ranges. After WAIT or SURVEYING, the same call
    * goes on.
    */
-  advance(scan: ScanSpec, work: Work): SourceState | typeof SURVEYING {
+  advance(scan: ScanSpec, work: StepCost): SourceState | typeof SURVEYING {
     for (;;) {
       if (this.#settle() === WAIT) return WAIT;
       if (this.#live === 0) return END;

@@ -1,6 +1,9 @@
 /** Backlogs of memstores are bounded, and worked off where the event loop has turns. */
 import { expect, test } from 'vitest';
-import { BACKLOG_ROWS_MAX, Indexer } from '../../../../../src/core/engine/commit/indexer.ts';
+import {
+  BACKLOG_ROWS_MAX,
+  BacklogIndexer,
+} from '../../../../../src/core/engine/commit/backlog_indexer.ts';
 import { seeded } from '../../../../../src/io/index.ts';
 import { Memstore } from '../../../../../src/storage/region/index.ts';
 import { encode } from '../../../../support/memstore_model.ts';
@@ -8,14 +11,14 @@ import { encode } from '../../../../support/memstore_model.ts';
 const NOTHING = Buffer.alloc(0);
 
 function rig(count: number): {
-  readonly indexer: Indexer;
+  readonly indexer: BacklogIndexer;
   readonly memstores: Memstore[];
   write(at: number): void;
   waiting(): number;
   turns(): void;
 } {
   const tasks: (() => void)[] = [];
-  const indexer = new Indexer({ soon: (task) => void tasks.push(task) });
+  const indexer = new BacklogIndexer({ soon: (task) => void tasks.push(task) });
   const memstores = Array.from({ length: count }, () => new Memstore());
   const key = { qualifier: NOTHING, timestamp: 1n, type: 4, write: 0n };
   let write = 0;

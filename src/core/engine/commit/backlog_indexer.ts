@@ -13,7 +13,7 @@ const SLICE_ROWS = 256;
 /** The limit of all backlogs together. A read or a flush may have to index them, in about 8 ms. */
 export const BACKLOG_ROWS_MAX = 8192;
 
-export class Indexer {
+export class BacklogIndexer {
   readonly #timers: Pick<Timers, 'soon'>;
   /** The memstores with a backlog, oldest first. A reader may have emptied some backlogs since. */
   #pending: Memstore[] = [];
