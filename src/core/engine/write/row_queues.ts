@@ -7,7 +7,7 @@
  * Once a write has waited for the clock, its rows' queues count as parked until they are empty.
  */
 import { mapKeyOf } from '../../../base/cell/index.ts';
-import type { Env } from '../../../io/index.ts';
+import { invariant, type Env } from '../../../io/index.ts';
 import { ParkedWrites } from './parked_writes.ts';
 
 /** Queued writes that start in one turn of the event loop: about 5 ms of work. */
@@ -150,6 +150,7 @@ export class RowQueues {
     place.queues = [];
     const free: QueuePlace[] = [];
     for (const queue of queues) {
+      invariant(queue.places[queue.first] === place, 'a write leaves only queues that it leads');
       const next = shift(queue);
       if (next === null) this.#queues.delete(queue.key);
       else if (--next.blockers === 0) free.push(next);
@@ -160,11 +161,16 @@ export class RowQueues {
 
   /** Resolves when every write has left. It serves one caller. */
   async idle(): Promise<void> {
-    if (this.#places > 0) await new Promise<void>((resolve) => (this.#whenIdle = resolve));
+    if (this.#places === 0) return;
+    invariant(this.#whenIdle === null, 'only one caller waits for the queues to empty');
+    await new Promise<void>((resolve) => (this.#whenIdle = resolve));
   }
 
   #end(): void {
-    if (--this.#places === 0) this.#whenIdle?.();
+    if (--this.#places > 0) return;
+    invariant(this.#places === 0, 'a write ends once');
+    invariant(this.#queues.size === 0, 'no queue outlasts the last write', this.#queues.size);
+    this.#whenIdle?.();
   }
 
   #start(place: QueuePlace): void {
