@@ -137,6 +137,7 @@ export async function noteToolWrite(
   table: TypesHolder,
 ): Promise<void> {
   const names = [...readSavedTypes(table).lapsed].filter(([, ms]) => ms > 0).map(([one]) => one);
+  if (names.length === 0) return;
   const fields = new LapsedFields(db, name, names, 0);
   fields.noteCreation();
   await fields.pending;
