@@ -15,6 +15,7 @@ export function joinTests(tests: readonly ValueTest[], needsOne: boolean): Value
   for (const test of tests) {
     const operand = test instanceof Comparison ? test.binaryOperand : null;
     if (test instanceof RangeTest) edges.push(...test.edges);
+    // `justAfter` would take an empty operand for an open end.
     else if (operand !== null)
       edges.push(operand, new Uint8Array(Buffer.concat([operand], operand.length + 1)));
     else return list;
