@@ -1,6 +1,11 @@
 /**
  * `openShared`, which lets several processes use one data folder. One of them holds the store and
  * serves the others, and another takes over when it ends.
+ *
+ * Every caller is the client of a Cellar server, with another transport. The holder's own calls go
+ * to `server/extension/direct.ts`, which runs the same methods, so all processes behave alike. The
+ * client handles a takeover like any lost socket. A holder that closes notifies each client that
+ * its unanswered calls were not run, so the client can safely repeat them.
  */
 export { followHolder } from './follow.ts';
 export type { FollowedHolder } from './follow.ts';

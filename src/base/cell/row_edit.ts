@@ -7,6 +7,9 @@
  *
  * Later cells have the row, family, timestamp and type of the first. An edit with later cells has
  * no tags, and its qualifiers differ but have no order. Any KeyValue is an edit of one cell.
+ *
+ * A delete marker, a cell with a TTL and the result of an increment are edits of one cell. Limits
+ * count cells by their size as KeyValues, so they do not depend on how cells were joined.
  */
 import { NO_BYTES, u16, u32 } from './bytes.ts';
 import { KEY_AT, ROW_AT, TIMESTAMP_FROM_KEY_END, TIMESTAMP_SIZE } from './key_value.ts';

@@ -1,6 +1,27 @@
 /**
  * One open store: its catalog, commits, reads, flushes, compactions and recovery, and the embedded
  * API over them.
+ *
+ * Each part imports only from those before it in this list.
+ *
+ *     state               the catalog, table versions, file lifetimes, pins and the read point
+ *     watch               the written row keys that watches have yet to read
+ *     commit              the commit queue, admission, nonces and the turns of transactions
+ *     read                gets, scans, the reader pool and the conflict test
+ *     write               encoders, read-modify-write, the locked commit and the fast paths
+ *     install             the only code that replaces table and region versions
+ *     background          flushes, compactions and history cleanup
+ *     maintenance         plans and runs the work that becomes due with time
+ *     admin               DDL, splits, merges, bulk loads, snapshots, checkpoints and vacuums
+ *     process_memory.ts   the budgets that all stores share: memstores, caches and watches
+ *     hosts.ts            one interface each for `txn`, `feed`, `backup` and `migration`
+ *     region_server.ts    wiring and shutdown
+ *     region_service.ts   the interface for `server`, without the commit queue, installer or WAL
+ *     open                opening and recovery
+ *     transact            interactive transactions
+ *     api                 the embedded `Connection`, `Table`, `Admin` and `Scanner`
+ *
+ * The stores of a process share only their workers (io/worker_pool.ts) and their default memory.
  */
 export { openEngine, EmbeddedConnection } from './api/connection.ts';
 export { settingsOf } from './options.ts';

@@ -4,6 +4,10 @@
  * Followers sleep until the WAL is synced (engine/state/followers.ts). Those that have caught up
  * share one reader and its last 4 MiB of records (record_cursor.ts). The followers of a remote
  * connection share one long poll (client/cellar/feed_waits.ts).
+ *
+ * The Flink source reads pages as of a leased pin, and then the row feed from the pin's TSO. Each
+ * position is the TSO of a WAL record, which proves that the store has everything before it. The
+ * row feed reads rows from the table's history, so the engine keeps both WAL and history for it.
  */
 export { changesOf } from './change_feed.ts';
 export type {

@@ -19,6 +19,10 @@
  * call `takeover`, which fences the earlier job and rolls back its transactions.
  * `jobs/run_table.ts` lists the states of this protocol. Only `VersionedSink` differs between Flink
  * 1.20 and 2.x.
+ *
+ * `staging/` sorts large transactions into hidden store files ahead of the decision. A decision is
+ * acknowledged when it is on the disk and visible. The manifest names the files afterwards, and
+ * recovery completes that step after a crash.
  */
 export { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from './knobs.ts';
 export type { TransactionKnobs } from './knobs.ts';

@@ -7,6 +7,10 @@
  * (io/real/read_pace.ts). If the whole file fits into the cache, misses also load the neighbouring
  * blocks (read_around.ts). The daughters of a split share their parent's cached blocks and complete
  * row indexes (block_cache.ts).
+ *
+ * The row index exists only in memory, so that files stay readable by HBase. A file that is larger
+ * than the cache gets none. Row indexes and read-ahead count against the cache's budget. Written
+ * blocks are not cached, so that a process that only loads data takes no cache.
  */
 export { BlockCache, CACHE_SIZE_DEFAULT, CacheFile } from './block_cache.ts';
 export type {

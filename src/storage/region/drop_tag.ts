@@ -9,6 +9,9 @@
  *          3     8  the drop TSO, big-endian
  *
  * The tag is ours, in the range that HBase leaves to its users, and never leaves the history: readers do not see it.
+ *
+ * Reads of the past are rare, so a copy that strips the tag is cheaper than a check in every
+ * reader.
  */
 import {
   END,

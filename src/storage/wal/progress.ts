@@ -1,6 +1,6 @@
 /**
  * Computes the read point and the durable point as far as the log decides them
- * (docs/architecture.md, decisions 2 and 3), and reports them to one listener.
+ * (docs/architecture.md, "Commits and the read point"), and reports them to one listener.
  */
 import { inMicrotask } from '../../io/index.ts';
 import type { Batch } from './batch.ts';

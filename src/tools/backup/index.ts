@@ -1,5 +1,5 @@
 /**
- * Backups and restores. docs/architecture.md has the rules.
+ * Backups and restores. docs/how-backups-work.md has the rules, and docs/decisions.md the reasons.
  *
  *     storage    one interface to a folder or a bucket; only `io/bucket` knows AWS's SDK
  *     chain      the format of a backup, how backups form chains and timelines, and the lease

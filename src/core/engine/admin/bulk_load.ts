@@ -5,6 +5,9 @@
  * failure before that commit leaves no files behind.
  *
  * A file that spans several regions is stored once, and each region has a record of its part.
+ *
+ * The validation reads every cell. HBase checks only the first and the last key, but one file that
+ * is out of order spoils every later read.
  */
 import { END, WAIT, greater, lesser } from '../../../base/cell/index.ts';
 import { BlockCache, HFileReader, copyRows } from '../../../storage/hfile/index.ts';

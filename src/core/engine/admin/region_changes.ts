@@ -7,6 +7,9 @@
  * The install redistributes what is left in memory, so most of that is flushed first. Writers wait
  * for one manifest commit. Open cursors keep their files. Compactions later give each daughter
  * files of its own.
+ *
+ * A split needs no TSO, because readers see the same cells. Its copy of the memstores takes
+ * milliseconds, whereas shared memstores would put border checks into every flush and cursor.
  */
 import { compareBytes, joinHalves, lesserEnd, toStringBinary } from '../../../base/cell/index.ts';
 import type { Env } from '../../../io/index.ts';

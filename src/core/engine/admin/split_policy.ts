@@ -2,6 +2,9 @@
  * HBase's split policies, chosen by a table's SPLIT_POLICY or else by its CONFIGURATION. They decide
  * when and where a region splits. The prefix policies also truncate manual split keys, to keep groups
  * of rows together.
+ *
+ * A prefix policy without its setting is refused. HBase then splits anywhere, which can put the
+ * rows of one prefix into different regions.
  */
 import {
   DoNotRetryIOException,

@@ -11,6 +11,13 @@
  * and columns that have a marker or lead the oracle are kept, by hash, until the oracle has passed
  * them. A collision of hashes only makes a write take a later time. Nothing of this is stored, so
  * the oracle must pass the rows' times (`pass`, `lastRowMs`) wherever cells outlive the map.
+ *
+ * The oracle passes them at a close, a table snapshot, an export, a bulk load and a two-phase
+ * commit. A recovery or a restore derives a bound from the cells.
+ *
+ * Time is kept per row because a bounded lead of the oracle would allow the whole store only 1,000
+ * pairs of a delete and a put a second. Breaking ties by write number would uncover hidden puts in
+ * stored data, and Apache HBase would read other rows from the same cells.
  */
 import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_PUT } from '../../../base/cell/index.ts';
 import { hashBytes } from '../../../storage/region/index.ts';

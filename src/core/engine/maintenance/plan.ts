@@ -1,6 +1,11 @@
 /**
  * Decides which chores are due, from the stored state and the time alone. Nothing here does I/O or
  * depends on how long the process has run, so short programs do the same work as a server.
+ *
+ * Compactions go by age, and nothing estimates dead bytes. A periodic compaction records in its
+ * output's flags when the first cell TTL or kept marker expires. Such a file is left alone until
+ * then, unless the family's TTL, a write or a new descriptor comes first. A file that has expired
+ * becomes a history file as it is.
  */
 import { FOR_SPACE } from '../../../base/model/index.ts';
 import type { Chore } from '../../../base/model/index.ts';

@@ -4,7 +4,7 @@
  * The read point is the largest TSO such that every commit at or below it has the durability it
  * asked for. A commit is acknowledged when the read point has passed it. The durable point is the
  * largest TSO at or below the read point such that every logged commit at or below it is on disk
- * (docs/architecture.md, "Design decisions").
+ * (docs/architecture.md, "Commits and the read point").
  *
  * Invariants: durable <= read <= applied, and each only grows. Waiters are sorted by TSO. A hold
  * keeps the read point below its TSO, as a schema change needs until its manifest commit.

@@ -6,6 +6,26 @@
  *
  * Locks are released when the commit is applied, not when it is durable, so many updates of one
  * row share a WAL sync.
+ *
+ * A write that leaves the fast path can wait for these things, in this order. The first three are
+ * in `RowWriter#runLocked`. Before them, a remote write may wait for request memory, a repeated
+ * nonce for its first request, and a transaction for its start.
+ *
+ *  1. The end of the turn of a transaction that has lost twice on its row (held_writes.ts).
+ *  2. A slot among the table's running writes (write_line.ts).
+ *  3. The earlier writes of its rows (row_queues.ts).
+ *  4. The write barrier, while an install replaces the table's version.
+ *  5. The decision of a prepared transaction that has an intent on its row.
+ *  6. Its row locks. It queues for all of them at once, so there is no deadlock.
+ *  7. The blocks that it reads, `liftHorizons` if its cells precede a horizon, and the locks of its
+ *     unique index entries (index_writer.ts).
+ *  8. The next millisecond, so that an acknowledged version of its column stays (`RecentPuts`).
+ *  9. Admission: the clock if its row is too far ahead or the oracle's counter is full, then
+ *     memory, WAL space and the pacer. After each wait it checks the barrier and all these again.
+ * 10. The read point, after the commit and without its locks.
+ *
+ * Transactions wait for the pacer after their commit. They have one further wait before it: the
+ * reads of the conflict test or, in a two-phase commit, the oracle's move to its rows' time.
  */
 import { compareBytes } from '../../../base/cell/index.ts';
 import type { Region } from '../../../storage/region/index.ts';

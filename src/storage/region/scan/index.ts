@@ -7,6 +7,21 @@
  * up in each memstore and file (row_runs.ts). After loading a block, it resumes at that file and
  * keeps the runs of newer sources. It falls back to cursors if the row spans blocks, or if a ROWCOL
  * Bloom filter may save the load. Both copy the visible cells into a `CellBatch`.
+ *
+ * A *run* is the cells that one memstore or file has of a row, if they lie in one block. Each row
+ * of each family is read in the first of four ways that serves it:
+ *
+ * 1. plain_rows.ts copies a row that one source has, if there is no filter and none of its cells is
+ *    a marker, has a tag or is hidden.
+ * 2. run_merge.ts copies the newest versions from the runs, if there is no filter, time range,
+ *    marker or tag.
+ * 3. run_source.ts passes the runs of any other row to store_matcher.ts, which has HBase's rules.
+ * 4. merge_source.ts passes merged cursors to that matcher. It serves rows that span blocks, merged
+ *    history files, gets with `cacheBlocks: false`, and explanations. Such a row gets cell cursors
+ *    of its own, so its neighbours in a scan stay fast.
+ *
+ * A transaction's own writes and reads under an earlier schema also use cell cursors. A cursor
+ * holds the block that it has loaded, so a read makes progress with a cache of any size.
  */
 export { MergeSource, mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
