@@ -14,15 +14,10 @@ export function cpuSecondsOf(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
-/** Returns the resident memory of a process. */
-export const rssBytesOf = (pid: number): number => readStatusBytes(pid, 'VmRSS');
-
 /** Returns the most resident memory that a process has had. */
-export const peakRssBytesOf = (pid: number): number => readStatusBytes(pid, 'VmHWM');
-
-function readStatusBytes(pid: number, field: string): number {
+export function peakRssBytesOf(pid: number): number {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
-  return Number(new RegExp(`^${field}:\\s+(\\d+) kB`, 'm').exec(status)?.[1] ?? 0) * 1024;
+  return Number(/^VmHWM:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1024;
 }
 
 /** The process itself or the youngest below it that runs this program. */

@@ -115,7 +115,7 @@ test('a repeated declaration alters nothing, and records share no default', asyn
   expect((await table.get('r')).seen).toEqual(new Date(0));
 });
 
-test('a record ends with the first of its required fields, and a scan goes on', async () => {
+test('get, scan and count skip a record whose required field has expired', async () => {
   await using db = await open();
   const table = await declareTable(db, { name: 't', fields });
   await table.put('a', ADA, { ts: Date.now() - 5000, ttl: 1000 });

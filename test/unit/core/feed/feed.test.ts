@@ -206,7 +206,7 @@ describe('the change feed', () => {
   });
 });
 
-test('without old values a deleted column is no deleted row', () =>
+test('without CHANGE_BEFORE, a column delete is not reported as a row delete', () =>
   onStore(5, async (connection) => {
     const t = connection.table('t');
     const from = await t.put('r', { 'f:a': '1', 'f:b': '2' });

@@ -115,7 +115,7 @@ test('readers of one name share their blocks until the last has closed', async (
   expect(cache.sizeBytes).toBe(0);
 });
 
-test('large blocks share no memory, of which the cache would not count the unused end', async () => {
+test('each large block has its own buffer, so that the cache counts all its memory', async () => {
   const { reader, read, dataBlockCount } = await written(64 * MIB, 17 * 1024);
   for (const i of spread(4 * dataBlockCount)) await read(i);
 

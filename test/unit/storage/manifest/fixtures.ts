@@ -8,7 +8,6 @@ import {
 } from '../../../../src/io/index.ts';
 import type { Env, FsFault, FsOp } from '../../../../src/io/index.ts';
 import type {
-  CollectionName,
   Edit,
   FileRecord,
   RegionRecord,
@@ -185,22 +184,3 @@ export const oneOfEach: readonly Edit[] = [
   { collection: 'nonces', record: { asOfTso: 4n, body: Buffer.alloc(300, 0xc1) } },
   { collection: 'setting', record: { name: 'x', value: 'y'.repeat(300) } },
 ];
-
-/** Keys of the records in `oneOfEach`. */
-export const keysOfEach: Readonly<
-  Record<Exclude<CollectionName, 'store'>, string | number | bigint>
-> = {
-  namespace: 'ns',
-  table: 1,
-  region: 2,
-  file: 4,
-  flushed: '2/3',
-  oracle: 'only',
-  snapshot: 's1',
-  transaction: 468_412_345_646_579_700n,
-  backup: 'b1',
-  hold: 'h',
-  droppedId: 'family/8',
-  nonces: 4n,
-  setting: 'x',
-};
