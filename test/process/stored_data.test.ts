@@ -21,9 +21,16 @@ import {
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
 import { decodeLease } from '../../src/tools/backup/chain/lease_note.ts';
+import { readOvertaken } from '../../src/tools/backup/create/claim.ts';
+import { readKey } from '../../src/tools/backup/create/destination.ts';
 import { mergeBackups, pruneBackups } from '../../src/tools/backup/index.ts';
 import { MemoryBuckets } from '../../src/io/index.ts';
-import { readColumnTypes, readSavedTypes } from '../../src/base/model/index.ts';
+import {
+  isFirstBuild,
+  readColumnTypes,
+  readIndexes,
+  readSavedTypes,
+} from '../../src/base/model/index.ts';
 import { repair } from '../support/check.ts';
 import {
   BACKED_UP,
@@ -360,6 +367,53 @@ test.each(RELEASES.slice(6))('a start inherits the time of a check by %s', async
   await db.close();
   expect(endMs).toBeGreaterThan(0);
   expect(db.status().backup.checkedMs).toBe(endMs);
+});
+
+describe.each(RELEASES.slice(6))('formats since 0.6.0, written by %s', (release) => {
+  const fields = { user: codecs.text };
+  const indexes = { byUser: { on: ['user'], unique: true } } as const;
+
+  test.each(['expiring', 'expiring-killed', 'chain-expiring'])(
+    '%s keeps an expiry horizon, a lapsed field and the owner of a map',
+    async (folder) => {
+      const from = unpack(release, folder);
+      const dir = folder === 'chain-expiring' ? path.join(work, 'new') : from;
+      if (dir !== from) {
+        expect((await listBackups(machine(), from)).backups).toMatchObject([{ version: 8 }]);
+        await restoreBackup(machine(), from, dir);
+      }
+      await using db = await openAt(dir);
+      const { families } = await db.admin.describeTable('raised');
+      expect(families.find(({ name }) => name === 'd').attributes).toHaveProperty(
+        'CELLAR_EXPIRED_BEFORE',
+      );
+      const raised = await declareTable(db, { name: 'raised', fields });
+      expect((await raised.scan().toArray()).map(({ row }) => row)).toEqual(['live']);
+      await raised.put('new', { user: 'ada' });
+      await expect(raised.put('new', { user: 'bo' })).rejects.toThrow("as record 'live'");
+
+      const strict = { name: 'lapsed', fields: { ...fields, plan: required(codecs.text) } };
+      await expect(declareTable(db, strict)).rejects.toThrow('plan');
+      const typesOf = async (name) => readSavedTypes(await db.admin.describeTable(name));
+      expect((await typesOf('lapsed')).lapsed.get('d:plan')).toBeLessThan(clock.nowMs());
+      expect([...(await typesOf('carts')).owners]).toEqual([['items', 'd']]);
+    },
+  );
+
+  test('the first build of an index is finished after a kill', async () => {
+    await using db = await openAt(unpack(release, 'expiring-killed'));
+    const described = await db.admin.describeTable('building');
+    expect(isFirstBuild(described, readIndexes(described)[0])).toBe(true);
+    const table = await declareTable(db, { name: 'building', fields, indexes });
+    await expect(table.put('b', { user: 'ada' })).rejects.toThrow("as record 'a'");
+  });
+
+  test('an overtaken folder keeps its rows, and the path at which it was overtaken', async () => {
+    await using db = await openAt(unpack(release, 'overtaken'));
+    expect(await cellsOf(db, 'overtaken')).toEqual(['r f:q@1=x']);
+    const key = await readKey(machine(), unpack(release, 'line'));
+    expect(readOvertaken(db.server.manifest, key)).toMatch(/overtaken$/);
+  });
 });
 
 describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release) => {

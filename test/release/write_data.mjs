@@ -235,7 +235,39 @@ if (fs.existsSync(path.join(checkout, 'src/base/records/expiry'))) {
     indexes: { byUser: { on: ['user'], unique: true } },
   });
   await table.put('a', { user: 'ada' });
+
+  // Also an expiry horizon, a lapsed field, the owner of a map, and backup format 8.
+  const { mapOf, required } = await import(library.href);
+  const declare = (name, rest) =>
+    declareTable(expiring, { name, fields: { user: codecs.text }, ...rest });
+  const indexes = { byUser: { on: ['user'], unique: true } };
+  const raised = await declare('raised', { indexes, ttl: 3_600_000 });
+  await raised.put('expired', { user: 'ada' }, { ts: clock.nowMs() - 7_200_000 });
+  await raised.put('live', { user: 'bo' });
+  await declare('raised', { indexes, ttl: 86_400_000 });
+  await declare('lapsed', { fields: { user: codecs.text, plan: required(codecs.text) } });
+  const lapsed = await declare('lapsed', { fields: { user: codecs.text, plan: codecs.text } });
+  await lapsed.put('a', { user: 'ada' });
+  await declare('carts', { expiry: 'record', fields: { items: mapOf(codecs.long) } });
+  await expiring.backups.create(at('chain-expiring'));
+
+  // Also the mark of an index's first build, as a kill during that build would leave it.
+  await (await declare('building')).put('a', { user: 'ada' });
+  const onProgress = () =>
+    'expiring-killed/manifest' in files || readTree('expiring', 'expiring-killed');
+  await declare('building', { indexes, onProgress });
   await expiring.close();
+
+  // Also the setting of a folder that has found its line continued by another.
+  const onLine = { ...options, backup: { to: at('line'), restoreIfMissing: true } };
+  for (const name of ['overtaken', 'successor']) {
+    const store = await open(at(name), onLine);
+    await store.admin.createTable({ name, families: ['f'] });
+    await store.table(name).put('r', { 'f:q': 'x' }, { ts: 1 });
+    await store.close();
+  }
+  await (await open(at('overtaken'), onLine)).close();
+  fs.rmSync(at('successor'), { recursive: true });
 
   // Also the note `.checked`. The second run finds backups that are two days old, and checks them.
   for (const agoMs of [2 * 86_400_000, 0]) {
