@@ -1,7 +1,7 @@
 // Lists what a built checkout offers to programs, one item a line: exports and their members, also
 // those of the sub-paths, commands and flags, shell commands, settings and HTTP routes.
 //
-//   node test/release/surface.mjs CHECKOUT > test/release/surface-VERSION.txt
+//   node test/release/surface.mjs CHECKOUT > ITEMS  # for record_surface.mjs
 import { execFileSync } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,10 +1,9 @@
 /** Programs keep working: everything that a release offered is still offered. */
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
-import { RELEASES } from './fixture.ts';
+import { RELEASES, surfaceOf } from './fixture.ts';
 
 const here = import.meta.dirname;
 
@@ -16,8 +15,7 @@ beforeAll(async () => {
 }, 120_000);
 
 test.each(RELEASES)('every export, command, flag, setting and route of %s is there', (release) => {
-  const list = readFileSync(path.join(here, `surface-${release}.txt`), 'utf8');
-  const released = list.trim().split('\n');
+  const released = surfaceOf(release);
   expect(released.length).toBeGreaterThan(2000);
   expect(released.filter((item) => !today.has(item))).toEqual([]);
 });

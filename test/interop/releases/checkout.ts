@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import fs from 'fs-extra';
 import ts from 'typescript';
-import { COMMITS, type Release } from '../../release/fixture.ts';
+import { COMMITS, surfaceOf, type Release } from '../../release/fixture.ts';
 import { CORRECTIONS, NOT_PROGRAMS, NOT_PROGRAM_TESTS } from './exceptions.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
@@ -52,7 +52,7 @@ function skipNotPrograms(file: string): void {
 }
 
 function publicNames(release: Release): Set<string> {
-  const surface = fs.readFileSync(path.join(ROOT, `test/release/surface-${release}.txt`), 'utf8');
+  const surface = surfaceOf(release).join('\n');
   return new Set([...surface.match(/(?<=^export (\w+\/)?)\w+$/gm)!, 'memoryEnv', 'openEngine']);
 }
 
@@ -83,7 +83,7 @@ function linker(dir: string, allowed: ReadonlySet<string>): (file: string) => bo
     if (!name.startsWith('src/')) return name.startsWith('test/') && link(target);
     fs.outputFileSync(target, `export * from ${JSON.stringify(PUBLIC_API)};\n`);
     return names === null
-      ? /^src\/(client\/)?index/.test(name)
+      ? /^src\/((protocol\/)?client\/)?index/.test(name)
       : names.every((one) => allowed.has(one));
   };
   const link = (file: string): boolean => {
