@@ -113,7 +113,7 @@ export class RecordSchema {
     const hint = typeof name === 'string' ? closest(name, this.fields.keys()) : null;
     const remedy = hint === null ? '' : ` (did you mean '${hint}'?)`;
     throw new IllegalArgumentException(
-      `Cannot ${operation} ${typeof name === 'string' ? name : shown(name)}: it has no codec${remedy}`,
+      `Cannot ${operation} ${typeof name === 'string' ? name : shown(name)}: the table has no such field${remedy}`,
     );
   }
 

@@ -50,6 +50,17 @@ export const CORRECTIONS: readonly Correction[] = [
     ].map((edit) => ({ releases: ['0.1.0'], ...edit })),
   },
   {
+    result: 'The message for an unknown field says that the table has no such field.',
+    edits: [
+      {
+        releases: ['0.4.0', '0.5.0'],
+        file: '/declared_tables.test.ts',
+        was: 'these have: euros',
+        now: 'Its fields include euros',
+      },
+    ],
+  },
+  {
     result: 'A declaration is refused if it would hide a record that was written in a rollback.',
     edits: [
       {

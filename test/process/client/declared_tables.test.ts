@@ -32,7 +32,7 @@ describe.each(BACKENDS)('$name', ({ open }) => {
     await table.replace(['web', 2], { euros: 1n });
     await table.delete(row, { columns: ['euros'] });
     expect(await table.getMany([row, ['web', 2]])).toEqual([{ expires }, { euros: 1n }]);
-    await expect(table.put(row, { euro: 1n })).rejects.toThrow('these have: euros, expires');
+    await expect(table.put(row, { euro: 1n })).rejects.toThrow('include euros, expires');
     expect(await table.deleteRange({ prefix: ['web'] })).toBe(2);
   });
 

@@ -118,7 +118,7 @@ export class RecordEncoder {
 
   #refuse(name: string): never {
     throw new IllegalArgumentException(
-      `Column ${name} has no codec; these have: ${this.#names.join(', ')}`,
+      `Cannot write ${name}: the table has no such field. Its fields include ${this.#names.join(', ')}`,
     );
   }
 }
