@@ -41,7 +41,8 @@ export function selectRows({ prefix = '' }: ChangesOptions): (change: Change) =>
   return (change) => {
     if (bytes.length === 0 || change.kind !== 'commit') return change;
     const cells = change.cells.filter(isWanted);
-    // A consumer that has a piece of a commit waits for its last piece.
+    // If the consumer has received a piece of this commit, it needs the last one, even an empty
+    // one.
     if (cells.length === 0 && !(change.isLast && begunTso === change.tso)) return null;
     begunTso = change.tso;
     return { ...change, cells, before: change.before?.filter(isWanted) ?? null };

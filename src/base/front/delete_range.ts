@@ -19,7 +19,7 @@ const OPTION_NAMES: ReadonlySet<string> = new Set([
   ...['all', 'reversed', 'limit', 'asOf', 'durability'],
 ]);
 
-/** Returns one cell of each row, without its value. */
+/** A filter that passes one cell of each row, without its value. */
 export const FIRST_KEY: FilterSpec = {
   type: 'FilterList',
   operator: 'MUST_PASS_ALL',
@@ -29,12 +29,11 @@ export const FIRST_KEY: FilterSpec = {
 /** The errors with which a commit is refused for its size, before it writes anything. */
 const TOO_LARGE = ['DoNotRetryIOException', 'IllegalArgumentException', 'RequestTooBigException'];
 
-/** The table of a range. */
 interface Rows {
   readonly table: Pick<PortableTable, 'scan' | 'mutateRows' | 'batch'>;
   /**
-   * Returns its regions, after a commit was refused for spanning several. With null, each row is a
-   * commit of its own, as in HBase's shell.
+   * Lists the table's regions. Called after a commit was refused for spanning several. If this
+   * member is null, each row is a commit of its own, as in HBase's shell.
    */
   readonly regions: (() => Promise<readonly Pick<PortableRegion, 'startKey'>[]>) | null;
 }
@@ -61,7 +60,8 @@ export async function deleteRange(
   }
   toDurability(durability);
   const named = (['prefix', 'start', 'stop'] as const).filter((name) => name in given);
-  // A bound that is named but unset is one that the program has lost.
+  // A bound that is present but undefined is probably an unset variable, and must not widen the
+  // range.
   const unset = named.find((name) => (range[name] ?? null) === null);
   if (all && unset !== undefined) {
     throw new IllegalArgumentException(

@@ -1,7 +1,8 @@
 /**
- * The part of the API that every kind of connection shares. It checks and copies a call's arguments,
- * at the call, into a request that shares no memory with them. It also holds the buffer of a scanner
- * and the operations of an interactive transaction, so that these behave alike everywhere.
+ * The part of the API that every kind of connection shares. It checks a call's arguments
+ * synchronously, and copies them into a request that shares no memory with them. It also holds the
+ * buffer of a scanner and the operations of an interactive transaction, so that these behave alike
+ * everywhere.
  */
 export * from './batch.ts';
 export * from './changes.ts';

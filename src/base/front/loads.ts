@@ -73,7 +73,10 @@ function withNumericTs<T extends { readonly ts?: unknown }>(options: T | undefin
   return Object.assign(copyArgument(options), { ts: BigInt(options.ts) });
 }
 
-/** Checks all that needs no table. Throws BAD_REQUEST and UNSUPPORTED_IN_TRANSACTION. */
+/**
+ * Checks an operation as far as that is possible without its table's schema. Throws BAD_REQUEST and
+ * UNSUPPORTED_IN_TRANSACTION.
+ */
 export function checkLoadOperation(operation: LoadOperation): void {
   try {
     addLoadCells(NO_SINK, operation);

@@ -14,7 +14,10 @@ export type WorkOutcome<T> = { readonly value: T } | { readonly error: unknown }
 interface Rejection {
   readonly promise: WatchedPromise<unknown>;
   readonly error: unknown;
-  /** `work` had returned, so a function that awaits the promise is one that `work` left behind. */
+  /**
+   * Whether `work` had already returned. Only a helper that it did not await can then see the
+   * error.
+   */
   readonly isLate: boolean;
 }
 
@@ -23,7 +26,7 @@ const ignore = (): void => undefined;
 export class OperationList {
   /** The number of operations whose promises have not settled. */
   #pending = 0;
-  /** While any is pending: resolve when all operations so far have run, and when the writes have. */
+  /** These resolve once all operations, or all writes, added so far have run. Null when idle. */
   #allRun: Promise<unknown> | null = null;
   #writesRun: Promise<unknown> | null = null;
   #whenIdle: (() => void) | null = null;
@@ -146,8 +149,9 @@ export class OperationList {
   }
 
   /**
-   * The failures of operations that were begun together are shown together, and never at once.
-   * One `try` around their `Promise.all` then handles them all, on a connection of any speed.
+   * Delays rejections until all operations added so far have run. Operations that began together
+   * then fail together, and one `try` around their `Promise.all` handles them all, however fast the
+   * connection is.
    */
   async #report(): Promise<void> {
     await this.#allRun;

@@ -1,4 +1,7 @@
-/** A scan in `table.transact` ends with the region, which must not hide rows of the prefix. */
+/**
+ * A scan in `table.transact` stops at the region's end. It must fail if that would omit rows of the
+ * prefix.
+ */
 import { compareBytes, equalBytes, toStringBinary } from '../cell/index.ts';
 import { WrongRegionException } from '../model/index.ts';
 import type { Result, ScanSpec } from '../model/index.ts';
@@ -28,7 +31,8 @@ export async function scanInPrefix(
   const results = await reader.scan(spec);
   if ('region' in target || target.length === 0) return results;
   const { from, to, limit, reversed } = spec;
-  // A reversed scan begins in the part that is missing.
+  // A reversed scan would return the next region's rows first, so reaching its limit proves
+  // nothing.
   const rowsInOrder = reversed ? 0 : results.filter(({ partial }) => !partial).length;
   if (rowsInOrder >= limit) return results;
   const endKey = bounds?.endKey ?? Buffer.concat([target, Uint8Array.of(0xff)]);

@@ -23,7 +23,7 @@ import { ownRow } from '../mutation/index.ts';
 /** The checked options of a read. */
 export interface ReadRequest<Spec extends ReadSpec = ReadSpec> {
   readonly spec: Spec;
-  /** As the caller named it. Unlike a TSO, a Date may lie in the current millisecond. */
+  /** The caller's value, not yet converted: unlike a TSO, a Date may be the current millisecond. */
   readonly asOf: AsOf | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The `Scanner` of every connection: one buffer over "the next page". The iterator is written by
- * hand, because an async generator would cost several times as much for each row.
+ * The `Scanner` of every connection: it buffers one page of a `PageSource` at a time. The iterator
+ * is written by hand, because an async generator would cost several times as much for each row.
  */
 import { onAbort } from '../../io/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';

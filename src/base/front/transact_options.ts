@@ -1,4 +1,4 @@
-/** The request of `transact`. Both functions throw IllegalArgumentException for a wrong argument. */
+/** The request of `transact`. Its builders throw IllegalArgumentException for a wrong argument. */
 import { isBytes } from '../../io/index.ts';
 import {
   IllegalArgumentException,
@@ -26,11 +26,14 @@ export interface TransactRequest {
   /** Null for a transaction over all tables. */
   readonly region: TransactRegion | null;
   readonly isSnapshot: boolean;
-  /** For writes that request none, and the least that the commit gets; 0 for none. */
+  /** The default durability of the writes, and the minimum of the commit; 0 if unset. */
   readonly durability: number;
   readonly attemptsMax: number;
   readonly label: string | null;
-  /** For the commit, unless a write has one. A client asks by it after a lost response. */
+  /**
+   * The commit's nonce, unless a write has one. A client uses it to look up the outcome after a
+   * lost response.
+   */
   readonly nonce: Uint8Array | null;
 }
 

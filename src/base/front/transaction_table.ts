@@ -39,17 +39,17 @@ import type { PrefixScope } from './prefix_scan.ts';
 /** Runs the checked operations of one attempt on one table. A read sees the writes before it. */
 export interface TransactionBackend {
   readonly name: string;
-  /** It puts overlapping operations in order itself, so none needs to wait for another here. */
+  /** Whether the backend orders overlapping operations itself, so that they need not wait here. */
   readonly keepsOrder: boolean;
-  /** Its commit can depend on the absence of named columns, but not on that of a row. */
+  /** Whether the commit can check only that named columns are absent, and not that a row is. */
   readonly checksOnlyColumns?: boolean;
   /** Returns the time from which the store would count a TTL now. */
   nowMs(): number;
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null>;
-  /** Absent if the backend needs the whole `get`, as for the conditions of its commit. */
+  /** Omitted by a backend that must read the values anyway, to build its commit's conditions. */
   exists?(row: Uint8Array, spec: ReadSpec): boolean | Promise<boolean>;
   scan(spec: ScanSpec): Promise<Result[]>;
-  /** Called at the call of each write. Throws if the table or the region cannot take it. */
+  /** Checks a write before it is queued. Throws if the table or the region cannot take it. */
   checkWrite(mutation: CallerMutation): void;
   /** Adds a put or a delete. */
   write(mutation: CallerMutation): void;
@@ -69,14 +69,17 @@ export interface GuardedWrite {
   readonly refusal: () => Error;
 }
 
-/** The key of a method that typed tables use, and that is no part of the API. */
+/** These three are the keys of internal members of `GuardingTable`, which typed tables use. */
 export const WRITE_IF_FOUND: unique symbol = Symbol('write if found');
 export const READ_AS_ONE: unique symbol = Symbol('read as one');
 export const PARTS: unique symbol = Symbol('parts');
 /** Marks the `tx` of `db.transact` on a server of a release up to 0.5.0, which does not send its time. */
 export const LACKS_STORE_TIME: unique symbol = Symbol('lacks store time');
 
-/** Returns what a transaction's table is made of. Throws IllegalArgumentException for a wrapper. */
+/**
+ * Returns the operation list and backend of a transaction's table. Throws IllegalArgumentException
+ * for a wrapper.
+ */
 export function partsOf(tx: object): GuardingTable[typeof PARTS] {
   if (PARTS in tx) return (tx as GuardingTable)[PARTS];
   throw new IllegalArgumentException(

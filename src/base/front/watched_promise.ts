@@ -5,9 +5,14 @@ export type RejectionListener = (promise: WatchedPromise<unknown>, error: unknow
 
 /** `await` calls the `then` of a subclass, which it does not do for a plain promise. */
 export class WatchedPromise<T> extends Promise<T> {
-  /** A derived promise exists, which is rejected in its turn unless a handler takes the error. */
+  /**
+   * Whether `then`, `catch` or `finally` has derived a promise, which is then watched in its place.
+   */
   isChained = false;
-  /** It is awaited, alone or through `Promise.all` and the like. The error's further way is unknown. */
+  /**
+   * Whether it is awaited, alone or through `Promise.all` and the like. Whether the awaiting code
+   * catches the error cannot be observed.
+   */
   isAwaited = false;
   readonly #listener: RejectionListener;
 
@@ -57,9 +62,9 @@ export class FulfilledPromise<T> extends Promise<T> {
   }
 }
 
-// With the constructor of plain promises, `await` takes its short way, and does not call `then`.
+// With the constructor of plain promises, `await` takes its fast path, and does not call `then`.
 Reflect.deleteProperty(FulfilledPromise.prototype, 'constructor');
 
-/** Returns whether this is one of the nameless functions by which the language links promises. */
+/** Returns whether this is a native handler, as `await` and `Promise.all` pass to `then`. */
 const isBuiltIn = (handler: unknown): boolean =>
   typeof handler === 'function' && handler.name === '' && /\[native code\]/.test(String(handler));

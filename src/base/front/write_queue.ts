@@ -1,6 +1,6 @@
 /**
- * The writes of a connection that take several calls. Those of one row run in the order of their
- * calls, and `close` waits for all of them, as it does for a write of one call.
+ * Queues the writes that need several calls to the store. Writes of one row run in the order in
+ * which the program made them, and `close` waits for them as for any other write.
  */
 import { KeyedMutex } from '../../io/index.ts';
 

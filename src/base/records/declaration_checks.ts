@@ -107,7 +107,9 @@ function otherType(table: string, { name, kind, codec }: Field, stored: string):
   );
 }
 
-/** A type for display says what a column holds only if the column has cells of that type. */
+/**
+ * Throws if the column's display type contradicts the field, and all sampled cells have that type.
+ */
 async function checkShownType(table: Reader, saved: SavedTypes, field: Field): Promise<void> {
   const hint = typeOfColumn(saved.columns, savedNameOf(field));
   if (hint === undefined || mayHold(hint, fieldTypeOf(field.codec))) return;
@@ -126,7 +128,10 @@ function mayHold(hint: ValueType, type: FieldType): boolean {
 const sample = (table: Reader, column: string): Promise<Result[]> =>
   table.scan({ columns: [column], limit: SAMPLE_SIZE, storeLimit: SAMPLE_SIZE }).toArray();
 
-/** Wrong types must not be saved, because they would refuse the corrected declaration. */
+/**
+ * Throws unless a sample of the rows decodes. Once saved, wrong types would block the corrected
+ * declaration.
+ */
 async function checkRows(
   table: Reader,
   schema: RecordSchema,
@@ -160,7 +165,7 @@ async function checkRequired(
   const family = families[0]!;
   const sinceMsOf = (name: string): number =>
     saved.required.has(name) ? Infinity : (saved.lapsed.get(name) ?? 0);
-  // A row that lacks one of these is no record, but what an expired one has left behind.
+  // A row that lacks one of these columns is the leftover of an expired record, and is not checked.
   const everywhere = [...saved.required, ...saved.lapsed.keys()]
     .filter((name) => familyOfName(name) === family && sinceMsOf(name) === Infinity)
     .map((name): Column => [family, fromStringBinary(name.slice(family.length + 1))]);
@@ -190,7 +195,10 @@ interface LackSearch {
   readonly sinceMs: number;
 }
 
-/** Returns the key of a record that was written since then and lacks the column; null if none does. */
+/**
+ * Returns the key of a record that was written since `sinceMs` and lacks the column; null if none
+ * does.
+ */
 async function findLacking(
   table: Reader,
   { families, column, everywhere, sinceMs }: LackSearch,

@@ -67,7 +67,7 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
   /** The versions to keep of each value. If omitted, the table's setting stays; a new table keeps 1. */
   readonly versions?: number;
   /**
-   * The time after which a value or a record expires, in milliseconds that make whole seconds, or
+   * The time after which a value or a record expires, in milliseconds: a multiple of 1000, or
    * Infinity. If omitted, the table's setting stays.
    */
   readonly ttl?: number;
@@ -208,8 +208,9 @@ export async function declareTable(
 }
 
 /**
- * Alters a table as `plan` says, and builds the indexes that are named or that it has renewed. Others
- * may be another program's, whose build must not delay this one's start. Returns all.
+ * Alters a table as `plan` says, and returns all its indexes. Builds those in `indexNames`, and
+ * those that the change has reset. Any other unfinished build may be another program's, and must
+ * not delay this start.
  */
 async function settle(
   db: PortableConnection,
@@ -258,8 +259,9 @@ function progressUntil(signal: AbortSignal | undefined, onProgress: OnProgress):
 }
 
 /**
- * A declaration whose fields are all optional. Nothing has the second type. It keeps TypeScript from
- * blaming each required field when a declaration has another mistake.
+ * A declaration whose fields are all optional. No value matches the second member of the union.
+ * That member keeps TypeScript from blaming each required field when a declaration has another
+ * mistake.
  */
 type OnlyCodecs =
   | { readonly fields: Readonly<Record<string, Codec<unknown>>> }
@@ -315,7 +317,8 @@ function attributesFor(
   types: RecordTypes,
 ): Record<string, string | null> {
   const names = [family, ...maps];
-  // A declaration of only maps leaves no field by which another one could notice its family.
+  // Other declarations infer a map's owner from the saved fields. A declaration that has only maps
+  // saves no field, so it must record the owner.
   const isUnseen =
     types.required?.size === 0 && recordFamiliesOf(table).some(({ name }) => !names.includes(name));
   const owners = new Map(isUnseen || types.expiry ? maps.map((map) => [map, family]) : []);

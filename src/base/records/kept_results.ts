@@ -1,4 +1,4 @@
-/** Scans of which the client drops some results. A `limit` counts the results that are kept. */
+/** Scans whose results the client filters. A `limit` counts the results that are kept. */
 import { firstKeyOnlyFilter, keyOnlyFilter } from '../filter/index.ts';
 import { withOption } from '../model/argument_copy.ts';
 import { normalizeScan } from '../model/index.ts';
@@ -8,7 +8,7 @@ import { allOf, rowFilterOf } from './value_filters.ts';
 
 type Keeps = ((result: Result) => boolean) | null;
 
-/** Returns one scan, and so one read point, that fetches no more rows than its limit still needs. */
+/** Returns a scanner of the kept results. It uses a single scan, and so a single read point. */
 export function scanKept(
   table: Pick<PortableTable, 'scan'>,
   options: ScanOptions,

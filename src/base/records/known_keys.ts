@@ -1,13 +1,13 @@
 /** The keys of the records that a watch's reader has, so that it gets no `delete` of other rows. */
 import { mapKeyOf } from '../cell/index.ts';
 
-/** About the heap that an entry takes beside its key. */
+/** The approximate heap overhead of one entry. */
 const ENTRY_BYTES = 64;
 /** About 100,000 short keys. Watches share no limit: one must not change the events of another. */
 const BYTES_MAX = 8 * 1024 * 1024;
 
 export class KnownKeys {
-  /** Null once they were too many. */
+  /** Null once the keys have exceeded `BYTES_MAX`. */
   #keys: Set<string> | null = new Set();
   #bytes = 0;
 

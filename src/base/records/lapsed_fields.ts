@@ -1,10 +1,11 @@
 /**
  * A required field *lapses* when a declaration that does not require it writes a record without it.
- * The saved types then say since when records may lack it, and the next declaration that requires it
- * checks those.
+ * The saved types then say since when records may lack it, and the next declaration that requires
+ * it checks those.
  *
- * The write notes that, and not the declaration. Otherwise a script that only reads would
- * cause a check, which cannot tell what an expired record has left behind from a record of that script.
+ * The lapse is saved by the write, and not by `declareTable`, so that a read-only script causes no
+ * check. A needless check could fail, because the leftover values of an expired record look like a
+ * record that lacks the field.
  */
 import { StoreException, realEnv, type Clock } from '../../io/index.ts';
 import { TYPES_ATTRIBUTE, alterTypes, familyOfName, isOnHBase } from '../model/index.ts';
@@ -15,14 +16,16 @@ import { familyTtlMs } from './expiry/expiry_rule.ts';
 import { writeQueueOf } from '../front/write_queue.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
 
-/** The client's clock stands in for those of Apache HBase, within the bound that `replace` needs. */
+/** The allowed skew between the client's clock and Apache HBase's, as for `replace`. */
 const HBASE_SKEW_MS = 1000;
-/** Another start or a restore can remove a note, so a writer relies on its own only for so long. */
+/**
+ * Another start or a restore can remove a saved lapse, so a writer checks it again after this time.
+ */
 const TRUST_MS = 1000;
 
 /** The formerly required fields that one declaration does not require. */
 export class LapsedFields {
-  /** Resolves when the writes so far are noted; null if they are. Never rejects. */
+  /** Resolves when the lapses so far are saved; null if none is pending. Never rejects. */
   pending: Promise<void> | null = null;
   readonly #db: PortableConnection;
   readonly #table: string;
@@ -62,14 +65,16 @@ export class LapsedFields {
     const declared = new Map(
       [...schema.fields.values()].map((one) => [savedNameOf(one), one.name]),
     );
-    // Whatever such a writer adds to a record outlives it, and then looks like a record of its own.
+    // If values expire one by one, those that this writer adds outlive the record's required
+    // fields. The check would take them for an incomplete record, so undeclared fields do not
+    // lapse.
     const leavesValues =
       own.length === 0 && expiry?.family !== family && familyTtlMs(table, family) < Infinity;
     const names = [...required, ...lapsed.keys()]
       .filter((one) => familyOfName(one) === family && !own.includes(one))
       .filter((one) => !leavesValues || declared.has(one));
     if (names.length === 0) return null;
-    // A store that issues no TSO now must still start a program that reads.
+    // A read-only program must start even if the oracle is unavailable, so fall back to time 0.
     const nowMs = isOnHBase(db)
       ? realEnv().clock.nowMs() - HBASE_SKEW_MS
       : await (db as Connection).tso().then(
@@ -79,7 +84,7 @@ export class LapsedFields {
     return new LapsedFields(db, name, names, nowMs, declared);
   }
 
-  /** Notes a write that may create a record. `gives` tells whether it has a declared field. */
+  /** Notes a write that may create a record. `gives` returns whether the write sets a field. */
   noteCreation(gives?: (field: string) => boolean): void {
     this.#forgetOldNotes();
     const names: string[] = [];
@@ -111,7 +116,8 @@ export class LapsedFields {
       try {
         const textOf = (described: TypesHolder): string | null =>
           lapsedTypesText(described, names, sinceMs);
-        // Mostly the note is still there, and the write must not queue behind another declaration.
+        // The lapse is usually saved already. Check first, so as not to queue behind another
+        // declaration.
         const now = await db.admin.describeTable(table);
         if (textOf(now) !== (now.attributes[TYPES_ATTRIBUTE] ?? null)) {
           await alterTypes(db.admin, table, async (described) => ({

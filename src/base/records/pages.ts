@@ -12,7 +12,7 @@ import { IllegalArgumentException, shown, toArgumentBytes } from '../model/index
 import type { Page, PageOptions, Result, ScanOptions } from '../model/index.ts';
 import { toScan } from '../front/reads.ts';
 
-/** In users' URLs: these never change. */
+/** Applications keep cursors in URLs, so these values must never change. */
 const BACKWARD = 1;
 const INCLUSIVE = 2;
 const DEFAULT_LIMIT = 100;
@@ -23,8 +23,8 @@ interface Position {
 }
 
 /**
- * Returns the page that the options name. `rowOf` returns the place of a result in the range. Throws
- * IllegalArgumentException, and as `scan` does.
+ * Returns the page that the options name. `rowOf` returns the key by which a result is ordered in
+ * the range. Throws IllegalArgumentException, and as `scan` does.
  */
 export async function readPage<Row>(
   scan: (options: ScanOptions) => Promise<Result[]>,

@@ -13,7 +13,7 @@ import type { RecordSchema } from './record_schema.ts';
 const lacksFamily = (error: unknown): boolean =>
   error instanceof StoreException && error.code === 'NoSuchColumnFamilyException';
 
-/** Returns the table with such reads. It may be that of a pin. */
+/** Returns a view of a connection's or pin's table whose reads of the past retry in this way. */
 export function withLaterMapsEmpty(table: Table, { maps }: RecordSchema): Table {
   if (maps.length === 0) return table;
   const isPresent = (options?: ReadOptions): boolean =>
@@ -76,7 +76,10 @@ export function withLaterMapsEmpty(table: Table, { maps }: RecordSchema): Table 
   });
 }
 
-/** Returns the options without the later maps; null if nothing is left. Throws an error of another cause. */
+/**
+ * Returns the options without the later maps; null if nothing is left. Rethrows `error` if no such
+ * map caused it.
+ */
 type Narrow = (options: ScanOptions, error: unknown) => Promise<ScanOptions | null>;
 
 function scanPast(table: Table, options: ScanOptions, narrow: Narrow): Scanner {

@@ -61,7 +61,7 @@ function columnFilter(column: string): FilterSpec {
 
 function hasAll(names: readonly string[]): (result: Result) => boolean {
   const columns = names.map((name) => splitColumn(name));
-  // Most rows of a table share one shape, which answers without a look at their cells.
+  // Most rows share one shape. Remember the last shape that had all columns, to skip the lookups.
   let whole: RowShape | null = null;
   return (result) => {
     const { shape } = result;

@@ -54,10 +54,10 @@ export interface ReadPlan {
 }
 
 /**
- * Building a filter takes longer than a get or a short scan spends on checking its results. So with
- * `needed`, a plan has only the filters that the options ask for, and the client drops the rows
- * without required fields.
- * With `exact` the server drops them, and with `none` a plan adds no filter that it can do without.
+ * Says which optional filters a plan has. With `needed`, the client drops the rows that lack
+ * required fields, unless `where` needs a filter anyway: for a short read that is cheaper than
+ * building one. With `exact`, the server drops them. `none` is like `needed`, but also omits the
+ * filter that skips unused map keys.
  */
 export type FilterUse = 'needed' | 'exact' | 'none';
 
@@ -99,7 +99,10 @@ export class RecordReads {
     throw new IllegalArgumentException('select and columns exclude each other');
   }
 
-  /** A cell that a read leaves out would pass for an absent one, and hide its record or get a default. */
+  /**
+   * Refuses options that omit cells. An omitted field would look absent, so its record would be
+   * hidden or would show the default.
+   */
   #checkWholeRows(options: ScanOptions): void {
     if (this.#schema.required.length + this.#schema.defaults.length === 0) return;
     const { filter, timeRange } = options;
@@ -127,7 +130,8 @@ export class RecordReads {
     const isFiltered = given.filter === undefined && (use === 'exact' || tests.length > 0);
     if (isFiltered) filters.push(...schema.presence.filters);
     const used = [...(parts ?? []), ...tests.map(({ part }) => part)];
-    // Unless some column must be there, any declared one shows that the record exists.
+    // If no column is sure to be present, read all declared ones: any of them makes the row a
+    // record.
     const isFound = schema.required.length > 0 || tests.some(({ ifAbsent }) => !ifAbsent);
     const isNarrow = parts !== null && isFound;
     if (parts !== null && !isFound && given.filter === undefined && use !== 'none')
@@ -146,7 +150,7 @@ export class RecordReads {
   /** Returns the decoder of these parts, in their order. It ignores a result's other columns. */
   #decodeSome(parts: readonly FieldPart[], hasDefaults: boolean): Decode {
     const fields = parts.map(({ field }) => field);
-    // A count and `exists` decode nothing.
+    // Built on first use, because `count` and `exists` decode nothing.
     let codec: RowCodec | undefined;
     const maps = parts.filter(({ field }) => field.kind === 'map');
     const isFilled = ({ kind }: Field): boolean => hasDefaults && kind === 'default';
@@ -278,7 +282,10 @@ export class RecordReads {
   }
 }
 
-/** `codecs.bytes` returns the bytes that it gets, which the caller may change. */
+/**
+ * Decodes a copy of the default, because `codecs.bytes` returns its input, which the caller may
+ * modify.
+ */
 const defaultOf = ({ codec, defaultBytes, name }: Field, result: Result): unknown =>
   decodeCell(codec, Buffer.from(defaultBytes!), name, result);
 

@@ -54,7 +54,7 @@ export class RecordSchema {
   /** The `columns` of a read of all fields. */
   readonly columns: readonly string[];
   readonly presence: RecordPresence;
-  /** These two know the fields that are no maps. */
+  /** `codec` and `encoder` cover all fields except maps. */
   readonly codec: RowCodec;
   readonly encoder: RecordEncoder;
   readonly key: OrderedKey<unknown> | undefined;
@@ -134,7 +134,10 @@ export class RecordSchema {
     return Array.from(keys, (key) => this.row(key));
   }
 
-  /** Returns the row of a whole key. For first parts, returns a row before or after all of theirs. */
+  /**
+   * Returns the row of a whole key. For leading parts, returns a bound before or after all rows
+   * that begin with them.
+   */
   bound(parts: unknown, bound: 'start' | 'stop', sides: BoundSides = {}): Bytes {
     const { key } = this;
     if (key === undefined || (Array.isArray(parts) && parts.length === key.parts.length)) {

@@ -36,7 +36,9 @@ export interface ValueTest {
   readonly filter: FilterSpec;
   /** Whether a row without the column passes. */
   readonly ifAbsent: boolean;
-  /** Judges the rows that pass the filter, if that cannot decide alone. */
+  /**
+   * A further test in the client, for the rows that pass the filter. Null if the filter is exact.
+   */
   readonly keeps: ((result: Result) => boolean) | null;
 }
 
@@ -51,7 +53,9 @@ export function parseWhere(schema: RecordSchema, where: unknown): ValueTest[] {
   });
 }
 
-/** A Map or a promise has no members, and must not select every record. */
+/**
+ * Refuses all but plain objects: a Map or a promise has no entries, and would match every record.
+ */
 function entriesOf(given: unknown, what: string): [string, unknown][] {
   if (isPlain(given)) return Object.entries(given);
   throw new IllegalArgumentException(`${what} must be a plain object, not ${shown(given)}`);
@@ -72,7 +76,7 @@ function testsOf(part: FieldPart, condition: unknown): ValueTest[] {
 function testOf(part: FieldPart, name: string, operand: unknown): ValueTest | ValueTest[] {
   const { field, column } = part;
   const type = builtInTypeOf(field.codec);
-  // A program's check of stored values need not hold for a bound or a prefix.
+  // Use the built-in codec, because a wrapper that validates values may refuse a bound or a prefix.
   const codec = type === null ? field.codec : BUILT_IN_CODECS.get(type)!;
   const defined = (value: unknown): unknown => {
     // An unset variable must not select every record.

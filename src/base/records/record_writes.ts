@@ -178,7 +178,10 @@ export class RecordWrites {
     );
   }
 
-  /** Returns the amounts that are not undefined, by column. An increment would ruin a double or a date. */
+  /**
+   * Returns the amounts that are not undefined, by column. Refuses fields other than longs, because
+   * an increment would corrupt a double or a date.
+   */
   amounts(given: object, options: MutationOptions | undefined): Record<string, bigint | number> {
     requireObject(given, 'Amounts of increment');
     this.#checkExpiry(given, options);
@@ -241,7 +244,10 @@ const nothingToPut = (): Error =>
     'A put needs at least one value, because omitted defaults and empty maps are not stored: give a field, if only with its default',
   );
 
-/** As the encoder sees a record: by its own enumerable properties. */
+/**
+ * Returns whether the record sets a field. Like the encoder, it sees only own enumerable
+ * properties.
+ */
 const isGiven = (record: object, name: string): boolean =>
   (record as Record<string, unknown>)[name] !== undefined &&
   Object.prototype.propertyIsEnumerable.call(record, name);

@@ -6,7 +6,7 @@ import { RecordReads } from './record_reads.ts';
 import type { RecordSchema } from './record_schema.ts';
 import { RecordWrites } from './record_writes.ts';
 
-/** What a handle knows from the declaration of its table. */
+/** The state that `declareTable` gives a handle. */
 interface Declared {
   /** On Apache HBase, the gets of a transaction take no filter. */
   readonly isOnHBase: boolean;

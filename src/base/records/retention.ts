@@ -47,8 +47,9 @@ export function retentionOf({
 }
 
 /**
- * Returns the families to add or change. The first name is that of the fields, whose settings a new
- * map takes. A family's TTL would cut off records that expire as a whole, so for those it only grows.
+ * Returns the families to add or change. `names[0]` is the family of the fields, and a new map
+ * inherits its settings. With `expiry: 'record'` a family's TTL is never lowered, because that
+ * would end records before their deadlines.
  */
 export function familyChanges(
   table: TableSchema,

@@ -9,8 +9,9 @@ import { KnownIndexes } from './indexes/known_indexes.ts';
 import { noteToolWrite } from './lapsed_fields.ts';
 
 /**
- * Returns a table whose writes keep the indexes and the expiry of records. A put of `records` that
- * has all required fields sets the deadline; any other keeps it, unless it has a ttl.
+ * Returns a table whose writes keep the indexes and the expiry of records. If `puts` is 'records',
+ * a put with all required fields renews the deadline. Any other put keeps it, unless it has a
+ * `ttl`.
  */
 export async function openToolTable(
   db: PortableConnection,

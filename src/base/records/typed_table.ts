@@ -200,7 +200,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
 const writerOf = ({ schema, indexes, expiry }: Records): RecordWriter | null =>
   expiry && { rule: expiry, indexes: indexes!, isRecord: schema.presence.isRecord };
 
-/** Returns the view, whose writes now end through `wait` while a lapse of required fields is being saved. */
+/** Wraps the view's writes in place, so that each calls `wait` if a lapse is still being saved. */
 function awaitingLapses<View extends object>(
   view: View,
   { lapsed }: Records,

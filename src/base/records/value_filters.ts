@@ -24,13 +24,16 @@ const OPERATORS: Readonly<Record<Relation, CompareOperator>> = {
 export const ANY_VALUE: ByteRanges = [[['>=', NO_BYTES]]];
 export const NO_VALUE: ByteRanges = [[['<', NO_BYTES]]];
 
-/** Returns the values that begin with these bytes. */
+/** Returns the range of the values that begin with these bytes. */
 export function prefixRanges(prefix: Uint8Array): ByteRanges {
   const end = afterPrefix(prefix);
   return [[['>=', prefix], ...(end.length === 0 ? [] : [['<', end] as const])]];
 }
 
-/** Returns whether a row without the column passes: by its default, or else if no value is asked for. */
+/**
+ * Returns whether a row that lacks the column matches. If the field has a default, that value is
+ * tested. Otherwise the row matches only `NO_VALUE`, which stands for `exists: false`.
+ */
 export function passesIfAbsent(ranges: ByteRanges, defaultBytes: Uint8Array | null): boolean {
   if (defaultBytes === null) return ranges === NO_VALUE;
   return ranges.some((tests) => tests.every((test) => passes(test, defaultBytes)));
@@ -42,7 +45,10 @@ function passes([relation, bytes]: ByteTest, value: Uint8Array): boolean {
   return relation.includes(order < 0 ? '<' : order > 0 ? '>' : '=');
 }
 
-/** Returns a filter for the rows whose newest value lies in the ranges. `ifAbsent` judges the others. */
+/**
+ * Returns a filter for the rows whose newest value lies in the ranges. A row without the column
+ * passes if `ifAbsent` is true.
+ */
 export function rangeFilter(column: Column, ranges: ByteRanges, ifAbsent: boolean): FilterSpec {
   const { family, qualifier } = splitColumn(column);
   const filterOf = ([relation, bytes]: ByteTest): FilterSpec =>
@@ -57,7 +63,7 @@ export function rangeFilter(column: Column, ranges: ByteRanges, ifAbsent: boolea
 export const presenceFilter = (column: Column, exists: boolean): FilterSpec =>
   rangeFilter(column, exists ? ANY_VALUE : NO_VALUE, !exists);
 
-/** Returns one filter for a list that is not empty. */
+/** Returns a filter that requires all of these. The list must not be empty. */
 export const allOf = (filters: readonly FilterSpec[]): FilterSpec =>
   filters.length === 1 ? filters[0]! : { ...mustPassAll(), filters };
 
@@ -73,7 +79,7 @@ export function withFilters(options: ScanOptions, filters: readonly FilterSpec[]
   );
 }
 
-/** Returns null for a filter that may leave out some cells of a row. */
+/** Returns the parsed filter if it passes or drops whole rows, and otherwise null. */
 export function rowFilterOf(filter: FilterInput): FilterSpec | null {
   const spec = typeof filter === 'string' || isBytes(filter) ? parseFilter(filter) : filter;
   const isBuiltIn = typeof spec !== 'function' && !('filterCell' in spec);
@@ -83,7 +89,10 @@ export function rowFilterOf(filter: FilterInput): FilterSpec | null {
 export const isPlain = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && isPlainObject(value);
 
-/** Returns whether an equal document may have other bytes, because its properties have no order. */
+/**
+ * Returns whether the value contains an object with several properties. An equal document may have
+ * them in another order, and so encode to other bytes.
+ */
 export function hasSeveralProperties(value: unknown): boolean {
   if (Array.isArray(value)) return value.some(hasSeveralProperties);
   const inner = isPlain(value) ? Object.values(value) : [];

@@ -15,10 +15,10 @@ import { KnownKeys } from './known_keys.ts';
 const PAGE_ROWS = 1000;
 const PAGE_BYTES = 2 * 1024 * 1024;
 const RETRY_MS = 200;
-/** An error of the disk is tried again so often, for about a minute, before it ends the watch. */
+/** A watch retries disk errors for about a minute, and then throws. */
 const DISK_RETRIES_MAX = 60;
 const DISK_RETRY_MS = 1000;
-/** These end when a server is back, or a table is enabled again. */
+/** Transient errors, which end when the server is back or the table is enabled again. */
 const PASSING: ReadonlySet<string> = new Set(['StoreClosedException', 'TableNotEnabledException']);
 
 export interface RowWatch<T> {
@@ -79,7 +79,8 @@ export async function* watchRows<T>(
     const release = (): Promise<unknown> => touched.return().catch(() => undefined);
     const onAbort = (): void => void release();
     signal.addEventListener('abort', onAbort);
-    // The reader keeps its records until the first new ones are there.
+    // Delay `reset` until the first page is read, so that the reader keeps its records during an
+    // outage.
     let owesReset: boolean = hasYielded;
     try {
       const pass = new Pass(db.table(watch.table), watch, rows, signal);
@@ -197,7 +198,8 @@ class Pass<T> {
         try {
           yield { kind: 'delete', key, row: this.#watch.rowOf(key) };
         } catch {
-          // A large watch reports every written row that is no record, also one of another program.
+          // Once `KnownKeys` has overflowed, this may be another program's row, whose key does not
+          // decode.
         }
       }
     }

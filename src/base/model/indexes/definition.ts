@@ -145,7 +145,7 @@ export const withoutEntries = <T extends IndexHolder>(table: T): T =>
     ? { ...table, families: recordFamiliesOf(table).map((one) => withHorizon(one, undefined)) }
     : table;
 
-/** Returns the descriptor of a table whose entries may be incomplete. */
+/** Returns the descriptor with all indexes marked unbuilt, for a table that may lack entries. */
 export function withUnbuiltIndexes<T extends IndexHolder>(table: T): T {
   const families = table.families.map((family) =>
     indexStateOf(family) === null

@@ -13,8 +13,8 @@
  * A descending value has all its bits inverted. The forms of key_parts.ts would not do: they cannot
  * hold every value of a field. The entry's value is the record's key. In a unique index its
  * qualifier is that key too, so every entry belongs to one record. Otherwise the qualifier is
- * empty, or on Apache HBase the token of a write. The row that has 'p' for 'k' holds the position of
- * a build.
+ * empty, or on Apache HBase the token of a write. The row with the tag 'p' in place of 'k' holds
+ * the position of a build.
  */
 import {
   NO_BYTES,
@@ -48,12 +48,12 @@ export interface IndexedColumn extends IndexPart {
   readonly size: number | null;
 }
 
-/** Returns whether a row begins as those of the entries in a family of this name do. */
+/** Returns whether a row has the prefix of this family's entries. */
 export const isEntryRow = (family: string, row: Uint8Array): boolean =>
   row[0] === ENTRY_ROW_MARK &&
   entryFamilyOf(Buffer.from(row.subarray(1, ENTRY_PREFIX_LENGTH)).toString('hex')) === family;
 
-/** Returns the same error, with a further sentence in its message. */
+/** Returns a copy of the error, with a further sentence in its message. */
 export function withRemedy(
   cause: DuplicateValueException | IllegalArgumentException,
   remedy: string,
@@ -95,13 +95,13 @@ export class IndexEntries {
   }
 
   /**
-   * Returns the row of a record's entry, or null if one of its values is. Throws
+   * Returns the row of a record's entry, or null if a value is missing. Throws
    * IllegalArgumentException for a value of another type, or if the values are too long.
    */
   rowOf(values: readonly (Uint8Array | null)[], key: Uint8Array): Uint8Array | null {
     if (values.includes(null)) return null;
     const row = this.#join(values as Uint8Array[], key, !this.index.isUnique);
-    // A scan goes on at the row that is one byte longer.
+    // Leave one byte spare, because a scan resumes at this row plus a zero byte.
     if (row.length < ROW_LENGTH_MAX) return row;
     throw this.refusal(key, `its values and key take ${row.length} bytes, which is too many`);
   }
@@ -112,8 +112,9 @@ export class IndexEntries {
   }
 
   /**
-   * As `rowOf`, but returns null for values that do not fit. They may be older than the index, or on
-   * Apache HBase of another client. They have no entry, and can be corrected.
+   * As `rowOf`, but returns null for values that do not fit. Such values may predate the index or,
+   * on Apache HBase, come from another client. They have no entry, and must not block the write
+   * that corrects them.
    */
   storedRowOf(values: readonly (Uint8Array | null)[], key: Uint8Array): Uint8Array | null {
     try {
@@ -136,7 +137,10 @@ export class IndexEntries {
     return true;
   }
 
-  /** Writes the values of a plain row into `#scratch`, and returns their end; -1 for any other row. */
+  /**
+   * Fast path: encodes the indexed values into `#scratch`, and returns their length. Returns -1 if
+   * the result has no shape, or a value is missing or does not fit.
+   */
   #encodeInPlace(record: Result): number {
     const { shape, valuesIn, heldWords, heldFrom } = record;
     if (shape === null) return -1;
@@ -160,7 +164,7 @@ export class IndexEntries {
     return entry.cells.map(({ value }) => value);
   }
 
-  /** Returns the first bytes of the rows whose values begin with these, which are encoded as in cells. */
+  /** Returns the row prefix of the entries with these leading values, given as cell values. */
   startOf(values: readonly Uint8Array[]): Uint8Array {
     return this.#join(values, this.prefix, false);
   }
@@ -171,7 +175,7 @@ export class IndexEntries {
     );
   }
 
-  /** Returns the error for a record whose values the record `other` has. */
+  /** Returns the error for a record that has the same unique values as the record `other`. */
   duplicate(
     table: TypesHolder & { name: string },
     key: Uint8Array,

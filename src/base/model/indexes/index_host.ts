@@ -46,9 +46,9 @@ export interface IndexHost {
   /** Returns reads at the current read point, which is pinned until their release. */
   atReadPoint(): SteadyReads | Promise<SteadyReads>;
   /**
-   * Gives the next records their entries in this family, and after the last makes its index ready.
-   * Returns null if no index is built in that family, or the table is absent. Throws
-   * DuplicateValueException, and as `IndexEntries#rowOf` does.
+   * Takes one step of a build: writes the entries of the next records into this family, and marks
+   * the index ready after the last record. Returns null if no index is built in that family, or the
+   * table is absent. Throws DuplicateValueException, and as `IndexEntries#rowOf` does.
    */
   fillIndex(family: string): Promise<FillStep | null>;
   /**

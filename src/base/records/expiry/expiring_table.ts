@@ -23,19 +23,24 @@ import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts
 
 /** The transactions of one batch that run at once, and so share a sync. */
 const BATCH_LANES = 64;
-/** Each conflict means that another writer has succeeded, and Apache HBase gives no turns. */
+/**
+ * Apache HBase does not queue conflicting writers, so one may lose many times while others succeed.
+ */
 const RETRIES = { attemptsMax: 1000 };
 
 export interface RecordWriter {
   readonly rule: ExpiryRule;
   readonly indexes: KnownIndexes;
-  /** Stands for the condition of every `checkAndMutate`. */
+  /** Evaluated in place of the condition of every `checkAndMutate`. */
   readonly isRecord: IsRecord;
-  /** Tells whether a put without a ttl gives its record the table's. By default each does. */
+  /** Returns whether a put without a `ttl` renews the deadline. If omitted, every put does. */
   readonly renews?: (put: CallerMutation) => boolean;
 }
 
-/** Returns the table with such writes. Most deletes go to `table`, which must maintain its indexes. */
+/**
+ * Returns a view of `table` whose writes rewrite the whole record. Operations that need no rewrite,
+ * such as the delete of a row, go to `table`, which must maintain its indexes.
+ */
 export function withRecordExpiry<T extends PortableTable>(table: T, writer: RecordWriter): T {
   const queue = writeQueueOf(writer.indexes.db);
   const run = async (operation: Operation, after?: Promise<unknown>): Promise<Done> => {
@@ -64,8 +69,9 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Reco
 }
 
 /**
- * Returns how many operations of a batch may run at once. It takes unique values in their order, and
- * another process may have added a unique index since the declaration. Never rejects.
+ * Returns how many operations of a batch may run at once. With a unique index that is 1, because
+ * operations must claim values in their order. Reads the descriptor, since another process may have
+ * added such an index. Never rejects.
  */
 async function lanesOf({ db, table }: KnownIndexes): Promise<number> {
   if (isOnHBase(db)) return BATCH_LANES;
@@ -102,7 +108,7 @@ function parse(operation: Operation): { row: Uint8Array; mutations: readonly Cal
     const request = toRequest(operation);
     return request.kind === 'get' ? { row: request.row, mutations: [] } : request;
   }
-  // The condition is not sent, and its copy would take longer than the rest.
+  // Skip the condition: `isRecord` replaces it, and copying it costs more than the mutations.
   const { action } = operation;
   const mutations = (Array.isArray(action) ? action : [action]).map(toByteMutation);
   return { row: mutations[0]!.row, mutations };

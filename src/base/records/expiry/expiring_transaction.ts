@@ -15,10 +15,13 @@ import type { RecordWriter } from './expiring_table.ts';
 import type { IsRecord } from './expiry_rule.ts';
 import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
 
-/** A TTL counts from the commit. If work goes on for longer after a write, that is made again. */
+/**
+ * A cell's TTL counts from the commit, so a slow transaction would extend the record's life. If
+ * `work` runs for longer than this after a write, the record is rewritten with the remaining time.
+ */
 const DELAY_MS_MAX = 50;
 
-/** Returns the transaction with such writes. Throws IllegalArgumentException for a wrapper of one. */
+/** Returns a view of `tx` whose writes rewrite the whole record. Throws as `partsOf` does. */
 export function expiringTransaction(
   tx: GroupTransaction,
   { rule, indexes, isRecord }: RecordWriter,

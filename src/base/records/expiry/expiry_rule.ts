@@ -1,4 +1,4 @@
-/** The option `expiry` of a declaration: what it saves in the table, and what writers take from that. */
+/** Validates the option `expiry` of a declaration, and reads the saved rule for writers. */
 import { IllegalArgumentException, TTL_FOREVER } from '../../model/index.ts';
 import { isOnHBase, mapsOfFamily, readIndexes, readSavedTypes, shown } from '../../model/index.ts';
 import type {
@@ -13,7 +13,7 @@ import { LACKS_STORE_TIME } from '../../front/transaction_table.ts';
 export interface ExpiryRule extends SavedExpiry {
   /** The families of the record's maps, as far as this writer knows them. */
   readonly maps: readonly string[];
-  /** The shortest TTL of the record's families, which would cut off a longer life. */
+  /** The shortest TTL among the record's families. No record can live longer. */
   readonly ttlMsMax: number;
   /** The saved names of the required fields. */
   readonly required: readonly string[];
@@ -60,8 +60,8 @@ export interface ExpiryRequest {
 
 /**
  * Returns the expiry to save; null if the values of this family expire one by one. `table` is null
- * if it is about to be created. If a family's TTL must grow, it compacts the table, because the
- * expired records from before the option would come back. Throws IllegalArgumentException.
+ * if it is about to be created. If a family's TTL must grow, it compacts the table, because records
+ * that expired under the shorter TTL would otherwise come back. Throws IllegalArgumentException.
  */
 export async function planExpiry(
   db: PortableConnection,

@@ -3,9 +3,10 @@
  * cells have one timestamp and one TTL, and no older version lies beneath them. Reads, indexes and
  * compactions therefore need to know nothing of it.
  *
- * Apache HBase returns no TTL to its clients, so a further cell in the fields' family has the deadline
- * in Unix milliseconds, or `never`. It then names the maps that have keys, for a writer that was
- * declared before one of them. No family's name has a slash.
+ * Apache HBase returns no TTL to its clients, so a further cell in the fields' family has the
+ * deadline in Unix milliseconds, or `never`. The names of the non-empty maps follow, so that a
+ * writer also rewrites maps that were added after its declaration. The separator is a slash, which
+ * no family's name can contain.
  *
  *     d::expiry = 1798761600000/cart
  */
@@ -60,14 +61,17 @@ interface StoredRecord {
   /** By `columnKey`. Empty if there is no record. */
   readonly values: Map<string, Value>;
   readonly deadlineMs: number;
-  /** The record's families that have cells, if only those of an expired record. */
+  /** The record's families that have cells in this row, even if the deadline has passed. */
   readonly families: Set<string>;
 }
 
 const isOfRecord = ({ family, maps }: ExpiryRule, name: string): boolean =>
   name === family || maps.includes(name);
 
-/** Returns whether a write needs `rewrite`. A removal does, or it might leave just the deadline. */
+/**
+ * Returns whether a write needs `rewrite`. Removing a field does, because the row could otherwise
+ * be left with only its deadline cell.
+ */
 export function needsRewrite(rule: ExpiryRule, mutation: CallerMutation): boolean {
   if (isReplacement(mutation)) return true;
   const cells = cellKeysOf(mutation);
@@ -77,7 +81,10 @@ export function needsRewrite(rule: ExpiryRule, mutation: CallerMutation): boolea
   return mutation.type !== MUTATE_DELETE || cells.every(isRemoval);
 }
 
-/** Returns the change of a write; a put or a replace `renews`. Throws IllegalArgumentException. */
+/**
+ * Checks a write and returns it as a change. With `renews`, as for a put or a replace, a write
+ * without a `ttl` gets the table's. Throws IllegalArgumentException.
+ */
 export function toChange(
   rule: ExpiryRule,
   mutations: readonly CallerMutation[],
@@ -103,7 +110,10 @@ export function toChange(
   return { row: mutations[0]!.row, mutations, ttlMs, isRecord };
 }
 
-/** Adds a change to a transaction. Returns null if it lacks its record. Throws as `backend` does. */
+/**
+ * Adds a change to a transaction. Returns null if the change needs an existing record and there is
+ * none. Throws as `backend` does.
+ */
 export async function rewrite(
   backend: TransactionBackend,
   rule: ExpiryRule,
@@ -120,7 +130,8 @@ export async function rewrite(
     mutations.length > 0 &&
     mutations.every(({ type }) => type === MUTATE_DELETE)
   ) {
-    // The row may be an older version's record from before the option, which keeps its other values.
+    // The row may predate `expiry: 'record'`, and be a record for a declaration with fewer required
+    // fields. Delete only the named cells.
     for (const mutation of mutations) backend.write(mutation);
     return { mutations, sums: [] };
   }
@@ -151,7 +162,7 @@ export async function rewrite(
   return { mutations: [replacement], sums };
 }
 
-/** Returns what the cell of a deadline says. `deadlineMs` is null for text of another form. */
+/** Parses a deadline cell. `deadlineMs` is null for text of another form. */
 export function parseDeadline(text: string): { deadlineMs: number | null; maps: string[] } {
   const [time = '', ...maps] = text.split('/');
   if (time === 'never') return { deadlineMs: Infinity, maps };
@@ -173,7 +184,10 @@ function readRecord(rule: ExpiryRule, found: Result | null, nowMs: number): Stor
   return { values, deadlineMs, families: new Set(cells.map(({ family }) => family)) };
 }
 
-/** Returns when a record from before the option ends: with its first required field, or its last value. */
+/**
+ * Returns the deadline of a record that has no deadline cell: the earliest expiry among its
+ * required fields or, if the table has none, the latest among its values.
+ */
 function deadlineOfValues({ required, ttlMsMax }: ExpiryRule, cells: readonly Cell[]): number {
   const endOf = ({ ts, tags }: Cell): number =>
     Number(ts) + Math.min(ttlMsMax, ttlOfTags(tags, 0, tags.length) || Infinity);

@@ -53,7 +53,10 @@ const TOKEN_BYTES = 8;
 export type RowWork = (
   tx: PortableTransaction,
 ) => Promise<{ done: Done; mutations: readonly CallerMutation[] }>;
-/** Returns the reads that stand for the condition of a typed table, since a transaction takes no filter. */
+/**
+ * Returns reads that must all find the row, to replace a typed table's filter condition:
+ * transactions on Apache HBase take no filters. Null means that the write's own condition is used.
+ */
 type Guard = (row: Bytes) => GuardedWrite['needs'] | null;
 /** An entry by its row and its token. */
 type Entry = readonly [index: IndexEntries, row: Uint8Array, token: Uint8Array];
@@ -287,7 +290,10 @@ async function widenVersionDelete(
   return { ...operation, spec: { ...rest, columns: [...columns, ...versions] } };
 }
 
-/** A transaction sees only the newest versions, so it cannot tell what these writes would leave. */
+/**
+ * Refuses writes whose effect on an index the client cannot compute, because a transaction sees
+ * only the newest versions.
+ */
 function checkFollowed(indexes: readonly IndexEntries[], mutation: CallerMutation): void {
   const [index] = touchedBy(indexes, [mutation]);
   const cells = cellKeysOf(mutation);
@@ -304,7 +310,10 @@ function checkFollowed(indexes: readonly IndexEntries[], mutation: CallerMutatio
     );
 }
 
-/** An entry ends with the first of its values, so the TTL of any one is enough. */
+/**
+ * Returns the TTL of an entry. It is stale once any indexed value expires, so any of their TTLs
+ * will do.
+ */
 function expiryOf(index: IndexEntries, mutations: readonly CallerMutation[]): { ttl?: number } {
   const [expiring] = expiringColumns([index], mutations);
   return expiring === undefined ? {} : { ttl: expiring[0].ttlMs + HBASE_TTL_MARGIN_MS };

@@ -10,7 +10,7 @@ import { fillOnHBase } from './hbase_indexes.ts';
 import { recordTtlOf, refuseUnique, ttlOf, withIndexes } from './index_declaration.ts';
 import { KnownIndexes, isNativeToCellar } from './known_indexes.ts';
 
-/** The pairs of records that an error names. */
+/** The maximum number of duplicate pairs that an error lists. */
 const DUPLICATES_SHOWN_MAX = 100;
 
 /** Called after each step. It may throw to stop the work; a build can be resumed then. */
@@ -33,8 +33,9 @@ export async function requireIndexSupport(db: PortableConnection, table: string)
 }
 
 /**
- * Returns whether the store is a Cellar with this method: 0.4.0 has neither, and 0.5.0 only the first.
- * Those releases announce no features, so this makes a call in which only the method can be invalid.
+ * Returns whether the store is a Cellar with this method: 0.4.0 has neither, and 0.5.0 only
+ * `fillIndex`. Those releases advertise no features, so this probes with a call that does nothing
+ * if the method exists.
  */
 async function hostHas(
   db: PortableConnection,
@@ -70,8 +71,9 @@ export async function planIndexes(
 }
 
 /**
- * Gives the entries a TTL once their records have one. Until then, a put of the same value did not
- * renew its entry, which would now expire before its record. So all entries are written again first.
+ * Gives the index families a TTL when the records get their first. Without a TTL, a put of an
+ * unchanged value does not renew its entry, so an entry can be older than its record and would
+ * expire first. All entries are therefore rewritten before the TTL is set.
  */
 export async function expireEntries(
   db: PortableConnection,
@@ -135,7 +137,7 @@ export function finishBuilds(
       if (!isMisfit(error)) throw error;
       if (caller === 'declaration' && (await dropIndex(db, table, index.name, index.family)))
         throw withRemedy(error, 'The index was dropped: correct the records, and declare it again');
-      // This finds the other duplicates, and makes the index refuse new ones of every record.
+      // Index the remaining records too, which lists all duplicates and prevents further ones.
       if (error instanceof DuplicateValueException && (await hostHas(db, 'refreshIndex')))
         await refresh(db, table, index, onProgress);
       throw withRemedy(error, remedyFor(table));
@@ -241,9 +243,10 @@ export interface CopiedIndexes {
 
 /**
  * Builds the indexes that are not ready, at the end of a command that has copied or repaired these
- * tables, and returns them by table. They stay unbuilt on 0.4.0, and on Apache HBase, where a built one
- * refuses further imports. Throws as `finishBuilds` does, with the sentence `outcome` added, but
- * without `isStrict` only for duplicates: an index that refuses a record is returned as unbuilt.
+ * tables, and returns them by table. They stay unbuilt on 0.4.0, and on Apache HBase, where a built
+ * one refuses further imports. Throws as `finishBuilds` does, with the sentence `outcome` added.
+ * Without `isStrict`, an index that refuses a value for a reason other than a duplicate is returned
+ * as unbuilt instead.
  */
 export async function buildUnready(
   db: PortableConnection,

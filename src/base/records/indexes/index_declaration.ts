@@ -68,7 +68,7 @@ function parsePart(
   return { column: savedNameOf(field), type, isDescending: field.name !== name };
 }
 
-/** What a table's indexes should become. Saved ones that it does not name stay. */
+/** The changes to a table's indexes. Saved indexes that are not named stay. */
 export interface IndexChanges {
   readonly declared?: readonly IndexDefinition[];
   /** These get a new, empty family. */

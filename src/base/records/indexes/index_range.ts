@@ -1,4 +1,7 @@
-/** Turns the values that a read of an index names into its rows. Functions throw IllegalArgumentException. */
+/**
+ * Converts the bounds and lookup values of an index read to entry rows. Functions throw
+ * IllegalArgumentException.
+ */
 import { afterPrefix } from '../../cell/index.ts';
 import { toError } from '../../../io/index.ts';
 import {
@@ -11,7 +14,10 @@ import type { IndexEntries, IndexedColumn, ScanOptions } from '../../model/index
 import { encodingsOf } from '../../model/records/codecs.ts';
 import type { RecordSchema } from '../record_schema.ts';
 
-/** Returns the options of a range, with rows for bounds. `encode` returns the cells of a bound's values. */
+/**
+ * Returns the scan options for a range of an index. Their bounds are entry rows without the index's
+ * prefix. `encode` converts the caller's bound to one cell value for each leading field.
+ */
 export function rangeOf<Bound>(
   entries: IndexEntries,
   given: Pick<ScanOptions, 'startInclusive' | 'stopInclusive' | 'reversed' | 'limit' | 'signal'> &
@@ -52,7 +58,10 @@ export function encodeBound(entries: IndexEntries, values: unknown): Uint8Array[
   );
 }
 
-/** Returns each list of cells that equals the values of a lookup, that of the given values first. */
+/**
+ * Returns every combination of cell values that a lookup must try, since a wrapped codec may encode
+ * a value differently. The combination of the unchanged values comes first.
+ */
 export function encodeLookup(
   entries: IndexEntries,
   values: unknown,

@@ -31,7 +31,7 @@ type Read<T> = (reads: SteadyReads, entries: IndexEntries) => T | Promise<T>;
 /** A checked call. */
 export interface IndexQuery<Plan = RecordRead> {
   readonly plan: Plan;
-  /** Its rows lack the index's prefix. */
+  /** The bounds are entry rows without the index's prefix. */
   readonly range: ScanOptions;
   readonly asOf: AsOf | undefined;
 }
@@ -196,7 +196,10 @@ const withIndexed = (options: ScanOptions, entries: IndexEntries): ScanOptions =
   columns: [...options.columns!, ...entries.columns.map(({ name }) => name)],
 });
 
-/** Returns reads of one state of the table. Apache HBase has none, and a pin's table is one already. */
+/**
+ * Returns reads that share one read point. A pin's table has one already. On Apache HBase, each
+ * read has its own.
+ */
 export function openReads(
   table: Table,
   asOf: AsOf | undefined,

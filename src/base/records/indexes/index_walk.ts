@@ -12,10 +12,10 @@ export interface RecordRead {
   readonly decoder: Pick<ReadPlan['decoder'], 'keeps'>;
 }
 
-/** The records of a step are in memory together. */
+/** Bounds memory, because a step holds all its records at once. */
 const STEP_ROWS_MAX = 256;
 
-/** Returns the reads of a table at a TSO or a time, or for undefined at the time of each call. */
+/** Returns reads as of a TSO or a time. Without `asOf`, each read has its own read point. */
 export function steadyReadsOf(
   table: Pick<PortableTable, 'getMany' | 'scan'>,
   asOf: bigint | Date | undefined,
@@ -52,7 +52,10 @@ export function checkedRecords(
   return andThen(reads.getMany(keys, options), (records) => records.filter(isCurrent));
 }
 
-/** The rows of `range` lack the index's prefix, so that a cursor outlasts a rebuild. */
+/**
+ * Reads a range of an index in steps. The bounds of `range` omit the index's prefix, so that a
+ * cursor outlasts a rebuild.
+ */
 export class IndexWalk {
   readonly #reads: SteadyReads;
   readonly #entries: IndexEntries;

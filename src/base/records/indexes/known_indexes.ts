@@ -1,4 +1,4 @@
-/** What a handle of a table knows of its indexes. Another process may rebuild or drop one at any time. */
+/** A table handle's cache of its indexes. Another process may rebuild or drop one at any time. */
 import { KeyedMutex, StoreException, toError } from '../../../io/index.ts';
 import {
   IllegalArgumentException,
@@ -12,7 +12,7 @@ import type { IndexHolder, IndexHost, PortableConnection, SavedIndex } from '../
 export const isNativeToCellar = (db: object): boolean =>
   isOnHBase(db) && 'isCellar' in db && db.isCellar === true;
 
-/** Returns whether the error may mean that an index has other entries now. */
+/** Returns whether the error may mean that an index was rebuilt or dropped. */
 export const isOutdated = (error: unknown): boolean =>
   error instanceof StoreException &&
   (error.code === 'NoSuchColumnFamilyException' || error.code === 'IndexNotReadyException');
@@ -25,7 +25,7 @@ export class KnownIndexes {
   readonly writeOrder: KeyedMutex = new KeyedMutex();
   readonly db: PortableConnection;
   #saved: readonly SavedIndex[] = [];
-  /** The indexes that it may read, each as it was last seen ready. */
+  /** The indexes that this handle may read, each as it was last seen ready. */
   readonly #readable = new Map<string, IndexEntries>();
 
   constructor(
@@ -73,7 +73,7 @@ export class KnownIndexes {
     );
   }
 
-  /** Runs a read of an index, and again if that was rebuilt. Throws IndexNotReadyException. */
+  /** Runs a read, and retries it if the index was rebuilt. Throws IndexNotReadyException. */
   use<T>(name: string, read: (entries: IndexEntries) => T | Promise<T>): Promise<T> {
     const entries = this.entriesOf(name);
     const retry = async (error: unknown): Promise<T> => {

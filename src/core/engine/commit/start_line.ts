@@ -27,7 +27,10 @@ export class StartLine {
     this.#timers = timers;
   }
 
-  /** Whether a transaction is about to commit. The commit before it is then not a lone writer's. */
+  /**
+   * Whether a transaction has started and is about to commit. The previous commit must then not be
+   * treated as that of a single writer, because the two can share a sync.
+   */
   get isBusy(): boolean {
     return this.#leader !== null;
   }
@@ -59,7 +62,10 @@ export class StartLine {
     waiter.start();
   }
 
-  /** Passes over each leader whose work waits, for as long as others stand in line. */
+  /**
+   * While transactions are queued, starts the next one whenever the leader waits for I/O or a
+   * timer.
+   */
   async #watch(): Promise<void> {
     this.#isWatching = true;
     // Outside a microtask, `afterMicrotasks` would resolve before any has run.

@@ -3,14 +3,17 @@ import type { FileRecord } from '../../../storage/manifest/index.ts';
 import { groupBy } from '../common/group_by.ts';
 import type { BackedFile, Backup, BackupPart } from './format.ts';
 
-/** A staged file of the backups, and the record of it. */
+/** A transaction's staged file, with the backup that holds it and its manifest record. */
 export interface StagedSource {
   readonly backup: Backup;
   readonly file: BackedFile;
   readonly record: FileRecord;
 }
 
-/** Returns each transaction's files in order. If it was sealed again, those of a later part count. */
+/**
+ * Returns the staged files of one backup part by transaction id, in the order of their file ids. If
+ * a transaction was sealed again, a later part lists its files too, and the caller must use those.
+ */
 export function stagedIn(backup: Backup, { files }: BackupPart): Map<bigint, StagedSource[]> {
   const staged = files
     .flatMap((file) => file.records.map((backed) => ({ ...backed, backup, file })))
