@@ -83,7 +83,7 @@ function disturb(db, random, round: number) {
 
 const cases = Object.keys(WAYS).flatMap((way) => seeds(2).map((seed) => [way, seed] as const));
 
-test.each(cases)('%s, seed %i', async (way, seed) => {
+test.each(cases)("a watch's copy equals its table: %s, seed %i", async (way, seed) => {
   const random = seeded(seed);
   const { db, writer, restart } = await WAYS[way]();
   await db.admin.createTable({ name: 't', families: ['f', 'g'] });

@@ -111,7 +111,38 @@ describe('there and back', () => {
     await other.close();
   });
 
-  test('as of one moment over several tables, while writers go on', async () => {
+  test('under a writer, all tables are exported at one TSO', async () => {
+    const names = ['a', 'b'];
+    for (const name of names) await store.admin.createTable({ name, families: ['f'] });
+    const commits: { name: string; tso: bigint }[] = [];
+    const write = async () => {
+      for (const name of names) {
+        // With an old timestamp, only the TSO can keep a late put out of the export.
+        const tso = await store.table(name).put(`r${commits.length}`, { 'f:q': 'x' }, { ts: 1 });
+        commits.push({ name, tso });
+      }
+    };
+    await write();
+    let isDone = false;
+    const writer = async () => {
+      while (!isDone) await write();
+    };
+    const [manifest] = await Promise.all([
+      exportTables(store, env, names, 'out', {}).finally(() => (isDone = true)),
+      writer(),
+    ]);
+    const covered = commits.filter(({ tso }) => tso <= BigInt(manifest.tso));
+    expect(covered.length).toBeGreaterThan(0);
+    expect(covered.length).toBeLessThan(commits.length);
+    await using other = await openEngine('other', { env });
+    await importTables(other, env, 'out', { create: true });
+    for (const name of names)
+      expect(covered.filter((one) => one.name === name)).toHaveLength(
+        await other.table(name).count(),
+      );
+  });
+
+  test('as of an earlier TSO over several tables', async () => {
     await store.admin.createTable({ name: 'a', families: ['f'] });
     await store.admin.createTable({ name: 'b', families: ['f'] });
     await store.table('a').put('r', { 'f:q': '1' });
