@@ -92,7 +92,7 @@ export interface RegionService
     > {
   /** The store has no folder. */
   readonly isInMemory: boolean;
-  readonly catalog: Part<'catalog', 'find' | 'get' | 'enabled' | 'userTables'>;
+  readonly catalog: Part<'catalog', 'find' | 'get' | 'enabled' | 'tables' | 'userTables'>;
   readonly manifest: Part<'manifest', 'get' | 'store'>;
   readonly oracle: Part<'oracle', 'allocate' | 'snapshot' | 'metrics' | 'refusal'>;
   readonly feed: Pick<RegionServer['archive']['feed'], 'warnings'>;

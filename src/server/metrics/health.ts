@@ -40,8 +40,8 @@ export function judgeHealth(connection: Connection, status: StoreStatus): Health
   return { status: problems.length === 0 ? 'ok' : 'degraded', problems };
 }
 
-function describeUnenforced({ engine }: StoreConnection): string[] {
-  return [...engine.catalog.tables()].flatMap(({ name, schema }) =>
+function describeUnenforced({ service }: StoreConnection): string[] {
+  return [...service.catalog.tables()].flatMap(({ name, schema }) =>
     readIndexes(schema)
       .filter((index) => index.isUnique && index.state !== 'ready')
       .map(
