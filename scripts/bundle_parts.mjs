@@ -1,7 +1,22 @@
 // Says which modules each bundle loads only at their first use (split_bundle.mjs).
+import { readdirSync } from 'node:fs';
 
-/** @type {(...paths: string[]) => RegExp} Error classes stay, because `catch` blocks test for them. */
-const under = (...paths) => new RegExp(`(?:^|/)(?:${paths.join('|')})(?:/(?!errors\\.js)|\\.js)`);
+const MODULES = readdirSync(new URL('../src', import.meta.url), {
+  recursive: true,
+  encoding: 'utf8',
+}).map((file) => `dist/${file.replaceAll('\\', '/').replace(/\.ts$/, '.js')}`);
+
+/** @type {(path: string) => RegExp} Error classes stay, because `catch` blocks test for them. */
+const patternOf = (path) => new RegExp(`(?:^|/)(?:${path})(?:/(?!errors\\.js)|\\.js)`);
+
+/** @type {(...paths: string[]) => RegExp} Throws if a path in dist matches no module, as after a move. */
+function under(...paths) {
+  for (const path of paths.filter((one) => one.startsWith('dist/'))) {
+    const pattern = patternOf(path);
+    if (!MODULES.some((file) => pattern.test(file))) throw new Error(`no module matches ${path}`);
+  }
+  return patternOf(paths.join('|'));
+}
 
 /** The parts of the command line. `serve` and the commands for a folder's rows and tables need none. */
 export const PROGRAM_PARTS = {
@@ -11,7 +26,8 @@ export const PROGRAM_PARTS = {
   schedule: under('dist/tools/backup/schedule/(?!settings)\\w+'),
   // A server's health check asks whether replication is stalled.
   tools: under(
-    'dist/storage/(?:check|rootdir)',
+    'dist/storage/check',
+    'dist/storage/rootdir',
     'dist/tools/transfer',
     'dist/io/bucket/s3_\\w+',
     'dist/tools/migration/(?!shipment|following)\\w+',
@@ -21,12 +37,21 @@ export const PROGRAM_PARTS = {
 
 /** The parts of the library. A store in a folder needs none to read, write, flush and close. */
 export const LIBRARY_PARTS = {
-  server: under('dist/(?:server|shared)', 'dist/protocol/(?:gateway|budget)', 'dist/base/text'),
-  client: under('dist/protocol/(?:client|wire)'),
+  server: under(
+    'dist/server',
+    'dist/shared',
+    'dist/protocol/gateway',
+    'dist/protocol/budget',
+    'dist/base/text',
+  ),
+  client: under('dist/protocol/client', 'dist/protocol/wire'),
   tools: under(
     'dist/tools/backup(?!/schedule/settings)',
-    'dist/tools/(?:migration|tasks|transfer)',
-    'dist/storage/(?:check|rootdir)',
+    'dist/tools/migration',
+    'dist/tools/tasks',
+    'dist/tools/transfer',
+    'dist/storage/check',
+    'dist/storage/rootdir',
     'dist/io/bucket/s3_\\w+',
   ),
   filters: under('dist/base/filter'),

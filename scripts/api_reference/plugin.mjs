@@ -37,13 +37,16 @@ export function load({ converter, serializer }) {
     removeUnreachable(project, serializer);
     const exports = project.getChildByName(['cellardb']).children;
     const errors = new Map(exports.filter(isError).map((error) => [error.name, error]));
+    const unused = new Set(TOPICS.map(([topic]) => topic));
     for (const one of exports.filter((child) => files.has(child))) {
       const [topic] = isError(one)
         ? ['Errors']
         : TOPICS.find(([, pattern]) => pattern.test(files.get(one)));
+      unused.delete(topic);
       const comment = one.comment ?? one.signatures?.[0].comment;
       comment?.blockTags.push(new CommentTag('@category', [{ kind: 'text', text: topic }]));
     }
+    if (unused.size > 0) throw new Error(`these topics have no export: ${[...unused].join(', ')}`);
     for (const { comment } of Object.values(project.reflections)) {
       if (comment) comment.summary = comment.summary.flatMap((part) => linkErrors(part, errors));
     }
