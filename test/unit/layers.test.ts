@@ -1,6 +1,8 @@
 /**
- * The rules of the source tree that a type checker cannot hold: imports point down (docs/architecture.md), no cycles
- * between files, only `io` touches the outside world, only `client` and `server` touch sockets.
+ * The rules of the source tree that a type checker cannot hold (docs/architecture.md, "Layers").
+ *
+ * A rule must not pass because its subject was moved or renamed. So each one selects its files and
+ * imports through the helpers below, which fail if a folder, a part or a pattern matches nothing.
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -8,17 +10,25 @@ import { describe, expect, test } from 'vitest';
 
 /** The wings from the bottom up, each with its folders from the bottom up. */
 const WINGS: Readonly<Record<string, readonly string[]>> = {
-  base: ['io', 'cell', 'codec', 'model', 'text', 'filter', 'mutation', 'front', 'records'],
+  base: ['cell', 'codec', 'model', 'text', 'filter', 'mutation', 'front', 'records'],
   protocol: ['wire', 'client', 'budget', 'gateway'],
   storage: ['wal', 'hfile', 'manifest', 'rootdir', 'check', 'tso', 'region'],
   core: ['engine', 'txn', 'feed'],
   tools: ['work', 'backup', 'transfer', 'migration', 'tasks'],
-  entry: ['embedded', 'server', 'shared', 'cli', 'testing', 'level'],
 };
-const LAYERS = Object.values(WINGS).flat();
+/** The entries lie directly in src, above all wings. `io` lies there too, below them. */
+const ENTRIES = ['embedded', 'server', 'shared', 'cli', 'testing', 'level'];
+/** The paths of all layers, from the bottom up. */
+const LAYERS = [
+  'io',
+  ...Object.entries(WINGS).flatMap(([wing, folders]) => folders.map((name) => `${wing}/${name}`)),
+  ...ENTRIES,
+];
+/** These files stand above all layers. */
+const TOP_FILES = ['deprecated.ts', 'index.ts'];
 /** The order inside a layer. A file at the top of such a layer has a place of its own. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
-  engine: [
+  'core/engine': [
     'logger.ts',
     'options.ts',
     'state',
@@ -39,8 +49,17 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'api',
     'index.ts',
   ],
-  backup: ['common', 'storage', 'chain', 'create', 'manage', 'schedule', 'restore', 'index.ts'],
-  transfer: ['formats', 'views', 'tables', 'snapshot', 'index.ts'],
+  'tools/backup': [
+    'common',
+    'storage',
+    'chain',
+    'create',
+    'manage',
+    'schedule',
+    'restore',
+    'index.ts',
+  ],
+  'tools/transfer': ['formats', 'views', 'tables', 'snapshot', 'index.ts'],
   server: [
     'errors.ts',
     'net',
@@ -86,55 +105,110 @@ interface Import {
   readonly target: string;
 }
 
-function sourceFiles(): string[] {
-  return readdirSync(SRC, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
-    .map((name) => name.split(path.sep).join('/'));
-}
+const FILES = readdirSync(SRC, { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.ts'))
+  .map((name) => name.split(path.sep).join('/'))
+  .sort();
 
 const textOf = (file: string): string => readFileSync(path.join(SRC, file), 'utf8');
+const CODE = new Map(
+  FILES.map((file) => [file, textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '')]),
+);
+const codeOf = (file: string): string => CODE.get(file) ?? expect.fail(`no file is ${file}`);
 
-function importsOf(file: string): string[] {
-  return [...textOf(file).matchAll(/(?:from|import\()\s*['"]([^'"]+)['"]/g)].map((m) => m[1]!);
+const IMPORTS: readonly Import[] = FILES.flatMap((file) =>
+  [...textOf(file).matchAll(/(?:from|import\(?)\s*['"](\.[^'"]*)['"]/g)].map(([, specifier]) => ({
+    file,
+    target: path.posix.join(path.posix.dirname(file), specifier!),
+  })),
+);
+
+const isIn = (file: string, place: string): boolean => `${file}/`.startsWith(`${place}/`);
+
+function nonEmpty<T>(found: T[], what: string): T[] {
+  if (found.length === 0) expect.fail(`the rule is out of date: there is no ${what}`);
+  return found;
 }
 
-function relativeImports(): Import[] {
-  return sourceFiles().flatMap((file) =>
-    importsOf(file)
-      .filter((specifier) => specifier.startsWith('.'))
-      .map((specifier) => ({ file, target: path.posix.join(path.posix.dirname(file), specifier) })),
+/** Returns the files at or under these paths. Fails if a path has none. */
+function filesIn(...places: readonly string[]): string[] {
+  return places.flatMap((place) =>
+    nonEmpty(
+      FILES.filter((file) => isIn(file, place)),
+      `file in ${place}`,
+    ),
   );
 }
 
-const inWing = (file: string): string[] =>
-  file.split('/').slice(file.split('/')[0]! in WINGS ? 1 : 0);
-const layerOf = (file: string): string => inWing(file)[0]!;
-const partOf = (file: string): string => inWing(file)[1]!;
-const codeOf = (file: string): string => textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
+/** Returns all files but those of `filesIn`. */
+function filesOutside(...places: readonly string[]): string[] {
+  const inside = new Set(filesIn(...places));
+  return FILES.filter((file) => !inside.has(file));
+}
+
+/** Returns the relative imports of the files under these paths. Fails if a path has none. */
+function importsIn(...places: readonly string[]): Import[] {
+  return places.flatMap((place) =>
+    nonEmpty(
+      IMPORTS.filter(({ file }) => isIn(file, place)),
+      `import in ${place}`,
+    ),
+  );
+}
+
+/** Returns the files whose code matches a pattern. Fails if a pattern matches nowhere in src. */
+function matching(files: readonly string[], ...patterns: readonly RegExp[]): string[] {
+  const found = patterns.flatMap((pattern) =>
+    nonEmpty(
+      FILES.filter((file) => pattern.test(codeOf(file))),
+      `match of ${pattern}`,
+    ),
+  );
+  return files.filter((file) => found.includes(file)).sort();
+}
+
+/** Returns the imports that lead from one of these paths to a later one. */
+function upward(imports: readonly Import[], order: readonly string[]): Import[] {
+  const ranks = new Map(order.flatMap((place, rank) => filesIn(place).map((file) => [file, rank])));
+  const inside = imports.filter(({ target }) => ranks.has(target));
+  return nonEmpty(inside, `import among ${order.join(', ')}`).filter(
+    ({ file, target }) => ranks.get(target)! > ranks.get(file)!,
+  );
+}
+
+/** Returns the files of the engine that the files under these paths import. */
+function engineFilesUsedBy(...places: readonly string[]): string[] {
+  const targets = new Set(importsIn(...places).map(({ target }) => target));
+  return filesIn('core/engine').filter((file) => targets.has(file));
+}
 
 describe('layers', () => {
-  test('every folder belongs to exactly one wing', () => {
-    const folders = sourceFiles()
-      .filter((name) => name.includes('/'))
-      .map(layerOf);
-    expect([...new Set(folders)].sort()).toEqual(LAYERS.toSorted());
+  test('every file is in a layer, and every layer is in its wing', () => {
+    expect(filesOutside(...LAYERS)).toEqual(TOP_FILES);
+  });
+
+  test('every relative import leads to a source file', () => {
+    expect(importsIn(...LAYERS, ...TOP_FILES).filter(({ target }) => !CODE.has(target))).toEqual(
+      [],
+    );
   });
 
   test('imports point down, between wings and within them', () => {
-    // Files at the top of src stand above all wings.
-    const rankOf = (file: string): number =>
-      file.includes('/') ? LAYERS.indexOf(layerOf(file)) : LAYERS.length;
-    const upward = relativeImports()
-      .filter(({ file, target }) => rankOf(target) > rankOf(file))
+    const found = upward(importsIn(...LAYERS), [...LAYERS, ...TOP_FILES])
       // level is bundled apart, and uses the public entry as a program does.
-      .filter(({ file, target }) => !(layerOf(file) === 'level' && target === 'index.ts'));
-    expect(upward).toEqual([]);
+      .filter(({ file, target }) => !(isIn(file, 'level') && target === 'index.ts'));
+    expect(found).toEqual([]);
   });
 
-  test('the diagram of docs/architecture.md shows the wings', () => {
-    const rows = [...textOf('../docs/architecture.md').matchAll(/^│ (\w+) +│ (.*?) +│/gm)];
-    const drawn = rows.map(([, wing, folders]) => [wing, folders!.split(' ')]);
-    expect(drawn.reverse()).toEqual(Object.entries(WINGS));
+  test('the diagram of docs/architecture.md shows the tree', () => {
+    const [, tree] = /^src\/\n([^`]*)\n```/m.exec(textOf('../docs/architecture.md'))!;
+    // A row's description follows its folders, after at least three spaces.
+    const drawn = tree!.split('\n').map((row) => row.replace(/(.*\S) {3,}.*/, '$1').match(/\S+/g));
+    expect(drawn.reverse()).toEqual([
+      ['io/'],
+      ...Object.entries(WINGS).map(([wing, folders]) => [`${wing}/`, ...folders]),
+      ENTRIES.map((name) => `${name}/`),
+    ]);
   });
 
   test('the put and the get of docs/architecture.md name methods that exist', () => {
@@ -149,44 +223,36 @@ describe('layers', () => {
   });
 
   test("every folder's index begins with a comment", () => {
-    const indexes = sourceFiles().filter((file) => partOf(file) === 'index.ts');
-    expect(indexes.filter((file) => !textOf(file).startsWith('/**'))).toEqual([]);
+    // The command line has `main.ts` instead.
+    const indexes = LAYERS.filter((layer) => layer !== 'cli').map((layer) => `${layer}/index.ts`);
+    expect(filesIn(...indexes).filter((file) => !textOf(file).startsWith('/**'))).toEqual([]);
   });
 
   test.each(Object.entries(PARTS))('imports point down inside %s', (layer, parts) => {
-    for (const file of sourceFiles().filter((name) => layerOf(name) === layer)) {
-      expect(parts, file).toContain(partOf(file));
-    }
-    const upward = relativeImports()
-      .filter(({ file, target }) => layerOf(file) === layer && layerOf(target) === layer)
-      .filter(({ file, target }) => parts.indexOf(partOf(target)) > parts.indexOf(partOf(file)));
-    expect(upward).toEqual([]);
+    const order = parts.map((part) => `${layer}/${part}`);
+    expect(filesIn(layer)).toEqual(filesIn(...order).sort());
+    expect(upward(importsIn(layer), order)).toEqual([]);
   });
 
   test('no folder has more than about 25 files', () => {
     const counts = new Map<string, number>();
-    for (const folder of sourceFiles().map((file) => path.posix.dirname(file))) {
+    for (const folder of filesIn(...LAYERS, ...TOP_FILES).map((file) => path.posix.dirname(file))) {
       counts.set(folder, (counts.get(folder) ?? 0) + 1);
     }
     expect([...counts].filter(([, count]) => count > FILES_MAX)).toEqual([]);
   });
 
   test('only engine/install replaces versions and closes write barriers', () => {
-    const changers = sourceFiles().filter((file) =>
-      /\.(?:replaceVersion|closeGate)\(/.test(codeOf(file)),
-    );
-    expect(changers.sort()).toEqual([
+    expect(matching(FILES, /\.replaceVersion\(/, /\.closeGate\(/)).toEqual([
       'core/engine/install/installer.ts',
       'core/engine/install/version_swap.ts',
     ]);
   });
 
   test("inside an open store, time comes from the oracle's guarded clock", () => {
-    const files = sourceFiles().filter((file) =>
-      ['region', 'engine', 'txn', 'feed', 'embedded'].includes(layerOf(file)),
-    );
+    const files = filesIn('storage/region', 'core', 'embedded');
     // These name regions and date snapshots, or run before the oracle. Nothing expires by them.
-    expect(files.filter((file) => /clock\)?\.nowMs\b/i.test(codeOf(file))).sort()).toEqual([
+    expect(matching(files, /clock\)?\.nowMs\b/i)).toEqual([
       'core/engine/admin/region_changes.ts',
       'core/engine/admin/table_edits.ts',
       'core/engine/admin/table_snapshots.ts',
@@ -195,32 +261,33 @@ describe('layers', () => {
   });
 
   test('txn, backup and transfer do not touch the stores of a region', () => {
-    const stores =
-      /\b(?:RegionVersion|formerStores|liveStore)\b|egions?(?:\[\w+\]!?)?\.(?:stores|current)\b/;
-    const files = sourceFiles().filter((file) =>
-      ['txn', 'backup', 'transfer'].includes(layerOf(file)),
-    );
-    expect(files.filter((file) => stores.test(codeOf(file)))).toEqual([]);
+    const stores = [
+      /\bRegionVersion\b/,
+      /\bformerStores\b/,
+      /\bliveStore\b/,
+      /egions?(?:\[\w+\]!?)?\.stores\b/,
+      /egions?(?:\[\w+\]!?)?\.current\b/,
+    ];
+    expect(matching(filesIn('core/txn', 'tools/backup', 'tools/transfer'), ...stores)).toEqual([]);
   });
 
   test('feed and migration reach the engine only through their hosts', () => {
-    const files = sourceFiles().filter((file) => ['feed', 'migration'].includes(layerOf(file)));
-    const wide = /\b(?:RegionServer|EmbeddedConnection)\b|\/engine\/(?!index\.ts)/;
-    expect(files.filter((file) => wide.test(codeOf(file)))).toEqual([]);
+    const wide = [/\bRegionServer\b/, /\bEmbeddedConnection\b/];
+    expect(matching(filesIn('core/feed', 'tools/migration'), ...wide)).toEqual([]);
+    expect(engineFilesUsedBy('core/feed', 'tools/migration')).toEqual(['core/engine/index.ts']);
   });
 
   test.each([
-    {
-      layers: 'wal hfile manifest check tso region engine txn feed',
-      unknown: 'wire client budget gateway',
-    },
-    { layers: 'work', unknown: 'txn feed' },
-    { layers: 'migration', unknown: 'backup transfer' },
-  ])('$layers: no import of $unknown', ({ layers, unknown }) => {
-    const found = relativeImports()
-      .filter(({ file }) => layers.split(' ').includes(layerOf(file)))
-      .filter(({ target }) => unknown.split(' ').includes(layerOf(target)));
-    expect(found).toEqual([]);
+    // HBase's folders contain its protobuf messages.
+    { layers: ['storage', 'core'], except: ['storage/rootdir'], unknown: ['protocol'] },
+    { layers: ['tools/work'], except: [], unknown: ['core/txn', 'core/feed'] },
+    { layers: ['tools/migration'], except: [], unknown: ['tools/backup', 'tools/transfer'] },
+  ])('$layers: no import of $unknown', ({ layers, except, unknown }) => {
+    const targets = new Set(filesIn(...unknown));
+    const importers = importsIn(...layers)
+      .filter(({ target }) => targets.has(target))
+      .map(({ file }) => except.find((place) => isIn(file, place)) ?? file);
+    expect([...new Set(importers)]).toEqual(except);
   });
 
   test('server reaches the engine only through RegionService', () => {
@@ -229,31 +296,35 @@ describe('layers', () => {
       EmbeddedConnection EmbeddedScanner Caller openEngine oneRowOf middleRow splitPolicyOf`.split(
       /\s+/,
     );
-    for (const file of sourceFiles().filter((name) => layerOf(name) === 'server')) {
-      const text = textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
-      for (const [, names, target] of text.matchAll(
-        /\{([^{}]*)\} from '[./]+\/core\/engine\/(.*)'/g,
-      )) {
-        expect(target, file).toBe('index.ts');
-        for (const name of names!.match(/\w+/g)!) expect(allowed, file).toContain(name);
-      }
-      expect(text, file).not.toMatch(/(?:[cC]onnection\)?|[sS]tore)\.server\b/);
-      expect(text, file).not.toMatch(
-        /\{[^{}]*\bserver\b[^{}]*\}(?: = [\w.]*connection;|: \w*Connection\b)/,
-      );
-    }
+    const files = filesIn('server');
+    expect(engineFilesUsedBy('server')).toEqual(['core/engine/index.ts']);
+    const names = files
+      .flatMap((file) => [...codeOf(file).matchAll(/\{([^{}]*)\} from '[./]+\/core\/engine\//g)])
+      .flatMap(([, list]) => list!.match(/\w+/g)!);
+    expect(new Set(names)).toEqual(new Set(allowed));
+
+    // A connection has its RegionServer under two names.
+    const members = codeOf('core/engine/api/connection.ts').matchAll(
+      /^ {2}(?:readonly|get) (\w+)(?:\(\))?: RegionServer\b/gm,
+    );
+    expect([...members].map(([, name]) => name)).toEqual(['engine', 'server']);
+    const reaches = [
+      /(?:[cC]onnection\)?|[sS]tore)\.(?:engine|server)\b/,
+      /\{[^{}]*\b(?:engine|server)\b[^{}]*\}(?: = [\w.#]*connection;|: \w*Connection\b)/,
+    ];
+    // This file passes the engine on to `exportSnapshot`.
+    expect(matching(files, ...reaches)).toEqual(['server/access/cluster_files.ts']);
+    expect(codeOf('server/access/cluster_files.ts')).not.toMatch(/\bserver\b/);
   });
 
   test('level reaches the library only through its public entry', () => {
-    const outside = relativeImports().filter(
-      ({ file, target }) => layerOf(file) === 'level' && layerOf(target) !== 'level',
-    );
+    const outside = importsIn('level').filter(({ target }) => !isIn(target, 'level'));
     expect(new Set(outside.map(({ target }) => target))).toEqual(new Set(['index.ts']));
   });
 
   test('no cycles between files', () => {
     const edges = new Map<string, string[]>();
-    for (const { file, target } of relativeImports()) {
+    for (const { file, target } of importsIn(...LAYERS, ...TOP_FILES)) {
       edges.set(file, [...(edges.get(file) ?? []), target]);
     }
     const done = new Set<string>();
@@ -263,18 +334,24 @@ describe('layers', () => {
       for (const target of edges.get(file) ?? []) visit(target, [...trail, file]);
       done.add(file);
     };
-    for (const file of sourceFiles()) visit(file, []);
+    for (const file of FILES) visit(file, []);
   });
 
-  test('only io touches files, clock, random and timers; only client and server touch sockets', () => {
-    const outside =
-      /node:fs|fs-extra|node:worker_threads|\bDate\.now\(|new Date\(\)|Math\.random\(|\bset(?:Timeout|Interval|Immediate)\(|performance\.now\(/;
-    const sockets = /node:net|node:tls|node:http|fastify/;
-    for (const file of sourceFiles()) {
-      const text = codeOf(file);
-      const layer = layerOf(file);
-      if (layer !== 'io') expect(text, file).not.toMatch(outside);
-      if (!['client', 'server', 'io'].includes(layer)) expect(text, file).not.toMatch(sockets);
-    }
+  test('only io touches files, workers, the clock, randomness and timers', () => {
+    const outside = [
+      /node:fs/,
+      /fs-extra/,
+      /node:worker_threads/,
+      // Not even io uses the last two, so they cannot have patterns of their own.
+      /\bDate\.now\(|new Date\(\)|Math\.random\(/,
+      /\bset(?:Timeout|Interval|Immediate)\(/,
+      /performance\.now\(/,
+    ];
+    expect(matching(filesOutside('io'), ...outside)).toEqual([]);
+  });
+
+  test('only io, client and server touch sockets', () => {
+    const files = filesOutside('io', 'protocol/client', 'server');
+    expect(matching(files, /node:net/, /node:tls/, /node:http/, /fastify/)).toEqual([]);
   });
 });

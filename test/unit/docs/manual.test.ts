@@ -26,9 +26,13 @@ test.each([...PAGES, 'CHANGELOG.md'])('the links of %s lead somewhere', (page) =
   expect(broken.map(([link]) => link)).toEqual([]);
 });
 
-test('the README links every page', () => {
-  const readme = textOf('README.md');
-  expect(PAGES.slice(1).filter((page) => !readme.includes(`(${page}`))).toEqual([]);
+test('the table of contents links every page, and the README links it', () => {
+  expect(textOf('README.md')).toContain('](docs/README.md)');
+  const contents = textOf('docs/README.md');
+  const links = PAGES.filter((page) => page !== 'docs/README.md').map(
+    (page) => `](${path.posix.relative('docs', page)})`,
+  );
+  expect(links.filter((link) => !contents.includes(link))).toEqual([]);
 });
 
 test('each release in the changelog opens with at most five highlights', () => {
@@ -37,11 +41,12 @@ test('each release in the changelog opens with at most five highlights', () => {
   expect(Math.max(...counts)).toBeLessThanOrEqual(5);
 });
 
-test('the source files that the architecture names exist', () => {
+test('the source files that the architecture and the decisions name exist', () => {
   const sources = readdirSync(path.join(ROOT, 'src'), { recursive: true, encoding: 'utf8' }).map(
     (file) => `/src/${file.replaceAll('\\', '/')}`,
   );
-  const named = textOf('docs/architecture.md').match(/(?<=`)(?!test\/)[\w/]+\.ts(?=`)/g)!;
+  const text = textOf('docs/architecture.md') + textOf('docs/decisions.md');
+  const named = text.match(/(?<=`)(?!test\/)[\w/]+\.ts(?=`)/g)!;
   expect(named.length).toBeGreaterThan(50);
   expect(named.filter((name) => !sources.some((file) => file.endsWith(`/${name}`)))).toEqual([]);
 });

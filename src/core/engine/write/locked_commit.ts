@@ -20,8 +20,9 @@
  *  7. The blocks that it reads, `liftHorizons` if its cells precede a horizon, and the locks of its
  *     unique index entries (index_writer.ts).
  *  8. The next millisecond, so that an acknowledged version of its column stays (`RecentPuts`).
- *  9. Admission: the clock if its row is too far ahead or the oracle's counter is full, then
- *     memory, WAL space and the pacer. After each wait it checks the barrier and all these again.
+ *  9. Admission: the clock if its row is too far ahead, the fence of a backup lease, the oracle if
+ *     its counter is full, memory, WAL space and the pacer. After each of these waits it checks
+ *     the barrier and admission again.
  * 10. The read point, after the commit and without its locks.
  *
  * Transactions wait for the pacer after their commit. They have one further wait before it: the
