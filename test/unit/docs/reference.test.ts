@@ -55,11 +55,8 @@ const knobs = (): string =>
 function routes(): string {
   const rows = Object.entries(ROUTES)
     .filter(([route]) => !route.includes(' /console/'))
-    .map(([route, { summary, access, query, body }]) => {
-      const names = body.length === 0 ? query : body;
-      return [code(route), summary, access, names.map(code).join(' ')];
-    });
-  return table(['route', 'does', 'access', 'parameters'], rows);
+    .map(([route, { summary, access }]) => [code(route), summary, access]);
+  return table(['route', 'does', 'access'], rows);
 }
 
 /** Options that all these commands have are listed once, under the heading. */
@@ -67,6 +64,30 @@ const SHARED_OPTIONS = {
   'Read options': ['get', 'scan', 'count', 'explain'],
   'Scan options': ['scan', 'count', 'explain'],
 };
+
+/** Each of these is explained once, and only named by the commands in which it has that meaning. */
+const RECURRING_OPTIONS = {
+  put: ['--durability'],
+  scan: ['--format', '--typed', '--as', '--where', '--index'],
+  import: ['--bandwidth', '--rename'],
+  push: ['--tables', '--cluster-user'],
+  verify: ['--quick'],
+  fork: ['--without-transactions'],
+  serve: [
+    '--thrift-port',
+    '--thrift2-port',
+    '--rest-port',
+    '--request-memory-bytes',
+    '--log-level',
+  ],
+  gateway: ['--listen-tls-cert', '--listen-tls-key', '--listen-tls-client-ca'],
+};
+
+/** Returns whether a flag of `serve` stands for an option of `open`, which settings.md lists. */
+const isSetting = (flag: Option): boolean =>
+  OPEN_OPTIONS.some(({ option }) => option === flag.attributeName());
+const SETTING_FLAGS =
+  'Each [setting of `open`](settings.md#options-of-open) is also a flag, such as `--memstore-bytes 256m`. One that is on by default is turned off as in `--no-auto-compact`.';
 
 function commands(): string {
   const env = memoryEnv();
@@ -95,23 +116,35 @@ function commands(): string {
       .filter((option) => !groups.some((group) => isIn(group.list, option)));
     groups.push({ heading, names, list });
   }
+  const recurring = Object.entries(RECURRING_OPTIONS).flatMap(([name, flags]) =>
+    flags.map((flag) => named(name).options.find(({ long }) => long === flag)!),
+  );
+  const settingFlags = ownOptions(named('serve')).filter(isSetting);
+  expect(new Set(settingFlags.map((flag) => flag.attributeName())).size).toBe(OPEN_OPTIONS.length);
   const section = (command: Command, name: string): string => {
+    const below = command.commands.map((one) => section(one, `${name} ${one.name()}`)).join('');
+    if (below !== '' && ownOptions(command).length === 0) return below;
     const taken = groups.filter(({ names }) => names.includes(name));
-    const own = ownOptions(command).filter((one) => !taken.some(({ list }) => isIn(list, one)));
+    const own = ownOptions(command).filter(
+      (one) => !settingFlags.includes(one) && !taken.some(({ list }) => isIn(list, one)),
+    );
     const links = taken
       .map(({ heading }) => heading.toLowerCase())
-      .map((heading) => `the [${heading}](#${heading.replace(' ', '-')})`);
-    const takes = links.length === 0 ? '' : ` Takes ${links.join(' and ')}.`;
+      .map((heading) => `the [${heading}](#${heading.replace(' ', '-')})`)
+      .concat(own.filter((one) => isIn(recurring, one)).map((one) => code(one.long!)));
+    const takes = links.length === 0 ? '' : ` Takes ${new Intl.ListFormat('en-GB').format(links)}.`;
+    const settings = name === 'serve' ? ` ${SETTING_FLAGS}` : '';
     const usage = command.usage().replace('[options]', '').replace('[command]', '').trim();
     const text = command.description().replace(/^./, (letter) => letter.toUpperCase());
-    const below = command.commands.map((one) => section(one, `${name} ${one.name()}`));
-    return `\n### ${code(`${name} ${usage}`.trim())}\n\n${text}.${takes}\n${optionTable(own)}${below.join('')}`;
+    const rest = optionTable(own.filter((one) => !isIn(recurring, one)));
+    return `\n### ${code(`${name} ${usage}`.trim())}\n\n${text}.${takes}${settings}\n${rest}${below}`;
   };
   const shared = named('scan').options.filter(
     (option) => option.helpGroupHeading === CONNECTION_GROUP,
   );
   let text = `\n## Common options\n${optionTable([...program.options, ...shared])}`;
   for (const { heading, list } of groups) text += `\n### ${heading}\n${optionTable(list)}`;
+  text += `\n### Options of several commands\n${optionTable(recurring)}`;
   for (const heading of new Set(program.commands.map((command) => command.helpGroup()))) {
     text += `\n## ${heading.replace(':', '')}\n`;
     for (const command of program.commands.filter((one) => one.helpGroup() === heading)) {
