@@ -62,7 +62,10 @@ export class RecordWrites {
   /** Returns the values of a replace, which unlike those of a put may be none. */
   replacing(record: object): Values {
     requireObject(record, 'Values of replace');
-    if (isPlainObject(record) && Object.keys(record).length === 0) return {};
+    if (isPlainObject(record) && Object.keys(record).length === 0) {
+      this.#noteAnyRemoval();
+      return {};
+    }
     if (Object.values(record).every((value) => value === undefined)) {
       throw new IllegalArgumentException(
         'Values of replace have no columns: to delete all, pass {}',
@@ -70,7 +73,13 @@ export class RecordWrites {
     }
     const values = this.#encode(record);
     this.#checkRequired(record, 'replace');
+    if (this.#lapsed !== null && Object.keys(values).length === 0) this.#noteAnyRemoval();
     return values;
+  }
+
+  /** Notes a write that adds no cell, and may remove any field while the rest of its row stays. */
+  #noteAnyRemoval(): void {
+    for (const field of this.#schema.fields.values()) this.#lapsed?.noteRemoval(field);
   }
 
   #checkRequired(record: object, operation: string): void {
@@ -113,6 +122,7 @@ export class RecordWrites {
       requireArray(list, `${name} of delete`);
       if (list.length === 0) throw new IllegalArgumentException(`No ${name} to delete`);
     }
+    if ((spec?.versions ?? spec?.families ?? spec?.ts) !== undefined) this.#noteAnyRemoval();
     if (!('columns' in Object(spec))) return spec;
     const { columns, families } = this.#removal(this.#partsOf(spec!.columns, 'columns', 'delete'));
     families.push(...(spec!.families ?? []));

@@ -49,6 +49,25 @@ test.each(['a program', 'a tool'])('a field that %s has removed is missed', asyn
   await expect(declare(FULL)).rejects.toThrow("'a' lacks");
 });
 
+test.each([
+  ['an empty replace', (t) => t.replace('a', {})],
+  ['a replace by an empty map', (t) => t.replace('a', { m: {} })],
+  ['a replace of its column', (t) => t.replace('a', {}, { columns: ['plan'] })],
+  ['a replace in a batch', (t) => t.batch([{ replace: 'a', values: {} }])],
+  ['a replace in a transaction', (t) => t.transact('a', (tx) => tx.replace('a', {}))],
+  ['a delete of its version', (t) => t.delete('a', { versions: ['d:plan'] })],
+  ['a delete up to its time', (t) => t.delete('a', { ts: 5 })],
+  ['a delete of a family version', (t) => t.delete('a', { familyVersions: ['d'], ts: 5 })],
+])('a field cannot be required again after %s has removed it', async (_, remove) => {
+  const { machine, declare } = await start();
+  const table = await declare(FULL);
+  await table.put('a', { plan: 'free' }, { ts: 5 });
+  await table.update('a', { note: 'n' });
+  machine.clock.advance(10_000);
+  await remove(await declare({ plan: text, m: mapOf(text) }));
+  await expect(declare(FULL)).rejects.toThrow("'a' lacks");
+});
+
 test.each([{ note: text }, OPTIONAL])(
   'script %# only reads, and fails no start',
   async (fields) => {
