@@ -6,9 +6,6 @@
  * writer that commits back to back, after a run of quick syncs, and only a few times before the
  * event loop runs. A copy, which is a write to the page cache without a sync, is quick unless the
  * operating system throttles writers.
- *
- * With many writers and a fast disk, a sync starts once half of them have committed, so that it
- * overlaps the work on the other half.
  */
 import type { Clock } from '../../io/index.ts';
 

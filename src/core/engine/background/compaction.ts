@@ -1,9 +1,9 @@
 /**
  * One compaction: a worker rewrites the chosen files of a store, and an install replaces them.
  *
- * On a short disk, a compaction may write no history file. It is then installed only if nothing
- * pins the history at that instant, and raises the table's GC horizon in the same commit. Otherwise
- * it is repeated with history.
+ * If disk space is low, a compaction may write no history file. It is then installed only if
+ * nothing pins the history at that instant, and raises the table's GC horizon in the same commit.
+ * Otherwise it is repeated with history, or fails if that does not fit.
  */
 import { NEWEST, highOf, isLess } from '../../../base/cell/index.ts';
 import { DiskFullException, within } from '../../../io/index.ts';

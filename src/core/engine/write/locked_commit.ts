@@ -23,7 +23,8 @@
  *  9. Admission: the clock if its row is too far ahead, the fence of a backup lease, the oracle if
  *     its counter is full, memory, WAL space and the pacer. After each of these waits it checks
  *     the barrier and admission again.
- * 10. The read point, after the commit and without its locks.
+ * 10. The read point, after the commit and without its locks. A replace also waits for the clock
+ *     to reach its timestamp.
  *
  * Transactions wait for the pacer after their commit. They have one further wait before it: the
  * reads of the conflict test or, in a two-phase commit, the oracle's move to its rows' time.

@@ -60,6 +60,7 @@ export class RowQueues {
   /**
    * Calls `start` after the earlier writes of these rows have left, synchronously if there are none,
    * and settles as it does. `start` must not throw, and must see to it that `leave` is called.
+   * `keys` must not be empty, because such a write would count as having left, and never end.
    */
   run<T>(
     keys: readonly string[],

@@ -20,8 +20,10 @@
  *    history files, gets with `cacheBlocks: false`, and explanations. Such a row gets cell cursors
  *    of its own, so its neighbours in a scan stay fast.
  *
- * A transaction's own writes and reads under an earlier schema also use cell cursors. A cursor
- * holds the block that it has loaded, so a read makes progress with a cache of any size.
+ * A scan tests SingleColumnValueFilters in place (rows/row_judge.ts), so they do not count as
+ * filters above. Other filters of scans, a transaction's own writes and reads under an earlier
+ * schema use cell cursors. A cursor holds the block that it has loaded, so a read makes progress
+ * with a cache of any size.
  */
 export { MergeSource, mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
