@@ -18,7 +18,7 @@ async function run(seed: number): Promise<SimulationReport> {
 }
 
 describe('the simulator', () => {
-  test.each(seeds(4))('finds no fault with seed %i', async (seed) => {
+  test.each(seeds(4))('crashes lose no write, and reads fit the model: seed %i', async (seed) => {
     const report = await run(seed);
     expect(report.steps).toBeGreaterThanOrEqual(STEPS);
     expect(report.crashes + report.kills + report.closes).toBeGreaterThan(0);

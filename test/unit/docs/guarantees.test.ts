@@ -42,17 +42,35 @@ function runningTitles(source: string): string[] {
   return titles;
 }
 
+/** Returns the JUnit test methods of a class, or none if any part of it may be skipped. */
+function runningMethods(source: string): string[] {
+  const code = source.replaceAll(/\/\*[^]*?\*\/|^\s*\/\/.*/gm, '');
+  if (/@(Disabled|Enabled)|\bassum(e|ing)[A-Z]/.test(code)) return [];
+  return [...code.matchAll(/@(?:Parameterized)?Test\b[^]*?\bvoid (\w+)/g)].map(([, name]) => name!);
+}
+
 test('each promise names tests that exist and are not skipped', () => {
   expect(PROMISES.length).toBeGreaterThan(0);
   for (const promise of PROMISES) {
-    const links = [...promise.matchAll(/\[([^\]]+)\]\(\.\.\/(test\/[^)]+\.test\.ts)\)/g)];
+    const links = [...promise.matchAll(/\[([^\]]+)\]\(\.\.\/([^)]+(?:\.test\.ts|Test\.java))\)/g)];
     expect(links, promise).not.toEqual([]);
     for (const [link, named, file] of links) {
       const isNamed = (title: string): boolean =>
         named!.endsWith('…') ? title.startsWith(named!.slice(0, -1)) : title === named;
-      expect.soft(runningTitles(textOf(file!)).filter(isNamed), link).toHaveLength(1);
+      const running = file!.endsWith('.java') ? runningMethods : runningTitles;
+      expect.soft(running(textOf(file!)).filter(isNamed), link).toHaveLength(1);
     }
   }
+});
+
+test.each([
+  'void a() {}',
+  '// @Test void a() {}',
+  '/* @Test */ void a() {}',
+  '@Disabled class A { @Test void a() {} }',
+  '@Test void a() { assumeTrue(false); }',
+])('%s does not count in Java', (source) => {
+  expect(runningMethods(source)).toEqual([]);
 });
 
 test.each([

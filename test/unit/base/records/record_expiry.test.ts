@@ -46,7 +46,7 @@ describe.each(['open', 'connect'])('on %s', (way) => {
     [(t) => t.increment('a', { hits: 2 }), 6, { hits: 3n }],
     [(t) => t.increment('a', { hits: 2 }, { ttl: MINUTE }), 1, { hits: 3n }],
     [(t) => t.delete('a', { columns: ['role'] }), 6, { role: undefined }],
-  ])('%s leaves %i minutes', async (write, minutes, changes) => {
+  ])('all values expire together: %s leaves %i minutes', async (write, minutes, changes) => {
     const { db, declare, pass, expectLife } = await start(way);
     const table = await declare(UNIQUE);
     const inTransaction = () => db.transact(async (tx) => void write(table.within(tx)));

@@ -28,7 +28,7 @@ async function fillLog(db: StoreConnection, value: string): Promise<void> {
   await db.admin.flush();
 }
 
-describe('removes', () => {
+describe('a vacuum erases', () => {
   const deleteRow = (db: StoreConnection) => db.table('t').delete(KEY);
   const cases: Record<string, (db: StoreConnection, env: SimEnv) => Promise<unknown>> = {
     'a row that was never flushed': deleteRow,
