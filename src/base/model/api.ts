@@ -36,7 +36,8 @@ import type { TableSnapshotOptions } from './descriptors/snapshot_options.ts';
 
 /**
  * The methods that every connection has. A program typed against this interface runs on an embedded
- * store, on a Cellar server and on Apache HBase.
+ * store, on a Cellar server and on Apache HBase. The exceptions are a typed table's `watch` and
+ * unique indexes, which compile but are refused on Apache HBase.
  */
 export interface PortableConnection extends AsyncDisposable {
   /**
