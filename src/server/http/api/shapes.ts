@@ -25,7 +25,10 @@ export interface RowsJson {
   readonly rows: readonly RowJson[];
   /** The `after` of the next page. Absent on the last page. */
   readonly next_after?: string;
-  /** The request's `as_of` as a TSO or an ISO time, with which later pages read the same state. */
+  /**
+   * The request's `as_of` as a TSO or an ISO time, with which later pages read the same state.
+   * Absent for `now`, which is the default.
+   */
   readonly as_of?: string;
   readonly elapsed_ms: number;
 }
