@@ -12,7 +12,8 @@ const PLOT = 'bench/results/plots/speed.png';
 
 /** Rewrites the marked blocks and the plot. Throws if a page lacks its markers. */
 export async function writePages(): Promise<void> {
-  for (const part of PARTS) writeBlock('docs/bench.md', part, partTables(part, readResult(part)));
+  for (const part of PARTS.filter((one) => one !== 'memory'))
+    writeBlock('docs/bench.md', part, partTables(part, readResult(part)));
   const png = await rasterize(plotHeadlines(readResult));
   writeFileSync(path.join(ROOT, PLOT), png);
   const image = `![Cellar's speed as a multiple of the best peer's](${PLOT})`;

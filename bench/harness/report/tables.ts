@@ -30,7 +30,10 @@ const peer = (heading: string, name: string): Column => [
   },
 ];
 
-const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
+/** The parts that docs/bench.md shows. `memory` has no peer, and is only printed and saved. */
+type ShownPart = Exclude<Part, 'memory'>;
+
+const COLUMNS: Readonly<Record<Exclude<ShownPart, 'cliffs'>, readonly Column[]>> = {
   embedded: [
     figure('Cellar', 'cellar'),
     peer('lmdb', 'lmdb'),
@@ -75,13 +78,12 @@ const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
     ratio('ratio', 'cellar'),
     ratio('ratio at `FSYNC_WAL`', 'cellar:fsync'),
   ],
-  memory: [figure('Cellar', 'cellar:128')],
 };
 
 const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 
 /** Returns a part's tables, one for each dataset, under the description of their run. */
-export function partTables(part: Part, result: PartResult | null): string {
+export function partTables(part: ShownPart, result: PartResult | null): string {
   if (result === null) return 'No result is saved.';
   return [...groupBy(result.rows, ({ run }) => describeRun(run))]
     .flatMap(([description, ofRun]) => [

@@ -23,7 +23,10 @@ const HELP = `npm run bench -- client [options]   (Linux, JDK 17, Maven)
   --seconds 1.2           of a turn
   --warm-up 4             seconds of each client in each workload before the turns
   --callers 16            concurrent callers or threads; scans have one
-  --save                  write bench/results/client.json and the table of docs/bench.md`;
+  --save                  write bench/results/client.json
+
+The servers share the cores with the clients and run without the C2 compiler, so they limit most
+rates. A ratio is the median of the turns' quotients: for time and memory, below 1 is better.`;
 
 const { values: options } = parseArgs({
   options: {
@@ -106,7 +109,7 @@ async function main(zookeeper: string): Promise<void> {
     const samples = await measure(site);
     const table = formatTable(samples, clients);
     console.log(table);
-    if (options.save === true) save(samples, table, options);
+    if (options.save === true) save(samples, options);
   } finally {
     for (const child of site.children) child.kill('SIGKILL');
     rmSync(folder, { recursive: true, force: true });

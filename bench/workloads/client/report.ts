@@ -1,12 +1,10 @@
-/** Prints the benchmark's samples as a table, and saves them with the table of docs/bench.md. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** Prints the benchmark's samples as a table, and saves them. */
+import { writeFileSync } from 'node:fs';
 import os from 'node:os';
 import { cellarVersion } from '../../harness/common/peers.ts';
 import { JAVA_CLIENT, REST_CLIENT } from './contestants.ts';
 
-const PAGE = 'docs/bench.md';
 const RESULTS = 'bench/results/client.json';
-const FIGURES = /(?<=<!-- bench:client -->\n)[^]*(?=<!-- \/bench:client -->)/;
 
 /** For each measure and client, one value a round. */
 export type Samples = Record<string, Record<string, number[]>>;
@@ -45,13 +43,11 @@ export function formatTable(samples: Samples, clients: readonly string[]): strin
   return [head, rule, ...lines].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
-/** Writes the result file, and the table with its hardware between the page's markers. */
-export function save(samples: Samples, table: string, options: object): void {
+/** Writes the samples to the result file, with their hardware and options. */
+export function save(samples: Samples, options: object): void {
   const cpus = os.cpus();
   const machine = `${cpus.length} cores (${cpus[0]!.model.trim()}), Node ${process.versions.node}`;
   const peers = `hbase-shaded-client ${JAVA_CLIENT}; ${REST_CLIENT}`;
   const result = { cellar: cellarVersion(), machine, peers, options, samples };
   writeFileSync(RESULTS, `${JSON.stringify(result, null, 2)}\n`);
-  const figures = `\n${table}\n\nCellar ${result.cellar}, measured on ${machine}.\nPeers: ${peers}.\n\n`;
-  writeFileSync(PAGE, readFileSync(PAGE, 'utf8').replace(FIGURES, figures));
 }
