@@ -88,7 +88,7 @@ class Queues {
       () => this.#writeDuringSurvey(),
       () => this.#readBeforeExpiry(),
       () => this.#readAroundLoad(),
-      () => this.#countLongRow(),
+      () => this.#countInFiles(),
     ])();
   }
 
@@ -156,11 +156,20 @@ class Queues {
     for (const state of [before, await this.#capture()]) await this.#scan(state, {});
   }
 
-  async #countLongRow() {
-    await this.#create();
+  /** One file has a row of several blocks. Another has expired rows beside a live one. */
+  async #countInFiles() {
+    await this.#create([{}, { TTL: 100 }]);
     const columns = this.#someJobs().map((key) => [`f:${key}`, this.#value().padEnd(500)]);
     await this.#table.put(WIDE_ROW, Object.fromEntries(columns));
     await this.#db.admin.flush('t');
+    await this.#scan(await this.#capture(), {});
+
+    const put = (row: string) => this.#table.put(row, { 'g:q': this.#value() });
+    await Promise.all(this.#someJobs().map(put));
+    this.#env.clock.step(60_000);
+    await put('0');
+    await this.#db.admin.flush('t');
+    this.#env.clock.step(60_000);
     await this.#scan(await this.#capture(), {});
   }
 
