@@ -245,6 +245,8 @@ export async function retime(p: Program) {
   const ttl = p.r.pick(Infinity, ...TTLS);
   const isSeamless = ttl > p.model.ttl && p.indexes.length > 0 && !p.model.isWhole;
   p.log.push(`(${p.model.ttl} to ${ttl})`);
+  // Random steps seldom leave expired values in the store just before its ttl grows.
+  if (isSeamless && p.r.oneIn(2)) for (let ms = 0; ms < p.model.ttl; ms += LEAP_MS) await expire(p);
   p.model.setTtl(ttl, p.indexes);
   await (isSeamless ? keepWorking(p, redeclare(p)) : redeclare(p));
   await p.checkExpired();
