@@ -21,6 +21,11 @@ import { IndexRunner } from './runner.ts';
 
 /** The programs on a shared folder take five times as long, because they start holders. */
 const SHARED_PROCESSES = 3;
+/**
+ * A holder is killed after about seven programs, before V8's optimizing compiler has paid for itself.
+ * The other two connections run the engine optimized.
+ */
+const HOLDER_FLAGS = ['--no-opt'];
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { seeds: text, seed: text, way: text, expiry: text } });
@@ -37,7 +42,7 @@ async function runSeeds(way: Way): Promise<boolean> {
   const library = {};
   for (const folder of ['base/records', 'tools/migration', 'base/model', 'testing', '.'])
     Object.assign(library, await import(urlOf(`${folder}/index.js`)));
-  const holder = holderProcess(urlOf('bundle/library.js'));
+  const holder = holderProcess(urlOf('bundle/library.js'), HOLDER_FLAGS);
   const runner = new IndexRunner(way, library, holder, values.expiry);
   let failed = 0;
   useClock('frozen');

@@ -33,11 +33,11 @@ export function localHolder(library: Library): Holder {
 }
 
 /** The process starts at the first call, has this one's clock, and ends with it. */
-export function holderProcess(libraryUrl: string): Holder {
+export function holderProcess(libraryUrl: string, execArgv = process.execArgv): Holder {
   let running: { child: ChildProcess; exit: Promise<unknown> } | null = null;
   const ask = async (...request: unknown[]) => {
     if (running === null) {
-      const child = fork(new URL('holder_main.js', import.meta.url), [libraryUrl]);
+      const child = fork(new URL('holder_main.js', import.meta.url), [libraryUrl], { execArgv });
       running = { child, exit: once(child, 'exit') };
     }
     running.child.send([frozenMs(), ...request]);
