@@ -114,7 +114,8 @@ osd pool default size = 1
 osd pool default pg num = 4
 osd crush chooseleaf type = 0
 rgw data = ${dir}
-rgw frontends = beast endpoint=127.0.0.1:${port}
+# With Nagle's algorithm, the body of each small response waits 40 ms for a delayed ACK.
+rgw frontends = beast endpoint=127.0.0.1:${port} tcp_nodelay=1
 [osd]
 public addr = 127.0.0.1
 cluster addr = 127.0.0.1
