@@ -176,9 +176,14 @@ export async function expire(p: Program) {
   p.model.nowMs += LEAP_MS;
   for (const { shape } of p.handles) shape.isBehind = false;
   p.model.expire(p.indexes);
+  await settleExpired(p);
+}
+
+/** Checks the cells after a change of the clock or of the ttl. */
+async function settleExpired(p: Program) {
   await p.checkExpired();
   if (!p.model.hasUncovered) return;
-  // A flush or compaction that began before the leap still drops the values that were covered then.
+  // A flush or compaction that began earlier still drops the values that were covered or expired then.
   await p.db.admin.flush(p.name);
   await p.db.admin.compact(p.name);
   p.model.coverAgain();
@@ -249,7 +254,7 @@ export async function retime(p: Program) {
   if (isSeamless && p.r.oneIn(2)) for (let ms = 0; ms < p.model.ttl; ms += LEAP_MS) await expire(p);
   p.model.setTtl(ttl, p.indexes);
   await (isSeamless ? keepWorking(p, redeclare(p)) : redeclare(p));
-  await p.checkExpired();
+  await settleExpired(p);
   // With `expiry: 'record'`, handles that were already open are outside the rule.
   if (p.model.isWhole) await p.attach();
   await compareAll(p);
