@@ -153,15 +153,41 @@ async function checkRows(
 }
 
 /**
- * Throws if a required field would hide a record. For a new one it reads the whole table, and for
- * one that has lapsed the rows that were written since.
+ * Throws if a required field would hide a record. It only warns of an omitted field: its writer's
+ * records have the same cells as the leftovers of expired ones, which must not fail a start.
  */
 async function checkRequired(
   table: Reader,
   saved: SavedTypes,
-  { required }: RecordSchema,
+  schema: RecordSchema,
   families: readonly string[],
 ): Promise<void> {
+  const required = new Set([...saved.required, ...saved.omitted]);
+  const lack = await describeLack(table, { ...saved, required }, schema, families);
+  if (lack !== null)
+    throw refusal(
+      table.name,
+      `record ${lack}. Declare it with withDefault, or as optional until every record has it`,
+    );
+  if (required.size === saved.required.size) return;
+  const doubt = await describeLack(table, saved, schema, families);
+  if (doubt === null) return;
+  process.emitWarning(
+    `In table ${table.name}, row ${doubt}, so reads omit it and any others like it. Unless it is the leftover of an expired record, declare the field as optional in a script, and fill it in`,
+    'CellarWarning',
+  );
+}
+
+/**
+ * Returns the first row and the required field that it lacks, in words; null if none does. For a new
+ * field it reads the whole table, and for one that has lapsed the rows that were written since.
+ */
+async function describeLack(
+  table: Reader,
+  saved: SavedTypes,
+  { required }: RecordSchema,
+  families: readonly string[],
+): Promise<string | null> {
   const family = families[0]!;
   const sinceMsOf = (name: string): number =>
     saved.required.has(name) ? Infinity : (saved.lapsed.get(name) ?? 0);
@@ -179,12 +205,9 @@ async function checkRequired(
       sinceMs: sinceMsOf(savedNameOf(field)),
     });
     everywhere.push(column);
-    if (row === null) continue;
-    throw refusal(
-      table.name,
-      `record '${toStringBinary(row)}' lacks the required field ${name}. Declare it with withDefault, or as optional until every record has it`,
-    );
+    if (row !== null) return `'${toStringBinary(row)}' lacks the required field ${name}`;
   }
+  return null;
 }
 
 interface LackSearch {

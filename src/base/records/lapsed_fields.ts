@@ -34,6 +34,8 @@ export class LapsedFields {
   readonly #declared: ReadonlyMap<string, string>;
   /** The time that is saved for each field, or Infinity. */
   readonly #notedMs: Map<string, number>;
+  /** False if the writer requires a field, or its records expire as a whole. */
+  readonly #resemblesLeftovers: boolean;
   readonly #clock: Clock = realEnv().clock;
   /** When `#notedMs` was last reset; null if this user may not alter tables. */
   #resetMs: number | null = 0;
@@ -44,7 +46,9 @@ export class LapsedFields {
     names: readonly string[],
     declaredMs: number,
     declared: ReadonlyMap<string, string> = new Map(),
+    resemblesLeftovers = true,
   ) {
+    this.#resemblesLeftovers = resemblesLeftovers;
     this.#declared = declared;
     this.#db = db;
     this.#table = table;
@@ -65,11 +69,11 @@ export class LapsedFields {
     const declared = new Map(
       [...schema.fields.values()].map((one) => [savedNameOf(one), one.name]),
     );
+    const resemblesLeftovers = own.length === 0 && expiry?.family !== family;
     // If values expire one by one, those that this writer adds outlive the record's required
     // fields. The check would take them for an incomplete record, so undeclared fields do not
     // lapse.
-    const leavesValues =
-      own.length === 0 && expiry?.family !== family && familyTtlMs(table, family) < Infinity;
+    const leavesValues = resemblesLeftovers && familyTtlMs(table, family) < Infinity;
     const names = [...required, ...lapsed.keys()]
       .filter((one) => familyOfName(one) === family && !own.includes(one))
       .filter((one) => !leavesValues || declared.has(one));
@@ -81,7 +85,7 @@ export class LapsedFields {
           (tso) => Number(tso >> TSO_LOGICAL_BITS),
           () => 0,
         );
-    return new LapsedFields(db, name, names, nowMs, declared);
+    return new LapsedFields(db, name, names, nowMs, declared, resemblesLeftovers);
   }
 
   /** Notes a write that may create a record. `gives` returns whether the write sets a field. */
@@ -112,10 +116,11 @@ export class LapsedFields {
   #note(names: readonly string[], sinceMs: number): void {
     const [db, table] = [this.#db, this.#table];
     for (const name of names) this.#notedMs.set(name, sinceMs);
+    const omits = (name: string): boolean => this.#resemblesLeftovers && !this.#declared.has(name);
     const pending = writeQueueOf(db).run(table, async () => {
       try {
         const textOf = (described: TypesHolder): string | null =>
-          lapsedTypesText(described, names, sinceMs);
+          lapsedTypesText(described, names, sinceMs, omits);
         // The lapse is usually saved already. Check first, so as not to queue behind another
         // declaration.
         const now = await db.admin.describeTable(table);

@@ -55,7 +55,7 @@ export const values: FuzzTarget = {
 export const savedTypes: FuzzTarget = {
   seeds: async () =>
     [
-      '{"version":4,"columns":{},"required":{"d:a":true},"lapsed":{"d:b":false},"owners":{"m":"d"},"expiry":{"d":1000}}',
+      '{"version":4,"columns":{},"required":{"d:a":true},"lapsed":{"d:b":false},"omitted":{"d:b":true},"owners":{"m":"d"},"expiry":{"d":1000}}',
       '1798761600000/m',
     ].map((text) => Buffer.from(text)),
   async run(input) {

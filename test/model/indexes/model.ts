@@ -37,6 +37,8 @@ interface Row {
   earlier: Record<string, Written[]>;
   /** A version that does not require `zip` has created the record, or has only changed it. */
   byOlder?: 'created' | 'changed';
+  /** That version leaves `zip` out. */
+  isOmitted?: boolean;
 }
 
 export class Model {
@@ -107,6 +109,7 @@ export class Model {
       stored.byOlder =
         isPut && !wasRecord && shape.isChecked && !shape.isBehind ? 'created' : 'changed';
     else if (isPut) delete stored.byOlder;
+    if (!shape.required.includes('zip')) stored.isOmitted = !shape.columns.includes('zip');
     this.rows.set(row, stored);
     return true;
   }

@@ -28,6 +28,14 @@ export const codeOf = (promise) =>
     (error) => refusalIn(error) ?? assert.ifError(error),
   );
 
+/** The warnings of a start, which would otherwise flood the output. */
+const WARNINGS: string[] = [];
+const emitWarning = process.emitWarning.bind(process);
+process.emitWarning = (text, ...rest) =>
+  /^In table t\d+, row .* required field zip/.test(text)
+    ? WARNINGS.push(text)
+    : emitWarning(text, ...rest);
+
 export class Program {
   readonly log: string[] = [];
   hasCopied = false;
@@ -48,6 +56,10 @@ export class Program {
   readonly #required: string[];
   readonly #hasMaps: boolean;
   #wasRequired = false;
+  /** Version 2 has been in use since version 3 last started. */
+  #wasOptional = false;
+  /** Version 3 has given `zip` a ttl. */
+  #zipHadTtl = false;
 
   constructor(seed: number, setting) {
     const r = (this.r = new Choices(seed));
@@ -88,6 +100,7 @@ export class Program {
       ...(process === 0 && { ...this.#options, ttl: this.model.ttl }),
       ...more,
     });
+    this.#wasOptional ||= version === 2 && !('name' in more);
     return { table, shape };
   }
 
@@ -98,8 +111,17 @@ export class Program {
     const lacking = [...this.model.rows].filter(
       ([row, { values }]) => version === 3 && this.model.isRecord(row, older) && !('zip' in values),
     );
+    // Without another required field, an older version's record and the leftover of an expired one
+    // have the same cells. A start then does what 0.5.0 did: it refuses only if `zip` was optional.
+    // Otherwise it must warn.
+    const zipExpires = this.#zipHadTtl || this.model.ttl < Infinity;
+    WARNINGS.length = 0;
+    const isAmbiguous = !this.model.isWhole && this.#wasRequired && this.#required.length === 0;
     const handle = await this.declare(process).catch((error) => {
-      const mayRefuse = lacking.some(([, { byOlder }]) => byOlder !== undefined);
+      const mayRefuse = lacking.some(
+        ([, { byOlder }]) =>
+          byOlder !== undefined || (isAmbiguous && zipExpires && this.#wasOptional),
+      );
       assert.ok(mayRefuse && /required field zip/.test(error.message), error.stack);
       return null;
     });
@@ -109,7 +131,10 @@ export class Program {
         await this.write(table, { kind: 'update', row, shape, values: { zip: '1' } });
       return this.start(process);
     }
-    const hidden = lacking.filter(([, { byOlder }]) => byOlder === 'created');
+    const hidden = lacking.filter(
+      ([, { byOlder, isOmitted }]) =>
+        byOlder === 'created' && !(isAmbiguous && isOmitted && WARNINGS.length > 0),
+    );
     assert.ok(hidden.length === 0, `version 3 starts, and hides record ${hidden[0]?.[0]}`);
     for (const { shape } of version === 3 ? this.handles : []) {
       shape.isBehind = true;
@@ -117,6 +142,7 @@ export class Program {
       shape.isChecked &&= this.#wasRequired;
     }
     this.#wasRequired ||= version === 3;
+    if (version === 3) this.#wasOptional = this.versions.includes(2);
     for (const stored of version === 3 ? this.model.rows.values() : [])
       stored.byOlder &&= 'changed';
     // Nothing tells the records of such a version from what expired ones have left behind.
@@ -192,6 +218,7 @@ export class Program {
       given.push(...required);
     const values = Object.fromEntries(given.map((one) => [one, r.pick(...VALUES[one])]));
     const remove = optional.filter((one) => kind === 'update' && !(one in values) && r.oneIn(6));
+    this.#zipHadTtl ||= expiresAlone && required.includes('zip') && 'zip' in values;
     return { ...base, values, remove, ttl };
   }
 

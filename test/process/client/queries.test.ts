@@ -391,7 +391,7 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     await between.update('r', { b: 'y' });
     await declareWith({ b: required(text) });
     // After a rollback, the newer program must not hide the older one's record.
-    await (await declareWith({})).put('older', { a: 'x' });
+    await (await declareWith({ a: required(text) })).put('older', { a: 'x' });
     await expect(declareWith({ b: required(text) })).rejects.toThrow("'older' lacks");
     await between.delete('older');
     const table = await declareWith({ b: required(text) });

@@ -16,8 +16,9 @@
  *     "required":{"d:owner":true},"defaults":{"d:firmware":"unknown"},"maps":{"metrics":"double"}
  *
  * `lapsed` has the fields that were once required, each with the time since which records may lack
- * it, or with false if none does. `owners` has the family of a map's declaration, where `fields` might
- * not show it.
+ * it, or with false if none does. `omitted` marks those that have lapsed only through declarations
+ * that leave them out and require no other. `owners` has the family of a map's declaration, where
+ * `fields` might not show it.
  *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
  * when an operator chooses that type. Version 3 has `indexes` (indexes/definition.ts), and is written
@@ -26,6 +27,7 @@
  * milliseconds, or 0 for none.
  *
  *     "lapsed":{"d:plan":1798761600000},"owners":{"cart":"d"},"expiry":{"d":3600000}
+ *     "omitted":{"d:plan":true}
  *
  * A name is the row key, a family (the default of its columns) or `family:qualifier`, with the
  * qualifier as `toStringBinary`. Unknown members and unknown types are ignored, and survive a change.
@@ -94,6 +96,8 @@ export interface SavedTypes {
   readonly defaults: ReadonlyMap<string, Uint8Array>;
   /** The fields that were required, with the time since which records may lack them, or Infinity. */
   readonly lapsed: ReadonlyMap<string, number>;
+  /** The fields that have lapsed only through declarations that leave them out and require no other. */
+  readonly omitted: ReadonlySet<string>;
   /** The families of the declarations of some maps. See `mapsOfFamily`. */
   readonly owners: ReadonlyMap<string, string>;
   readonly expiry: SavedExpiry | null;
@@ -118,6 +122,7 @@ const MEMBERS_BY_NAME = [
   'defaults',
   'maps',
   'lapsed',
+  'omitted',
   'owners',
   'expiry',
 ] as const;
@@ -211,7 +216,9 @@ function toSavedTypes(table: TypesHolder): SavedTypes {
   const current = saved.filter(
     ([name, type]) => isDeclared || type === 'custom' || columns.get(name) === shownTypeOf(type),
   );
-  const required = new Set(entriesOf(stored.required, table).map(([name]) => name));
+  const namesOf = (member: unknown): Set<string> =>
+    new Set(entriesOf(member, table).map(([name]) => name));
+  const required = namesOf(stored.required);
   // An earlier release checks all records when it requires a field again, but leaves this member.
   const lapsed = entriesOf(stored.lapsed, table).filter(([name]) => !required.has(name));
   const [expiry] = stored.version === VERSION ? entriesOf(stored.expiry, table) : [];
@@ -222,6 +229,7 @@ function toSavedTypes(table: TypesHolder): SavedTypes {
     maps: new Map(maps),
     required,
     lapsed: new Map(lapsed.map(([name, ms]) => [name, typeof ms === 'number' ? ms : Infinity])),
+    omitted: namesOf(stored.omitted),
     owners: new Map(
       entriesOf(stored.owners, table).filter(
         (one): one is [string, string] => typeof one[1] === 'string',
@@ -306,6 +314,10 @@ export function changedTypesText(
         old.lapsed,
         lapses.map(([name, is]) => [name, is ? null : false]),
       ),
+      omitted: mergeSome(
+        old.omitted,
+        Array.from(required, ([name]) => [name, null]),
+      ),
       owners: mergeSome(old.owners, owners),
       ...(expiry && {
         version: VERSION,
@@ -324,15 +336,22 @@ export function changedTypesText(
   return JSON.stringify({ ...old, version: Math.max(version, old.version), columns });
 }
 
-/** Returns the attribute's text once records may lack these fields, from `sinceMs` on at the latest. */
+/**
+ * Returns the attribute's text once records may lack these fields, from `sinceMs` on at the latest.
+ * `omits` returns whether their writer leaves a field out and requires no other.
+ */
 export function lapsedTypesText(
   table: TypesHolder,
   names: readonly string[],
   sinceMs: number,
+  omits: (name: string) => boolean = () => false,
 ): string | null {
-  const { required, lapsed } = readSavedTypes(table);
+  const { required, lapsed, omitted } = readSavedTypes(table);
   const due = names.filter((name) => required.has(name) || (lapsed.get(name) ?? 0) > sinceMs);
-  if (due.length === 0) return table.attributes[TYPES_ATTRIBUTE] ?? null;
+  const marked = [...omitted].filter((name) => !names.includes(name) || omits(name));
+  if (due.length === 0 && marked.length === omitted.size)
+    return table.attributes[TYPES_ATTRIBUTE] ?? null;
+  marked.push(...names.filter((name) => required.has(name) && omits(name)));
   const old = parse(table)!;
   const left = entriesOf(old.required, table).filter(([name]) => !due.includes(name));
   const times = Object.fromEntries([
@@ -343,6 +362,10 @@ export function lapsedTypesText(
     ...old,
     required: left.length === 0 ? undefined : Object.fromEntries(left),
     lapsed: Object.fromEntries(entriesOf(times, table)),
+    omitted:
+      marked.length === 0
+        ? undefined
+        : Object.fromEntries(marked.sort().map((name) => [name, true])),
   });
 }
 

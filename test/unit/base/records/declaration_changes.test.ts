@@ -22,18 +22,62 @@ async function start() {
   return { machine, db, declare, leaveValueBehind };
 }
 
-test.each([
+const CREATIONS = [
   [(t) => t.put('new', { note: 'n' }), { note: text }],
-  [(t) => t.batch([{ replace: 'new', values: { note: 'n' } }]), OPTIONAL],
+  [(t) => t.batch([{ replace: 'new', values: { note: 'n' } }]), { note: text }],
   [(t) => t.transact('', async (tx) => tx.put('new', { m: { k: 'v' } })), { m: mapOf(text) }],
   [(t) => t.increment('new', { n: 1 }), { n: codecs.long }],
-])('a field is checked again after %s, but not in leftovers', async (write, fields) => {
-  const { declare, leaveValueBehind } = await start();
-  await leaveValueBehind(await declare(FULL));
-  await write(await declare(fields));
-  await expect(declare(FULL)).rejects.toThrow("'new' lacks the required field plan");
-  await (await declare(OPTIONAL)).put('new', { plan: 'free' });
-  expect(await (await declare(FULL)).count()).toBe(1);
+];
+
+test.each(CREATIONS)(
+  'a field is checked again after %s, but not in leftovers',
+  async (write, fields) => {
+    const { declare, leaveValueBehind } = await start();
+    await leaveValueBehind(await declare(FULL));
+    await write(await declare({ ...fields, plan: text }));
+    await expect(declare(FULL)).rejects.toThrow("'new' lacks the required field plan");
+    await (await declare(OPTIONAL)).put('new', { plan: 'free' });
+    expect(await (await declare(FULL)).count()).toBe(1);
+  },
+);
+
+test.each(CREATIONS)(
+  'a start warns after %s by a writer that requires nothing',
+  async (write, fields) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const { declare, leaveValueBehind } = await start();
+    await leaveValueBehind(await declare(FULL));
+    await write(await declare(fields));
+    const table = await declare(FULL);
+    expect(warn.mock.lastCall[0]).toContain("'new' lacks the required field plan");
+    await (await declare(OPTIONAL)).put('new', { plan: 'free' });
+    expect(await table.count()).toBe(1);
+  },
+);
+
+test.each([false, true])(
+  'a leftover fails no start after a narrower script, with a tool: %s',
+  async (hasTool) => {
+    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const { db, declare, leaveValueBehind } = await start();
+    const table = await declare(FULL);
+    await table.put('lasting', { plan: 'free' });
+    await (await declare({ note: text })).put('lasting', { note: 'n' });
+    if (hasTool) await openToolTable(db, 't', await db.admin.describeTable('t'), 'cells');
+    await leaveValueBehind(table);
+    expect([await (await declare(FULL)).count(), await table.raw.count()]).toEqual([1, 2]);
+  },
+);
+
+test.each([
+  [{ note: text }, OPTIONAL],
+  [{ note: text }, { note: required(text) }],
+  [OPTIONAL, { note: text }],
+])('a narrower script excuses no other writer, case %#', async (...versions) => {
+  const { declare } = await start();
+  await declare(FULL);
+  for (const fields of versions) await (await declare(fields)).put('new', { note: 'n' });
+  await expect(declare(FULL)).rejects.toThrow("'new' lacks");
 });
 
 test.each(['a program', 'a tool'])('a field that %s has removed is missed', async (writer) => {
@@ -106,9 +150,9 @@ test.each([
 
 test.each(['a start', 'a restore'])('an older handle is still checked after %s', async (event) => {
   const { db, declare } = await start();
-  await (await declare(FULL)).put('a', { plan: 'free' });
+  await (await declare(FULL)).put('a', { plan: 'free', note: 'n' });
   await db.admin.snapshot('s', 't');
-  const older = await declare({ note: text });
+  const older = await declare({ note: required(text) });
   await older.put('a', { note: 'n' });
   if (event === 'a start') await declare(FULL);
   else {
