@@ -248,6 +248,8 @@ if (fs.existsSync(path.join(checkout, 'src/base/records/expiry'))) {
   await declare('lapsed', { fields: { user: codecs.text, plan: required(codecs.text) } });
   const lapsed = await declare('lapsed', { fields: { user: codecs.text, plan: codecs.text } });
   await lapsed.put('a', { user: 'ada' });
+  await declare('omitted', { fields: { user: codecs.text, plan: required(codecs.text) } });
+  await (await declare('omitted')).put('a', { user: 'ada' });
   await declare('carts', { expiry: 'record', fields: { items: mapOf(codecs.long) } });
   await expiring.backups.create(at('chain-expiring'));
 

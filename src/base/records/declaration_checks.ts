@@ -162,14 +162,17 @@ async function checkRequired(
   schema: RecordSchema,
   families: readonly string[],
 ): Promise<void> {
-  const required = new Set([...saved.required, ...saved.omitted]);
+  const omitted = schema.required
+    .map(savedNameOf)
+    .filter((name) => saved.omitted.has(name) && saved.lapsed.has(name));
+  const required = new Set([...saved.required, ...omitted]);
   const lack = await describeLack(table, { ...saved, required }, schema, families);
   if (lack !== null)
     throw refusal(
       table.name,
       `record ${lack}. Declare it with withDefault, or as optional until every record has it`,
     );
-  if (required.size === saved.required.size) return;
+  if (omitted.length === 0) return;
   const doubt = await describeLack(table, saved, schema, families);
   if (doubt === null) return;
   process.emitWarning(

@@ -58,7 +58,7 @@ export class Program {
   #wasRequired = false;
   /** Version 2 has been in use since version 3 last started. */
   #wasOptional = false;
-  /** Version 3 has given `zip` a ttl. */
+  /** The table or a write of version 3 has given `zip` a ttl. */
   #zipHadTtl = false;
 
   constructor(seed: number, setting) {
@@ -101,6 +101,7 @@ export class Program {
       ...more,
     });
     this.#wasOptional ||= version === 2 && !('name' in more);
+    this.#zipHadTtl ||= this.model.ttl < Infinity;
     return { table, shape };
   }
 
@@ -114,13 +115,12 @@ export class Program {
     // Without another required field, an older version's record and the leftover of an expired one
     // have the same cells. A start then does what 0.5.0 did: it refuses only if `zip` was optional.
     // Otherwise it must warn.
-    const zipExpires = this.#zipHadTtl || this.model.ttl < Infinity;
     WARNINGS.length = 0;
     const isAmbiguous = !this.model.isWhole && this.#wasRequired && this.#required.length === 0;
     const handle = await this.declare(process).catch((error) => {
       const mayRefuse = lacking.some(
         ([, { byOlder }]) =>
-          byOlder !== undefined || (isAmbiguous && zipExpires && this.#wasOptional),
+          byOlder !== undefined || (isAmbiguous && this.#zipHadTtl && this.#wasOptional),
       );
       assert.ok(mayRefuse && /required field zip/.test(error.message), error.stack);
       return null;

@@ -17,8 +17,8 @@
  *
  * `lapsed` has the fields that were once required, each with the time since which records may lack
  * it, or with false if none does. `omitted` marks those that have lapsed only through declarations
- * that leave them out and require no other. `owners` has the family of a map's declaration, where
- * `fields` might not show it.
+ * that leave them out and require no other; the mark stays when the field is required again.
+ * `owners` has the family of a map's declaration, where `fields` might not show it.
  *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
  * when an operator chooses that type. Version 3 has `indexes` (indexes/definition.ts), and is written
@@ -297,7 +297,7 @@ export function changedTypesText(
       return Object.keys(member).length > 0 ? member : undefined;
     };
     const { required = [], defaults = [], maps = [], owners = [], expiry } = record;
-    const before = readSavedTypes(table).required;
+    const { required: before, omitted } = readSavedTypes(table);
     const lapses = [...required].filter(([name, is]) => is || before.has(name));
     return JSON.stringify({
       ...{ ...old, columns, fields, key: record.key, declared: true },
@@ -312,11 +312,12 @@ export function changedTypesText(
       maps: mergeSome(old.maps, maps),
       lapsed: mergeSome(
         old.lapsed,
-        lapses.map(([name, is]) => [name, is ? null : false]),
+        // A start may only have warned of records without an omitted field, so all are checked again.
+        lapses.map(([name, is]) => [name, is ? null : omitted.has(name) ? 0 : false]),
       ),
       omitted: mergeSome(
         old.omitted,
-        Array.from(required, ([name]) => [name, null]),
+        [...required].filter(([, is]) => !is).map(([name]) => [name, null]),
       ),
       owners: mergeSome(old.owners, owners),
       ...(expiry && {

@@ -80,6 +80,18 @@ test.each([
   await expect(declare(FULL)).rejects.toThrow("'new' lacks");
 });
 
+test('a new field, and the repair after a warning, are checked in full', async () => {
+  using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const { declare } = await start();
+  await declare(FULL);
+  const script = await declare({ note: text });
+  for (const row of ['a', 'b']) await script.put(row, { note: 'n' });
+  await expect(declare({ note: text, zip: required(text) })).rejects.toThrow("'a' lacks");
+  await declare(FULL);
+  await (await declare(OPTIONAL)).update('a', { plan: 'free' });
+  await expect(declare(FULL)).rejects.toThrow("'b' lacks");
+});
+
 test.each(['a program', 'a tool'])('a field that %s has removed is missed', async (writer) => {
   const { machine, db, declare } = await start();
   await (await declare(FULL)).put('a', { plan: 'free', note: 'n' });
