@@ -28,6 +28,8 @@ interface Written {
   value: unknown;
   atMs: number;
   ttl: number;
+  /** Its writer does not require `zip`. */
+  isByOlder?: boolean;
   isUncovered?: true;
 }
 
@@ -96,6 +98,7 @@ export class Model {
       const addend = kind === 'increment' ? old : undefined;
       const value = addend === undefined ? given : (addend.value as bigint) + given;
       stored.values[column] = { value, atMs: this.nowMs, ttl: ttl ?? addend?.ttl ?? Infinity };
+      stored.values[column].isByOlder = !shape.required.includes('zip');
       (this.written[`${row} ${column}`] ??= []).push(stored.values[column]);
     }
     if (this.isWhole) {
@@ -160,9 +163,12 @@ export class Model {
    */
   uncover(row: string, column: string, shown: Written) {
     const stored = this.rows.get(row);
-    const isEarlier = stored?.earlier[column]?.some((one) => isDeepStrictEqual(one, shown));
-    assert.ok(isEarlier && this.#isLive(shown), `${column} of ${row} should be gone`);
-    stored.values[column] = { ...shown, isUncovered: true };
+    const same = (stored?.earlier[column] ?? []).filter((one) =>
+      isDeepStrictEqual(one, { ...shown, isByOlder: one.isByOlder }),
+    );
+    assert.ok(same.length > 0 && this.#isLive(shown), `${column} of ${row} should be gone`);
+    const isByOlder = same.some((one) => one.isByOlder);
+    stored.values[column] = { ...shown, isByOlder, isUncovered: true };
   }
 
   get hasUncovered() {

@@ -119,8 +119,11 @@ export class Program {
     const isAmbiguous = !this.model.isWhole && this.#wasRequired && this.#required.length === 0;
     const handle = await this.declare(process).catch((error) => {
       const mayRefuse = lacking.some(
-        ([, { byOlder }]) =>
-          byOlder !== undefined || (isAmbiguous && this.#zipHadTtl && this.#wasOptional),
+        ([, { byOlder, values }]) =>
+          byOlder !== undefined ||
+          // An older version's record comes back when the put that overwrote it expires.
+          this.#required.some((one) => values[one].isByOlder) ||
+          (isAmbiguous && this.#zipHadTtl && this.#wasOptional),
       );
       assert.ok(mayRefuse && /required field zip/.test(error.message), error.stack);
       return null;

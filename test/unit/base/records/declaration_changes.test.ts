@@ -55,6 +55,18 @@ test.each(CREATIONS)(
   },
 );
 
+test('a start refuses to hide an older record that an expired put has uncovered', async () => {
+  const { machine, declare } = await start();
+  const fields = { user: required(text), plan: required(text) };
+  const newer = await declare(fields);
+  const older = await declare({ user: fields.user });
+  await older.put('a', { user: 'ada' });
+  await newer.put('a', { user: 'bob', plan: 'free' }, { ttl: 5000 });
+  machine.clock.advance(10_000);
+  expect(await older.get('a')).toEqual({ user: 'ada' });
+  await expect(declare(fields)).rejects.toThrow("'a' lacks the required field plan");
+});
+
 test.each([false, true])(
   'a leftover fails no start after a narrower script, with a tool: %s',
   async (hasTool) => {
