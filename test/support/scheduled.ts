@@ -22,6 +22,8 @@ export class Site {
   db!: StoreConnection;
   /** Is awaited before each file is opened, so that a test can stall the target. */
   beforeOpen: (path: string) => unknown = () => undefined;
+  /** Replaces methods of the store's file system, from the next open on. */
+  fsOverrides: Partial<FileSystem> = {};
   #restores = 0;
 
   constructor(seed = 0, openBucket?: OpenBucket) {
@@ -67,6 +69,7 @@ export class Site {
           await this.beforeOpen(path);
           return fs.open(path, mode);
         },
+        ...this.fsOverrides,
       }),
     };
     const option = backup === null ? undefined : { to: TO, ...backup };

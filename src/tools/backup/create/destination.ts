@@ -21,6 +21,14 @@ export function requireKey(dest: string, found: string | null, expected: string)
   );
 }
 
+/**
+ * Throws BackupException if a folder has lost this key. Call it before acting on a missing file,
+ * because all files seem to be missing from a disk that went away.
+ */
+export async function requireMounted(env: Env, dest: string, key: string): Promise<void> {
+  if (storageOf(env, dest).folder !== null) requireKey(dest, await readKey(env, dest), key);
+}
+
 export const newKey = (env: Env): string => Buffer.from(env.random.bytes(8)).toString('hex');
 
 /** Gives the storage this key unless it has one, and returns its key. Call it within `exclusive`. */

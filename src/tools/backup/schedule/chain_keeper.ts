@@ -9,7 +9,7 @@ import type { Backup } from '../chain/format.ts';
 import { BackupException } from '../common/errors.ts';
 import { type Scheduled, createBackup } from '../create/create_backup.ts';
 import type { BackupOptions } from '../create/take.ts';
-import { requireKey } from '../create/destination.ts';
+import { requireKey, requireMounted } from '../create/destination.ts';
 import { applySurvey, surveyBackups } from '../create/own_backups.ts';
 import type { Expiry } from '../manage/expiry.ts';
 import { pruneBackups } from '../manage/prune.ts';
@@ -258,6 +258,7 @@ export class ChainKeeper {
       const broken = this.#lineage.set.broken.find((one) => one.id === id);
       const damage = fault ? `${fault.path}: ${fault.what}` : broken?.what;
       if (damage === undefined) continue;
+      await requireMounted(engine.env, this.#target.path, this.#target.remembered!.key);
       await this.#target.saveDamage(id, damage);
       return null;
     }

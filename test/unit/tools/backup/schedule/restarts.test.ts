@@ -51,6 +51,31 @@ test('a run does not extend a chain that has lost a file', async () => {
   expect(await site.restored()).toEqual({ a: 'a', b: 'b' });
 });
 
+test('a disk that goes away during a look at the backups does not end their chain', async () => {
+  for (let at = 1; ; at++) {
+    const site = await Site.start();
+    await site.db.close();
+    const { restorableTso } = site.status;
+    let calls = 0;
+    for (const method of ['open', 'stat', 'list', 'readFile']) {
+      site.fsOverrides[method] = async (path, ...rest) => {
+        if (path.startsWith(TO) && ++calls === at) await site.fs.rename(TO, '/away');
+        return site.fs[method](path, ...rest);
+      };
+    }
+    await site.open();
+    await site.pass(0);
+    if (calls < at) return expect(at).toBeGreaterThan(5);
+    expect(site.status.restorableTso, `call ${at}`).toBe(restorableTso);
+    expect(await site.fs.stat(TO), `call ${at}`).toBeNull();
+    await site.fs.rename('/away', TO);
+    await site.put('a');
+    await site.db.close();
+    expect([site.status.warnings, await site.kinds()], `call ${at}`).toEqual([[], 'fii']);
+    expect(await site.restored()).toEqual({ a: 'a' });
+  }
+});
+
 test('a close waits for a due check, and one that never ends is reported', async () => {
   const site = await Site.start();
   const path = (await site.files()).find((one) => one.endsWith('.wal'));
