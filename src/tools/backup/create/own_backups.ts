@@ -14,7 +14,7 @@ import { timelineOf } from '../chain/timelines.ts';
 import type { Backup } from '../chain/format.ts';
 import { buildEdits, classify } from './classify.ts';
 import type { FolderFacts } from './classify.ts';
-import { readKey, removeAbandoned } from './destination.ts';
+import { readKey, removeAbandoned, requireMounted } from './destination.ts';
 import { absoluteDest, storageOf } from '../storage/index.ts';
 import { backupStoreId } from '../chain/origin.ts';
 import { readContents } from '../chain/retired.ts';
@@ -99,6 +99,7 @@ async function readFacts(
   const isNew = (id: string): boolean =>
     !recorded.has(id) && (id > newestId || closingId(id) !== id);
   const { backups, broken } = await readBackups(env, dest, ids.filter(isNew));
+  if (unlisted.length > 0 && key !== null) await requireMounted(env, dest, key);
   const location = locationOf(engine, dest, key);
   const movedFrom = new Set<string>();
   for (const other of new Set(records.map((record) => record.location))) {

@@ -126,7 +126,7 @@ export class Lineage {
     // Until the next mark, a restore would take the rows of a supposed successor.
     const isUrgent = !this.marks.has(timeline) || timelines.isContinued(timeline);
     if (!isUrgent && atMs - this.#markedAtMs < MARK_EVERY_MS) return;
-    // The store would forget its last mark, and later take it for that of a copy.
+    // With the disk absent, the store would forget its last mark, and later take it for a copy's.
     if (!this.marks.has(timeline)) await requireMounted(engine.env, survey.dest, survey.key!);
     await writeMark(engine, survey, timeline, this.marks);
     this.#markedAtMs = atMs;

@@ -51,7 +51,7 @@ test('a run does not extend a chain that has lost a file', async () => {
   expect(await site.restored()).toEqual({ a: 'a', b: 'b' });
 });
 
-test('a disk that goes away during a look at the backups does not end their chain', async () => {
+test('a disk that goes away while the schedule reads it does not end the chain', async () => {
   for (let at = 1; ; at++) {
     const site = await Site.start();
     await site.db.close();
@@ -74,6 +74,29 @@ test('a disk that goes away during a look at the backups does not end their chai
     expect([site.status.warnings, await site.kinds()], `call ${at}`).toEqual([[], 'fii']);
     expect(await site.restored()).toEqual({ a: 'a' });
   }
+});
+
+test('a disk that goes away right after a merge loses no point in time', async () => {
+  const site = await Site.start();
+  await site.db.close();
+  let hasGone = false;
+  site.fsOverrides.readFile = async (path) => {
+    const bytes = await site.fs.readFile(path);
+    if (hasGone || !path.endsWith('.cellar-id')) return bytes;
+    hasGone = (await site.fs.list(TO)).some((name) => /^\d.*m\d+$/.test(name));
+    if (hasGone) await site.fs.rename(TO, '/away');
+    return bytes;
+  };
+  await site.open();
+  while ((await site.fs.stat('/away')) === null) {
+    await site.put('a');
+    await site.pass();
+  }
+  const asOf = await site.put('b');
+  await site.fs.rename('/away', TO);
+  await site.put('c');
+  await site.db.close();
+  expect(await site.restored({ asOf })).toEqual({ a: 'a', b: 'b' });
 });
 
 test('a close waits for a due check, and one that never ends is reported', async () => {
