@@ -61,18 +61,6 @@ export const CORRECTIONS: readonly Correction[] = [
     ],
   },
   {
-    result: 'A declaration is refused if it would hide a record that was written in a rollback.',
-    edits: [
-      {
-        releases: ['0.5.0'],
-        file: '/client/queries.test.ts',
-        was: "put('older', { a: 'x' });",
-        now: `$& await expect(declareWith({ b: required(text) })).rejects.toThrow("'older' lacks");
-          await between.delete('older');`,
-      },
-    ],
-  },
-  {
     result: 'In a family of one version, the newest version of an indexed column can be deleted.',
     edits: [
       {
