@@ -71,6 +71,8 @@ export class LogArchive {
   #outline = NO_SEGMENTS;
   /** The ids of the backups that this process is taking. */
   readonly underWay: Set<string> = new Set();
+  /** The target of each manual incremental backup, from before it chooses its parent. */
+  readonly manualTargets: string[] = [];
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
   /** Serializes releases and prunes: each acts on the needs and segments it saw at its start. */
   readonly #mutex = new Mutex();

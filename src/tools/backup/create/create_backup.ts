@@ -12,7 +12,7 @@ import { requireWholeLedger } from '../../../core/txn/index.ts';
 import { encodeBackup, sealedOf } from '../chain/format.ts';
 import type { Backup, BackupBody } from '../chain/format.ts';
 import { requireFolder } from '../common/errors.ts';
-import { storageOf } from '../storage/index.ts';
+import { absoluteDest, storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
 import {
   claimKey,
@@ -87,6 +87,24 @@ export async function createBackup(
   dest: string,
   options: BackupOptions = {},
   scheduled: Scheduled | null = null,
+): Promise<Backup> {
+  if (scheduled !== null || options.incremental !== true)
+    return planAndTake(engine, dest, options, scheduled);
+  const { manualTargets } = engine.archive;
+  const target = absoluteDest(engine.env.fs, dest);
+  manualTargets.push(target);
+  try {
+    return await planAndTake(engine, dest, options, null);
+  } finally {
+    manualTargets.splice(manualTargets.indexOf(target), 1);
+  }
+}
+
+async function planAndTake(
+  engine: RegionServer,
+  dest: string,
+  options: BackupOptions,
+  scheduled: Scheduled | null,
 ): Promise<Backup> {
   const plan = await planBackup(engine, dest, options, scheduled);
   engine.archive.underWay.add(plan.id);
