@@ -169,7 +169,9 @@ export function backingUp(
       const pruned = await world.machine.inspect(({ env }) =>
         pruneBackups(env, dest, { chains: 1 }, { dryRun: true }).then(prunedIds),
       );
-      const going = listed.filter((one) => pruned.includes(one.id));
+      // As in `noteRemovals`, a state stays if an interrupted merge has left a second backup of it.
+      const staying = listed.filter((one) => !pruned.includes(one.id)).map((one) => one.toTso);
+      const going = listed.filter((one) => !staying.includes(one.toTso));
       expectNewestKept(
         [...models.values()],
         going.map((one) => models.get(one.toTso)!),
