@@ -12,6 +12,7 @@ export const COMMITS = {
   '0.3.0': '38d85fbc',
   '0.4.0': 'bfd7c640',
   '0.5.0': '0105fc0e',
+  '0.6.0': 'a57c486e',
 };
 export const PUBLISHED = Object.keys(COMMITS);
 const RECORDED = readdirSync(import.meta.dirname).flatMap(
