@@ -7,6 +7,7 @@
 export * from './batch.ts';
 export * from './changes.ts';
 export * from './delete_range.ts';
+export type { RecordTest } from './found_records.ts';
 export * from './loads.ts';
 export * from './operation_list.ts';
 export * from './reads.ts';

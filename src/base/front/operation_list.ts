@@ -24,6 +24,8 @@ interface Rejection {
 const ignore = (): void => undefined;
 
 export class OperationList {
+  /** Counts the calls of writes that may remove cells or let them expire. */
+  removals = 0;
   /** The number of operations whose promises have not settled. */
   #pending = 0;
   /** These resolve once all operations, or all writes, added so far have run. Null when idle. */

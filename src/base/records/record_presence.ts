@@ -3,7 +3,8 @@
  * one field. Each kind of read and write needs that rule in another form.
  */
 import { familyFilter, firstKeyOnlyFilter, mustPassOne, qualifierFilter } from '../filter/index.ts';
-import { splitColumn } from '../model/index.ts';
+import type { RecordTest } from '../front/index.ts';
+import { normalizeRead, splitColumn } from '../model/index.ts';
 import type { Condition, FilterSpec, ReadOptions, Result, RowShape } from '../model/index.ts';
 import { prepareCondition } from '../mutation/index.ts';
 import { allOf, presenceFilter } from './value_filters.ts';
@@ -14,6 +15,7 @@ export class RecordPresence {
   readonly #required: readonly string[];
   readonly #columns: readonly string[];
   #condition: Condition | null = null;
+  #test: RecordTest | null = null;
 
   /** `columns` has the columns of all fields, with a family for each map. */
   constructor(required: readonly string[], columns: readonly string[]) {
@@ -44,6 +46,15 @@ export class RecordPresence {
           : [columnFilter(splitColumn(first).family), ...this.filters],
       ),
     }));
+  }
+
+  /** The condition of a write in a transaction. */
+  get test(): RecordTest {
+    return (this.#test ??= {
+      reads: this.needs.map(normalizeRead),
+      spec: normalizeRead({ columns: this.keeps === null ? this.#columns : this.#required }),
+      keeps: this.keeps,
+    });
   }
 
   /** Reads that must all find the row. A transaction on Apache HBase takes no filter. */

@@ -4,6 +4,7 @@ import type { Bytes, GroupTransaction, HistoryOptions, ReadOptions } from '../mo
 import type { Result, ScanOptions, Scanner, Table } from '../model/index.ts';
 import { RECORD_READERS } from '../model/records/in_place.ts';
 import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
+import { PARTS, type GuardingTable, type RecordGet } from '../front/transaction_table.ts';
 import { IndexView } from './indexes/index_view.ts';
 import { countKept, readKept, scanKept, withoutValues } from './kept_results.ts';
 import { readPage } from './pages.ts';
@@ -67,6 +68,11 @@ export function tableReader(raw: Table, records: Records): object {
 export function transactionReader(tx: GroupTransaction, records: Records): object {
   const readAll: RowSource['readAll'] = ({ options, decoder }) =>
     readKept(tx, options, decoder.keeps);
+  const parts = (tx as Partial<GuardingTable>)[PARTS];
+  const whole = ({ options, decoder }: ReadPlan): RecordGet<unknown> | null =>
+    parts?.get === Reflect.get(tx, 'get') && options === records.reads.plan(undefined).options
+      ? { options, test: records.schema.presence.test, decode: decoder.toValues }
+      : null;
   return readMethods(records, {
     raw: tx,
     rows: tx,
@@ -75,8 +81,15 @@ export function transactionReader(tx: GroupTransaction, records: Records): objec
     fail(error) {
       throw error;
     },
-    getMany: (keys, { options, decoder }) =>
-      Promise.all(keys.map((row) => tx.get(row, options).then(decoder.toValues))),
+    getWhole(row, plan) {
+      const read = whole(plan);
+      return read && parts!.getRecord(row, read);
+    },
+    getMany(keys, plan) {
+      const read = whole(plan);
+      if (read !== null) return parts!.getRecords(keys, read);
+      return Promise.all(keys.map((row) => tx.get(row, plan.options).then(plan.decoder.toValues)));
+    },
     scan(makePlan) {
       const plan = makePlan();
       return asScan(readAll(plan).then((all) => all.map(plan.decoder.toRow)));
@@ -100,10 +113,7 @@ function readMethods({ schema, reads, indexes }: Records, source: RowSource): ob
         return source.fail(error);
       }
     };
-  return {
-    ...(indexes && {
-      index: (name: string) => new IndexView(rows, indexes, name, { schema, reads }),
-    }),
+  const methods: Record<string, unknown> = {
     raw,
     // V8 cannot inline a read through `checked`, which matters only for this one.
     get(row: unknown, given?: ReadOptions) {
@@ -147,4 +157,7 @@ function readMethods({ schema, reads, indexes }: Records, source: RowSource): ob
       source.count(reads.planToFind(schema.withBounds(given), 'exact')),
     ),
   };
+  if (indexes)
+    methods['index'] = (name: string) => new IndexView(rows, indexes, name, { schema, reads });
+  return methods;
 }

@@ -234,18 +234,20 @@ export class RecordWrites {
 
   /** Returns a write of a transaction that needs its record. */
   guarded(row: Bytes, mutations: readonly Mutation[]): GuardedWrite {
-    return { row, needs: this.#schema.presence.needs, mutations, refusal: notFound(row) };
+    return { row, test: this.#schema.presence.test, mutations, refusal: recordNotFound };
   }
 }
 
 /** Returns the maker of the error for an absent record. The caller may reuse the row's bytes. */
 export function notFound(row: Bytes): () => Error {
   const key = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
-  return () =>
-    new RecordNotFoundException(
-      `Cannot change record '${typeof key === 'string' ? key : toStringBinary(key)}': it does not exist. To create it, use put`,
-    );
+  return () => recordNotFound(key);
 }
+
+const recordNotFound = (row: Bytes): Error =>
+  new RecordNotFoundException(
+    `Cannot change record '${typeof row === 'string' ? row : toStringBinary(row)}': it does not exist. To create it, use put`,
+  );
 
 const isDefined = (value: unknown): boolean => value !== undefined;
 

@@ -160,14 +160,13 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
   const writer = writerOf(records);
   const whole = writer === null ? raw : expiringTransaction(raw, writer);
   const tx = indexes?.maintained.length ? withoutIndexedWrites(whole, indexes) : whole;
-  const changeRecord = (write: GuardedWrite): Promise<bigint[]> => {
+  const changeRecord = (write: GuardedWrite): Promise<bigint[] | undefined> => {
     if (WRITE_IF_FOUND in tx) return (tx as GuardingTable)[WRITE_IF_FOUND](write);
     throw new IllegalArgumentException(
       "Cannot check that a record exists through a wrapper: use the transaction's own table",
     );
   };
   const view: Methods<Transaction, WriteName> = {
-    ...transactionReader(raw, records),
     put(row, values, options) {
       tx.put(schema.row(row), writes.putting(values), options);
       // Released programs may chain on the result.
@@ -175,8 +174,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
     },
     update(given, values, options) {
       const row = schema.row(given);
-      const write = writes.guarded(row, writes.updating(row, values, options));
-      return changeRecord(write).then(() => undefined);
+      return changeRecord(writes.guarded(row, writes.updating(row, values, options)));
     },
     replace: (row, values, options) =>
       tx.replace(schema.row(row), writes.replacing(values), writes.replaceOptions(options)),
@@ -188,10 +186,11 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
           ? tx.increment(row, amounts, options).then((named) => Object.values(named))
           : changeRecord(writes.guarded(row, [{ increment: row, amounts, options }]));
       const rowText = Buffer.from(toArgumentBytes(row, 'Row')).toString();
-      return sums.then((all) => writes.toSums(rowText, amounts, all));
+      return sums.then((all) => writes.toSums(rowText, amounts, all!));
     },
   };
-  return awaitingLapses(view, records, (result, noted) => {
+  const all = Object.assign(transactionReader(raw, records), view);
+  return awaitingLapses(all, records, (result, noted) => {
     if (PARTS in raw) partsOf(raw).list.require(noted);
     return result;
   });

@@ -6,7 +6,7 @@ import type { Amounts, Bytes, GroupTransaction, IncrementOptions } from '../../m
 import { toByteMutation, toReplacement, type CallerMutation } from '../../mutation/index.ts';
 import {
   WRITE_IF_FOUND,
-  findsAll,
+  findsRecord,
   partsOf,
   toSum,
   type GuardingTable,
@@ -33,6 +33,7 @@ export function expiringTransaction(
     needs: IsRecord | null,
   ): RecordChange => {
     for (const mutation of mutations) backend.checkWrite(mutation);
+    list.removals++;
     const change = toChange(rule, mutations, renews, needs);
     const [entries] = indexes.maintained;
     if (entries === undefined || change.ttlMs === null) return change;
@@ -70,15 +71,15 @@ export function expiringTransaction(
         const change = check([toByteMutation({ increment: row, amounts, options })], false, null);
         return () => apply(change);
       }) as Promise<never>,
-    [WRITE_IF_FOUND]: ({ mutations, needs, refusal }) =>
+    [WRITE_IF_FOUND]: ({ row, mutations, test, refusal }) =>
       list.add(true, () => {
         const change = check(mutations.map(toByteMutation), false, isRecord);
         return async () => {
           const isAbsent =
-            backend.checksOnlyColumns === true && !(await findsAll(backend, change.row, needs));
+            backend.checksOnlyColumns === true && !(await findsRecord(backend, change.row, test));
           const sums = isAbsent ? null : await apply(change);
-          if (sums === null) throw refusal();
-          return sums;
+          if (sums === null) throw refusal(typeof row === 'string' ? row : change.row);
+          return sums.length > 0 ? sums : undefined;
         };
       }),
   });

@@ -14,7 +14,7 @@ import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith, failed } from '../../model/conveniences.ts';
 import { DoNotRetryIOException, AS_READY, IllegalArgumentException } from '../../model/index.ts';
 import { alterTypes, familySettings, readIndexes, scanOfRecords } from '../../model/index.ts';
-import type { Bytes, Column, FillStep, GroupTransaction } from '../../model/index.ts';
+import type { Bytes, Column, FillStep, GroupTransaction, ReadOptions } from '../../model/index.ts';
 import type {
   IndexEntries,
   IndexHolder,
@@ -42,7 +42,7 @@ import type { CallerMutation } from '../../mutation/index.ts';
 import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
 import { deleteRange } from '../../front/delete_range.ts';
 import { WRITE_IF_FOUND } from '../../front/transaction_table.ts';
-import type { GuardedWrite, GuardingTable } from '../../front/transaction_table.ts';
+import type { GuardingTable } from '../../front/transaction_table.ts';
 import { HBASE_TTL_MARGIN_MS } from './index_declaration.ts';
 import { KnownIndexes, isOutdated } from './known_indexes.ts';
 
@@ -57,7 +57,7 @@ export type RowWork = (
  * Returns reads that must all find the row, to replace a typed table's filter condition:
  * transactions on Apache HBase take no filters. Null means that the write's own condition is used.
  */
-type Guard = (row: Bytes) => GuardedWrite['needs'] | null;
+type Guard = (row: Bytes) => readonly ReadOptions[] | null;
 /** An entry by its row and its token. */
 type Entry = readonly [index: IndexEntries, row: Uint8Array, token: Uint8Array];
 

@@ -4,7 +4,7 @@
  */
 import { END, NO_BYTES, WAIT, mapKeyOf, u32 } from '../../../base/cell/index.ts';
 import { newestOf } from '../../../base/front/index.ts';
-import type { TransactionBackend } from '../../../base/front/index.ts';
+import type { RecordTest, TransactionBackend } from '../../../base/front/index.ts';
 import { andThen, paced } from '../../../io/index.ts';
 import { forExistence } from '../../../base/model/index.ts';
 import type { Column, ReadSpec, Result, ScanSpec } from '../../../base/model/index.ts';
@@ -101,6 +101,11 @@ export class TransactView implements TransactionBackend {
     // have a timestamp ahead of the row's time.
     const needed = this.writes.mayHaveCellAhead(row) ? spec : forExistence(spec);
     return andThen(this.get(row, needed), (result) => result !== null);
+  }
+
+  isRecord(row: Uint8Array, { spec, keeps }: RecordTest): boolean | Promise<boolean> {
+    if (keeps === null) return this.exists(row, spec);
+    return andThen(this.get(row, spec), (result) => result !== null && keeps(result));
   }
 
   #read(row: Uint8Array, spec: ReadSpec, seesOwn: boolean): Result | null | Promise<Result | null> {
