@@ -1,10 +1,12 @@
 /**
- * A scan in `table.transact` stops at the region's end. It must fail if that would omit rows of the
- * prefix.
+ * A scan in `table.transact` reads one region. An open end stops at the region's end. The scan fails
+ * if it names a bound beyond that end, or if it would omit rows of the transaction's own prefix.
  */
 import { compareBytes, equalBytes, toStringBinary } from '../cell/index.ts';
+import { StoreException } from '../../io/index.ts';
 import { WrongRegionException } from '../model/index.ts';
 import type { Result, ScanSpec } from '../model/index.ts';
+import { isInRegion } from '../mutation/index.ts';
 import type { RegionBounds } from '../mutation/index.ts';
 import type { TransactRegion } from './transact_options.ts';
 
@@ -19,32 +21,115 @@ interface RegionReader {
   scan(spec: ScanSpec): Promise<Result[]>;
 }
 
-/**
- * Returns the results of a scan. Throws WrongRegionException if it would have gone on to rows of
- * the prefix in the next region. An empty target names the first region, and is no prefix.
- */
-export async function scanInPrefix(
+/** A checked scan of a transaction. */
+export interface TransactScan {
+  readonly spec: ScanSpec;
+  /** Whether it names a prefix. One of only 0xFF bytes has the table's end as its bound. */
+  readonly hasPrefix: boolean;
+  /** If set, only the results that pass it are returned, and count towards the limit. */
+  readonly keeps: ((result: Result) => boolean) | null;
+}
+
+/** Returns the results of a scan. With a `scope`, it throws WrongRegionException as described above. */
+export function scanInTransaction(
   reader: RegionReader,
-  { table, target, bounds }: PrefixScope,
-  spec: ScanSpec,
+  scope: PrefixScope | null,
+  scan: TransactScan,
 ): Promise<Result[]> {
-  const results = await reader.scan(spec);
-  if ('region' in target || target.length === 0) return results;
-  const { from, to, limit, reversed } = spec;
-  // A reversed scan would return the next region's rows first, so reaching its limit proves
-  // nothing.
-  const rowsInOrder = reversed ? 0 : results.filter(({ partial }) => !partial).length;
-  if (rowsInOrder >= limit) return results;
-  const endKey = bounds?.endKey ?? Buffer.concat([target, Uint8Array.of(0xff)]);
-  const next = compareBytes(from, endKey) > 0 ? from : endKey;
-  const isWanted = endKey.length > 0 && (to.length === 0 || compareBytes(next, to) < 0);
-  if (!isWanted || !equalBytes(next.subarray(0, target.length), target)) return results;
-  if (bounds === null) {
-    // The server refuses this read if the end of the prefix is outside the region.
-    await reader.get(next, spec);
+  const { keeps } = scan;
+  const spec = scope?.bounds ? cutTo(scope.bounds, scan.spec) : scan.spec;
+  const found =
+    keeps === null
+      ? reader.scan(spec)
+      : reader
+          .scan({ ...spec, limit: Infinity })
+          .then((all) => all.filter(keeps).slice(0, spec.limit));
+  if (scope === null) return found;
+  return found.then(async (results) => {
+    const { from, to, limit, reversed } = scan.spec;
+    if (limit === 0 || (to.length > 0 && compareBytes(from, to) >= 0)) return results;
+    // Reaching the limit excuses only the end towards which the scan runs.
+    const isFull = results.length >= limit && results.filter(isRowEnd).length >= limit;
+    if (!isFull || reversed) await checkUpperEnd(reader, scope, scan);
+    if (from.length > 0 && !(isFull && reversed) && !(await holds(reader, scope, from, spec)))
+      throw outside(scope, from);
     return results;
+  });
+}
+
+const isRowEnd = ({ partial }: Result): boolean => !partial;
+
+/** A server repeats the checks, but cannot know which results the client keeps. So it gets no such bound. */
+function cutTo({ startKey, endKey }: RegionBounds, spec: ScanSpec): ScanSpec {
+  const { from, to } = spec;
+  const startsBefore = from.length > 0 && compareBytes(from, startKey) < 0;
+  const endsAfter = endKey.length > 0 && compareBytes(to, endKey) > 0;
+  if (!startsBefore && !endsAfter) return spec;
+  return { ...spec, from: startsBefore ? startKey : from, to: endsAfter ? endKey : to };
+}
+
+async function checkUpperEnd(
+  reader: RegionReader,
+  scope: PrefixScope,
+  { spec, hasPrefix }: TransactScan,
+): Promise<void> {
+  const { table, target, bounds } = scope;
+  const { from, to } = spec;
+  // An empty target names the first region, and is no prefix.
+  if (!('region' in target) && target.length > 0) {
+    const endKey = bounds?.endKey ?? Buffer.concat([target, HIGH_BYTES]);
+    const next = compareBytes(from, endKey) > 0 ? from : endKey;
+    const isWanted = endKey.length > 0 && (to.length === 0 || compareBytes(next, to) < 0);
+    const isOfPrefix = isWanted && equalBytes(next.subarray(0, target.length), target);
+    if (isOfPrefix && !(await holds(reader, scope, next, spec))) {
+      throw new WrongRegionException(
+        `A transaction cannot scan prefix '${toStringBinary(target)}' of table ${table}: a region ends inside it${bounds === null ? '' : `, at '${toStringBinary(endKey)}'`}. Use db.transact, or merge the regions and set a split policy that keeps each prefix together`,
+      );
+    }
   }
-  throw new WrongRegionException(
-    `A transaction cannot scan prefix '${toStringBinary(target)}' of table ${table}: a region ends inside it, at '${toStringBinary(endKey)}'. Use db.transact, or merge the regions and set a split policy that keeps each prefix together`,
+  if (to.length === 0 && !hasPrefix) return;
+  if (bounds !== null) {
+    const { startKey, endKey } = bounds;
+    const isBeyond = endKey.length > 0 && (to.length === 0 || compareBytes(to, endKey) > 0);
+    if (isBeyond || (to.length > 0 && compareBytes(to, startKey) < 0))
+      throw outside(scope, to.length > 0 ? to : from);
+    return;
+  }
+  // The bound is exclusive, so it may be the region's end.
+  if (await holds(reader, scope, rowBefore(to), spec)) return;
+  if (to.length === 0 || !(await holds(reader, scope, to, spec))) throw outside(scope, to);
+}
+
+/** Returns whether the region has this row. A server that reports no bounds refuses a get of any other. */
+async function holds(
+  reader: RegionReader,
+  { bounds }: PrefixScope,
+  row: Uint8Array,
+  spec: ScanSpec,
+): Promise<boolean> {
+  if (bounds !== null) return isInRegion(row, bounds);
+  try {
+    await reader.get(row, spec);
+    return true;
+  } catch (error) {
+    if (error instanceof StoreException && error.code === 'WrongRegionException') return false;
+    throw error;
+  }
+}
+
+const HIGH_BYTES = Buffer.alloc(16, 0xff);
+
+/** Returns a row just below `to`, where an empty `to` is the table's end. */
+function rowBefore(to: Uint8Array): Uint8Array {
+  const last = to.at(-1);
+  if (last === undefined) return HIGH_BYTES;
+  if (last === 0) return to.length > 1 ? to.subarray(0, -1) : to;
+  return Buffer.concat([to.subarray(0, -1), Uint8Array.of(last - 1), HIGH_BYTES]);
+}
+
+function outside({ table, bounds }: PrefixScope, bound: Uint8Array): Error {
+  const range = bounds && ` [${toStringBinary(bounds.startKey)}, ${toStringBinary(bounds.endKey)})`;
+  return new WrongRegionException(
+    `A prefix transaction cannot scan table ${table} beyond its region${range ?? ''}, as the bound '${toStringBinary(bound)}' asks: use db.transact`,
   );
 }

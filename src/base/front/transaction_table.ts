@@ -6,6 +6,7 @@ import {
   READ_DEFAULT,
   normalizeRead,
   normalizeScan,
+  toArgumentBytes,
 } from '../model/index.ts';
 import type {
   Amounts,
@@ -17,6 +18,7 @@ import type {
   ReadOptions,
   ReadSpec,
   Result,
+  ScanOptions,
   ScanSpec,
   SteadyReads,
   TimeRangeSpec,
@@ -36,8 +38,8 @@ import type { CallerMutation, Replacement } from '../mutation/index.ts';
 import { FoundRecords } from './found_records.ts';
 import type { RecordTest } from './found_records.ts';
 import type { OperationList } from './operation_list.ts';
-import { scanInPrefix } from './prefix_scan.ts';
-import type { PrefixScope } from './prefix_scan.ts';
+import { scanInTransaction } from './prefix_scan.ts';
+import type { PrefixScope, TransactScan } from './prefix_scan.ts';
 
 /** Runs the checked operations of one attempt on one table. A read sees the writes before it. */
 export interface TransactionBackend {
@@ -111,14 +113,30 @@ export interface GuardingTable extends TransactTable {
 export class TableParts {
   readonly list: OperationList;
   readonly backend: TransactionBackend;
-  /** The table's own method. A wrapper that has replaced it expects every get there. */
-  readonly get: TransactTable['get'];
+  /** The table's own methods. A wrapper that has replaced one expects every call there. */
+  readonly own: Pick<TransactTable, 'get' | 'scan' | 'put'>;
+  readonly #prefix: PrefixScope | null;
   #found: FoundRecords | null = null;
 
-  constructor(list: OperationList, backend: TransactionBackend, get: TransactTable['get']) {
+  constructor(
+    list: OperationList,
+    backend: TransactionBackend,
+    prefix: PrefixScope | null,
+    { get, scan, put }: TableParts['own'],
+  ) {
     this.list = list;
     this.backend = backend;
-    this.get = get;
+    this.#prefix = prefix;
+    this.own = { get, scan, put };
+  }
+
+  /** As `TransactTable#scan`. For `keeps`, see `TransactScan`. */
+  scan(options: ScanOptions | undefined, keeps: TransactScan['keeps']): Promise<Result[]> {
+    return this.list.add(false, () => {
+      const spec = readable(normalizeScan(options));
+      const hasPrefix = toArgumentBytes(options?.prefix ?? '', 'prefix').length > 0;
+      return () => scanInTransaction(this.backend, this.#prefix, { spec, hasPrefix, keeps });
+    });
   }
 
   /** Gets and decodes a record as one operation. */
@@ -208,11 +226,7 @@ export function transactionTable(
     name: backend.name,
     get: (row, options) => read(row, options, (own, spec) => backend.get(own, spec)),
     exists: (row, options) => read(row, options, (own, spec) => exists(backend, own, spec)),
-    scan: (options) =>
-      list.add(false, () => {
-        const spec = readable(normalizeScan(options));
-        return () => (prefix === null ? backend.scan(spec) : scanInPrefix(backend, prefix, spec));
-      }),
+    scan: (options) => parts.scan(options, null),
     check: (row, condition) => list.add(false, () => prepareCheck(backend, row, condition)),
     put: (row, values, options) => write({ put: row, values, options }),
     replace(row, values, options) {
@@ -230,7 +244,7 @@ export function transactionTable(
   };
   // V8 builds a literal with computed keys several times as slowly.
   const guarding = table as { -readonly [K in keyof GuardingTable]: GuardingTable[K] };
-  const parts = new TableParts(list, backend, guarding.get);
+  const parts: TableParts = new TableParts(list, backend, prefix, table);
   guarding[PARTS] = parts;
   guarding[WRITE_IF_FOUND] = (guarded) => parts.writeIfFound(guarded);
   guarding[READ_AS_ONE] = (run) => list.add(true, () => prepareIndexRead(backend, prefix, run));

@@ -31,15 +31,19 @@ export interface RegionBounds {
   readonly endKey: Uint8Array;
 }
 
+/** Returns whether the region has this row. */
+export const isInRegion = (row: Uint8Array, { startKey, endKey }: RegionBounds): boolean =>
+  (endKey.length === 0 || compareBytes(row, endKey) < 0) && compareBytes(row, startKey) >= 0;
+
 /** Throws WrongRegionException, naming `operation`, for a row outside the region. */
 export function checkRow(
   row: Uint8Array,
   table: Pick<TableShape, 'name'>,
-  { encodedName, startKey, endKey }: RegionBounds,
+  bounds: RegionBounds,
   operation: string,
 ): void {
-  const isBeforeEnd = endKey.length === 0 || compareBytes(row, endKey) < 0;
-  if (isBeforeEnd && compareBytes(row, startKey) >= 0) return;
+  if (isInRegion(row, bounds)) return;
+  const { encodedName, startKey, endKey } = bounds;
   const range = `[${toStringBinary(startKey)}, ${toStringBinary(endKey)})`;
   throw new WrongRegionException(
     `Requested row out of range for ${operation} on table ${table.name}, region ${encodedName} ${range}, row='${toStringBinary(row)}'`,

@@ -4,7 +4,12 @@ import type { Bytes, GroupTransaction, HistoryOptions, ReadOptions } from '../mo
 import type { Result, ScanOptions, Scanner, Table } from '../model/index.ts';
 import { RECORD_READERS } from '../model/records/in_place.ts';
 import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
-import { PARTS, type GuardingTable, type RecordGet } from '../front/transaction_table.ts';
+import {
+  PARTS,
+  type GuardingTable,
+  type RecordGet,
+  type TableParts,
+} from '../front/transaction_table.ts';
 import { IndexView } from './indexes/index_view.ts';
 import { countKept, readKept, scanKept, withoutValues } from './kept_results.ts';
 import { readPage } from './pages.ts';
@@ -70,7 +75,8 @@ export function transactionReader(tx: GroupTransaction, records: Records): objec
     readKept(tx, options, decoder.keeps);
   const parts = (tx as Partial<GuardingTable>)[PARTS];
   const whole = ({ options, decoder }: ReadPlan): RecordGet<unknown> | null =>
-    parts?.get === Reflect.get(tx, 'get') && options === records.reads.plan(undefined).options
+    parts?.own.get === (tx as TableParts['own']).get &&
+    options === records.reads.plan(undefined).options
       ? { options, test: records.schema.presence.test, decode: decoder.toValues }
       : null;
   return readMethods(records, {

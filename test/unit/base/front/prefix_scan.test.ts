@@ -1,7 +1,8 @@
 /** A prefix transaction reads all that it asks for of its prefix, or fails. */
 import { expect, test } from 'vitest';
-import { scanInPrefix } from '../../../../src/base/front/prefix_scan.ts';
-import { codecs, orderedKey, typedTable } from '../../../../src/index.ts';
+import { scanInTransaction } from '../../../../src/base/front/prefix_scan.ts';
+import { partsOf } from '../../../../src/base/front/index.ts';
+import { codecs, declareTable, orderedKey, required, typedTable } from '../../../../src/index.ts';
 import type { Table } from '../../../../src/index.ts';
 import { normalizeScan } from '../../../../src/base/model/index.ts';
 import { WAYS, outcomeOf, reach } from '../../../support/ways.ts';
@@ -22,6 +23,33 @@ const SCANS = [
   ['a', {}, 'a1,b1,b2'],
   ['c', { prefix: 'c' }, 'c1'],
   ['d', { prefix: 'd' }, 'd1'],
+  // The regions are [, b3), [b3, d) and [d, ). A bound that the scan names must lie in its region.
+  ['a', { prefix: 'c' }, REFUSED],
+  ['c', { prefix: 'a' }, REFUSED],
+  ['c', { prefix: 'd', reversed: true }, REFUSED],
+  ['a', { start: 'c' }, REFUSED],
+  ['a', { start: 'b3' }, REFUSED],
+  ['c', { stop: 'b' }, REFUSED],
+  ['c', { start: 'b' }, REFUSED],
+  ['c', { start: 'b', limit: 1 }, REFUSED],
+  ['c', { stop: 'e' }, REFUSED],
+  ['c', { stop: 'd', stopInclusive: true }, REFUSED],
+  ['c', { stop: 'e', limit: 4 }, REFUSED],
+  ['c', { start: 'd', reversed: true, limit: 1 }, REFUSED],
+  ['c', { stop: 'a', reversed: true }, REFUSED],
+  ['c', { start: 'b', reversed: true }, REFUSED],
+  ['a', { prefix: Buffer.of(0xff) }, REFUSED],
+  ['', { prefix: 'c' }, REFUSED],
+  ['c', { stop: 'e', limit: 3 }, 'b3,b4,c1'],
+  ['c', { stop: 'a', reversed: true, limit: 2 }, 'c1,b4'],
+  ['c', { start: 'b3', stop: 'd' }, 'b3,b4,c1'],
+  ['c', { start: 'd', startInclusive: false, reversed: true }, 'c1,b4,b3'],
+  ['c', { start: 'b3', startInclusive: false, reversed: true }, ''],
+  ['c', { start: 'b4' }, 'b4,c1'],
+  ['c', { stop: 'b4' }, 'b3'],
+  ['c', { prefix: 'a', limit: 0 }, ''],
+  ['c', { start: 'z', stop: 'y' }, ''],
+  ['d', { prefix: Buffer.of(0xff) }, ''],
 ] as const;
 
 async function splitTable(way) {
@@ -52,14 +80,60 @@ test.each(WAYS)('a region ends inside the prefix, on %s', async (way) => {
   expect([await count(['acme']), await count(['acm'])]).toEqual([REFUSED, 'done']);
 });
 
-test('a server that reports no bounds is asked for the end of the prefix', async () => {
+test.each(WAYS)('typed scans, counts and pages name bounds too, on %s', async (way) => {
+  const db = await reach(way);
+  const key = orderedKey('text', 'int');
+  const fields = { name: required(codecs.text) };
+  const table = await declareTable(db, { name: 'bank', key, fields });
+  for (const prefix of ['acme', 'blocked', 'zenith'])
+    for (const id of [0, 1, 2]) await table.put([prefix, id], { name: prefix });
+  await table.raw.put(key.encode(['acme', -1]), { 'd:other': 'no record' });
+  const run = (prefix, work) =>
+    table.transact([prefix], work).then(
+      ({ value }) => value.length ?? value.records?.length ?? value,
+      (error) => error.code,
+    );
+  const blocked = (prefix) => run(prefix, (tx) => tx.count({ prefix: ['blocked'] }));
+  expect([await blocked('acme'), await blocked('zenith')]).toEqual([3, 3]);
+  for (const prefix of ['blocked', 'zenith']) await db.admin.split('bank', key.prefix([prefix]));
+  expect(await Promise.all(['acme', 'blocked', 'zenith'].map(blocked))).toEqual([
+    REFUSED,
+    3,
+    REFUSED,
+  ]);
+  // With a filter, the client drops the rows that are no records, and only records reach the limit.
+  const range = { stop: ['zenith'], filter: 'PageFilter(100)' };
+  expect([
+    await run('acme', (tx) => tx.scan({ ...range, limit: 3 })),
+    await run('acme', (tx) => tx.scan({ ...range, limit: 4 })),
+    await run('acme', (tx) => tx.page({ stop: ['zenith'], limit: 2 })),
+    await run('acme', (tx) => tx.page({ stop: ['zenith'], limit: 5 })),
+    await run('acme', (tx) => tx.count()),
+  ]).toEqual([3, REFUSED, 2, REFUSED, 3]);
+});
+
+test('a transaction that names its region is bound to it too', async () => {
   const db = await splitTable('open');
   const [{ encodedName: region }] = await db.regions('t');
-  const scan = (prefix: string) =>
-    db.table('t').transact({ region }, (tx) => {
-      const reader = { get: (row) => tx.get(row), scan: () => tx.scan({ prefix }) };
-      const scope = { table: 't', target: Buffer.from(prefix), bounds: null };
-      return scanInPrefix(reader, scope, normalizeScan({ prefix }));
+  const scan = (options) => outcomeOf(db.table('t').transact({ region }, (tx) => tx.scan(options)));
+  expect([await scan({}), await scan({ prefix: 'c' })]).toEqual(['done', REFUSED]);
+});
+
+test('a server that reports no bounds is asked for the rows at the ends of the scan', async () => {
+  const db = await splitTable('open');
+  const regions = await db.regions('t');
+  for (const [prefix, options, expected] of SCANS) {
+    const target = Buffer.from(prefix);
+    const { encodedName } = regions.findLast(({ startKey }) => target.compare(startKey) >= 0)!;
+    const scanned = db.table('t').transact({ region: encodedName }, (tx) => {
+      const scan = { spec: normalizeScan(options), hasPrefix: 'prefix' in options, keeps: null };
+      // The backend cuts a scan to the region in silence, as such a server does.
+      return scanInTransaction(partsOf(tx).backend, { table: 't', target, bounds: null }, scan);
     });
-  expect([await outcomeOf(scan('a')), await outcomeOf(scan('b'))]).toEqual(['done', REFUSED]);
+    const found = await scanned.then(
+      ({ value }) => value.map((one) => one.rowText).join(),
+      (error) => error.code,
+    );
+    expect(found, JSON.stringify([prefix, options])).toBe(expected);
+  }
 });
