@@ -1,8 +1,8 @@
 /** The store as one client of a server sees it: its writes have that client's default durability. */
 import type { ReadRequest, ScanRequest, TransactRequest } from '../../../base/front/index.ts';
 import { joinHalves } from '../../../base/cell/index.ts';
-import { toError } from '../../../io/index.ts';
-import type { Result, TransactResult } from '../../../base/model/index.ts';
+import { paced, toError } from '../../../io/index.ts';
+import type { ReadSpec, Result, TransactResult } from '../../../base/model/index.ts';
 import type { TableShape } from '../../../base/mutation/index.ts';
 import type { TransactClient } from '../commit/turns.ts';
 import type { RegionServer } from '../region_server.ts';
@@ -78,6 +78,22 @@ export class Caller {
     if (request.region !== null) checkUserTable(request.region.table);
     const caller = { durability: this.#durability, client };
     return this.#engine.track(() => transact(this.#engine, request, caller, work));
+  }
+
+  /**
+   * Runs a transaction whose work is in this process. The store may close during that work, so `check`
+   * (`TransactCaller#check`) must then throw. Throws as `Connection#transact` does.
+   */
+  async transactHere<T>(
+    request: TransactRequest,
+    work: TransactWork<T>,
+    check: (read: ReadSpec | null) => void,
+  ): Promise<TransactResult<T>> {
+    const engine = this.#engine;
+    engine.checkOpen();
+    if (request.region !== null) checkUserTable(request.region.table);
+    const caller = { durability: this.#durability, client: null, check };
+    return await paced(engine.env.timers, transact(engine, request, caller, work));
   }
 
   /** Returns whether the client's transaction of this id waits for a turn. */

@@ -30,6 +30,7 @@ export type CommitOutcome =
   | { readonly state: 'lost'; readonly rows: TableRows };
 
 const NOTHING_WRITTEN: CommitOutcome = { state: 'done', tso: null };
+const AT_ONCE = { timing: NATIVE_TIMING, isThrottledAfter: true, readsOwnWrites: true };
 const STALE: CommitOutcome = { state: 'lost', rows: new Map() };
 
 export class Attempt {
@@ -53,12 +54,22 @@ export class Attempt {
   /** `presentReads` when the call of the work returned, if the work then waited for `tx`. */
   #readsAtWait: number | null = null;
 
-  constructor(engine: RegionServer, request: TransactRequest, defaultDurability: number) {
+  constructor(
+    engine: RegionServer,
+    request: TransactRequest,
+    caller: { readonly durability: number } & Pick<Snapshot, 'check'>,
+  ) {
     this.#engine = engine;
     this.#request = request;
-    this.#defaultDurability = defaultDurability;
+    this.#defaultDurability = caller.durability;
     const { tso, moment } = presentOf(engine);
-    this.#snapshot = { engine, tso, moment, memory: new TransactMemory(engine) };
+    this.#snapshot = {
+      engine,
+      tso,
+      moment,
+      memory: new TransactMemory(engine),
+      check: caller.check,
+    };
     this.#hold = engine.pins.hold(tso, 'a transaction');
   }
 
@@ -154,15 +165,13 @@ export class Attempt {
       return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
     }
     if (!this.#isCurrent()) return STALE;
-    const { queue, rows } = this.#engine;
+    const { rows } = this.#engine;
     const test = this.#conflictTest(this.tested);
     const wait = test.update();
     if (wait === null) {
       if (test.found.size > 0 || !mayCommit()) return lossOf(test);
-      if (this.#isFree() && queue.admission.tryAdmitParts(this.#encode(), NATIVE_TIMING, true)) {
-        this.#throttle = queue.pacer.takeDeferredWait();
-        return this.#apply(this.#parts);
-      }
+      const outcome = this.#isFree() ? this.#commitAtOnce() : null;
+      if (outcome !== null) return outcome;
     }
     return rows
       .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit))
@@ -174,6 +183,23 @@ export class Attempt {
         await this.#engine.readPoint.whenAllApplied();
         throw error;
       });
+  }
+
+  /** Returns null if the commit must wait, or has a duplicate, which the slow path refuses. */
+  #commitAtOnce(): CommitOutcome | null {
+    const { queue, rows } = this.#engine;
+    const commit = (parts: readonly CommitPart[]): CommitOutcome => {
+      this.#throttle = queue.pacer.takeDeferredWait();
+      return this.#apply(parts);
+    };
+    const parts = this.#encode();
+    if (queue.admission.tryAdmitParts(parts, NATIVE_TIMING, true)) return commit(parts);
+    try {
+      return rows.tryWithEntries(parts, AT_ONCE, commit);
+    } catch (error) {
+      if (error instanceof DuplicateValueException) return null;
+      throw error;
+    }
   }
 
   #isFree(): boolean {

@@ -20,7 +20,7 @@ import {
   u64,
 } from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
-import type { Cell, Result } from '../../../base/model/index.ts';
+import type { Cell, ReadSpec, Result } from '../../../base/model/index.ts';
 import {
   MUTATE_DELETE,
   cellKeysOf,
@@ -56,11 +56,15 @@ export interface Snapshot {
   readonly tso: bigint;
   readonly moment: ReadMoment;
   readonly memory: TransactMemory;
+  /** `TransactCaller#check`. */
+  readonly check?: ((read: ReadSpec) => void) | undefined;
 }
 
 interface Write extends OrderedWrite {
   /** The cells that an increment or append builds on, by `columnKey`; null for another write. */
   readonly oldCells: ReadonlyMap<string, OldCell> | null;
+  /** Only reads see it; see `setEntry`. */
+  isEntry: boolean;
   /** Its index among the writes. */
   readonly sequence: number;
   /** Its cells as reads see them; null until a read needs them. */
@@ -75,8 +79,8 @@ export class OwnWrites {
   readonly #snapshot: Snapshot;
   readonly #table: TableState;
   readonly #writes: Write[] = [];
-  /** The entries of `addEntry`, and the `mapKeyOf` of their rows. */
-  #entries: { readonly writes: Set<Write>; readonly rows: Set<string> } | null = null;
+  /** The writes of `setEntry`, by the `mapKeyOf` of their row and then of their record. */
+  #entries: Map<string, Map<string, Write>> | null = null;
   readonly #loaded: readonly (Memstore | null)[] | null;
   /** By index of the family. They hold the first `#indexed` writes. */
   readonly #families: (OwnFamily | undefined)[] = [];
@@ -131,7 +135,7 @@ export class OwnWrites {
   over(region: Region, key: string | null): OverlaidStore[] | null {
     const loaded = this.#loaded;
     if (loaded !== null) return region.stores.map((store, i) => overlay(store, loaded[i]));
-    if (key === null ? this.isEmpty : !this.rows.rows.has(key) && !this.#entries?.rows.has(key))
+    if (key === null ? this.isEmpty : !this.rows.rows.has(key) && !this.#entries?.has(key))
       return null;
     this.#indexAll();
     return region.stores.map((store, i) => this.#families[i]?.over(region, store) ?? store);
@@ -186,13 +190,24 @@ export class OwnWrites {
     this.#add(this.#newWrite(mutation, null), bytes);
   }
 
-  /** Shows the entry of an index to the transaction's reads. The commit makes its own entries. */
-  addEntry(put: CallerMutation): void {
-    const write = this.#newWrite(put, null);
-    this.#snapshot.memory.take(2 * (put.to - put.from) + WRITE_OVERHEAD_BYTES);
+  /**
+   * Shows the put or the delete of a record's index entry to the transaction's reads, in place of
+   * the earlier one in that row. The commit makes its own entries.
+   */
+  setEntry(record: string, mutation: CallerMutation): void {
+    const entries = (this.#entries ??= new Map<string, Map<string, Write>>());
+    const key = mapKeyOf(mutation.row);
+    const ofRow = entries.get(key) ?? new Map<string, Write>();
+    const earlier = ofRow.get(record);
+    if (earlier !== undefined) {
+      earlier.mutation = mutation;
+      return this.#outdate(earlier);
+    }
+    this.#snapshot.memory.take(2 * (mutation.to - mutation.from) + WRITE_OVERHEAD_BYTES);
+    const write = this.#newWrite(mutation, null);
+    write.isEntry = true;
     this.#writes.push(write);
-    (this.#entries ??= { writes: new Set(), rows: new Set() }).writes.add(write);
-    this.#entries.rows.add(mapKeyOf(put.row));
+    entries.set(key, ofRow.set(record, write));
   }
 
   /** Discards the earlier writes in the scope of a replace, and adds its delete and its put. */
@@ -251,7 +266,7 @@ export class OwnWrites {
   ): number {
     let strongest = 0;
     for (const write of this.#writes) {
-      if (this.#entries?.writes.has(write) === true) continue;
+      if (write.isEntry) continue;
       const { mutation } = write;
       const buffer = bufferOf(mutation.row);
       const from = buffer.count;
@@ -287,7 +302,15 @@ export class OwnWrites {
 
   #newWrite(mutation: CallerMutation, oldCells: Write['oldCells']): Write {
     const sequence = this.#writes.length;
-    return { mutation, oldCells, isLate: false, floors: null, sequence, indexed: null };
+    return {
+      mutation,
+      oldCells,
+      isLate: false,
+      floors: null,
+      isEntry: false,
+      sequence,
+      indexed: null,
+    };
   }
 
   #add(write: Write, cellBytes: number): void {

@@ -13,6 +13,7 @@ import { andThen, currentScope, runInScope } from '../../../io/index.ts';
 import type { WorkScope } from '../../../io/index.ts';
 import type {
   GroupTransaction,
+  ReadSpec,
   TransactResult,
   WideTransaction,
 } from '../../../base/model/index.ts';
@@ -28,6 +29,11 @@ export interface TransactCaller {
   readonly durability: number;
   /** Null if the work runs in this process. */
   readonly client: TransactClient | null;
+  /**
+   * Called before each read, and with null after the work. If it throws then, the transaction ends
+   * with that error, and does not use the store again.
+   */
+  readonly check?: (read: ReadSpec | null) => void;
 }
 
 /** `region` is that of `table.transact`, and null in a transaction over all tables. */
@@ -70,15 +76,17 @@ class Transaction {
     const start = this.#caller.client === null ? turns.starts.enter(this) : null;
     try {
       for (let attempts = 1; ; attempts++) {
-        const attempt = new Attempt(this.#engine, this.#request, this.#caller.durability);
+        const attempt = new Attempt(this.#engine, this.#request, this.#caller);
         if (attempts === 1 && start !== null) attempt.startAfter(start);
         const startMs = env.clock.monotonicMs();
         try {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
+          this.#caller.check?.(null);
           const workMs = env.clock.monotonicMs() - startMs;
           let end = 'error' in outcome ? attempt.checkReads() : this.#commit(attempt);
-          turns.starts.leave(this);
+          // The slow path commits within microtasks too. The line passes over one that waits longer.
           if (end instanceof Promise) end = await end;
+          turns.starts.leave(this);
           if (end.state === 'done') {
             this.#endTurn();
             await attempt.acknowledged(end.tso);

@@ -2,7 +2,7 @@
  * One table as a transaction sees it: the table at the transaction's snapshot, under its own
  * writes. It records what was read, which the commit checks for conflicts.
  */
-import { END, NO_BYTES, WAIT, mapKeyOf, u32 } from '../../../base/cell/index.ts';
+import { END, NO_BYTES, WAIT, equalBytes, mapKeyOf, u32 } from '../../../base/cell/index.ts';
 import { newestOf } from '../../../base/front/index.ts';
 import type { RecordTest, TransactionBackend } from '../../../base/front/index.ts';
 import { andThen, paced } from '../../../io/index.ts';
@@ -46,6 +46,8 @@ export class TransactView implements TransactionBackend {
   /** In a table with indexes: the rows that were written since `#whenIndexed` last ran. */
   #unindexed: Map<string, Uint8Array> | null = null;
   #indexing: Promise<void> | null = null;
+  /** By the `mapKeyOf` of a record, the rows of its entries that the reads see, for each index. */
+  #entryRows: Map<string, (Uint8Array | null)[]> | null = null;
 
   /** `loaded` has the cells of a two-phase transaction, by index of the family. */
   constructor(
@@ -109,6 +111,7 @@ export class TransactView implements TransactionBackend {
   }
 
   #read(row: Uint8Array, spec: ReadSpec, seesOwn: boolean): Result | null | Promise<Result | null> {
+    this.#snapshot.check?.(spec);
     const wait = this.#whenInstalled() ?? this.#whenIndexed(spec);
     if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn));
     const { table, writes } = this;
@@ -129,6 +132,7 @@ export class TransactView implements TransactionBackend {
   async #scan(given: ScanSpec): Promise<Result[]> {
     const { table } = this;
     const { engine, moment, memory } = this.#snapshot;
+    this.#snapshot.check?.(given);
     const prepared = prepareScan(given);
     for (const { family } of prepared.families ?? []) table.familyIndex(family);
     const spec = this.#bounds === null ? prepared : cutToRegion(prepared, this.#bounds);
@@ -237,15 +241,27 @@ export class TransactView implements TransactionBackend {
     return (this.#indexing ??= this.#addOwnEntries().finally(() => (this.#indexing = null)));
   }
 
+  /** Stale entries are hidden, or each later read of the index would check all of them again. */
   async #addOwnEntries(): Promise<void> {
     const { indexes } = this.table.current;
-    for (const key of indexes === null ? [] : this.#unindexed!.values()) {
-      const record = await this.#read(key, indexes!.spec, true);
-      for (const { entries } of indexes!.all) {
-        const put = record && entries.rowOfRecord(record);
+    const known = (this.#entryRows ??= new Map<string, (Uint8Array | null)[]>());
+    for (const [id, key] of indexes === null ? [] : this.#unindexed!) {
+      const { all, spec } = indexes!;
+      const record = await this.#read(key, spec, true);
+      const after = all.map(({ entries }) => record && entries.rowOfRecord(record));
+      const stored = known.has(id) ? null : await this.#read(key, spec, false);
+      const before =
+        known.get(id) ??
+        all.map(({ entries }) => stored && entries.storedRowOf(entries.valuesOf(stored), key));
+      known.set(id, after);
+      for (const [i, { entries }] of all.entries()) {
+        const [old, put] = [before[i], after[i]];
         const { family, isUnique } = entries.index;
+        const removal = isUnique ? { columns: [[family, key] as const] } : { families: [family] };
         const values = [{ family, qualifier: isUnique ? key : NO_BYTES, value: key }];
-        if (put !== null) this.writes.addEntry(toByteMutation({ put, values }));
+        if (old && !(put && equalBytes(old, put)))
+          this.writes.setEntry(id, toByteMutation({ delete: old, spec: removal }));
+        if (put) this.writes.setEntry(id, toByteMutation({ put, values }));
       }
     }
     this.#unindexed = null;

@@ -242,18 +242,38 @@ export class RowWriter {
     isThrottledAfter: boolean,
     checkSize: SizeCheck | null,
   ): boolean {
-    if (!changesIndex(part) || precedesHorizon(part)) return false;
-    const writer = new IndexWriter(this.#commitDeps.indexing, options.timing);
-    const isFree = ({ region, row }: Claim): boolean => region.locks.isFree(row);
-    try {
-      if (!runsAtOnce(writer.maintain(part)) || !writer.claims.every(isFree)) return false;
-      if (!runsAtOnce(writer.checkClaims())) return false;
-      const parts = writer.withParts([part]);
-      if (!this.#queue.admission.tryAdmitIndexed(parts, options.timing, isThrottledAfter))
-        return false;
+    const how = { timing: options.timing, isThrottledAfter, readsOwnWrites: false };
+    const isCommitted = this.tryWithEntries([part], how, (parts) => {
       checkSize?.(part.mutation.size);
       this.#queue.commitParts(parts, options);
       return true;
+    });
+    return isCommitted === true;
+  }
+
+  /**
+   * Adds the index entries of free rows to their parts, admits all, and returns what `commit` makes of
+   * them. Returns null if no index changes, or if the write must wait. Throws DuplicateValueException.
+   */
+  tryWithEntries<T>(
+    own: readonly CommitPart[],
+    how: Required<Pick<WritePlan<T>, 'timing' | 'isThrottledAfter' | 'readsOwnWrites'>>,
+    commit: (parts: readonly CommitPart[]) => T,
+  ): T | null {
+    const indexed = own.filter(changesIndex);
+    if (indexed.length === 0 || indexed.some(precedesHorizon)) return null;
+    const writer = new IndexWriter(this.#commitDeps.indexing, how.timing);
+    const isFree = ({ region, row }: Claim): boolean => region.locks.isFree(row);
+    try {
+      for (const part of indexed) {
+        if (!runsAtOnce(writer.maintain(part, how.readsOwnWrites))) return null;
+      }
+      if (!writer.claims.every(isFree) || !runsAtOnce(writer.checkClaims())) return null;
+      const parts = writer.withParts(own);
+      const { admission } = this.#queue;
+      return admission.tryAdmitIndexed(parts, how.timing, how.isThrottledAfter)
+        ? commit(parts)
+        : null;
     } finally {
       writer.release();
     }

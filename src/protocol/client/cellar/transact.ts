@@ -4,10 +4,11 @@
  */
 import type { TransactRequest, WorkOutcome } from '../../../base/front/index.ts';
 import { currentScope, runInScope } from '../../../io/index.ts';
-import type { Nonce, TransactResult } from '../../../base/model/index.ts';
+import type { Nonce, ReadSpec, TransactResult } from '../../../base/model/index.ts';
 import { durabilityWord } from '../../../base/mutation/index.ts';
 import type { TableShapes, TransactStep } from '../../wire/extension/index.ts';
 import { ConnectionException } from '../errors.ts';
+import { toFilterSpec } from '../portable_filter.ts';
 import { nonceOf } from './arguments.ts';
 import { Contenders } from './contenders.ts';
 import type { Invoker } from './invoker.ts';
@@ -35,7 +36,9 @@ export class RemoteTransactor {
       let nonce = request.nonce === null ? undefined : nonceOf(request.nonce);
       for (let losses = 0; losses < LOSSES_MAX; losses++) {
         if (invoker.repeatsWrites) nonce ??= invoker.session.takeNonce();
-        const result = await this.#runOnSocket(invoker, request, work, nonce, counts);
+        const result = await (invoker.isDirect
+          ? runInHolder(invoker, request, work, counts)
+          : this.#runOnSocket(invoker, request, work, nonce, counts));
         if (result !== null) return result;
       }
       throw new ConnectionException(
@@ -91,6 +94,23 @@ export class RemoteTransactor {
     for (const [index, put] of hidden) attempt.listeners[index]!(put);
     return { tso, value: outcome.value, attempts: counts.attempts };
   }
+}
+
+/** Runs the work on the store that this process holds. Returns null if that closed before the commit. */
+async function runInHolder<T>(
+  invoker: Invoker,
+  request: TransactRequest,
+  work: RemoteWork<T>,
+  counts: { attempts: number },
+): Promise<TransactResult<T> | null> {
+  const counted: RemoteWork<T> = (tx) => (counts.attempts++, work(tx));
+  const call = ['transactHere', request, counted, checkPortable] as const;
+  const result = await invoker.write<TransactResult<T> | null>(['session'], ...call);
+  return result && { tso: result.tso, value: result.value, attempts: counts.attempts };
+}
+
+function checkPortable({ filter }: ReadSpec): void {
+  if (filter !== null) toFilterSpec(filter);
 }
 
 /** Returns the table, the target and the options. */
