@@ -7,12 +7,15 @@
 export * from './batch.ts';
 export * from './changes.ts';
 export * from './delete_range.ts';
-export type { RecordTest } from './found_records.ts';
 export * from './loads.ts';
 export * from './operation_list.ts';
 export * from './reads.ts';
+export * from './record_operations.ts';
+export * from './row_keys.ts';
 export * from './scanner.ts';
+export * from './table_operations.ts';
 export * from './transact_options.ts';
+export * from './transaction_backend.ts';
 export * from './transaction_table.ts';
 export * from './write_queue.ts';
 export * from './writes.ts';

@@ -21,16 +21,26 @@ interface Rejection {
   readonly isLate: boolean;
 }
 
-const ignore = (): void => undefined;
+/** An operation that waits for its turn. */
+interface Queued {
+  readonly isWrite: boolean;
+  /** Must not throw. */
+  readonly start: () => void;
+  next: Queued | null;
+}
 
 export class OperationList {
   /** Counts the calls of writes that may remove cells or let them expire. */
   removals = 0;
   /** The number of operations whose promises have not settled. */
   #pending = 0;
-  /** These resolve once all operations, or all writes, added so far have run. Null when idle. */
-  #allRun: Promise<unknown> | null = null;
-  #writesRun: Promise<unknown> | null = null;
+  /** The number of operations that have started and not ended. A write runs alone. */
+  #running = 0;
+  /** The number of writes that wait or run. */
+  #writes = 0;
+  #isWriting = false;
+  #first: Queued | null = null;
+  #last: Queued | null = null;
   #whenIdle: (() => void) | null = null;
   /** Resolves when the failures so far are shown to `work`. */
   #reporting: Promise<void> | null = null;
@@ -66,7 +76,7 @@ export class OperationList {
 
   /** Whether later operations wait for a write. */
   get hasWrites(): boolean {
-    return this.#writesRun !== null;
+    return this.#writes > 0;
   }
 
   /** Whether `work` has been given the promise of an operation. */
@@ -87,46 +97,63 @@ export class OperationList {
    * The function that it returns is called when the operation's turn has come.
    */
   add<T>(isWrite: boolean, prepare: () => () => T | Promise<T>): Promise<T> {
-    let running: Promise<T>;
     this.#hasPromised = true;
+    let operation: () => T | Promise<T>;
+    let running: Promise<T> | null = null;
     try {
       this.checkRunning();
-      const operation = prepare();
-      const before = isWrite ? this.#allRun : this.#writesRun;
-      const result = before === null ? operation() : before.then(operation);
-      if (!(result instanceof Promise)) return new FulfilledPromise(result, this.#onRejection);
-      running = result;
-      this.#enter(running, isWrite);
+      operation = prepare();
+      if (this.#mayStart(isWrite)) {
+        const result = operation();
+        if (!(result instanceof Promise)) return new FulfilledPromise(result, this.#onRejection);
+        running = result;
+      }
     } catch (error) {
-      running = Promise.reject(toError(error));
-      if (this.#isOver) return running;
+      if (this.#isOver) return Promise.reject(toError(error));
+      const failed = this.#newPromise<T>();
+      this.#fail(failed, toError(error));
+      return failed;
     }
-    const reported = running.catch(async (error: unknown) => {
-      await (this.#reporting ??= this.#report());
-      throw error;
-    });
-    this.#count(reported);
-    return new WatchedPromise(reported, this.#onRejection);
+    const promise = this.#newPromise<T>();
+    if (running === null) this.#enqueue(isWrite, () => this.#start(isWrite, operation, promise));
+    else this.#follow(isWrite, running, promise);
+    return promise;
   }
 
-  /** Runs `first` after `wait`, and the operations after that. Neither may fail. Call it on an empty list. */
-  delayUntil(wait: Promise<void>, first: () => void): void {
-    const running = wait.then(first);
-    this.#allRun = this.#writesRun = running;
-    this.#count(running);
+  /** Holds all operations back, and returns the function that lets them run. Call it on an empty list. */
+  pause(): () => void {
+    this.#pending++;
+    this.#begin(true);
+    return () => {
+      this.#end(true);
+      this.#settled();
+    };
   }
 
   /** Adds a write that has no promise. If it must wait and then throws, the attempt fails. */
   addBlind(write: () => void): void {
-    if (this.#allRun === null) return write();
-    const running = this.#allRun.then(write);
-    this.#enter(running, true);
-    this.require(running);
+    if (this.#mayStart(true)) return write();
+    this.#pending++;
+    this.#enqueue(true, () => {
+      try {
+        write();
+      } catch (error) {
+        this.#failure ??= { error };
+      }
+      this.#settled();
+    });
   }
 
   /** Makes the attempt wait for `running`, and fail if that rejects, whatever `work` handles. */
   require(running: Promise<unknown>): void {
-    this.#count(running.catch((error: unknown) => (this.#failure ??= { error })));
+    this.#pending++;
+    running.then(
+      () => this.#settled(),
+      (error: unknown) => {
+        this.#failure ??= { error };
+        this.#settled();
+      },
+    );
   }
 
   /** Runs `step` after all operations, in place of an earlier step of this name. It may fail the attempt. */
@@ -134,20 +161,78 @@ export class OperationList {
     (this.#lastSteps ??= new Map()).set(name, step);
   }
 
-  #enter(running: Promise<unknown>, isWrite: boolean): void {
-    const hasRun = running.then(ignore, ignore);
-    this.#allRun = isWrite || this.#allRun === null ? hasRun : this.#allRun.then(() => hasRun);
-    if (isWrite) this.#writesRun = hasRun;
+  #mayStart(isWrite: boolean): boolean {
+    return this.#first === null && (isWrite ? this.#running === 0 : this.#writes === 0);
   }
 
-  #count(promise: Promise<unknown>): void {
-    const end = (): void => {
-      if (--this.#pending > 0) return;
-      this.#allRun = this.#writesRun = null;
-      this.#whenIdle?.();
-    };
+  #enqueue(isWrite: boolean, start: () => void): void {
+    const queued: Queued = { isWrite, start, next: null };
+    if (isWrite) this.#writes++;
+    if (this.#last === null) this.#first = queued;
+    else this.#last.next = queued;
+    this.#last = queued;
+  }
+
+  #start<T>(isWrite: boolean, operation: () => T | Promise<T>, promise: WatchedPromise<T>): void {
+    try {
+      const result = operation();
+      if (result instanceof Promise) return this.#follow(isWrite, result, promise);
+      promise.fulfil(result);
+      this.#settled();
+    } catch (error) {
+      this.#fail(promise, error);
+    }
+  }
+
+  #follow<T>(isWrite: boolean, result: Promise<T>, promise: WatchedPromise<T>): void {
+    this.#begin(isWrite);
+    result.then(
+      (value) => {
+        promise.fulfil(value);
+        this.#end(isWrite);
+        this.#settled();
+      },
+      (error: unknown) => {
+        this.#fail(promise, error);
+        this.#end(isWrite);
+      },
+    );
+  }
+
+  #begin(isWrite: boolean): void {
+    this.#running++;
+    this.#isWriting = isWrite;
+    if (isWrite) this.#writes++;
+  }
+
+  /** Ends a running operation, and starts those whose turn has come. */
+  #end(isWrite: boolean): void {
+    this.#running--;
+    this.#isWriting = false;
+    if (isWrite) this.#writes--;
+    for (let next = this.#first; next !== null; next = this.#first) {
+      if (next.isWrite ? this.#running > 0 : this.#isWriting) return;
+      this.#first = next.next;
+      if (next.next === null) this.#last = null;
+      if (next.isWrite) this.#writes--;
+      next.start();
+    }
+  }
+
+  #newPromise<T>(): WatchedPromise<T> {
     this.#pending++;
-    promise.then(end, end);
+    return new WatchedPromise(this.#onRejection);
+  }
+
+  #settled(): void {
+    if (--this.#pending === 0) this.#whenIdle?.();
+  }
+
+  #fail<T>(promise: WatchedPromise<T>, error: unknown): void {
+    void (this.#reporting ??= this.#report()).then(() => {
+      promise.fail(error);
+      this.#settled();
+    });
   }
 
   /**
@@ -156,7 +241,9 @@ export class OperationList {
    * connection is.
    */
   async #report(): Promise<void> {
-    await this.#allRun;
+    // The calls that follow the failed one in this tick have begun together with it.
+    await Promise.resolve();
+    if (!this.#mayStart(true)) await new Promise<void>((resolve) => this.#enqueue(true, resolve));
     await afterMicrotasks();
     this.#reporting = null;
   }

@@ -16,10 +16,38 @@ export class WatchedPromise<T> extends Promise<T> {
   isAwaited = false;
   readonly #listener: RejectionListener;
 
-  constructor(source: Promise<T>, listener: RejectionListener) {
-    super((resolve, reject) => void source.then(resolve, reject));
+  readonly #reject: (error: unknown) => void;
+  readonly #resolve: (value: never) => void;
+
+  constructor(listener: RejectionListener) {
+    let resolve!: (value: T) => void;
+    let reject!: (error: unknown) => void;
+    super((onValue, onError) => {
+      resolve = onValue;
+      reject = onError;
+    });
     this.#listener = listener;
-    void super.then(undefined, (error: unknown) => listener(this, error));
+    this.#resolve = resolve;
+    this.#reject = reject;
+  }
+
+  /** Returns a watched promise that settles as `source` does. */
+  static of<T>(source: Promise<T>, listener: RejectionListener): WatchedPromise<T> {
+    const watched = new WatchedPromise<T>(listener);
+    source.then(
+      (value) => watched.fulfil(value),
+      (error: unknown) => watched.fail(error),
+    );
+    return watched;
+  }
+
+  fulfil(value: T): void {
+    this.#resolve(value as never);
+  }
+
+  fail(error: unknown): void {
+    void super.then(undefined, () => this.#listener(this, error));
+    this.#reject(error);
   }
 
   override then<A = T, B = never>(
@@ -38,7 +66,7 @@ export class WatchedPromise<T> extends Promise<T> {
 
   #chain<U>(derived: Promise<U>): Promise<U> {
     this.isChained = true;
-    return new WatchedPromise(derived, this.#listener);
+    return WatchedPromise.of(derived, this.#listener);
   }
 }
 
@@ -58,7 +86,7 @@ export class FulfilledPromise<T> extends Promise<T> {
     onValue?: ((value: T) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    return new WatchedPromise(super.then(onValue, onError), this.#listener);
+    return WatchedPromise.of(super.then(onValue, onError), this.#listener);
   }
 }
 
@@ -67,4 +95,6 @@ Reflect.deleteProperty(FulfilledPromise.prototype, 'constructor');
 
 /** Returns whether this is a native handler, as `await` and `Promise.all` pass to `then`. */
 const isBuiltIn = (handler: unknown): boolean =>
-  typeof handler === 'function' && handler.name === '' && /\[native code\]/.test(String(handler));
+  typeof handler === 'function' &&
+  handler.name === '' &&
+  Function.prototype.toString.call(handler).includes('[native code]');

@@ -4,7 +4,7 @@ import { withOption } from '../model/argument_copy.ts';
 import { normalizeScan } from '../model/index.ts';
 import type { PortableTable, Result, ScanOptions, Scanner } from '../model/index.ts';
 import { PagedScanner } from '../front/scanner.ts';
-import { PARTS, type GuardingTable } from '../front/transaction_table.ts';
+import { shortcutOf } from '../front/transaction_table.ts';
 import { allOf, rowFilterOf } from './value_filters.ts';
 
 type Keeps = ((result: Result) => boolean) | null;
@@ -57,14 +57,14 @@ export function withoutValues(options: ScanOptions): ScanOptions {
 
 /** As `scanKept` for a transaction, whose scans return all results at once. */
 export function readKept(
-  tx: { readonly scan: (options: ScanOptions) => Promise<Result[]> },
+  tx: { scan(options: ScanOptions): Promise<Result[]> },
   options: ScanOptions,
   keeps: Keeps,
 ): Promise<Result[]> {
   if (keeps === null) return tx.scan(options);
-  const parts = (tx as Partial<GuardingTable>)[PARTS];
+  const parts = shortcutOf(tx, 'scan');
   // In a prefix transaction, it matters whether the kept results reach the limit.
-  if (parts?.own.scan === tx.scan) return parts.scan(options, keeps);
+  if (parts !== null) return parts.scan(options, keeps);
   const { limit } = normalizeScan(options);
   return tx.scan({ ...options, limit: Infinity }).then((all) => all.filter(keeps).slice(0, limit));
 }

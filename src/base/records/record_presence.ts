@@ -15,7 +15,6 @@ export class RecordPresence {
   readonly #required: readonly string[];
   readonly #columns: readonly string[];
   #condition: Condition | null = null;
-  #test: RecordTest | null = null;
 
   /** `columns` has the columns of all fields, with a family for each map. */
   constructor(required: readonly string[], columns: readonly string[]) {
@@ -50,11 +49,11 @@ export class RecordPresence {
 
   /** The condition of a write in a transaction. */
   get test(): RecordTest {
-    return (this.#test ??= {
+    return {
       reads: this.needs.map(normalizeRead),
       spec: normalizeRead({ columns: this.keeps === null ? this.#columns : this.#required }),
       keeps: this.keeps,
-    });
+    };
   }
 
   /** Reads that must all find the row. A transaction on Apache HBase takes no filter. */

@@ -4,12 +4,7 @@ import type { Bytes, GroupTransaction, HistoryOptions, ReadOptions } from '../mo
 import type { Result, ScanOptions, Scanner, Table } from '../model/index.ts';
 import { RECORD_READERS } from '../model/records/in_place.ts';
 import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
-import {
-  PARTS,
-  type GuardingTable,
-  type RecordGet,
-  type TableParts,
-} from '../front/transaction_table.ts';
+import { shortcutOf } from '../front/transaction_table.ts';
 import { IndexView } from './indexes/index_view.ts';
 import { countKept, readKept, scanKept, withoutValues } from './kept_results.ts';
 import { readPage } from './pages.ts';
@@ -24,11 +19,12 @@ interface RowSource {
   readonly rows: Table | GroupTransaction;
   readonly getUse: FilterUse;
   readonly scanUse: FilterUse;
-  /** Reports a wrong argument. */
-  fail(error: unknown): Promise<never>;
+  /** Whether a wrong argument throws at the call, instead of rejecting. */
+  readonly throwsAtCall: boolean;
   /** The fast path of a get without options. Returns nothing if it does not apply. */
   getWhole?(row: Bytes, plan: ReadPlan): Promise<unknown> | null | undefined;
-  getMany(rows: Bytes[], plan: ReadPlan): Promise<unknown[]>;
+  /** `isWhole` is set if the call has no options. */
+  getMany(rows: Bytes[], plan: ReadPlan, isWhole: boolean): Promise<unknown[]>;
   scan(makePlan: () => ReadPlan): unknown;
   readAll(plan: ReadPlan): Promise<Result[]>;
   count(plan: ReadPlan): Promise<number>;
@@ -50,7 +46,7 @@ export function tableReader(raw: Table, records: Records): object {
     rows,
     getUse: 'needed',
     scanUse: 'needed',
-    fail: (error) => Promise.reject(toError(error)),
+    throwsAtCall: false,
     getWhole: (row, { decoder }) => reader?.get(row, schema.columns, decoder.toValues),
     getMany: async (keys, { options, decoder }) =>
       (await rows.getMany(keys, options)).map(decoder.toValues),
@@ -70,55 +66,66 @@ export function tableReader(raw: Table, records: Records): object {
  * As `tableReader`. A wrong argument throws at the call, and results derive from the transaction's
  * own promises. So an error fails the transaction even if its work does not await the call.
  */
-export function transactionReader(tx: GroupTransaction, records: Records): object {
-  const readAll: RowSource['readAll'] = ({ options, decoder }) =>
-    readKept(tx, options, decoder.keeps);
-  const parts = (tx as Partial<GuardingTable>)[PARTS];
-  const whole = ({ options, decoder }: ReadPlan): RecordGet<unknown> | null =>
-    parts?.own.get === (tx as TableParts['own']).get &&
-    options === records.reads.plan(undefined).options
-      ? { options, test: records.schema.presence.test, decode: decoder.toValues }
-      : null;
-  return readMethods(records, {
-    raw: tx,
-    rows: tx,
-    getUse: records.isOnHBase ? 'none' : 'needed',
-    scanUse: 'exact',
-    fail(error) {
-      throw error;
-    },
-    getWhole(row, plan) {
-      const read = whole(plan);
-      return read && parts!.getRecord(row, read);
-    },
-    getMany(keys, plan) {
-      const read = whole(plan);
-      if (read !== null) return parts!.getRecords(keys, read);
-      return Promise.all(keys.map((row) => tx.get(row, plan.options).then(plan.decoder.toValues)));
-    },
-    scan(makePlan) {
-      const plan = makePlan();
-      return asScan(readAll(plan).then((all) => all.map(plan.decoder.toRow)));
-    },
-    readAll,
-    count({ options, decoder }) {
-      const lean = decoder.keepsByValue ? options : withoutValues(options);
-      return readAll({ options: lean, decoder }).then((all) => all.length);
-    },
-  });
+export const transactionReader = (tx: GroupTransaction, records: Records): object =>
+  readMethods(records, new TransactionSource(tx, records));
+
+/** A class, because each attempt makes one for each of its tables. */
+class TransactionSource implements RowSource {
+  readonly raw: GroupTransaction;
+  readonly rows: GroupTransaction;
+  readonly getUse: FilterUse;
+  readonly scanUse: FilterUse = 'exact';
+  readonly throwsAtCall: boolean = true;
+  readonly #kind: Records['kind'];
+
+  constructor(tx: GroupTransaction, { isOnHBase, kind }: Records) {
+    this.raw = this.rows = tx;
+    this.getUse = isOnHBase ? 'none' : 'needed';
+    this.#kind = kind;
+  }
+
+  getWhole(row: Bytes): Promise<unknown> | null | undefined {
+    return this.#kind && shortcutOf(this.raw, 'get')?.getRecord(row, this.#kind);
+  }
+
+  getMany(keys: Bytes[], { options, decoder }: ReadPlan, isWhole: boolean): Promise<unknown[]> {
+    const kind = isWhole ? this.#kind : null;
+    return (
+      (kind && shortcutOf(this.raw, 'get')?.getRecords(keys, kind)) ??
+      Promise.all(keys.map((row) => this.raw.get(row, options).then(decoder.toValues)))
+    );
+  }
+
+  scan(makePlan: () => ReadPlan): unknown {
+    const plan = makePlan();
+    return asScan(this.readAll(plan).then((all) => all.map(plan.decoder.toRow)));
+  }
+
+  readAll({ options, decoder }: ReadPlan): Promise<Result[]> {
+    return readKept(this.raw, options, decoder.keeps);
+  }
+
+  count({ options, decoder }: ReadPlan): Promise<number> {
+    const lean = decoder.keepsByValue ? options : withoutValues(options);
+    return this.readAll({ options: lean, decoder }).then((all) => all.length);
+  }
 }
 
+const rejecting =
+  <A extends unknown[]>(read: (...args: A) => Promise<unknown>) =>
+  (...args: A): Promise<unknown> => {
+    try {
+      return read(...args);
+    } catch (error) {
+      return Promise.reject(toError(error));
+    }
+  };
+
+const throwing: typeof rejecting = (read) => read;
+
 function readMethods({ schema, reads, indexes }: Records, source: RowSource): object {
-  const { raw, rows, getUse, scanUse } = source;
-  const checked =
-    <A extends unknown[]>(read: (...args: A) => Promise<unknown>) =>
-    (...args: A): Promise<unknown> => {
-      try {
-        return read(...args);
-      } catch (error) {
-        return source.fail(error);
-      }
-    };
+  const { raw, rows, getUse, scanUse, throwsAtCall } = source;
+  const checked = throwsAtCall ? throwing : rejecting;
   const methods: Record<string, unknown> = {
     raw,
     // V8 cannot inline a read through `checked`, which matters only for this one.
@@ -129,11 +136,12 @@ function readMethods({ schema, reads, indexes }: Records, source: RowSource): ob
         const found = given === undefined ? source.getWhole?.(key, plan) : null;
         return found ?? rows.get(key, plan.options).then(plan.decoder.toValues);
       } catch (error) {
-        return source.fail(error);
+        if (throwsAtCall) throw error;
+        return Promise.reject(toError(error));
       }
     },
     getMany: checked((keys: unknown[], given?: ReadOptions) =>
-      source.getMany(schema.rows(keys), reads.plan(given, getUse)),
+      source.getMany(schema.rows(keys), reads.plan(given, getUse), given === undefined),
     ),
     exists: checked((row: unknown, given?: ReadOptions) => {
       const key = schema.row(row);

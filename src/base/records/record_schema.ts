@@ -106,6 +106,12 @@ export class RecordSchema {
     return map?.kind === 'map' ? partOf(map, name.slice(map.name.length + 1)) : null;
   }
 
+  /** Returns the field, or the key of a map, that has this declared column. */
+  partOfColumn(column: string): FieldPart {
+    const single = this.fields.get(column.slice(this.#prefix.length));
+    return single?.column === column ? partOf(single) : this.find(column)!;
+  }
+
   /** As `find`, but throws for an unknown name. `operation` completes "Cannot …". */
   part(name: unknown, operation: string): FieldPart {
     const part = this.find(name);

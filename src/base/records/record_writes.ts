@@ -7,6 +7,7 @@ import {
   IllegalArgumentException,
   RecordNotFoundException,
   checkOptionNames,
+  codecs,
   fieldTypeOf,
   requireArray,
   requireObject,
@@ -23,7 +24,6 @@ import type { LapsedFields } from './lapsed_fields.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
-import type { GuardedWrite } from '../front/transaction_table.ts';
 import { isPlain } from './value_filters.ts';
 
 const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'] as const;
@@ -49,6 +49,14 @@ export class RecordWrites {
     this.#checkRequired(record, 'put');
     if (this.#schema.defaults.length > 0 && !ranked.values.some(isDefined)) throw nothingToPut();
     return ranked;
+  }
+
+  /** Returns the checked values of an update without options; null if it needs `updating`. */
+  rankedUpdate(record: object): RankedRecord | null {
+    if (this.#schema.maps.length > 0) return null;
+    requireObject(record, 'Values of update');
+    const ranked = this.#schema.encoder.rank(record);
+    return ranked.values.some(isDefined) ? ranked : null;
   }
 
   putting(record: object): Values {
@@ -214,27 +222,20 @@ export class RecordWrites {
   }
 
   /** Returns the sums of a transaction's increment, which are in the order of its amounts, as a record. */
-  toSums(rowText: string, amounts: object, sums: readonly bigint[]): Record<string, unknown> {
-    const { fields } = this.#schema;
+  toSums(row: Uint8Array, amounts: object, sums: readonly bigint[]): Record<string, unknown> {
     const record: Record<string, unknown> = {};
     for (const [i, column] of Object.keys(amounts).entries()) {
-      const single = [...fields.values()].find((field) => field.column === column);
-      const { field, key } = single ? partOf(single) : this.#schema.find(column)!;
+      const { field, key } = this.#schema.partOfColumn(column);
       if (key !== null && !Object.hasOwn(record, field.name)) record[field.name] = {};
-      const sum = decodeCell(
-        field.codec,
-        toValueBytes(sums[i]!),
-        key === null ? field.name : column,
-        { rowText },
-      );
+      const sum =
+        field.codec === codecs.long
+          ? sums[i]
+          : decodeCell(field.codec, toValueBytes(sums[i]!), key === null ? field.name : column, {
+              rowText: Buffer.from(row).toString(),
+            });
       setEntry(key === null ? record : (record[field.name] as never), key ?? field.name, sum);
     }
     return record;
-  }
-
-  /** Returns a write of a transaction that needs its record. */
-  guarded(row: Bytes, mutations: readonly Mutation[]): GuardedWrite {
-    return { row, test: this.#schema.presence.test, mutations, refusal: recordNotFound };
   }
 }
 
@@ -244,7 +245,7 @@ export function notFound(row: Bytes): () => Error {
   return () => recordNotFound(key);
 }
 
-const recordNotFound = (row: Bytes): Error =>
+export const recordNotFound = (row: Bytes): Error =>
   new RecordNotFoundException(
     `Cannot change record '${typeof row === 'string' ? row : toStringBinary(row)}': it does not exist. To create it, use put`,
   );

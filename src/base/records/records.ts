@@ -1,10 +1,14 @@
 /** The state that all views of one typed table share. */
+import type { RecordKind } from '../front/index.ts';
+import { toRow } from '../model/index.ts';
+import { preparedSpecOf } from '../model/read_spec.ts';
+import { ownRow } from '../mutation/index.ts';
 import type { ExpiryRule } from './expiry/expiry_rule.ts';
 import type { KnownIndexes } from './indexes/known_indexes.ts';
 import type { LapsedFields } from './lapsed_fields.ts';
 import { RecordReads } from './record_reads.ts';
 import type { RecordSchema } from './record_schema.ts';
-import { RecordWrites } from './record_writes.ts';
+import { RecordWrites, recordNotFound } from './record_writes.ts';
 
 /** The state that `declareTable` gives a handle. */
 interface Declared {
@@ -21,13 +25,22 @@ export interface Records extends Declared {
   readonly schema: RecordSchema;
   readonly reads: RecordReads;
   readonly writes: RecordWrites;
+  /** Null if a column's name is invalid. That fails only the reads that select it. */
+  readonly kind: RecordKind | null;
 }
 
 const UNDECLARED: Declared = { isOnHBase: false, indexes: null, expiry: null, lapsed: null };
 
-export const recordsOf = (schema: RecordSchema, declared: Declared = UNDECLARED): Records => ({
-  schema,
-  reads: new RecordReads(schema),
-  writes: new RecordWrites(schema, declared.expiry, declared.lapsed),
-  ...declared,
-});
+export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED): Records {
+  const reads = new RecordReads(schema);
+  const writes = new RecordWrites(schema, declared.expiry, declared.lapsed);
+  const spec = preparedSpecOf(schema.columns);
+  const kind = spec && {
+    test: schema.presence.test,
+    spec,
+    decode: reads.plan(undefined).decoder.toValues,
+    ownRow: schema.key === undefined ? ownRow : toRow,
+    refusal: recordNotFound,
+  };
+  return { schema, reads, writes, kind: kind ?? null, ...declared };
+}

@@ -6,6 +6,7 @@ import { saveColumnTypes } from '../model/column_types/save.ts';
 import { batchWith } from '../model/conveniences.ts';
 import { IllegalArgumentException } from '../model/errors.ts';
 import { canonicalTableName } from '../model/names.ts';
+import { normalizeRead } from '../model/read_spec.ts';
 import type { Bytes, Mutation } from '../model/requests.ts';
 import type { TransactTable, WideTransaction } from '../model/transactions.ts';
 import { checkOptionNames, requireObject, toArgumentBytes } from '../model/values.ts';
@@ -27,13 +28,8 @@ import { tableReader, transactionReader } from './record_reader.ts';
 import { RecordSchema } from './record_schema.ts';
 import { notFound } from './record_writes.ts';
 import { recordsOf, type Records } from './records.ts';
-import {
-  PARTS,
-  WRITE_IF_FOUND,
-  partsOf,
-  type GuardedWrite,
-  type GuardingTable,
-} from '../front/transaction_table.ts';
+import { PARTS, WRITE_IF_FOUND, partsOf, shortcutOf } from '../front/transaction_table.ts';
+import type { GuardingTable } from '../front/transaction_table.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
 const WRITE_NAMES = ['put', 'update', 'replace', 'delete', 'increment'] as const;
@@ -119,16 +115,18 @@ export function tableView(table: Table, records: Records): TableMethods {
       batchWith(options, () =>
         runBatch(records, operations, (all) => withLaterMapsEmpty(writable(), schema).batch(all)),
       ),
-    async transact(given, work, options) {
-      const isRegion = typeof given === 'object' && given !== null && 'region' in given;
-      const target = isRegion ? (given as TransactTarget) : schema.bound(given, 'start');
-      // The table refuses work that is no function.
-      if (typeof work !== 'function') return writable().transact(target, work, options);
-      return writable().transact(
-        target,
-        (tx) => work(transactionView(tx, records) as Transaction),
-        options,
-      );
+    transact(given, work, options) {
+      try {
+        const isRegion = typeof given === 'object' && given !== null && 'region' in given;
+        const target = isRegion ? (given as TransactTarget) : schema.bound(given, 'start');
+        // The table refuses work that is no function.
+        if (typeof work !== 'function') return writable().transact(target, work, options);
+        const typed = (tx: GroupTransaction): Promise<unknown> =>
+          work(transactionView(tx, records) as Transaction);
+        return writable().transact(target, typed, options);
+      } catch (error) {
+        return Promise.reject(toError(error));
+      }
     },
     within(scope: object) {
       const source = tableIn(scope, table.name);
@@ -156,44 +154,60 @@ function writableTable(table: Table, records: Records): Table {
 
 /** Reports errors as `transactionReader` does. */
 function transactionView(raw: GroupTransaction, records: Records): Methods<Transaction, WriteName> {
-  const { schema, writes, indexes } = records;
+  const { schema, writes, indexes, kind } = records;
   const writer = writerOf(records);
   const whole = writer === null ? raw : expiringTransaction(raw, writer);
   const tx = indexes?.maintained.length ? withoutIndexedWrites(whole, indexes) : whole;
-  const changeRecord = (write: GuardedWrite): Promise<bigint[] | undefined> => {
-    if (WRITE_IF_FOUND in tx) return (tx as GuardingTable)[WRITE_IF_FOUND](write);
-    throw new IllegalArgumentException(
-      "Cannot check that a record exists through a wrapper: use the transaction's own table",
-    );
+  // V8 adds properties one by one several times as fast as it copies them.
+  const view = transactionReader(raw, records) as Methods<Transaction, WriteName>;
+  view.put = (given, values, options) => {
+    const row = schema.row(given);
+    const parts = options === undefined && tx === raw ? shortcutOf(raw, 'put') : null;
+    const record = kind && parts && writes.ranked(values);
+    if (record === null) tx.put(row, writes.putting(values), options);
+    else parts!.putRecord(row, kind!, record);
+    // Released programs may chain on the result.
+    return Promise.resolve();
   };
-  const view: Methods<Transaction, WriteName> = {
-    put(row, values, options) {
-      tx.put(schema.row(row), writes.putting(values), options);
-      // Released programs may chain on the result.
-      return Promise.resolve();
-    },
-    update(given, values, options) {
-      const row = schema.row(given);
-      return changeRecord(writes.guarded(row, writes.updating(row, values, options)));
-    },
-    replace: (row, values, options) =>
-      tx.replace(schema.row(row), writes.replacing(values), writes.replaceOptions(options)),
-    delete: (row, spec) => tx.delete(schema.row(row), writes.deleteSpec(spec)),
-    increment(given, record, options) {
-      const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
-      const sums =
-        schema.required.length === 0
-          ? tx.increment(row, amounts, options).then((named) => Object.values(named))
-          : changeRecord(writes.guarded(row, [{ increment: row, amounts, options }]));
-      const rowText = Buffer.from(toArgumentBytes(row, 'Row')).toString();
-      return sums.then((all) => writes.toSums(rowText, amounts, all!));
-    },
+  view.update = (given, values, options) => {
+    const row = schema.row(given);
+    const isPlain = options === undefined && tx === raw && PARTS in raw;
+    const record = kind && isPlain ? writes.rankedUpdate(values) : null;
+    if (record !== null) return partsOf(raw).updateRecord(row, kind!, record);
+    return writeIfFound(tx, records, row, writes.updating(row, values, options));
   };
-  const all = Object.assign(transactionReader(raw, records), view);
-  return awaitingLapses(all, records, (result, noted) => {
+  view.replace = (row, values, options) =>
+    tx.replace(schema.row(row), writes.replacing(values), writes.replaceOptions(options));
+  view.delete = (row, spec) => tx.delete(schema.row(row), writes.deleteSpec(spec));
+  view.increment = (given, record, options) => {
+    const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
+    const sums =
+      schema.required.length === 0
+        ? tx.increment(row, amounts, options).then((named) => Object.values(named))
+        : writeIfFound(tx, records, row, [{ increment: row, amounts, options }]);
+    const own = Buffer.from(toArgumentBytes(row, 'Row'));
+    return sums.then((all) => writes.toSums(own, amounts, all!));
+  };
+  if (records.lapsed === null) return view;
+  return awaitingLapses(view, records, (result, noted) => {
     if (PARTS in raw) partsOf(raw).list.require(noted);
     return result;
   });
+}
+
+function writeIfFound(
+  tx: GroupTransaction,
+  { schema, kind }: Records,
+  row: Bytes,
+  mutations: readonly Mutation[],
+): Promise<bigint[] | undefined> {
+  // This throws for the invalid name.
+  if (kind === null) normalizeRead({ columns: schema.columns });
+  if (WRITE_IF_FOUND in tx)
+    return (tx as GuardingTable)[WRITE_IF_FOUND]({ row, kind: kind!, mutations });
+  throw new IllegalArgumentException(
+    "Cannot check that a record exists through a wrapper: use the transaction's own table",
+  );
 }
 
 const writerOf = ({ schema, indexes, expiry }: Records): RecordWriter | null =>

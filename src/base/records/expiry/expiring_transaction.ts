@@ -4,13 +4,8 @@ import { overriding } from '../../../io/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import type { Amounts, Bytes, GroupTransaction, IncrementOptions } from '../../model/index.ts';
 import { toByteMutation, toReplacement, type CallerMutation } from '../../mutation/index.ts';
-import {
-  WRITE_IF_FOUND,
-  findsRecord,
-  partsOf,
-  toSum,
-  type GuardingTable,
-} from '../../front/transaction_table.ts';
+import { WRITE_IF_FOUND, findsRecord, partsOf, toSum } from '../../front/index.ts';
+import type { GuardingTable } from '../../front/index.ts';
 import type { RecordWriter } from './expiring_table.ts';
 import type { IsRecord } from './expiry_rule.ts';
 import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
@@ -71,7 +66,7 @@ export function expiringTransaction(
         const change = check([toByteMutation({ increment: row, amounts, options })], false, null);
         return () => apply(change);
       }) as Promise<never>,
-    [WRITE_IF_FOUND]: ({ row, mutations, test, refusal }) =>
+    [WRITE_IF_FOUND]: ({ row, mutations, kind: { test, refusal } }) =>
       list.add(true, () => {
         const change = check(mutations.map(toByteMutation), false, isRecord);
         return async () => {

@@ -35,7 +35,7 @@ import {
 } from '../../mutation/index.ts';
 import { selects, toReplacement, ttlOfTags, withoutCells } from '../../mutation/index.ts';
 import type { CallerMutation, CellKey } from '../../mutation/index.ts';
-import type { TransactionBackend } from '../../front/transaction_table.ts';
+import type { TransactionBackend } from '../../front/transaction_backend.ts';
 import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
 
 const QUALIFIER = toUtf8(EXPIRY_QUALIFIER);

@@ -11,7 +11,7 @@ import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../record_reads.ts';
 import type { RecordSchema } from '../record_schema.ts';
 import { PagedScanner } from '../../front/scanner.ts';
-import { READ_AS_ONE, type GuardingTable } from '../../front/transaction_table.ts';
+import { PARTS, partsOf } from '../../front/transaction_table.ts';
 import { encodeBound, encodeLookup, rangeOf } from './index_range.ts';
 import { IndexWalk, checkedRecords, steadyReadsOf, type RecordRead } from './index_walk.ts';
 import type { KnownIndexes } from './known_indexes.ts';
@@ -134,12 +134,12 @@ export class IndexView {
   #read<T>(asOf: AsOf | undefined, read: Read<T>): Promise<T> {
     const [source, known, name] = [this.#source, this.#known, this.#name];
     if ('check' in source) {
-      if (asOf !== undefined || !(READ_AS_ONE in source))
+      if (asOf !== undefined || !(PARTS in source))
         throw new IllegalArgumentException(
           "In a transaction, an index takes no asOf, and needs the transaction's own table",
         );
-      return (source as GuardingTable)[READ_AS_ONE]((reads) =>
-        known.use(name, (entries) => read(reads, entries)),
+      return partsOf(source).readAsOne((reads) =>
+        known.useAtOnce(name, (entries) => read(reads, entries)),
       );
     }
     return known.use(name, (entries) =>

@@ -75,6 +75,11 @@ export class KnownIndexes {
 
   /** Runs a read, and retries it if the index was rebuilt. Throws IndexNotReadyException. */
   use<T>(name: string, read: (entries: IndexEntries) => T | Promise<T>): Promise<T> {
+    return Promise.resolve(this.useAtOnce(name, read));
+  }
+
+  /** As `use`, but returns no promise if `read` succeeds without one. */
+  useAtOnce<T>(name: string, read: (entries: IndexEntries) => T | Promise<T>): T | Promise<T> {
     const entries = this.entriesOf(name);
     const retry = async (error: unknown): Promise<T> => {
       if (!isOutdated(error)) throw error;
@@ -85,7 +90,7 @@ export class KnownIndexes {
     try {
       if (entries.index.state !== 'ready') throw this.#notReady(entries.index);
       const result = read(entries);
-      return result instanceof Promise ? result.catch(retry) : Promise.resolve(result);
+      return result instanceof Promise ? result.catch(retry) : result;
     } catch (error) {
       return retry(toError(error));
     }

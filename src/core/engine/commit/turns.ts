@@ -57,8 +57,8 @@ export class Contender {
 
   /** Adds rows and ranges to its next turn. */
   reserve(sets: TableRows): void {
-    for (const [table, { rows, ranges }] of sets) {
-      for (const key of rows.keys()) this.keys.add(rowKey(table, key));
+    for (const [table, { byKey, ranges }] of sets) {
+      for (const key of byKey.keys()) this.keys.add(rowKey(table, key));
       for (const { key } of ranges) this.keys.add(`${table.id}-${key}`);
     }
   }
@@ -66,9 +66,9 @@ export class Contender {
   /** Records a loss on these rows and ranges, and adds them to its next turn. */
   lose(sets: TableRows): void {
     this.reserve(sets);
-    for (const [table, { rows, ranges }] of sets) {
+    for (const [table, { list, ranges }] of sets) {
       const lost = rowSetOf(this.lost, table);
-      for (const [key, row] of rows) lost.rows.set(key, row);
+      for (const row of list) lost.add(row);
       for (const range of ranges) lost.ranges.push(range);
     }
   }
@@ -139,17 +139,21 @@ export class Turns {
     this.#advance(this.#remove(contender));
   }
 
+  /** Whether any transaction has a turn, or waits for one. */
+  get hasTurns(): boolean {
+    return this.#turns.size > 0;
+  }
+
   /**
    * Returns the keys of the queues whose running turns cover any written row. Ignores the turns of
    * `own` and of the transactions in `scope`.
    */
   findBlocking(written: TableRows, own: Contender | null, scope: WorkScope): string[] {
     const keys: string[] = [];
-    if (this.#turns.size === 0) return keys;
     const blocks = (turn: Turn | null): boolean =>
       turn !== null && turn.contender !== own && !scope.includes(turn.contender.id);
-    for (const [table, { rows }] of written) {
-      for (const [key, row] of rows) {
+    for (const [table, { byKey }] of written) {
+      for (const [key, row] of byKey) {
         if (blocks(this.#runningAt(rowKey(table, key)))) keys.push(rowKey(table, key));
         for (const turn of this.#withRanges) {
           if (!blocks(turn)) continue;

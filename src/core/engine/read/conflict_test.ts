@@ -88,8 +88,8 @@ export class ConflictTest {
         }
       }
     };
-    for (const [table, { rows, ranges }] of this.#tested) {
-      for (const row of rows.values()) test(table, table.regionOf(row), row);
+    for (const [table, { list, ranges }] of this.#tested) {
+      for (const row of list) test(table, table.regionOf(row), row);
       for (const range of ranges) {
         const walk = new RegionWalk(table, { ...range, reversed: false });
         for (let step = walk.next(); step; step = walk.next()) test(table, step.region, range);
@@ -132,9 +132,9 @@ export class ConflictTest {
   }
 
   #testRetired(old: RegionVersion): void {
-    for (const [table, { rows, ranges }] of this.#tested) {
+    for (const [table, { list, ranges }] of this.#tested) {
       if (!table.families.some(({ id }) => old.storeOf(id) !== null)) continue;
-      for (const item of [...rows.values(), ...ranges]) {
+      for (const item of [...list, ...ranges]) {
         if (this.#isInMemory(old, item)) this.#note(table, item);
       }
     }

@@ -1,5 +1,6 @@
 /** Sets of rows and ranges that a transaction has read, written or had a conflict on. */
-import { compareBytes, mapKeyOf } from '../../../base/cell/index.ts';
+import { compareBytes } from '../../../base/cell/index.ts';
+import { RowKeys } from '../../../base/front/index.ts';
 import type { SortedRows } from './sorted_rows.ts';
 import type { TableState } from './table_state.ts';
 
@@ -18,17 +19,11 @@ export interface ScannedRange extends RowRange {
 }
 
 /** Rows and ranges of one table. */
-export class RowSet {
-  /** By `mapKeyOf`. */
-  readonly rows: Map<string, Uint8Array> = new Map();
+export class RowSet extends RowKeys {
   readonly ranges: ScannedRange[] = [];
 
-  add(row: Uint8Array): void {
-    this.rows.set(mapKeyOf(row), row);
-  }
-
   has(row: Uint8Array): boolean {
-    return this.rows.has(mapKeyOf(row)) || this.hasInRange(row);
+    return this.hasRow(row) || this.hasInRange(row);
   }
 
   hasInRange(row: Uint8Array): boolean {

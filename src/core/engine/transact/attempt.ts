@@ -34,8 +34,9 @@ const AT_ONCE = { timing: NATIVE_TIMING, isThrottledAfter: true, readsOwnWrites:
 const STALE: CommitOutcome = { state: 'lost', rows: new Map() };
 
 export class Attempt {
-  readonly written: TableRows = new Map();
-  readonly #read: TableRows = new Map();
+  /** These two are built at their first use, and then follow `#views`. Few commits need them. */
+  #writtenRows: TableRows | null = null;
+  #readRows: TableRows | null = null;
   readonly #engine: RegionServer;
   readonly #request: TransactRequest;
   readonly #defaultDurability: number;
@@ -83,12 +84,29 @@ export class Attempt {
   startAfter(start: Promise<void>): void {
     const { reads } = this.#engine;
     const readsAtCall = reads.presentReads;
-    this.#operations.delayUntil(start, () => {
-      if ((this.#readsAtWait ?? reads.presentReads) !== readsAtCall) return;
-      // The hold on the earlier snapshot covers this one too.
-      Object.assign(this.#snapshot, presentOf(this.#engine));
-      for (const { writes } of this.#views) writes.followSnapshot();
+    const resume = this.#operations.pause();
+    void start.then(() => {
+      if ((this.#readsAtWait ?? reads.presentReads) === readsAtCall) this.#moveSnapshot();
+      resume();
     });
+  }
+
+  /** The hold on the earlier snapshot covers the new one too. */
+  #moveSnapshot(): void {
+    const { tso, moment } = presentOf(this.#engine);
+    this.#snapshot.tso = tso;
+    this.#snapshot.moment = moment;
+    for (const { writes } of this.#views) writes.followSnapshot();
+  }
+
+  get written(): TableRows {
+    return (this.#writtenRows ??= new Map(
+      this.#views.map((view) => [view.table, view.writes.rows]),
+    ));
+  }
+
+  get #read(): TableRows {
+    return (this.#readRows ??= new Map(this.#views.map((view) => [view.table, view.read])));
   }
 
   /** The rows and ranges in which another's write is a conflict. */
@@ -132,8 +150,8 @@ export class Attempt {
     const index = this.#views.findIndex((view) => view.table === table);
     if (index >= 0) return this.#tables[index]!;
     const view = new TransactView(this.#snapshot, table, bounds);
-    this.#read.set(table, view.read);
-    this.written.set(table, view.writes.rows);
+    this.#readRows?.set(table, view.read);
+    this.#writtenRows?.set(table, view.writes.rows);
     this.#views.push(view);
     const { region } = this.#request;
     const prefix = region && { table: table.name, target: region.target, bounds };
@@ -165,14 +183,19 @@ export class Attempt {
       return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
     }
     if (!this.#isCurrent()) return STALE;
-    const { rows } = this.#engine;
-    const test = this.#conflictTest(this.tested);
-    const wait = test.update();
+    const { rows, readPoint } = this.#engine;
+    const { high, low } = this.#snapshot.moment;
+    // In the start line, mostly nothing was committed since the snapshot.
+    const isNewest = readPoint.appliedHigh === high && readPoint.appliedLow === low;
+    const early = isNewest ? null : this.#conflictTest(this.tested);
+    const wait = early?.update() ?? null;
     if (wait === null) {
-      if (test.found.size > 0 || !mayCommit()) return lossOf(test);
+      if (early !== null && early.found.size > 0) return lossOf(early);
+      if (!mayCommit()) return null;
       const outcome = this.#isFree() ? this.#commitAtOnce() : null;
       if (outcome !== null) return outcome;
     }
+    const test = early ?? this.#conflictTest(this.tested);
     return rows
       .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit))
       .catch(async (error: unknown) => {
@@ -204,10 +227,9 @@ export class Attempt {
 
   #isFree(): boolean {
     const { rows } = this.#engine;
-    for (const [table, written] of this.written) {
+    for (const { table, writes } of this.#views) {
       if (table.gate !== null) return false;
-      for (const row of written.rows.values())
-        if (rows.freeRegionOf(table, row) === null) return false;
+      for (const row of writes.rows.list) if (rows.freeRegionOf(table, row) === null) return false;
     }
     return true;
   }
@@ -216,8 +238,8 @@ export class Attempt {
     return {
       // Include tables that were only read: a bulk load takes its TSO before it installs its files.
       tables: this.#views.map(({ table }) => seeTable(table)),
-      rows: [...this.written].flatMap(([table, { rows }]) =>
-        Array.from(rows.values(), (row) => ({ table, region: table.regionOf(row), row })),
+      rows: [...this.written].flatMap(([table, { list }]) =>
+        list.map((row) => ({ table, region: table.regionOf(row), row })),
       ),
       ownsIntents: false,
       readsOwnWrites: true,

@@ -21,11 +21,13 @@ import {
 } from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
 import type { Cell, ReadSpec, Result } from '../../../base/model/index.ts';
+import type { RankedRecord } from '../../../base/model/records/record_encoder.ts';
 import {
   MUTATE_DELETE,
   cellKeysOf,
   columnKey,
   isVoid,
+  toByteMutation,
   ttlOfTags,
   withoutScope,
 } from '../../../base/mutation/index.ts';
@@ -45,6 +47,7 @@ import { RowSet } from '../state/row_set.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { Delta, OldCell } from '../write/delta.ts';
 import { NO_FLOOR, addCell, columnAt, encodeCells, namedColumn } from '../write/encode_cells.ts';
+import { CellEncoder } from '../write/encode_values.ts';
 import { WRITE_OVERHEAD_BYTES } from './memory.ts';
 import type { TransactMemory } from './memory.ts';
 import { RowOrder } from './row_order.ts';
@@ -53,22 +56,44 @@ import type { OrderedWrite } from './row_order.ts';
 /** The snapshot that a transaction reads. */
 export interface Snapshot {
   readonly engine: RegionServer;
-  readonly tso: bigint;
-  readonly moment: ReadMoment;
+  /** These two move if the transaction starts later than its call. */
+  tso: bigint;
+  moment: ReadMoment;
   readonly memory: TransactMemory;
   /** `TransactCaller#check`. */
   readonly check?: ((read: ReadSpec) => void) | undefined;
 }
 
-interface Write extends OrderedWrite {
+class Write implements OrderedWrite {
+  readonly row: Uint8Array;
+  /** A typed put has only this form until its bytes are needed, which the commit does not. */
+  record: RankedRecord | null = null;
+  isLate = false;
+  floors: OrderedWrite['floors'] = null;
   /** The cells that an increment or append builds on, by `columnKey`; null for another write. */
-  readonly oldCells: ReadonlyMap<string, OldCell> | null;
+  oldCells: ReadonlyMap<string, OldCell> | null = null;
   /** Only reads see it; see `setEntry`. */
-  isEntry: boolean;
+  isEntry = false;
   /** Its index among the writes. */
   readonly sequence: number;
   /** Its cells as reads see them; null until a read needs them. */
-  indexed: (OwnCell & { readonly family: OwnFamily })[] | null;
+  indexed: (OwnCell & { readonly family: OwnFamily })[] | null = null;
+  #mutation: CallerMutation | null;
+
+  constructor(row: Uint8Array, mutation: CallerMutation | null, sequence: number) {
+    this.row = row;
+    this.#mutation = mutation;
+    this.sequence = sequence;
+  }
+
+  get mutation(): CallerMutation {
+    return (this.#mutation ??= toByteMutation({ put: this.row, values: this.record!.toValues() }));
+  }
+
+  set mutation(mutation: CallerMutation) {
+    this.#mutation = mutation;
+    this.record = null;
+  }
 }
 
 export class OwnWrites {
@@ -97,6 +122,7 @@ export class OwnWrites {
    * timestamp is ahead of the row's time.
    */
   #orders: Map<string, RowOrder<Write>> | null = null;
+  #encoder: CellEncoder | null = null;
   #leastMs = 0;
   /** No row of the snapshot has a later time. */
   #latestMs = 0;
@@ -130,12 +156,12 @@ export class OwnWrites {
 
   /**
    * Returns the region's stores overlaid with the transaction's writes, or null if the read needs
-   * no overlay. `key` is the `mapKeyOf` of the only row that is read, or null for a scan.
+   * no overlay. `row` is the only row that is read, or null for a scan.
    */
-  over(region: Region, key: string | null): OverlaidStore[] | null {
+  over(region: Region, row: Uint8Array | null): OverlaidStore[] | null {
     const loaded = this.#loaded;
     if (loaded !== null) return region.stores.map((store, i) => overlay(store, loaded[i]));
-    if (key === null ? this.isEmpty : !this.rows.rows.has(key) && !this.#entries?.has(key))
+    if (row === null ? this.isEmpty : !this.rows.hasRow(row) && !this.#entries?.has(mapKeyOf(row)))
       return null;
     this.#indexAll();
     return region.stores.map((store, i) => this.#families[i]?.over(region, store) ?? store);
@@ -143,18 +169,10 @@ export class OwnWrites {
 
   /** Returns false if no cell of the row can matter to `noteRead`. */
   mayHaveCellAhead(row: Uint8Array): boolean {
-    const isWritten = this.rows.rows.has(mapKeyOf(row));
+    const isWritten = this.rows.hasRow(row);
     if (isWritten) this.#indexAll();
-    let newestMs = isWritten ? this.#newestGivenMs : 0;
-    for (const { memstores, files } of this.#table.regionOf(row).stores) {
-      for (const times of [
-        ...memstores.map(({ stats }) => stats),
-        ...files.map(({ info }) => info),
-      ]) {
-        newestMs = Math.max(newestMs, times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow);
-      }
-    }
-    return this.#isAhead(row, BigInt(newestMs));
+    const storedMs = newestMsOf(this.#table.regionOf(row));
+    return this.#isAhead(row, BigInt(Math.max(storedMs, isWritten ? this.#newestGivenMs : 0)));
   }
 
   #indexAll(): void {
@@ -167,7 +185,7 @@ export class OwnWrites {
     const byRow = (this.#byRow ??= new Map<string, Write[]>());
     while (this.#grouped < this.#writes.length) {
       const write = this.#writes[this.#grouped++]!;
-      const own = mapKeyOf(write.mutation.row);
+      const own = mapKeyOf(write.row);
       if (byRow.get(own)?.push(write) === undefined) byRow.set(own, [write]);
     }
     return byRow.get(key) ?? [];
@@ -188,6 +206,14 @@ export class OwnWrites {
     // The delete of a row has no cells yet, and gets a marker in each family.
     const bytes = mutation.to - mutation.from || mutation.row.length * this.#table.families.length;
     this.#add(this.#newWrite(mutation, null), bytes);
+  }
+
+  /** As `addBlind` for a typed put without options, whose cells have about so many bytes. */
+  addRecord(row: Uint8Array, record: RankedRecord, cellBytes: number): void {
+    const write = new Write(row, null, this.#writes.length);
+    write.record = record;
+    this.#push(write, cellBytes);
+    this.#orders?.get(mapKeyOf(row))?.addPut(write);
   }
 
   /**
@@ -267,12 +293,11 @@ export class OwnWrites {
     let strongest = 0;
     for (const write of this.#writes) {
       if (write.isEntry) continue;
-      const { mutation } = write;
-      const buffer = bufferOf(mutation.row);
+      const buffer = bufferOf(write.row);
       const from = buffer.count;
       this.#encode(buffer, write);
       buffer.leastMs = this.#leastMs;
-      const asked = mutation.durability || requested;
+      const asked = (write.record === null ? write.mutation.durability : 0) || requested;
       const own = chooseDurability(this.#table, buffer, from, asked, byDefault);
       strongest = Math.max(strongest, own);
     }
@@ -280,11 +305,16 @@ export class OwnWrites {
   }
 
   /** Adds the cells of a write to the buffer. Repeated calls produce the same cells. */
-  #encode(buffer: MutationBuffer, { mutation, oldCells, isLate, floors }: Write): void {
+  #encode(buffer: MutationBuffer, write: Write): void {
+    const { row, record, oldCells, isLate, floors } = write;
     const table = this.#table;
     const first = buffer.count;
-    if (oldCells === null && floors === null) encodeCells(buffer, table, mutation, NO_FLOOR);
+    if (record !== null && floors === null)
+      (this.#encoder ??= new CellEncoder()).putRecord(buffer, table, row, record);
+    else if (oldCells === null && floors === null)
+      encodeCells(buffer, table, write.mutation, NO_FLOOR);
     else {
+      const { mutation } = write;
       const delta = new Delta();
       for (const { family, qualifier, from } of cellKeysOf(mutation)) {
         const key = columnKey(family, qualifier);
@@ -301,24 +331,21 @@ export class OwnWrites {
   }
 
   #newWrite(mutation: CallerMutation, oldCells: Write['oldCells']): Write {
-    const sequence = this.#writes.length;
-    return {
-      mutation,
-      oldCells,
-      isLate: false,
-      floors: null,
-      isEntry: false,
-      sequence,
-      indexed: null,
-    };
+    const write = new Write(mutation.row, mutation, this.#writes.length);
+    write.oldCells = oldCells;
+    return write;
+  }
+
+  #push(write: Write, cellBytes: number): void {
+    // The cells may be kept twice: in byte form and for reads.
+    this.#snapshot.memory.take(2 * cellBytes + WRITE_OVERHEAD_BYTES);
+    this.#writes.push(write);
+    this.rows.add(write.row);
   }
 
   #add(write: Write, cellBytes: number): void {
     const { mutation } = write;
-    // The cells may be kept twice: in byte form and for reads.
-    this.#snapshot.memory.take(2 * cellBytes + WRITE_OVERHEAD_BYTES);
-    this.#writes.push(write);
-    this.rows.add(mutation.row);
+    this.#push(write, cellBytes);
     this.nonce ??= mutation.nonce;
     if (mutation.onHidden !== undefined) this.watched.push(mutation);
     if (mutation.type !== MUTATE_DELETE) {
@@ -337,7 +364,7 @@ export class OwnWrites {
   /** Indexes the cells of a write for reads, replacing any that were indexed for it before. */
   #index(write: Write): void {
     for (const cell of write.indexed ?? []) cell.family.remove(cell);
-    const provisionalMs = this.#provisionalMsOf(write.mutation.row);
+    const provisionalMs = this.#provisionalMsOf(write.row);
     this.#withCells(write, (buffer) => {
       buffer.stamp(provisionalMs);
       buffer.settle(false);
@@ -431,6 +458,19 @@ export class OwnWrites {
     return orders.get(key)!;
   }
 }
+
+/** Returns the latest timestamp among a region's cells. */
+export function newestMsOf({ stores }: Region): number {
+  let newestMs = 0;
+  for (const { memstores, files } of stores) {
+    for (const { stats } of memstores) newestMs = Math.max(newestMs, maxMsOf(stats));
+    for (const { info } of files) newestMs = Math.max(newestMs, maxMsOf(info));
+  }
+  return newestMs;
+}
+
+const maxMsOf = (times: { maxTimestampHigh: number; maxTimestampLow: number }): number =>
+  times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow;
 
 function valueOf({ buf, at }: MutationBuffer, index: number): Uint8Array {
   const valueAt = timestampAt(buf, at[index]!) + 9;

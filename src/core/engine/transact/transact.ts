@@ -151,9 +151,10 @@ class Transaction {
     const { turns } = this.#engine;
     const scope = this.#scope;
     const mayCommit = (): boolean => {
-      for (const [table, { rows }] of scope.length === 0 ? [] : attempt.written) {
-        for (const row of rows.values()) turns.checkOwnWrite(table, row, scope);
+      for (const [table, { list }] of scope.length === 0 ? [] : attempt.written) {
+        for (const row of list) turns.checkOwnWrite(table, row, scope);
       }
+      if (!turns.hasTurns) return true;
       const keys = turns.findBlocking(attempt.written, this.#contender, scope);
       for (const key of keys) this.#contend().keys.add(key);
       return keys.length === 0;

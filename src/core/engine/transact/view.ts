@@ -2,12 +2,21 @@
  * One table as a transaction sees it: the table at the transaction's snapshot, under its own
  * writes. It records what was read, which the commit checks for conflicts.
  */
-import { END, NO_BYTES, WAIT, equalBytes, mapKeyOf, u32 } from '../../../base/cell/index.ts';
-import { newestOf } from '../../../base/front/index.ts';
+import {
+  END,
+  NO_BYTES,
+  WAIT,
+  equalBytes,
+  keyValueSize,
+  mapKeyOf,
+  u32,
+} from '../../../base/cell/index.ts';
+import { RowKeys, newestOf } from '../../../base/front/index.ts';
 import type { RecordTest, TransactionBackend } from '../../../base/front/index.ts';
 import { andThen, paced } from '../../../io/index.ts';
 import { forExistence } from '../../../base/model/index.ts';
-import type { Column, ReadSpec, Result, ScanSpec } from '../../../base/model/index.ts';
+import type { ReadSpec, Result, ScanSpec } from '../../../base/model/index.ts';
+import type { RankedRecord } from '../../../base/model/records/record_encoder.ts';
 import {
   afterOwnWrites,
   checkCells,
@@ -16,7 +25,13 @@ import {
 } from '../../../base/mutation/index.ts';
 import type { CallerMutation, RegionBounds, Replacement } from '../../../base/mutation/index.ts';
 import { CellBatch } from '../../../storage/region/index.ts';
-import type { Memstore, OverlaidStore, Region, RegionRows } from '../../../storage/region/index.ts';
+import type {
+  Memstore,
+  OverlaidStore,
+  Region,
+  RegionRows,
+  ResultForm,
+} from '../../../storage/region/index.ts';
 import { prepareScan } from '../read/read_filter.ts';
 import { COUNT_STEP } from '../read/count.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
@@ -28,8 +43,11 @@ import type { TableState } from '../state/table_state.ts';
 import { columnAt } from '../write/encode_cells.ts';
 import { prepareReplace, scopeToRead } from '../write/replace.ts';
 import { READ_OVERHEAD_BYTES } from './memory.ts';
-import { OwnWrites } from './own_writes.ts';
+import { OwnWrites, newestMsOf } from './own_writes.ts';
 import type { Snapshot } from './own_writes.ts';
+
+/** Bounds the error in the memory that a typed put is charged. */
+const RECORD_BYTES_MAX = 64 * 1024;
 
 export class TransactView implements TransactionBackend {
   readonly keepsOrder: boolean = false;
@@ -44,7 +62,7 @@ export class TransactView implements TransactionBackend {
   /** True if the view was opened or read after DDL had changed the table since the snapshot. */
   #isStale: boolean;
   /** In a table with indexes: the rows that were written since `#whenIndexed` last ran. */
-  #unindexed: Map<string, Uint8Array> | null = null;
+  #unindexed: RowKeys | null = null;
   #indexing: Promise<void> | null = null;
   /** By the `mapKeyOf` of a record, the rows of its entries that the reads see, for each index. */
   #entryRows: Map<string, (Uint8Array | null)[]> | null = null;
@@ -90,39 +108,51 @@ export class TransactView implements TransactionBackend {
     return this.#snapshot.engine.reads.clock.followedMs();
   }
 
-  get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
-    const found = andThen(this.#read(row, spec, true), (result) => {
-      if (result !== null) this.writes.noteRead(result);
-      return result;
-    });
+  get(row: Uint8Array, spec: ReadSpec, mayBorrow = false): Result | null | Promise<Result | null> {
+    const read = this.#read(row, spec, true, mayBorrow ? 'borrowed' : 'encoded');
+    const found =
+      read instanceof Promise ? read.then((one) => this.#noted(row, one)) : this.#noted(row, read);
     return paced(this.#snapshot.engine.env.timers, found);
+  }
+
+  #noted(row: Uint8Array, result: Result | null): Result | null {
+    if (result === null) return null;
+    // The timestamps of an encoded result are costly to read, and the region's bounds mostly decide.
+    if (result.shape !== null && !this.writes.rows.hasRow(row)) {
+      if (newestMsOf(this.table.regionOf(row)) <= this.#snapshot.moment.nowMs) return result;
+    }
+    this.writes.noteRead(result);
+    return result;
   }
 
   exists(row: Uint8Array, spec: ReadSpec): boolean | Promise<boolean> {
     // A later write must win over every cell that made the row exist. So read all cells if any may
     // have a timestamp ahead of the row's time.
     const needed = this.writes.mayHaveCellAhead(row) ? spec : forExistence(spec);
-    return andThen(this.get(row, needed), (result) => result !== null);
+    return andThen(this.get(row, needed, true), (result) => result !== null);
   }
 
   isRecord(row: Uint8Array, { spec, keeps }: RecordTest): boolean | Promise<boolean> {
     if (keeps === null) return this.exists(row, spec);
-    return andThen(this.get(row, spec), (result) => result !== null && keeps(result));
+    return andThen(this.get(row, spec, true), (result) => result !== null && keeps(result));
   }
 
-  #read(row: Uint8Array, spec: ReadSpec, seesOwn: boolean): Result | null | Promise<Result | null> {
+  #read(
+    row: Uint8Array,
+    spec: ReadSpec,
+    seesOwn: boolean,
+    form: ResultForm = 'encoded',
+  ): Result | null | Promise<Result | null> {
     this.#snapshot.check?.(spec);
     const wait = this.#whenInstalled() ?? this.#whenIndexed(spec);
-    if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn));
+    if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn, form));
     const { table, writes } = this;
     const { engine, moment, memory } = this.#snapshot;
     this.#checkBounds(row);
-    const key = mapKeyOf(row);
-    if (!this.read.rows.has(key)) memory.take(2 * row.length + READ_OVERHEAD_BYTES);
-    this.read.rows.set(key, row);
+    if (this.read.add(row)) memory.take(2 * row.length + READ_OVERHEAD_BYTES);
     const region = table.regionOf(row);
-    const readable = this.#readable(region, seesOwn ? writes.over(region, key) : null);
-    return engine.reads.getIn(table, readable, row, spec, moment);
+    const readable = this.#readable(region, seesOwn ? writes.over(region, row) : null);
+    return engine.reads.getIn(table, readable, row, spec, moment, form);
   }
 
   scan(spec: ScanSpec): Promise<Result[]> {
@@ -202,8 +232,32 @@ export class TransactView implements TransactionBackend {
   }
 
   write(mutation: CallerMutation): void {
-    this.#noteWrite(mutation);
+    this.#noteWrite(mutation.row);
     this.writes.addBlind(mutation);
+  }
+
+  prepareRecord(row: Uint8Array, record: RankedRecord): (() => void) | null {
+    const { table } = this;
+    const { columns, values } = record;
+    let bytes = 0;
+    let family = '';
+    for (let rank = 0; rank < columns.length; rank++) {
+      const value = values[rank];
+      if (value === undefined) continue;
+      const column = columns[rank]!;
+      if (column.family !== family && table.knownFamilyIndex((family = column.family)) < 0)
+        return null;
+      const length = typeof value === 'number' || typeof value === 'bigint' ? 8 : value.length;
+      bytes += keyValueSize(row.length, family.length, column.qualifier.length, length, 0);
+    }
+    // A character takes up to three bytes. The slow path has the exact sizes, and the errors.
+    const bytesMax = Math.min(RECORD_BYTES_MAX, table.settings.maxCellSizeBytes / 3);
+    if (bytes === 0 || bytes > bytesMax) return null;
+    this.#checkBounds(row);
+    return () => {
+      this.#noteWrite(row);
+      this.writes.addRecord(row, record, bytes);
+    };
   }
 
   async replace(given: Replacement): Promise<void> {
@@ -212,26 +266,25 @@ export class TransactView implements TransactionBackend {
     const replacement = afterOwnWrites(given, writes.mutationsOf(given.row));
     const stored = await this.#read(given.row, scopeToRead(table, replacement), false);
     const plan = await drive(prepareReplace(engine, table, replacement, stored, moment));
-    this.#noteWrite(given);
+    this.#noteWrite(given.row);
     writes.addReplacement(replacement, plan);
   }
 
   change(mutation: CallerMutation): Uint8Array[] | Promise<Uint8Array[]> {
     const { table } = this;
     const { row, cells, from, to, timeRange } = mutation;
-    const columns: Column[] = [];
+    const columns: [string, Uint8Array][] = [];
     for (let at = from; at < to; at += 4 + u32(cells, at)) {
       const { familyIndex, qualifier } = columnAt(table, cells, at + 4);
       columns.push([table.families[familyIndex]!.settings.name, qualifier]);
     }
-    this.#noteWrite(mutation);
+    this.#noteWrite(row);
     const old = this.get(row, newestOf(columns, timeRange));
     return andThen(old, (result) => this.writes.addDelta(mutation, result));
   }
 
-  #noteWrite({ row }: CallerMutation): void {
-    if (this.table.current.indexes !== null)
-      (this.#unindexed ??= new Map()).set(mapKeyOf(row), row);
+  #noteWrite(row: Uint8Array): void {
+    if (this.table.current.indexes !== null) (this.#unindexed ??= new RowKeys()).add(row);
   }
 
   /** Returns the wait of a read of entries for those of the transaction's own records, or null. */
@@ -245,7 +298,7 @@ export class TransactView implements TransactionBackend {
   async #addOwnEntries(): Promise<void> {
     const { indexes } = this.table.current;
     const known = (this.#entryRows ??= new Map<string, (Uint8Array | null)[]>());
-    for (const [id, key] of indexes === null ? [] : this.#unindexed!) {
+    for (const [id, key] of indexes === null ? [] : this.#unindexed!.byKey) {
       const { all, spec } = indexes!;
       const record = await this.#read(key, spec, true);
       const after = all.map(({ entries }) => record && entries.rowOfRecord(record));

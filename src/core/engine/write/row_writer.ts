@@ -360,15 +360,13 @@ export class RowWriter {
     makePlan: () => WritePlan<T>,
   ): Promise<T> {
     const waits = [wait];
-    for (const [table, { rows }] of written) {
+    for (const [table, { list }] of written) {
       const line = this.#lines.get(table);
-      if (rows.size > 0 && line?.isOpen === false) waits.push(line.join(null, 0));
+      if (list.length > 0 && line?.isOpen === false) waits.push(line.join(null, 0));
     }
     await Promise.all(waits.filter((one) => one !== null));
     const queues = this.#queues;
-    const all = [...written].flatMap(([{ name }, { rows }]) =>
-      Array.from(rows.values(), (row) => ({ name, row })),
-    );
+    const all = [...written].flatMap(([{ name }, { list }]) => list.map((row) => ({ name, row })));
     // While it waits for some of its rows, the others stay free: it takes effect only at its commit.
     const busy = all.filter(({ name, row }) => !queues.isFree(name, row));
     const keys = (busy.length > 0 ? busy : all).map(({ name, row }) => queueKey(name, row));

@@ -1,0 +1,178 @@
+/** Checks the calls of a transaction's table, and adds their operations to the attempt's list. */
+import { u64 } from '../cell/index.ts';
+import { andThen } from '../../io/index.ts';
+import {
+  IllegalArgumentException,
+  READ_DEFAULT,
+  normalizeRead,
+  normalizeScan,
+  toArgumentBytes,
+} from '../model/index.ts';
+import type { Bytes, Condition, Mutation, ReadOptions, ReadSpec } from '../model/index.ts';
+import type { ReplaceOptions, Result, ScanOptions, SteadyReads } from '../model/index.ts';
+import type { TimeRangeSpec, Values } from '../model/index.ts';
+import { comparisonHolds } from '../mutation/condition.ts';
+import {
+  needsNewestVersion,
+  ownRow,
+  toByteCondition,
+  toByteMutation,
+  toReplacement,
+} from '../mutation/index.ts';
+import type { CallerMutation } from '../mutation/index.ts';
+import type { OperationList } from './operation_list.ts';
+import { scanInTransaction } from './prefix_scan.ts';
+import type { PrefixScope, TransactScan } from './prefix_scan.ts';
+import { allOf, existsIn, isFound } from './transaction_backend.ts';
+import type { TransactionBackend } from './transaction_backend.ts';
+
+/** Its methods are those of `TransactTable`, unless they say otherwise. */
+export class TableOperations {
+  readonly list: OperationList;
+  readonly backend: TransactionBackend;
+  readonly #prefix: PrefixScope | null;
+
+  constructor(list: OperationList, backend: TransactionBackend, prefix: PrefixScope | null) {
+    this.list = list;
+    this.backend = backend;
+    this.#prefix = prefix;
+  }
+
+  get(given: Bytes, options: ReadOptions | undefined): Promise<Result | null> {
+    return this.list.add(false, () => {
+      const row = ownRow(given);
+      const spec = readable(normalizeRead(options));
+      return () => this.backend.get(row, spec);
+    });
+  }
+
+  exists(given: Bytes, options: ReadOptions | undefined): Promise<boolean> {
+    return this.list.add(false, () => {
+      const row = ownRow(given);
+      const spec = readable(normalizeRead(options));
+      return () => existsIn(this.backend, row, spec);
+    });
+  }
+
+  /** For `keeps`, see `TransactScan`. */
+  scan(options: ScanOptions | undefined, keeps: TransactScan['keeps']): Promise<Result[]> {
+    return this.list.add(false, () => {
+      const spec = readable(normalizeScan(options));
+      const hasPrefix = toArgumentBytes(options?.prefix ?? '', 'prefix').length > 0;
+      return () => scanInTransaction(this.backend, this.#prefix, { spec, hasPrefix, keeps });
+    });
+  }
+
+  check(given: Bytes, condition: Condition): Promise<boolean> {
+    const { list, backend } = this;
+    return list.add(false, () => {
+      const { row, comparison, givenFilter, timeRange } = toByteCondition(ownRow(given), condition);
+      if (comparison === null) {
+        const spec = { ...WHOLE_ROW, timeRange, filter: givenFilter };
+        return () => andThen(backend.get(row, spec), isFound);
+      }
+      const spec = newestOf([[comparison.family, comparison.qualifier]], timeRange);
+      const holds = (result: Result | null): boolean =>
+        comparisonHolds(comparison, result?.cells[0]?.value ?? null);
+      return () => andThen(backend.get(row, spec), holds);
+    });
+  }
+
+  /** Runs the reads of an index as one operation, so that no write comes between them. */
+  readAsOne<T>(run: (reads: SteadyReads) => T | Promise<T>): Promise<T> {
+    return this.list.add(true, () => {
+      if (this.#prefix === null) return () => run(steadyReadsIn(this.backend));
+      throw new IllegalArgumentException(
+        'A prefix transaction cannot read an index, whose records lie in any region: use db.transact',
+      );
+    });
+  }
+
+  /** Adds a put or a delete. */
+  write(given: Mutation): void {
+    this.list.checkRunning();
+    const mutation = this.checkedWrite(given);
+    this.addBlind(() => this.backend.write(mutation));
+  }
+
+  protected addBlind(write: () => void): void {
+    if (this.backend.keepsOrder && !this.list.hasWrites) write();
+    else this.list.addBlind(write);
+  }
+
+  replace(row: Bytes, values: Values, options: ReplaceOptions | undefined): void {
+    const { list, backend } = this;
+    list.checkRunning();
+    const replacement = toReplacement(row, values, options);
+    backend.checkWrite(replacement);
+    list.removals++;
+    list.require(list.add(!backend.keepsOrder, () => () => backend.replace(replacement)));
+  }
+
+  /** Adds an increment or an append of these `cells`. `map` converts each new value. */
+  change(given: Mutation, cells: object, map: (value: Uint8Array) => unknown): Promise<never> {
+    const { list, backend } = this;
+    return list.add(!backend.keepsOrder, () => {
+      const mutation = this.checkedWrite(given);
+      const names = Array.isArray(cells) ? null : Object.keys(cells);
+      return () => andThen(backend.change(mutation), (values) => named(names, values.map(map)));
+    }) as Promise<never>;
+  }
+
+  protected checkedWrite(given: Mutation): CallerMutation {
+    const mutation = toByteMutation(given);
+    if (needsNewestVersion(mutation)) {
+      throw new IllegalArgumentException('a transaction deletes versions only with ts');
+    }
+    this.backend.checkWrite(mutation);
+    // A cell with a TTL may have expired already, and a list of cells may give each its own.
+    if (
+      'delete' in given ||
+      mutation.ttlMs > 0 ||
+      Array.isArray('amounts' in given ? given.amounts : given.values)
+    )
+      this.list.removals++;
+    return mutation;
+  }
+}
+
+const steadyReadsIn = (backend: TransactionBackend): SteadyReads => ({
+  getMany(rows, options) {
+    const spec = normalizeRead(options);
+    return allOf(rows, (row) => backend.get(ownRow(row), spec));
+  },
+  scan: (options) => backend.scan(normalizeScan(options)),
+  release: () => undefined,
+});
+
+/** As in HBase, the filter of a condition sees all families. */
+const WHOLE_ROW: ReadSpec = { ...READ_DEFAULT, loadColumnFamiliesOnDemand: false };
+
+/** Returns a read of the newest cell of each column within the time range. */
+export function newestOf(
+  columns: readonly (readonly [family: string, qualifier: Uint8Array])[],
+  timeRange: TimeRangeSpec,
+): ReadSpec {
+  const [first] = columns;
+  // Most increments have one column, which needs no grouping or sorting.
+  if (columns.length === 1) {
+    const families = [{ family: first![0], qualifiers: [first![1]], timeRange }];
+    return { ...READ_DEFAULT, timeRange, families };
+  }
+  const spec = normalizeRead({ columns });
+  if (timeRange.isAllTime) return spec;
+  return { ...spec, timeRange, families: spec.families!.map((one) => ({ ...one, timeRange })) };
+}
+
+export const toSum = (value: Uint8Array): bigint => BigInt.asIntN(64, u64(value, 0));
+
+/** Returns the values by column or as a list, as the caller gave the columns. */
+const named = (names: readonly string[] | null, values: unknown[]): unknown =>
+  names === null ? values : Object.fromEntries(names.map((name, i) => [name, values[i]]));
+
+function readable<Spec extends ReadSpec>(spec: Spec): Spec {
+  if (spec.asOf === null && !spec.readUncommitted) return spec;
+  throw new IllegalArgumentException(
+    "reads of a transaction take no asOf or isolation: they read at the transaction's read point",
+  );
+}
