@@ -35,7 +35,7 @@ export class Backups {
 
   /**
    * Exports tables (null: all) as of one TSO into the folder `out`, and returns the export's
-   * manifest.
+   * manifest. Its `warnings` are logged too.
    */
   export(
     tables: readonly string[] | null,
@@ -45,11 +45,20 @@ export class Backups {
     const connection = this.#connection;
     const engine = connection.engine;
     const env = machineOf(engine.env);
-    return engine.track(() => exportTables(connection, env, tables, out, options));
+    return engine.track(async () => {
+      const manifest = await exportTables(connection, env, tables, out, options);
+      for (const warning of manifest.warnings ?? []) {
+        warnOwner(engine.logger, 'CellarExportWarning', warning);
+      }
+      return manifest;
+    });
   }
 
-  /** Imports an export of Cellar or HBase, and returns the counts for each table. */
-  import(dir: string, options: ImportOptions = {}): Promise<ImportedTable[]> {
+  /**
+   * Imports an export of Cellar or HBase, or several of Cellar with the oldest first. Returns the
+   * counts for each table.
+   */
+  import(dir: string | readonly string[], options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
     const engine = connection.engine;
     const env = machineOf(engine.env);

@@ -143,6 +143,15 @@ describe.each(RELEASES)('written by %s', (release) => {
     },
   );
 
+  test('an export is continued with since', async () => {
+    const [dir, next] = [unpack(release, 'export-sequencefile'), path.join(work, 'next')];
+    await using db = await openAt(unpack(release, 'closed'));
+    await db.table('App:People').delete('zoe');
+    await db.backups.export(['App:People'], next, { since: dir });
+    await db.backups.import([dir, next], { create: true, rename: { '': 'copy' } });
+    expect(await cellsOf(db, 'copy')).toEqual(LAST.slice(0, -1));
+  });
+
   test.each(['killed', 'closed'])(
     'a chain of a %s store spans both versions of the WAL',
     async (name) => {

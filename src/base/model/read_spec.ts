@@ -68,7 +68,18 @@ export interface ScanSpec extends ReadSpec {
   readonly batch: number;
   readonly maxResultSizeBytes: number;
   readonly raw: boolean;
+  /** See `ExportScanOptions`. */
+  readonly changedFrom?: bigint | undefined;
   readonly signal?: AbortSignal | undefined;
+}
+
+/** The scan of an export. Its further option is no part of the API. */
+export interface ExportScanOptions extends ScanOptions {
+  /**
+   * Lets a raw scan skip the files in which all commits and all timestamps are before this TSO. It
+   * may still return such cells.
+   */
+  readonly changedFrom?: bigint;
 }
 
 export const STORE_LIMIT_NONE = 0x7fffffff;
@@ -130,6 +141,7 @@ const SCAN_NAMES: ReadonlySet<string> = new Set([
   'batch',
   'maxResultSizeBytes',
   'raw',
+  'changedFrom',
   'signal',
 ]);
 
@@ -162,7 +174,7 @@ export function normalizeRead(options: ReadOptions | undefined): ReadSpec {
 }
 
 /** The spec of a scan. Row bytes are copied: the caller may change its own afterwards. */
-export function normalizeScan(options: ScanOptions | undefined): ScanSpec {
+export function normalizeScan(options: ExportScanOptions | undefined): ScanSpec {
   const given = options ?? {};
   requireObject(given, 'scan');
   checkOptionNames(given, SCAN_NAMES, 'a scan');
@@ -185,6 +197,7 @@ export function normalizeScan(options: ScanOptions | undefined): ScanSpec {
       MAX_RESULT_SIZE_DEFAULT,
     ),
     raw,
+    changedFrom: raw ? (toAsOf(given.changedFrom) ?? undefined) : undefined,
     signal: checkSignal(given.signal),
   });
 }
@@ -219,6 +232,7 @@ export function scanSpecOf(read: ReadSpec, rows: Omit<ScanSpec, keyof ReadSpec>)
     batch: rows.batch,
     maxResultSizeBytes: rows.maxResultSizeBytes,
     raw: rows.raw,
+    changedFrom: rows.changedFrom,
     signal: rows.signal,
   };
 }

@@ -1,7 +1,7 @@
 /** `cellar export`, `cellar import` and `cellar verify`, in the words of HBase's Export and Import. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../base/cell/index.ts';
-import { EXPORT_FORMATS } from '../../tools/transfer/index.ts';
+import { EXPORT_FORMATS, rangeOfExport, timeText } from '../../tools/transfer/index.ts';
 import type {
   ExportFormat,
   ExportManifest,
@@ -9,6 +9,8 @@ import type {
   ImportedTable,
   ImportOptions,
 } from '../../tools/transfer/index.ts';
+import { parseTime } from '../../base/model/index.ts';
+import { realEnv } from '../../io/index.ts';
 import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
@@ -25,19 +27,22 @@ its Import reads (one folder a table, OUT/<namespace>/<table>); hfile is a folde
 hold a cell a line. OUT/_cellar.json has counts and checksums: cellar verify OUT checks them.
 On Apache HBase the limit is a timestamp: --end-time, by default the start of the export.
   cellar export people orders /backup/monday
+  cellar export people orders /backup/tuesday --since /backup/monday
   cellar export people /tmp/people --format jsonl --versions ALL --raw`;
 
 const IMPORT_HELP = `
 Reads what cellar export or HBase's Export wrote. A folder that names no tables (HBase's) needs one: --table.
 DIR may also be a table's folder of HBase, or the target of ExportSnapshot.
+Give several exports with the oldest first: a gap or a wrong order is refused.
 An interrupted import resumes when it is run again; with an hbase+… URL it starts from the beginning.
-  cellar import /backup/monday --create
+  cellar import /backup/monday /backup/tuesday --create
   cellar import /tmp/from-hbase --table people --rename-family old=new`;
 
 interface ExportFlags extends TargetOptions {
   readonly all?: boolean;
   readonly format: ExportFormat;
   readonly versions?: number;
+  readonly since?: string;
   readonly startTime?: bigint;
   readonly endTime?: bigint;
   readonly raw?: boolean;
@@ -53,11 +58,16 @@ interface ExportFlags extends TargetOptions {
   readonly parallel: number;
 }
 
-/** A 64-bit number that may be negative, as recipes for HBase use it. */
-function parseTime(text: string): bigint {
-  if (!/^[+-]?\d{1,19}$/.test(text))
-    throw new UsageError(`'${text}' is not a time in milliseconds`);
-  return BigInt(text);
+/** Parses a time. A number is a cell timestamp, which recipes for HBase may give as negative. */
+function parseTimestamp(text: string): bigint {
+  if (/^[+-]?\d{1,19}$/.test(text)) return BigInt(text);
+  const nowMs = realEnv().clock.nowMs();
+  const time = parseTime(text, nowMs, 'local');
+  if (time === 'now') return BigInt(nowMs);
+  if (time instanceof Date) return BigInt(time.getTime());
+  throw new UsageError(
+    `'${text}' is not a time in milliseconds, a date, or a time ago such as -1d`,
+  );
 }
 
 /** Bytes a second: a number, with k, M or G. */
@@ -110,15 +120,16 @@ export function addExportCommands(program: Command, context: CliContext): void {
       'maximum versions of each column, or ALL; default 1, with --raw ALL',
       parseVersions,
     )
+    .option('--since <EARLIER>', 'only the changes since this export, with their deletes')
     .option(
-      '--start-time <MS>',
-      'only cells from this timestamp on; below 0 counts as 0',
-      parseTime,
+      '--start-time <TIME>',
+      'only cells from this date or timestamp on; below 0 counts as 0',
+      parseTimestamp,
     )
     .option(
-      '--end-time <MS>',
-      "only cells before this timestamp, at most the export's start",
-      parseTime,
+      '--end-time <TIME>',
+      "only cells before this date or timestamp, at most the export's start",
+      parseTimestamp,
     )
     .option('--raw', 'include delete markers and hidden cells')
     .option('--skip-damaged', 'leave out, and list, the rows that damaged files make unreadable')
@@ -149,12 +160,15 @@ export function addExportCommands(program: Command, context: CliContext): void {
       const printer = context.printer(flags);
       printExport(manifest, out, printer);
       await printer.flush();
+      for (const text of manifest.warnings ?? []) {
+        await context.io.stderr.write(`warning: ${text}\n`);
+      }
     });
   addImport(program, context);
 }
 
 function exportOptions(flags: ExportFlags): ExportOptions {
-  const { versions, startTime, endTime, asOf, compress, bandwidth } = flags;
+  const { versions, since, startTime, endTime, asOf, compress, bandwidth } = flags;
   const bytes = (text: string | undefined): Uint8Array | undefined =>
     text === undefined ? undefined : fromStringBinary(text);
   const prefix = bytes(flags.prefix);
@@ -170,6 +184,7 @@ function exportOptions(flags: ExportFlags): ExportOptions {
     skipDamaged: flags.skipDamaged === true,
     parallel: flags.parallel,
     ...(versions === undefined ? {} : { versions }),
+    ...(since === undefined ? {} : { since }),
     ...(startTime === undefined ? {} : { startTime }),
     ...(endTime === undefined ? {} : { endTime }),
     ...(flags.columns === undefined ? {} : { columns: flags.columns.split(',').map(parseColumn) }),
@@ -184,20 +199,23 @@ function exportOptions(flags: ExportFlags): ExportOptions {
 }
 
 function printExport(manifest: ExportManifest, out: string, printer: Printer): void {
-  const { tables, tso, time, notes, exportFormat } = manifest;
+  const { tables, tso, time, notes, warnings, exportFormat } = manifest;
   // Apache HBase has no TSOs: the export's time range is its moment.
   const isTimed = tso === '0';
   const { startTime, endTime } = manifest.options as Readonly<Record<string, string | undefined>>;
   const moment = isTimed
     ? `with timestamps in [${startTime}, ${endTime})`
     : `as of ${tso} (${time})`;
+  const { startMs, endMs } = rangeOfExport(manifest);
+  const range = startTime === undefined ? null : { startTime, endTime: endTime ?? `${endMs}` };
   const bytes = (files: ExportManifest['tables'][number]['files']): number =>
     files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   printer.either(
     {
       out,
       format: exportFormat,
-      ...(isTimed ? { tso: null, startTime, endTime } : { tso }),
+      tso: isTimed ? null : tso,
+      ...range,
       time,
       tables: tables.map(({ name, rows, cells, puts, deletes, files }) => ({
         table: name,
@@ -209,6 +227,7 @@ function printExport(manifest: ExportManifest, out: string, printer: Printer): v
         bytes: bytes(files),
       })),
       notes,
+      ...(warnings && { warnings }),
     },
     [
       ...tables.map(
@@ -216,6 +235,7 @@ function printExport(manifest: ExportManifest, out: string, printer: Printer): v
           `${name}: ${rows} row(s), ${cells} cell(s), ${deletes} marker(s), ${files.length} file(s), ${bytes(files)} bytes`,
       ),
       `Exported ${tables.length} table(s) ${moment} to ${out}`,
+      ...(range === null ? [] : [`range: from ${timeText(startMs)} to ${timeText(endMs)}`]),
       ...notes.map((note) => `note: ${note}`),
     ],
   );
@@ -237,11 +257,11 @@ interface ImportFlags extends TargetOptions {
 function addImport(program: Command, context: CliContext): void {
   addTargetOptions(
     addParallel(
-      addBandwidth(program.command('import <DIR>')),
+      addBandwidth(program.command('import <DIR...>')),
       'tables, or parts for an hbase+… URL, written',
     ),
   )
-    .description('import an export of Cellar or HBase')
+    .description('import exports of Cellar or HBase')
     .option('--table <TABLE>', 'target table, for an export of one table')
     .option('--tables <TABLE,...>', 'only these tables of the export')
     .option('--rename <OLD=NEW...>', 'rename tables')
@@ -251,8 +271,10 @@ function addImport(program: Command, context: CliContext): void {
     .option('--batch <N>', 'cells written at once', (text: string) => parseCount(text, 1))
     .option('--skip-verify', 'do not check all checksums first')
     .addHelpText('after', IMPORT_HELP)
-    .action(async (dir: string, _: unknown, command: Command) => {
+    .action(async (dirs: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<ImportFlags>();
+      // A server of an earlier release takes no list.
+      const dir = dirs.length === 1 ? dirs[0]! : dirs;
       const task = { task: 'import', dir, options: importOptions(flags) } as const;
       const access = { mustExist: flags.create !== true };
       const done = await runOrAsk(context, flags, task, 'importing', access);

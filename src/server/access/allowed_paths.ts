@@ -86,10 +86,14 @@ export class AllowedPaths {
 
   /** Checks every path of a task. Throws AccessDeniedException. */
   async checkTask(task: Task): Promise<void> {
-    if (task.task === 'import') return this.checkSource(task.dir);
+    if (task.task === 'import') {
+      for (const dir of [task.dir].flat()) await this.checkSource(dir);
+      return;
+    }
     if (task.task === 'fork') return this.checkNewStore(task.dir);
     const { out, dest, src, hfiles } = task as Readonly<Record<string, unknown>>;
-    for (const path of [out, dest, src, hfiles]) {
+    const since = task.task === 'export' ? task.options.since : undefined;
+    for (const path of [out, dest, src, hfiles, since]) {
       if (typeof path === 'string') await this.check(path);
     }
   }

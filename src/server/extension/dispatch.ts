@@ -6,7 +6,8 @@ import { AccessDeniedException } from '../errors.ts';
 import { TABLE, callMethod, methodNames } from './methods.ts';
 import type { ClientSession, SessionDependencies } from './session.ts';
 
-const CONNECTION = methodNames('tso files regions status sync listPins releasePin knobs setKnob');
+const CONNECTION = methodNames(`tso files regions status sync listPins releasePin knobs setKnob
+  recordExport`);
 const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTable alterTable
   addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
   tableExists describeTable flush compact snapshot listSnapshots deleteSnapshot cloneSnapshot

@@ -8,8 +8,8 @@
  * past the family's TTL count as absent, markers included, unless MIN_VERSIONS is set or the read
  * is raw.
  */
-import { NO_BYTES, compareBytes } from '../../base/cell/index.ts';
-import { ALL_TIME } from '../../base/model/index.ts';
+import { NO_BYTES, compareBytes, joinHalves } from '../../base/cell/index.ts';
+import { ALL_TIME, TSO_LOGICAL_BITS } from '../../base/model/index.ts';
 import type { FamilySettings, SourceRuledOut, TimeRangeSpec } from '../../base/model/index.ts';
 import { oldestUnexpired } from './scan/time_checks.ts';
 import type { StoreFileInfo } from './store_file_info.ts';
@@ -24,6 +24,8 @@ export class FileWindow {
   #to: Uint8Array = NO_BYTES;
   /** For reads of one row: the columns asked for, in byte order; null for the whole family. */
   qualifiers: readonly Uint8Array[] | null = null;
+  /** See `ExportScanOptions`. */
+  changedFrom: bigint | undefined = undefined;
   #readHigh = 0xffffffff;
   #readLow = 0xffffffff;
 
@@ -76,9 +78,19 @@ export class FileWindow {
     const isLater =
       minWriteHigh > this.#readHigh ||
       (minWriteHigh === this.#readHigh && minWriteLow > this.#readLow);
-    if (isLater) return 'write number';
+    if (isLater || this.#isUnchanged(file)) return 'write number';
     if (compareBytes(lastRow, this.#from) < 0) return 'key range';
     if (this.#to.length > 0 && compareBytes(firstRow, this.#to) >= 0) return 'key range';
     return this.refusesTimes(file);
+  }
+
+  #isUnchanged(file: StoreFileInfo): boolean {
+    const tso = this.changedFrom;
+    if (tso === undefined || file.maxWriteHigh === undefined) return false;
+    const timestamp = joinHalves(file.maxTimestampHigh, file.maxTimestampLow);
+    return (
+      joinHalves(file.maxWriteHigh, file.maxWriteLow ?? 0) < tso &&
+      timestamp << TSO_LOGICAL_BITS < tso
+    );
   }
 }

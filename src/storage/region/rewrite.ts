@@ -79,6 +79,7 @@ export interface RewriteOutput {
   readonly cellsRead: number;
   /** See `CompactionMatcher`. Absent if no rewrite was needed. */
   readonly outlook?: CompactionMatcher['outlook'];
+  readonly purged?: CompactionMatcher['purged'];
 }
 
 /** The rewrite as a job for the executor. */
@@ -147,6 +148,7 @@ export async function rewrite(input: RewriteInput, env: Env): Promise<RewriteOut
       history: history === null ? null : await history.finish(),
       cellsRead,
       outlook: matcher.outlook,
+      purged: matcher.purged,
     };
   } catch (error) {
     await output.abort();

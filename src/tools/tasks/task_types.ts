@@ -44,7 +44,7 @@ interface Signatures {
     { tables: readonly string[] | null; out: string; options: ExportOptions },
     ExportManifest,
   ];
-  import: [{ dir: string; options: ImportOptions }, readonly ImportedTable[]];
+  import: [{ dir: string | readonly string[]; options: ImportOptions }, readonly ImportedTable[]];
   backup: [{ dest: string; options: BackupOptions }, BackupSummary];
   restore: [{ dest: string; options: RestoreOptions }, RestoreReport];
   fork: [{ dir: string; options: ForkOptions }, ForkReport];

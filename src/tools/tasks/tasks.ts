@@ -45,25 +45,33 @@ export function taskOf(value: unknown): Task {
     throw new IllegalArgumentException(`task is one of ${Object.keys(TASKS).join(', ')}`);
   }
   const members = TASKS[task as TaskKind].parse?.(given);
-  for (const name of pathMembers(given)) {
-    const path = given[name];
-    if (typeof path === 'string' && (isAbsolutePath(path) || isBucketUrl(path))) continue;
+  mapPaths(given, (path, name) => {
+    if (typeof path === 'string' && (isAbsolutePath(path) || isBucketUrl(path))) return path;
     throw new IllegalArgumentException(`${name} must be an absolute path on the server's machine`);
-  }
+  });
   return { ...(members ?? parseCommon(given)), task } as Task;
 }
 
-function pathMembers({ task, hfiles }: Members): string[] {
+/** Returns the task with each of its paths converted. */
+function mapPaths(given: Members, convert: (path: unknown, name: string) => string): Members {
+  const { task, hfiles, options } = given;
   const { folder } = TASKS[task as TaskKind];
-  return folder === undefined ? [] : hfiles === undefined ? [folder] : [folder, 'hfiles'];
+  if (folder === undefined) return given;
+  const path = given[folder];
+  const isList = task === 'import' && Array.isArray(path);
+  const since = task === 'export' ? (options as Members | null | undefined)?.['since'] : undefined;
+  return {
+    ...given,
+    [folder]: isList ? path.map((one) => convert(one, folder)) : convert(path, folder),
+    ...(hfiles !== undefined && { hfiles: convert(hfiles, 'hfiles') }),
+    ...(since !== undefined && {
+      options: { ...(options as Members), since: convert(since, 'since') },
+    }),
+  };
 }
 
 /** Returns the task with absolute paths, as `taskOf` requires. */
 export function resolvePaths(task: Task): Task {
-  const members: Record<string, unknown> = { ...task };
-  for (const name of pathMembers(members)) {
-    const path = members[name] as string;
-    if (!isBucketUrl(path)) members[name] = resolve(path);
-  }
-  return members as Task;
+  const absolute = (path: string): string => (isBucketUrl(path) ? path : resolve(path));
+  return mapPaths({ ...task }, (path) => absolute(path as string)) as Task;
 }

@@ -10,6 +10,7 @@ export { exportTables } from './tables/export.ts';
 export type { ExportOptions } from './tables/export.ts';
 export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts';
 export type { ExportedTable, ExportFormat, ExportManifest } from './formats/export_manifest.ts';
+export { rangeOfExport, timeText } from './formats/export_chain.ts';
 export { importTables } from './tables/import.ts';
 export type { ImportOptions, ImportedTable } from './tables/import.ts';
 export { verifyExport } from './formats/verify_export.ts';

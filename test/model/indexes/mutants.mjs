@@ -50,9 +50,9 @@ export const INDEX_MUTANTS = [
   },
   {
     name: 'indexes: an incremental export lacks the deletes of replaces',
-    file: 'src/tools/transfer/tables/backdated_markers.ts',
-    from: 'if (commitMs < min || commitMs >= max) continue;',
-    to: 'continue;',
+    file: 'src/tools/transfer/tables/changed_cells.ts',
+    from: 'return !isBefore(packed, at + 4) && isBeforeEnd(packed, at + 4);',
+    to: 'return false;',
   },
   {
     name: "indexes: an HBase client's schema drops an index",

@@ -27,7 +27,10 @@ const copyThrough = (format: string): Step[] => [
 ];
 
 const EVERYWHERE: readonly Step[] = [
-  ['create @ SPLITS=m,t f VERSIONS=3 KEEP_DELETED_CELLS=TRUE g', 'Created table @\n'],
+  [
+    'create @ SPLITS=m,t f VERSIONS=3 KEEP_DELETED_CELLS=TRUE g KEEP_DELETED_CELLS=TRUE',
+    'Created table @\n',
+  ],
   ['create @ f', '', 1, /^TableExistsException/],
   ['list @.*', '@\n'],
   ['exists @', 'Table @ does exist\n'],
@@ -60,6 +63,31 @@ const EVERYWHERE: readonly Step[] = [
   ['scan @_copy --format value', 'one\n\\x00\\xFF\n'],
   ['import /since --table @_copy', '@_copy: 2 put(s), 1 marker(s)\n'],
   ['scan @_copy --raw --versions ALL', RAW],
+  [
+    'export @ /dated --end-time 1970-01-01T00:00:00.020Z',
+    /^@: 2 row[^]*\nrange: from TIME to TIME/,
+  ],
+  ['export @ /x --start-time yesterday', '', 2, /is not a time/],
+
+  ['create @_daily f KEEP_DELETED_CELLS=TRUE', 'Created table @_daily\n'],
+  ['put @_daily a f:q monday', 'Put 1 cell of row a\n'],
+  ['export @_daily /monday', /^@_daily: 1 row/],
+  ['delete @_daily a', /^Deleted /],
+  [
+    'export @_daily /tuesday --since /monday',
+    /^@_daily: 1 row\(s\), 1 cell\(s\), 1 marker[^]*\nrange: from TIME/,
+  ],
+  ['put @_daily b f:q wednesday', 'Put 1 cell of row b\n'],
+  ['export @_daily /wednesday --since /tuesday', /^@_daily: 1 row\(s\), 1 cell\(s\), 0 marker/],
+  ['import /monday /wednesday --table @_week --create', '', 2, /an export between them is missing/],
+  ['import /monday /tuesday /wednesday --table @_week --create', '@_week: 2 put(s), 1 marker(s)\n'],
+  ['scan @_week --format value', 'wednesday\n'],
+  [
+    'export @_daily /seconds --end-time 1800000000',
+    /^@_daily: 0 row/,
+    0,
+    /^warning: .* before table @_daily existed/,
+  ],
 
   ['incr @ c g:n 5', '5\n'],
   ['append @ c g:s ab', 'ab\n'],
@@ -94,6 +122,12 @@ const EVERYWHERE: readonly Step[] = [
   ['namespace create @', 'Created namespace @\n'],
   ['namespace list', /^@$/m],
   ['namespace drop @', 'Dropped namespace @\n'],
+  ['create @_purged f', 'Created table @_purged\n'],
+  ['export @_purged /before', /^@_purged: 0 row/],
+  ['delete @_purged a', /^Deleted /],
+  ['flush @_purged', 'Flushed table @_purged\n'],
+  ['compact @_purged --major', /^Compacted table @_purged/],
+  ['export @_purged /after --since /before', /^@_purged: /, 0, /^warning: .*may lack deletes/],
 ];
 
 /** These need Cellar's engine. */
@@ -178,7 +212,9 @@ describe.runIf(HBASE_URL !== undefined)('exports of Apache HBase', { timeout: TI
   test('under a writer each is a cut at its end time, and a chain of them is complete', async () => {
     await using target = await onHBase();
     await using db = await connect(HBASE_URL!);
-    for (const table of ['@', '@_copy']) await target.ok(`create ${table} SPLITS=3,6 f`);
+    for (const table of ['@', '@_copy']) {
+      await target.ok(`create ${table} SPLITS=3,6 f KEEP_DELETED_CELLS=TRUE`);
+    }
     const writer = { isStopped: false };
     const writing = (async () => {
       for (let i = 0; !writer.isStopped; i++) {

@@ -11,7 +11,13 @@
  * A split needs no TSO, because readers see the same cells. Its copy of the memstores takes
  * milliseconds, whereas shared memstores would put border checks into every flush and cursor.
  */
-import { compareBytes, joinHalves, lesserEnd, toStringBinary } from '../../../base/cell/index.ts';
+import {
+  compareBytes,
+  greater,
+  joinHalves,
+  lesserEnd,
+  toStringBinary,
+} from '../../../base/cell/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { encodedRegionName, flushedKey, put, remove } from '../../../storage/manifest/index.ts';
 import type { Edit, FileRecord, Manifest, RegionRecord } from '../../../storage/manifest/index.ts';
@@ -28,6 +34,8 @@ import type { PastTables } from '../state/past_tables.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { SchemaChanges } from './schema_changes.ts';
 import { rowsOf } from '../state/store_files.ts';
+import { tsoFrom } from '../../../storage/tso/index.ts';
+import { raisePurgedTso } from '../state/delete_markers.ts';
 import type { TableState } from '../state/table_state.ts';
 
 /** An install redistributes this much memstore data in milliseconds. More is flushed first. */
@@ -250,13 +258,16 @@ export class RegionChanges {
     old: readonly Region[],
     made: readonly RegionRecord[],
   ): Edit[] {
-    const { past, readPoint } = this.#deps;
+    const { env, manifest, past, readPoint } = this.#deps;
     past.floors.checkNotPinned(table);
     const nowTso = joinHalves(readPoint.appliedHigh, readPoint.appliedLow);
     const edits = this.#buildEdits(table, old, made).filter(
       (edit) => !(edit.collection === 'file' && 'record' in edit),
     );
-    return [...edits, past.floors.raise(table.id, nowTso)];
+    // The truncation has no TSO of its own, and the last commit may be old.
+    const purgedTso = greater(nowTso + 1n, tsoFrom(env.clock.nowMs()));
+    const purge = raisePurgedTso(manifest, table, purgedTso);
+    return [...edits, past.floors.raise(table.id, nowTso), purge];
   }
 }
 

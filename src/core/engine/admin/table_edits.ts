@@ -10,6 +10,7 @@ import type {
 } from '../../../storage/manifest/index.ts';
 import { TableNotFoundException } from '../../../base/model/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
+import { putPurgedTso, raisePurgedTso } from '../state/delete_markers.ts';
 import { buildTableRemovals } from '../state/past_tables.ts';
 import type { PastTables } from '../state/past_tables.ts';
 import { takeTableIds } from '../state/table_ids.ts';
@@ -47,8 +48,8 @@ export function buildCreateEdits(
   const { tableId, familyIds } = ids ?? takeTableIds(manifest, schema);
   // Clients recognize a recreated table by its region names, so those must not repeat.
   let regionIdMs = clock.nowMs();
-  for (const earlier of manifest.all('table')) {
-    if (earlier.name !== schema.name) continue;
+  const namesakes = [...manifest.all('table')].filter(({ name }) => name === schema.name);
+  for (const earlier of namesakes) {
     for (const region of manifest.regionsOf(earlier.id)) {
       regionIdMs = Math.max(regionIdMs, region.regionIdMs + 1);
     }
@@ -77,6 +78,8 @@ export function buildCreateEdits(
     put('table', table),
     ...regions.map((region) => put('region', region)),
     ...(files?.(table, regions, tso) ?? []).map((file) => put('file', file)),
+    // The rows of a table that was truncated or dropped left no markers.
+    ...(namesakes.length > 0 ? [putPurgedTso(tableId, tso)] : []),
   ];
 }
 
@@ -96,7 +99,9 @@ export function buildAlterEdits(
     ]),
   );
   const dropped = Object.entries(before).filter(([name]) => !Object.hasOwn(familyIds, name));
+  const dropsCells = dropped.some(([name]) => !table.holdsEntries(name));
   return [
+    ...(dropsCells ? [raisePurgedTso(manifest, table, tso)] : []),
     put('table', { ...record, schemas: [...record.schemas, { tso, schema, familyIds }] }),
     ...dropped.flatMap(([, id]) => [
       put('droppedId', { kind: 'family', id, tso }),

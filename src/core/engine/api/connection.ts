@@ -11,6 +11,9 @@ import type {
   StoreStatus,
   Table,
 } from '../../../base/model/index.ts';
+import { recordExport } from '../state/delete_markers.ts';
+import type { DeleteHistory } from '../state/delete_markers.ts';
+import type { TableState } from '../state/table_state.ts';
 import { EmbeddedAdmin } from './admin.ts';
 import { openSnapshot, pinSnapshot } from './snapshot.ts';
 import { EmbeddedTable } from './table.ts';
@@ -73,6 +76,13 @@ export class EmbeddedConnection implements Connection {
   async openSnapshot(name: string): Promise<PinnedSnapshot> {
     this.engine.checkOpen();
     return openSnapshot(this.engine, name);
+  }
+
+  /** @internal Makes the tables keep their markers. Returns the history of each; null if it is gone. */
+  recordExport(names: readonly string[]): Promise<(DeleteHistory | null)[]> {
+    const { catalog, manifest, oracle } = this.engine;
+    const find = (name: string): TableState | undefined => catalog.find(name);
+    return this.engine.track(() => recordExport(manifest, names.map(find), oracle.nowMs()));
   }
 
   listPins(): Promise<PinDescription[]> {

@@ -5,8 +5,9 @@
  * nothing pins the history at that instant, and raises the table's GC horizon in the same commit.
  * Otherwise it is repeated with history, or fails if that does not fit.
  */
-import { NEWEST, highOf, isLess } from '../../../base/cell/index.ts';
+import { NEWEST, greater, highOf, isLess, joinHalves } from '../../../base/cell/index.ts';
 import { DiskFullException, within } from '../../../io/index.ts';
+import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
 import { RewriteControl, identityOf, rewriteJob } from '../../../storage/region/index.ts';
 import type {
   RewriteInput,
@@ -20,6 +21,7 @@ import type { FileSwitchDependencies, HistoryWaiver } from '../install/file_swit
 import { asAutomatic } from '../install/installer.ts';
 import type { Settings } from '../options.ts';
 import type { ConfirmedClock } from '../state/confirmed_clock.ts';
+import { EXPORTED_MARKERS_KEPT_MS, isExported, raisePurgedTso } from '../state/delete_markers.ts';
 import { DUE_FLAG, PLANNED_FLAG } from '../state/store_files.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -46,7 +48,10 @@ export interface CompactionOrder {
    */
   readonly cause: 'writes' | 'chore' | RequestCause;
   readonly isMajor: boolean;
-  /** The delete markers that survive a compaction of all files. `none` is HBase's rule. */
+  /**
+   * The delete markers that survive a compaction of all files. `none` is HBase's rule. A table that
+   * is being exported keeps recent ones too, except in a major compaction that was requested.
+   */
   readonly keptMarkers: 'none' | 'recent' | 'all';
   /** The time by which markers age and leases end. Default: the confirmed time. */
   readonly confirmedMs?: number;
@@ -57,6 +62,7 @@ export interface CompactionOrder {
 }
 
 export interface CompactionDependencies extends FileSwitchDependencies, SpaceDependencies {
+  readonly manifest: Manifest;
   readonly settings: Settings;
   readonly confirmedClock: ConfirmedClock;
   readonly oracle: { nowMs(): number };
@@ -228,7 +234,12 @@ export class Compaction {
     const change = { place, output, flush: null, inputs: chosen, isSynced: true, flags, level };
     const named = { kind: 'compact', ...names } as const;
     const control = this.#isAutomatic ? asAutomatic(named) : named;
-    return (await switchFiles(this.#deps, control, [{ ...change, historyFlags, waiver }])) > 0;
+    const edits = (): Edit[] =>
+      table.holdsEntries(family.settings.name)
+        ? []
+        : [raisePurgedTso(this.#deps.manifest, table, findPurgedTso(input, output))];
+    const installed = [{ ...change, historyFlags, waiver, edits }];
+    return (await switchFiles(this.#deps, control, installed)) > 0;
   }
 
   #inputOf(store: Store, outputPath: string, historyPath: string | null): RewriteInput {
@@ -266,14 +277,20 @@ export class Compaction {
   }
 
   #findKeptMarkersHigh(): number {
-    const { settings } = this.#deps;
-    const { cause, keptMarkers } = this.order;
+    const { settings, manifest } = this.#deps;
+    const { cause, isMajor, keptMarkers } = this.order;
     const { table, family } = this.place;
     if (settings.keepsMarkers && (cause === 'writes' || cause === 'chore')) return 0;
-    if (keptMarkers === 'none') return Infinity;
+    const nowMs = this.#confirmedMs;
+    const isForExports =
+      (!isMajor || cause === 'chore') &&
+      !table.holdsEntries(family.settings.name) &&
+      isExported(manifest, table, nowMs);
+    const keptMs = isForExports ? EXPORTED_MARKERS_KEPT_MS : MARKERS_KEPT_MS;
+    const recentHigh = highOf(tsoFrom(Math.max(0, nowMs - keptMs)));
+    if (keptMarkers === 'none') return isForExports ? recentHigh : Infinity;
     const periodMs = configuredNumber(table.current.configured, family.settings.name, MAJOR_PERIOD);
-    if (keptMarkers === 'all' || periodMs === 0) return 0;
-    return highOf(tsoFrom(Math.max(0, this.#confirmedMs - MARKERS_KEPT_MS)));
+    return keptMarkers === 'all' || periodMs === 0 ? 0 : recentHigh;
   }
 
   /** Returns null if the rewrite was cancelled. Its output is then removed. */
@@ -310,6 +327,14 @@ function findDueMs(input: RewriteInput, { outlook }: RewriteOutput): number {
   if (outlook === undefined || input.kind !== 'major') return 0;
   const markersMs = outlook.hasMarkers ? input.nowMs + MARKERS_KEPT_MS : Infinity;
   return Math.min(outlook.expiryMs + 1, markersMs);
+}
+
+/** Returns the latest TSO, by commit or by timestamp, of a marker that the rewrite purged. */
+function findPurgedTso({ nowMs }: RewriteInput, { purged }: RewriteOutput): bigint {
+  if (purged === undefined) return 0n;
+  // No export has reached a timestamp in the future.
+  const byTimestamp = tsoFrom(Math.min(purged.timestampMs, nowMs));
+  return greater(joinHalves(purged.writeHigh, purged.writeLow), byTimestamp);
 }
 
 /** Whether memory holds cells that were written before some cell of these files. */

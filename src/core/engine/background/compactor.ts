@@ -6,7 +6,6 @@
 import { familyFileOptions } from '../../../storage/hfile/index.ts';
 import { isDamage } from '../../../io/index.ts';
 import type { Timer } from '../../../io/index.ts';
-import type { Manifest } from '../../../storage/manifest/index.ts';
 import {
   LOAD_RULES,
   OFF_PEAK_RATIO,
@@ -41,7 +40,6 @@ const LOAD_MS = 5000;
 const CONCURRENCY_MAX = 1;
 
 export interface CompactorDependencies extends Omit<CompactionDependencies, 'rests' | 'waivers'> {
-  readonly manifest: Manifest;
   readonly logger: Logger;
   readonly rules: CompactionRules;
   /** Called when a compaction has given a region new files, and perhaps new history. */

@@ -29,6 +29,8 @@ export interface StoreSwitch {
   readonly level: number;
   /** For a compaction that wrote no history file. */
   readonly waiver?: HistoryWaiver | undefined;
+  /** Returns edits that are committed only if this rewrite is installed. */
+  readonly edits?: () => readonly Edit[];
 }
 
 /** Lets a compaction drop cells without keeping them as history, which takes as much space again. */
@@ -143,6 +145,7 @@ function buildEdits(change: StoreSwitch, written: readonly FileRecord[]): Edit[]
   const edits: Edit[] = [
     ...inputs.map((file) => remove('file', file.info.id)),
     ...written.map((record) => put('file', record)),
+    ...(change.edits?.() ?? []),
   ];
   if (flush === null) return edits;
   if (!change.isSynced) return [...edits, ...markUnsynced(written)];

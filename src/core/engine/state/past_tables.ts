@@ -18,6 +18,7 @@ import { Region, Store } from '../../../storage/region/index.ts';
 import type { RegionVersion, Skippable, SourceOptions } from '../../../storage/region/index.ts';
 import { familiesOf, loadTable } from './load_versions.ts';
 import type { Catalog } from './catalog.ts';
+import { removeMarkerSettings } from './delete_markers.ts';
 import type { HistoryFloor } from './history_floor.ts';
 import type { VersionSources } from './load_versions.ts';
 import { TableState } from './table_state.ts';
@@ -265,6 +266,7 @@ function pastFamily(region: Region, { id, settings }: FamilyState): ReadableFami
 /** Returns the edits that remove every record of a table. */
 export function buildTableRemovals(manifest: Manifest, tableId: number): Edit[] {
   const edits: Edit[] = [remove('table', tableId), remove('setting', floorSetting(tableId))];
+  edits.push(...removeMarkerSettings(tableId));
   const schemas = manifest.get('table', tableId)?.schemas ?? [];
   const familyIds = new Set(schemas.flatMap((version) => Object.values(version.familyIds)));
   for (const region of manifest.regionsOf(tableId)) {

@@ -3,7 +3,6 @@
  * getters read the current version, so two of them agree only within one synchronous step. Code
  * that waits keeps `current` and compares it afterwards.
  */
-import { LATEST, LATEST_HIGH, joinHalves } from '../../../base/cell/index.ts';
 import { Mutex } from '../../../io/index.ts';
 import type { Column, TableSchema, TableSettings } from '../../../base/model/index.ts';
 import type { MutationBuffer, Region, Store } from '../../../storage/region/index.ts';
@@ -22,6 +21,8 @@ export class TableState {
   intents: RowIntents | null = null;
   /** Counts the regions that were emptied, which removes rows and writes no cell. */
   regionTruncations = 0;
+  /** For `raisePurgedTso` only. */
+  purgedTso: bigint | null = null;
   /** The steps of the table's index builds run one at a time, so that none repeats another's work. */
   readonly buildSteps: Mutex = new Mutex();
   /** The steps that are still to be short, because a build has seen other writers. */
@@ -37,21 +38,6 @@ export class TableState {
     this.name = first.schema.name;
     this.createdTso = createdTso;
     this.#current = first;
-  }
-
-  /** Returns a lower bound of the timestamps of the cells that were committed from `tso` on. */
-  oldestTimestampSince(tso: bigint): bigint {
-    return this.regions
-      .flatMap(({ stores }) => stores)
-      .flatMap(({ memstores, allFiles }) => [
-        ...memstores.map(({ stats }) => stats),
-        ...allFiles.map(({ info }) => info),
-      ])
-      .filter(
-        (cells) => joinHalves(cells.maxWriteHigh ?? LATEST_HIGH, cells.maxWriteLow ?? 0) >= tso,
-      )
-      .map((cells) => joinHalves(cells.minTimestampHigh, cells.minTimestampLow))
-      .reduce((a, b) => (a < b ? a : b), LATEST);
   }
 
   get current(): TableVersion {

@@ -1,4 +1,5 @@
 /** Exports, imports, backups, restores and forks that a Cellar server runs for its client. */
+import { withOption } from '../../../base/model/argument_copy.ts';
 import { requireObject } from '../../../base/model/index.ts';
 import type { TaskStep } from '../../wire/extension/index.ts';
 import type { Invoker } from './invoker.ts';
@@ -16,12 +17,14 @@ export interface Callbacks {
 type FolderTask = <T>(folder: string, options?: Callbacks) => Promise<T>;
 
 /** The methods of `backups`. `embedded/served.ts` gives them their public types. */
-export interface RemoteBackups extends Record<
-  'import' | 'create' | 'restore' | 'fork',
-  FolderTask
-> {
+export interface RemoteBackups extends Record<'create' | 'restore' | 'fork', FolderTask> {
   sync(): Promise<void>;
-  export<T>(tables: readonly string[] | null, out: string, options?: Callbacks): Promise<T>;
+  export<T>(
+    tables: readonly string[] | null,
+    out: string,
+    options?: Callbacks & { readonly since?: string },
+  ): Promise<T>;
+  import<T>(dir: string | readonly string[], options?: Callbacks): Promise<T>;
 }
 
 /** Runs a task on the server. The time limit applies to each poll, so a task may take any time. */
@@ -52,10 +55,20 @@ export async function runServerTask<T>(
 export function serverBackups(invoker: Invoker): RemoteBackups {
   const run = <T>(task: object, given?: Callbacks): Promise<T> =>
     runServerTask(invoker, task, given);
+  const pathOf = (path: string): string => invoker.pathOf(path);
   return {
     export: (tables, out, options) =>
-      run({ task: 'export', tables, out: invoker.pathOf(out) }, options),
-    import: (dir, options) => run({ task: 'import', dir: invoker.pathOf(dir) }, options),
+      run(
+        { task: 'export', tables, out: pathOf(out) },
+        options?.since === undefined
+          ? options
+          : withOption(options, 'since', pathOf(options.since)),
+      ),
+    import: (dir, options) =>
+      run(
+        { task: 'import', dir: Array.isArray(dir) ? dir.map(pathOf) : pathOf(dir as string) },
+        options,
+      ),
     create: (dest, options) => run({ task: 'backup', dest: invoker.pathOf(dest) }, options),
     restore: (dest, options) => run({ task: 'restore', dest: invoker.pathOf(dest) }, options),
     sync: async () => void (await run({ task: 'backup-sync' })),

@@ -76,6 +76,10 @@ export interface ServerConnection
   status(): Promise<StoreStatus>;
   /** @internal Returns the URL of the server's HTTP API; null if that is off. */
   httpUrl(): Promise<string | null>;
+  /** @internal See `EmbeddedConnection#recordExport`. */
+  recordExport(
+    tables: readonly string[],
+  ): Promise<(Record<'createdTso' | 'purgedTso', bigint> | null)[]>;
   /**
    * Returns the change feed: durable commits in TSO order. Throws ConnectionException if the socket
    * is lost: continue from the last commit's TSO + 1.
@@ -330,5 +334,9 @@ export class CellarConnection extends ExtensionConnection implements ServerConne
 
   httpUrl(): Promise<string | null> {
     return this.#invoker.read(CONNECTION, 'httpUrl');
+  }
+
+  recordExport(tables: readonly string[]): ReturnType<ServerConnection['recordExport']> {
+    return this.#invoker.read(CONNECTION, 'recordExport', tables);
   }
 }

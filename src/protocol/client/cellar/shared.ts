@@ -16,7 +16,7 @@ import type { SharedFolder } from './link.ts';
  */
 export interface SharedConnection extends Omit<
   ServerConnection,
-  'kind' | 'native' | 'httpUrl' | 'withOptions'
+  'kind' | 'native' | 'httpUrl' | 'recordExport' | 'withOptions'
 > {
   readonly kind: 'shared';
   /** Whether this connection has the store open and serves the others. It changes at any time. */

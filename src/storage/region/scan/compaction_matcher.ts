@@ -6,7 +6,7 @@
  * Where HBase seeks to the next column, this matcher rejects each cell in turn, so that all of them
  * reach the history file.
  */
-import { KeptKey, TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../../base/cell/index.ts';
+import { KeptKey, TIMESTAMP_SIZE, TYPE_PUT, isLess, u32 } from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
 import type { FamilySettings } from '../../../base/model/index.ts';
 import { COLUMN_DELETED, DeleteTracker, NOT_DELETED } from './delete_tracker.ts';
@@ -43,6 +43,12 @@ export class CompactionMatcher {
   readonly outlook: { expiryMs: number; hasMarkers: boolean } = {
     expiryMs: Infinity,
     hasMarkers: false,
+  };
+  /** The highest write number and the highest timestamp among the markers that were purged. */
+  readonly purged: Record<'writeHigh' | 'writeLow' | 'timestampMs', number> = {
+    writeHigh: 0,
+    writeLow: 0,
+    timestampMs: 0,
   };
   readonly #spec: CompactionSpec;
   readonly #versions: number;
@@ -127,7 +133,7 @@ export class CompactionMatcher {
       if (!this.#keepsDeleted(isExpired)) this.#remember(cell, type, high, low);
       if (this.#spec.kind !== 'major' || this.#isTooYoung(high, low)) return true;
       if (this.#sparesMarker(cell)) return true;
-      if (!this.#keepsDeleted(isExpired)) return false;
+      if (!this.#keepsDeleted(isExpired)) return this.#purge(cell, high * TWO_TO_32 + low);
       if (this.#isBeforePuts(high, low)) return this.#dropColumn(cell);
     }
     if (isRecent) return true;
@@ -143,6 +149,16 @@ export class CompactionMatcher {
     const isExpired = this.#isExpired(u32(block, timestampAt), u32(block, timestampAt + 4));
     if (isExpired && this.#minVersions <= 0) return false;
     return (this.outlook.hasMarkers = true);
+  }
+
+  #purge({ writeHigh, writeLow }: CellView, timestampMs: number): false {
+    const { purged } = this;
+    purged.timestampMs = Math.max(purged.timestampMs, timestampMs);
+    if (isLess(purged.writeHigh, purged.writeLow, writeHigh, writeLow)) {
+      purged.writeHigh = writeHigh;
+      purged.writeLow = writeLow;
+    }
+    return false;
   }
 
   #enter(cell: CellView): void {

@@ -51,6 +51,7 @@ export function openStores(
     const window = new FileWindow();
     window.setTimes(store.settings, timeRange, spec.raw, moment.nowMs);
     window.setRows(spec.from, spec.to, moment.high, moment.low);
+    window.changedFrom = spec.changedFrom;
     const { settings, tally = null, dead, ownWrites } = store;
     const source = mergeOf(store.sources(window), spec.reversed, tally);
     opened.push({ settings, source, qualifiers, timeRange, tally, dead, ownWrites, cacheBlocks });

@@ -6,9 +6,11 @@
  *     id             16 hex digits
  *     tso, time      the moment that was exported
  *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
- *     options        what was asked for
- *     tables         name, dir, schema, rows, cells, puts, deletes, files: path, sizeBytes, crc32, rows, cells
+ *     options        what was asked for; the range is startTime, sinceTso, endTime (export_chain.ts)
+ *     tables         name, dir, schema, rows, cells, puts, deletes, isIncremental,
+ *                    files: path, sizeBytes, crc32, rows, cells
  *     notes          remarks for the reader
+ *     warnings       what the export lacks. Releases up to 0.6.0 ignore it, sinceTso and isIncremental.
  */
 import type { Env } from '../../../io/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
@@ -43,6 +45,8 @@ export interface ExportedTable {
   readonly puts: number;
   /** Delete markers of all types. */
   readonly deletes: number;
+  /** Set if the table's export has only the changes since an earlier one. */
+  readonly isIncremental?: true;
   readonly files: readonly ExportedFile[];
 }
 
@@ -59,6 +63,8 @@ export interface ExportManifest {
   readonly options: Readonly<Record<string, unknown>>;
   readonly tables: readonly ExportedTable[];
   readonly notes: readonly string[];
+  /** Why a copy may differ from the tables, if there is a reason. An import repeats them. */
+  readonly warnings?: readonly string[];
 }
 
 /** Returns the folder of `table` in an output that holds the tables `all`. */
@@ -109,10 +115,11 @@ export async function readExportManifest(env: Env, dir: string): Promise<ExportM
 }
 
 function isManifest(body: unknown): body is ExportManifest {
-  const { tables, exportFormat, notes } = body as Readonly<Record<string, unknown>>;
+  const { tables, exportFormat, notes, warnings = [] } = body as Readonly<Record<string, unknown>>;
   return (
     Array.isArray(tables) &&
     Array.isArray(notes) &&
+    Array.isArray(warnings) &&
     EXPORT_FORMATS.some((format) => format === exportFormat) &&
     (tables as readonly unknown[]).every(isTable)
   );

@@ -33,6 +33,7 @@ export interface SourceTable {
 export type SourceFile = Omit<ForeignFile, 'family'>;
 
 export interface ImportSource {
+  readonly dir: string;
   /** Identifies the source, so that an interrupted import can resume. */
   readonly id: string;
   readonly manifest: ExportManifest | null;
@@ -45,6 +46,7 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
   const manifest = await readExportManifest(env, dir);
   if (manifest !== null) {
     return {
+      dir,
       id: manifest.id,
       manifest,
       tables: manifest.tables.map((table) => ({
@@ -73,7 +75,7 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
     facts.push(`${path.slice(dir.length)} ${stat?.sizeBytes ?? 0} ${stat?.modifiedMs ?? 0}`);
   }
   const id = createHash('sha256').update(facts.join('\n')).digest('hex').slice(0, 16);
-  return { id, manifest: null, tables: [table] };
+  return { dir, id, manifest: null, tables: [table] };
 }
 
 async function foreignTable(env: Env, dir: string): Promise<SourceTable> {

@@ -24,6 +24,7 @@ import {
   scanOfRecords,
   withoutEntries,
   parseTableName,
+  requireText,
 } from '../../../base/model/index.ts';
 import type {
   Bytes,
@@ -35,6 +36,7 @@ import type {
   TableDescription,
 } from '../../../base/model/index.ts';
 import { syncFolders } from '../../backup/common/checked_file.ts';
+import { rangeOfExport, readEarlierExport } from '../formats/export_chain.ts';
 import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
 import type {
   ExportedFile,
@@ -43,10 +45,12 @@ import type {
   ExportManifest,
 } from '../formats/export_manifest.ts';
 import { countPuts, openSink } from '../formats/export_sinks.ts';
-import { BackdatedMarkers } from './backdated_markers.ts';
+import { ChangedCells } from './changed_cells.ts';
 import { writeOut } from './export_folder.ts';
 import { holdMoment } from './export_moment.ts';
 import type { ExportMoment, MomentOptions } from './export_moment.ts';
+import { planScans } from './increment.ts';
+import type { RangedScan, TableScan } from './increment.ts';
 import { keepsMarkers } from './markers.ts';
 import { findSkippedRows, without } from './skip_damage.ts';
 import type { KeyRange, SkippedRows } from './skip_damage.ts';
@@ -57,6 +61,11 @@ import type { WorkOptions } from '../../work/index.ts';
 
 /** The options of {@link Backups.export}. Rows and columns are selected as in a scan. */
 export interface ExportOptions extends WorkOptions, MomentOptions {
+  /**
+   * The folder of an earlier export. Exports what has changed since that one ended, as `raw` does.
+   * It excludes `startTime` and `versions`, and needs the earlier export's rows and columns.
+   */
+  readonly since?: string;
   /** Default `sequencefile`. */
   readonly format?: ExportFormat;
   /** The maximum number of versions of each column. Default 1, or all with `raw`. */
@@ -90,7 +99,7 @@ interface Plan {
   readonly compress: string;
   readonly raw: boolean;
   readonly keys: KeyRange;
-  readonly scan: ScanOptions;
+  readonly scan: RangedScan;
   readonly notes: readonly string[];
   readonly options: Readonly<Record<string, unknown>>;
 }
@@ -105,23 +114,38 @@ export async function exportTables(
   env: Env,
   tables: readonly string[] | null,
   out: string,
-  options: ExportOptions = {},
+  given: ExportOptions = {},
 ): Promise<ExportManifest> {
-  const work = new Work(env, options);
+  const work = new Work(env, given);
   if (tables?.length === 0) throw new IllegalArgumentException('name a table to export, or all');
+  const earlier = await readSince(env, given);
+  const options =
+    earlier === null ? given : { ...given, raw: true, startTime: rangeOfExport(earlier).endMs };
   const moment = await holdMoment(store, env, options);
   try {
-    const plan = planOf(options, moment);
+    const plan = planOf(options, moment, earlier);
     const described = await tablesAt(store, tables, moment.tso);
     for (const table of described) refuseRaw(table, plan);
     const names = described.map(({ name }) => name);
     const skipped =
       options.skipDamaged === true ? await findSkippedRows(store, names, moment.tso, options) : [];
-    const run = { store, work, out, plan, moment, skipped };
+    const scans = await planScans(store, described, plan.scan, earlier);
+    const dropped = (tables === null ? (earlier?.tables ?? []) : [])
+      .filter(({ name }) => !names.includes(name))
+      .map(({ name }) => `table ${name} was dropped since the earlier export: drop its copy too`);
+    const run = { store, work, out, plan, moment, skipped, scans, warnings: dropped };
     return await writeOut(work, out, () => exportAll(run, described, options.parallel ?? 2));
   } finally {
     await moment.release();
   }
+}
+
+async function readSince(env: Env, options: ExportOptions): Promise<ExportManifest | null> {
+  const { since, startTime, versions } = options;
+  if (since === undefined) return null;
+  requireText('since', since);
+  if (startTime === undefined && versions === undefined) return readEarlierExport(env, since);
+  throw new IllegalArgumentException('since excludes a start time and a number of versions');
 }
 
 /** Describes the tables (null: all) as of the export's TSO, or as of now if the store cannot. */
@@ -145,7 +169,11 @@ async function tablesAt(
   return described;
 }
 
-function planOf(options: ExportOptions, moment: ExportMoment): Plan {
+function planOf(
+  options: ExportOptions,
+  moment: ExportMoment,
+  earlier: ExportManifest | null,
+): Plan {
   const { format = 'sequencefile', raw = false } = options;
   if (!EXPORT_FORMATS.includes(format)) {
     throw new IllegalArgumentException(
@@ -171,7 +199,7 @@ function planOf(options: ExportOptions, moment: ExportMoment): Plan {
     prefix === undefined
       ? { from: toBytes(start ?? ''), to: toBytes(stop ?? '') }
       : { from: toBytes(prefix), to: afterPrefix(toBytes(prefix)) };
-  const scan: ScanOptions = {
+  const scan: RangedScan = {
     versions,
     cacheBlocks: false,
     ...(raw ? { raw } : {}),
@@ -179,8 +207,7 @@ function planOf(options: ExportOptions, moment: ExportMoment): Plan {
     ...(columns === undefined ? {} : { columns }),
     ...(filter === undefined ? { batch: BATCH_CELLS } : { filter }),
   };
-  const text = (bytes: Bytes | undefined): string | undefined =>
-    typeof bytes === 'string' || bytes === undefined ? bytes : toStringBinary(bytes);
+  const isOpen = earlier !== null && options.endTime === undefined && moment.tso !== 0n;
   return {
     format,
     compress,
@@ -192,16 +219,35 @@ function planOf(options: ExportOptions, moment: ExportMoment): Plan {
       versions: versions === VERSIONS_ALL ? 'ALL' : versions,
       raw,
       startTime: range === null ? undefined : String(range.min),
-      endTime: range === null ? undefined : String(range.max),
-      columns: columns?.map((column) =>
-        typeof column === 'string' ? column : `${column[0]}:${text(column[1])}`,
-      ),
-      prefix: text(prefix),
-      start: text(start),
-      stop: text(stop),
-      filter: typeof filter === 'string' ? filter : filter === undefined ? undefined : 'given',
+      sinceTso: (earlier && rangeOfExport(earlier).endTso)?.toString(),
+      endTime: range === null || isOpen ? undefined : String(range.max),
+      ...selectionOf(options, earlier),
     },
   };
+}
+
+/** Returns the rows and columns as a manifest has them. Throws if `earlier` has fewer. */
+function selectionOf(options: ExportOptions, earlier: ExportManifest | null): object {
+  const { columns, prefix, start, stop, filter } = options;
+  const text = (bytes: Bytes | undefined): string | undefined =>
+    typeof bytes === 'string' || bytes === undefined ? bytes : toStringBinary(bytes);
+  const selection = {
+    columns: columns?.map((column) =>
+      typeof column === 'string' ? column : `${column[0]}:${text(column[1])}`,
+    ),
+    prefix: text(prefix),
+    start: text(start),
+    stop: text(stop),
+    filter: typeof filter === 'string' ? filter : filter === undefined ? undefined : 'given',
+  };
+  for (const [name, value] of Object.entries(selection)) {
+    const before = JSON.stringify(earlier?.options[name] ?? value);
+    if (before === JSON.stringify(value)) continue;
+    throw new IllegalArgumentException(
+      `cannot export the changes since ${options.since}: it has only a part of its tables; give the same ${name}, ${before}`,
+    );
+  }
+  return selection;
 }
 
 function compressOf(format: ExportFormat, wanted: string | undefined): string {
@@ -237,6 +283,9 @@ interface ExportContext {
   readonly plan: Plan;
   readonly moment: ExportMoment;
   readonly skipped: readonly SkippedRows[];
+  /** One for each table. */
+  readonly scans: readonly TableScan[];
+  readonly warnings: readonly string[];
 }
 
 async function exportAll(
@@ -249,12 +298,21 @@ async function exportAll(
   const id = Buffer.from(env.random.bytes(8)).toString('hex');
   const names = tables.map(({ name }) => name);
 
-  const parts = tables.flatMap((table) => partsOf(table, id, tableDir(table.name, names)));
+  const parts = tables.flatMap((table, i) =>
+    partsOf(table, run.scans[i]!, id, tableDir(table.name, names)),
+  );
   await sideBySide(parts, parallel, (part) => exportPart(run, part));
   const exported = tables.map((table) => tableOf(table, parts));
   const paths = exported.flatMap(({ files }) => files.map(({ path }) => `${out}/${path}`));
   await syncFolders(env, paths.map(parentOf), out);
   const deletes = exported.reduce((sum, table) => sum + table.deletes, 0);
+  const warnings = run.scans
+    .flatMap(({ warning, warningIfEmpty }, i) => [
+      warning,
+      exported[i]!.cells === 0 ? warningIfEmpty : null,
+    ])
+    .filter((warning) => warning !== null)
+    .concat(run.warnings);
   return writeExportManifest(env, out, {
     id,
     createdMs: env.clock.nowMs(),
@@ -270,6 +328,7 @@ async function exportAll(
       ...run.skipped.map(skipNote),
       ...(await moment.leftOut(names)),
     ],
+    ...(warnings.length > 0 && { warnings }),
   });
 }
 
@@ -281,6 +340,7 @@ function skipNote({ table, from, to, path }: SkippedRows): string {
 /** The rows of one region. */
 interface Part {
   readonly table: TableDescription;
+  readonly source: TableScan;
   /** The table's folder in the export. */
   readonly dir: string;
   readonly id: string;
@@ -294,10 +354,11 @@ interface Part {
   files: readonly ExportedFile[];
 }
 
-function partsOf(table: TableDescription, id: string, dir: string): Part[] {
+function partsOf(table: TableDescription, source: TableScan, id: string, dir: string): Part[] {
   const startKeys = table.splits.length === 0 ? [new Uint8Array(0)] : table.splits;
   return startKeys.map((startKey, number) => ({
     table,
+    source,
     dir,
     id,
     number,
@@ -314,7 +375,9 @@ function partsOf(table: TableDescription, id: string, dir: string): Part[] {
 async function exportPart(run: ExportContext, part: Part): Promise<void> {
   const { work, out, plan, moment } = run;
   const holes = run.skipped.filter(({ table }) => table === part.table.name);
-  const scans = without(part, holes).flatMap((range) => cutScan(plan, range) ?? []);
+  const scans = without(part, holes).flatMap(
+    (range) => cutScan(part.source.scan, plan.keys, range) ?? [],
+  );
   if (scans.length === 0) return;
   const { table, number, id } = part;
   work.begin(table.name);
@@ -340,23 +403,20 @@ async function exportPart(run: ExportContext, part: Part): Promise<void> {
 }
 
 async function copyRows(
-  { store, work, plan, moment }: ExportContext,
+  { store, work, plan }: ExportContext,
   part: Part,
   scan: ScanOptions,
   sink: Awaited<ReturnType<typeof openSink>>,
 ): Promise<void> {
-  const markers = BackdatedMarkers.of(store, part.table, scan, moment);
-  const wanted = scanOfRecords(part.table, {
-    ...scan,
-    ...(markers && { timeRange: markers.timeRange }),
-  });
+  const changes = part.source.changes && new ChangedCells(part.source.changes);
+  const wanted = scanOfRecords(part.table, scan);
   const table = store.table(part.table.name);
   await using scanner = isOnHBase(store)
     ? scanWithRecordTtls(table, part.table, wanted)
     : scanFor(work, table, wanted);
   for (;;) {
     const results = await scanner.nextBatch(BATCH_ROWS);
-    for (const result of markers?.select(results) ?? results) {
+    for (const result of changes?.select(results) ?? results) {
       const full = sink.add(result);
       if (full !== null) await full;
       part.puts += plan.raw ? countPuts(result) : result.size;
@@ -370,7 +430,7 @@ async function copyRows(
 }
 
 /** Returns the scan of the wanted rows that lie in a range; null if none do. */
-function cutScan({ scan, keys }: Plan, { from, to }: KeyRange): ScanOptions | null {
+function cutScan(scan: ScanOptions, keys: KeyRange, { from, to }: KeyRange): ScanOptions | null {
   const start = compareBytes(keys.from, from) > 0 ? keys.from : from;
   const stop = lesserEnd(keys.to, to);
   if (stop.length === 0) return { ...scan, start };
@@ -391,6 +451,7 @@ function tableOf(table: TableDescription, all: readonly Part[]): ExportedTable {
     cells,
     puts,
     deletes: cells - puts,
+    ...(parts[0]!.source.isIncremental && { isIncremental: true }),
     files: parts.flatMap((part) => part.files),
   };
 }

@@ -31,6 +31,11 @@ export interface MomentOptions {
   readonly skipDamaged?: boolean;
 }
 
+interface RangeOptions extends MomentOptions {
+  /** With this, a range without an end time takes all commits, whatever their timestamps. */
+  readonly since?: string;
+}
+
 export interface ExportMoment {
   /** 0 on Apache HBase. */
   readonly tso: bigint;
@@ -58,7 +63,7 @@ const TIMESTAMP_END = 0x7fffffffffffffffn;
 export async function holdMoment(
   store: Connection | RemoteConnection,
   env: Env,
-  options: MomentOptions,
+  options: RangeOptions,
 ): Promise<ExportMoment> {
   if ('kind' in store && options.skipDamaged === true) {
     throw new UnsupportedOperationException(
@@ -72,7 +77,7 @@ export async function holdMoment(
 async function pinnedMoment(
   store: Connection | ServerConnection,
   env: Env,
-  options: MomentOptions,
+  options: RangeOptions,
 ): Promise<ExportMoment> {
   const pin = await store.snapshot({ owner: 'export', leaseMs: LEASE_MS });
   let past: { release(): void } | null = null;
@@ -103,7 +108,11 @@ async function pinnedMoment(
       endTime = nowMs;
     }
     const isWhole = options.startTime === undefined && options.endTime === undefined;
-    const scan = { asOf: asOf ?? pin.tso, ...(isWhole ? {} : { timeRange: bounds(min, endTime) }) };
+    const isOpen = options.since !== undefined && options.endTime === undefined;
+    // The store's time may be ahead of the clock.
+    const range = isWhole ? null : bounds(min, isOpen ? BigInt(ms) : endTime);
+    const timeRange = isOpen ? { min, max: TIMESTAMP_END } : range;
+    const scan = { asOf: asOf ?? pin.tso, ...(timeRange && { timeRange }) };
     return { tso, ms, scan, notes, leftOut: () => Promise.resolve([]), release };
   } catch (error) {
     await release();

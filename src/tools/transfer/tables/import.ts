@@ -20,19 +20,14 @@ import { filterMaker, isIncluded } from '../../../base/filter/index.ts';
 import type { CellFilter } from '../../../base/filter/index.ts';
 import { CorruptionException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
-import { familySpecOf } from '../../../base/model/descriptors/changes.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
-  withCurrentTypes,
   TableNotEnabledException,
-  TableNotFoundException,
-  canonicalTableName,
   familySettings,
   BY_SERVER,
   parseTable,
-  parseTableName,
   readIndexes,
   isOnHBase,
 } from '../../../base/model/index.ts';
@@ -40,15 +35,15 @@ import type {
   Connection,
   Durability,
   FilterInput,
-  PortableConnection,
   TableDescription,
-  TableSchema,
-  TableSpec,
 } from '../../../base/model/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
 import { SKIP_WAL } from '../../../base/mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { DeferredRows } from './deferred_rows.ts';
+import { chooseTables, createTable, describeGaps, isSameImport } from './import_targets.ts';
+import { missingTables, specOf } from './import_targets.ts';
+import type { Chosen, TargetOptions } from './import_targets.ts';
 import { LeftOutMarkers } from './markers.ts';
 import { entryFault } from '../../backup/common/checked_file.ts';
 import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
@@ -59,19 +54,11 @@ import type { ImportSource, SourceFile, SourceTable } from '../formats/import_so
 import type { WorkOptions } from '../../work/index.ts';
 
 /** The options of {@link Backups.import}. */
-export interface ImportOptions extends WorkOptions {
-  /** Imports only these tables of the export. */
-  readonly tables?: readonly string[];
-  /** New table names by old name. The key '' renames the only imported table. */
-  readonly rename?: Readonly<Record<string, string>>;
+export interface ImportOptions extends WorkOptions, TargetOptions {
   /** The number of tables, and over the network of parts, imported at a time. Default 2. */
   readonly parallel?: number;
-  /** Other names for families. */
-  readonly renameFamilies?: Readonly<Record<string, string>>;
   /** Rows and cells to take, as HBase's Import filters: by row key, then cell by cell. */
   readonly filter?: FilterInput;
-  /** Creates missing tables and namespaces from the export's schemas. */
-  readonly create?: boolean;
   readonly durability?: Durability;
   /** Cells written at once; default 2000. */
   readonly batch?: number;
@@ -94,7 +81,7 @@ export interface ImportedTable {
   readonly builtIndexes?: readonly string[];
   /** Those that it has left unbuilt, if any. */
   readonly unbuiltIndexes?: readonly string[];
-  /** For a folder within an export: the files that are missing, added or changed, if any. */
+  /** Why the table may differ from its source, if there is a reason. */
   readonly warnings?: readonly string[];
 }
 
@@ -103,58 +90,94 @@ const BATCH_CELLS = 2000;
 const NOTE_EVERY = 50_000;
 
 /**
- * Imports the folder. Throws TableNotFoundException, CorruptionException (before anything is written, unless `skipVerify`),
- * ExportFormatException, InterruptedIOException, and what writing throws.
+ * Imports a folder, or several exports with the oldest first. Throws TableNotFoundException,
+ * IllegalArgumentException for a gap or a wrong order, CorruptionException (all before anything is
+ * written, unless `skipVerify`), ExportFormatException, InterruptedIOException, and what writing
+ * throws.
  */
 export async function importTables(
   store: Connection | RemoteConnection,
   env: Env,
-  dir: string,
+  dirs: string | readonly string[],
   options: ImportOptions = {},
 ): Promise<ImportedTable[]> {
   const work = new Work(env, options);
-  const source = await openSource(env, dir);
-  const warnings = await checkExportPart(work, source, options.skipVerify !== true);
-  const chosen = chooseTables(source, options);
+  const sources: ImportSource[] = [];
+  for (const dir of [dirs].flat()) sources.push(await openSource(env, dir));
+  if (sources.length === 0) throw new IllegalArgumentException('name a folder to import');
+  const warnings = new Map<ImportSource, string[]>();
+  for (const source of sources) {
+    warnings.set(source, await checkExportPart(work, source, options.skipVerify !== true));
+  }
+  const chosen = chooseTables(sources, options);
   const missing = await missingTables(store, chosen, options);
-  if (options.skipVerify !== true) await checkFiles(work, dir, source);
+  if (options.skipVerify !== true) for (const source of sources) await checkFiles(work, source);
   // An export may predate a schema check, or name a class that only its cluster has.
   const isCellar = !isOnHBase(store);
   const specs = [...missing].map(([name, schema]) =>
     specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
   );
   for (const spec of specs) parseTable(spec, isCellar ? {} : BY_SERVER);
-  const context: ImportContext = { store, work, source, options, deferred: new Map() };
+  const context: ImportContext = { store, work, options, deferred: new Map(), written: new Map() };
   for (const one of chosen)
     if (!missing.has(one.target)) await new TableImport(context, one).check();
   for (const spec of specs) await createTable(store, spec);
+  // The tables of several exports are reported once, with the sums of their counts.
+  const entryOf = (one: Chosen): Chosen => chosen.find((other) => isSameImport(one, other))!;
+  const entries = [...new Set(chosen.map(entryOf))];
+  const done = new Map(entries.map((one) => [one, NOTHING]));
+  for (const source of sources) {
+    const own = chosen.filter((one) => one.source === source);
+    await writeSource(context, own, (one, counts) =>
+      done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),
+    );
+  }
+  if (store instanceof EmbeddedConnection) {
+    for (const one of chosen) await store.engine.manifest.saveSetting(settingOf(one), null);
+  }
+  const targets = entries.map(({ target }) => target);
+  const indexes = await buildUnready(store, targets, work, 'All records are imported', {
+    isStrict: true,
+  });
+  return entries.map((entry) => {
+    const all = chosen
+      .filter((one) => isSameImport(one, entry))
+      .flatMap((one, i) => [
+        ...warnings.get(one.source)!,
+        ...describeGaps(one, i === 0, missing.has(one.target)),
+      ]);
+    return {
+      table: entry.target,
+      ...done.get(entry)!,
+      ...indexes.get(entry.target),
+      ...(all.length > 0 && { warnings: all }),
+    };
+  });
+}
+
+/** Writes the chosen tables of one source, and reports the counts of each part. */
+async function writeSource(
+  context: ImportContext,
+  chosen: readonly Chosen[],
+  report: (of: Chosen, counts: Counts) => void,
+): Promise<void> {
+  const { store, work, options, deferred } = context;
+  deferred.clear();
   for (const { target } of chosen) {
     const rows = await DeferredRows.of(store, target);
-    if (rows !== null) context.deferred.set(target, rows);
+    if (rows !== null) deferred.set(target, rows);
   }
   const parts = chosen.flatMap((one) => {
-    const { table } = one;
+    const { source, table } = one;
     const isSplit = 'kind' in store && isSeparable(source, table, options);
     const groups = isSplit ? table.files.map((file) => [file]) : [table.files];
     return groups.map((files) => ({ of: one, table: { ...table, files } }));
   });
-  const done = new Map(chosen.map((one) => [one, NOTHING]));
   await sideBySide(parts, options.parallel ?? 2, async ({ of, table }) => {
     work.begin(of.target);
-    const counts = await new TableImport(context, { ...of, table }).run();
-    done.set(of, sumOf(done.get(of)!, counts));
+    report(of, await new TableImport(context, { ...of, table }).run());
   });
-  for (const rows of context.deferred.values()) await rows.commit(work);
-  const targets = chosen.map(({ target }) => target);
-  const indexes = await buildUnready(store, targets, work, 'All records are imported', {
-    isStrict: true,
-  });
-  return chosen.map((one) => ({
-    table: one.target,
-    ...done.get(one)!,
-    ...indexes.get(one.target),
-    ...(warnings.length > 0 && { warnings }),
-  }));
+  for (const rows of deferred.values()) await rows.commit(work);
 }
 
 /**
@@ -180,94 +203,18 @@ const sumOf = (a: Counts, b: Counts): Counts => ({
 interface ImportContext {
   readonly store: Connection | RemoteConnection;
   readonly work: Work;
-  readonly source: ImportSource;
   readonly options: ImportOptions;
+  /** The first source from which this run has written into each target. */
+  readonly written: Map<string, ImportSource>;
   /** For each target that has a unique index or an expiry horizon. */
   readonly deferred: Map<string, DeferredRows>;
 }
 
-interface Chosen {
-  readonly table: SourceTable;
-  readonly target: string;
-}
+const settingOf = ({ source, target }: Chosen): string => `import.${source.id}.${target}`;
 
-function chooseTables(source: ImportSource, options: ImportOptions): Chosen[] {
-  const { tables } = options;
-  const rename = new Map(
-    Object.entries(options.rename ?? {}).map(([from, to]) => [
-      from === '' ? '' : canonicalTableName(from),
-      to,
-    ]),
-  );
-  const wanted = tables?.map(canonicalTableName);
-  const known = source.tables.flatMap(({ name }) => (name === null ? [] : [name]));
-  const stranger = [...(wanted ?? []), ...rename.keys()].find(
-    (name) => name !== '' && known.length > 0 && !known.includes(name),
-  );
-  if (stranger !== undefined) {
-    throw new TableNotFoundException(
-      `the export has no table ${stranger}; it has ${known.join(', ')}`,
-    );
-  }
-  const taken = source.tables.filter(
-    ({ name }) => name === null || wanted === undefined || wanted.includes(name),
-  );
-  if (rename.has('') && taken.length > 1) {
-    throw new IllegalArgumentException(
-      `the export has tables ${known.join(', ')}: choose the one for ${rename.get('')}, or rename each`,
-    );
-  }
-  return taken.map((table) => {
-    const target =
-      rename.get(table.name ?? '') ?? rename.get('') ?? table.name ?? wanted?.[0] ?? null;
-    if (target === null) {
-      throw new IllegalArgumentException(`${table.dir} names no table: give one with --table`);
-    }
-    return { table, target: canonicalTableName(target) };
-  });
-}
-
-/** The tables to make, by name. Throws TableNotFoundException for one that may not be made. */
-async function missingTables(
-  store: PortableConnection,
-  chosen: readonly Chosen[],
-  options: ImportOptions,
-): Promise<Map<string, TableSchema>> {
-  const missing = new Map<string, TableSchema>();
-  for (const { table, target } of chosen) {
-    if (await store.admin.tableExists(target)) continue;
-    if (options.create !== true || table.schema === null) {
-      throw new TableNotFoundException(`Table '${target}' was not found: create it first`);
-    }
-    if (!missing.has(target)) missing.set(target, table.schema);
-  }
-  return missing;
-}
-
-async function createTable({ admin }: PortableConnection, spec: TableSpec): Promise<void> {
-  const { namespace } = parseTableName(spec.name);
-  if (!(await admin.listNamespaces()).includes(namespace)) await admin.createNamespace(namespace);
-  await admin.createTable(spec);
-}
-
-function specOf(schema: TableSchema, options: ImportOptions): TableSpec {
-  const renamed = new Map(Object.entries(options.renameFamilies ?? {}));
-  const families = schema.families.map((family) =>
-    familySpecOf({ ...family, name: renamed.get(family.name) ?? family.name }),
-  );
-  const attributes = withCurrentTypes({ attributes: schema.attributes, families }, renamed);
-  return {
-    name: schema.name,
-    // A read-only table would refuse the import. A push leaves its tables so at the cut-over.
-    METADATA: { ...attributes, READONLY: null },
-    CONFIGURATION: schema.configuration,
-    families,
-  };
-}
-
-async function checkFiles(work: Work, dir: string, source: ImportSource): Promise<void> {
+async function checkFiles(work: Work, { dir, manifest }: ImportSource): Promise<void> {
   work.begin('checking');
-  for (const entry of source.manifest?.tables.flatMap(({ files }) => files) ?? []) {
+  for (const entry of manifest?.tables.flatMap(({ files }) => files) ?? []) {
     const fault = await entryFault(work, dir, entry);
     if (fault === null) continue;
     throw new CorruptionException(`the export is damaged: ${fault};`, `${dir}/${entry.path}`, 0);
@@ -281,6 +228,8 @@ class TableImport {
   readonly #from: SourceTable;
   readonly #target: string;
   readonly #options: ImportOptions;
+  readonly #written: ImportContext['written'];
+  readonly #setting: string;
   readonly #writer: CellWriter;
   readonly #deferred: DeferredRows | null;
   readonly #filter: CellFilter | null;
@@ -297,10 +246,10 @@ class TableImport {
   #row: Uint8Array = new Uint8Array(0);
   #isRowFiltered = false;
 
-  constructor(
-    { store, work, source, options, deferred }: ImportContext,
-    { table, target }: Chosen,
-  ) {
+  constructor({ store, work, options, deferred, written }: ImportContext, chosen: Chosen) {
+    const { source, table, target } = chosen;
+    this.#written = written;
+    this.#setting = settingOf(chosen);
     this.#store = store;
     this.#work = work;
     this.#source = source;
@@ -376,6 +325,9 @@ class TableImport {
     if (store !== null) await this.#bulkLoad(store);
     else await this.#writeAll();
     const { puts, deletes, tagsLost } = this.#writer;
+    if (puts + deletes > 0 && !this.#written.has(this.#target)) {
+      this.#written.set(this.#target, this.#source);
+    }
     return { puts, deletes, filtered: this.#filtered, resumed: this.#resumed, tagsLost };
   }
 
@@ -403,8 +355,6 @@ class TableImport {
       await this.#writeFile(index, file, index === began.file ? began.cells : 0);
       await this.#note(index + 1, 0);
     }
-    if (!(this.#store instanceof EmbeddedConnection)) return;
-    await this.#store.engine.manifest.saveSetting(this.#setting, null);
   }
 
   /** Writes the cells of a file after the first `skip`. */
@@ -437,10 +387,6 @@ class TableImport {
     return equalBytes(rowIn(pending.at(-1)!, 0), rowIn(cell, 0));
   }
 
-  get #setting(): string {
-    return `import.${this.#source.id}.${this.#target}`;
-  }
-
   get #choice(): string {
     const { filter, renameFamilies = {} } = this.#options;
     const whole = {
@@ -458,6 +404,8 @@ class TableImport {
   #progress(): { readonly file: number; readonly cells: number } {
     const none = { file: 0, cells: 0 };
     if (!(this.#store instanceof EmbeddedConnection)) return none;
+    // An older export that was written again may have brought back cells that this one deletes.
+    if ((this.#written.get(this.#target) ?? this.#source) !== this.#source) return none;
     const value = this.#store.engine.manifest.get('setting', this.#setting)?.value;
     const match = /^(\d+):(\d+):(\d+):(\w+)$/.exec(value ?? '');
     // A table that was dropped or truncated since has lost the imported cells.

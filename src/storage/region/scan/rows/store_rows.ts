@@ -109,6 +109,7 @@ export class StoreRows {
     this.#dead.begin(spec, high, low, nowMs);
     this.#window.setTimes(settings, timeRange, raw, nowMs);
     this.#window.setRows(scan.from, scan.to, high, low);
+    this.#window.changedFrom = scan.changedFrom;
     const order = this.#order;
     let used = 0;
     for (const cursor of this.#memory) order[used++] = cursor;

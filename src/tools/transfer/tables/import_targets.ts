@@ -1,0 +1,160 @@
+/** Decides which tables an import takes from its sources, and creates those that are missing. */
+import { familySpecOf } from '../../../base/model/descriptors/changes.ts';
+import {
+  IllegalArgumentException,
+  TableNotFoundException,
+  canonicalTableName,
+  parseTableName,
+  withCurrentTypes,
+} from '../../../base/model/index.ts';
+import type { PortableConnection, TableSchema, TableSpec } from '../../../base/model/index.ts';
+import { checkChain } from '../formats/export_chain.ts';
+import type { ImportSource, SourceTable } from '../formats/import_source.ts';
+
+/** The options of an import that choose its tables. */
+export interface TargetOptions {
+  /** Imports only these tables of the export. */
+  readonly tables?: readonly string[];
+  /** New table names by old name. The key '' renames the only imported table. */
+  readonly rename?: Readonly<Record<string, string>>;
+  /** Other names for families. */
+  readonly renameFamilies?: Readonly<Record<string, string>>;
+  /** Creates missing tables and namespaces from the export's schemas. */
+  readonly create?: boolean;
+}
+
+/** A table of one source, and the table that it is written into. */
+export interface Chosen {
+  readonly source: ImportSource;
+  readonly table: SourceTable;
+  readonly target: string;
+}
+
+/** Returns whether both are exports of one table, and go to one table. */
+export const isSameImport = (a: Chosen, b: Chosen): boolean =>
+  a.target === b.target && a.table.name === b.table.name;
+
+/**
+ * Returns the tables to import, in the order of the sources. Throws TableNotFoundException, and
+ * IllegalArgumentException, also if the exports of a table do not continue each other.
+ */
+export function chooseTables(sources: readonly ImportSource[], options: TargetOptions): Chosen[] {
+  const { tables } = options;
+  const rename = new Map(
+    Object.entries(options.rename ?? {}).map(([from, to]) => [
+      from === '' ? '' : canonicalTableName(from),
+      to,
+    ]),
+  );
+  const wanted = tables?.map(canonicalTableName);
+  const all = sources.flatMap((source) => source.tables.map((table) => ({ source, table })));
+  const known = [...new Set(all.flatMap(({ table }) => table.name ?? []))];
+  const stranger = [...(wanted ?? []), ...rename.keys()].find(
+    (name) => name !== '' && known.length > 0 && !known.includes(name),
+  );
+  if (stranger !== undefined) {
+    throw new TableNotFoundException(
+      `the export has no table ${stranger}; it has ${known.join(', ')}`,
+    );
+  }
+  const taken = all.filter(
+    ({ table: { name } }) => name === null || wanted === undefined || wanted.includes(name),
+  );
+  if (rename.has('') && new Set(taken.flatMap(({ table }) => table.name ?? [])).size > 1) {
+    throw new IllegalArgumentException(
+      `the export has tables ${known.join(', ')}: choose the one for ${rename.get('')}, or rename each`,
+    );
+  }
+  const chosen = taken.map(({ source, table }) => {
+    const target =
+      rename.get(table.name ?? '') ?? rename.get('') ?? table.name ?? wanted?.[0] ?? null;
+    if (target === null) {
+      throw new IllegalArgumentException(`${table.dir} names no table: give one with --table`);
+    }
+    return { source, table, target: canonicalTableName(target) };
+  });
+  for (const one of sources.length > 1 ? chosen : []) {
+    const chain = chosen.filter((other) =>
+      one.table.name === null ? other.target === one.target : isSameImport(one, other),
+    );
+    checkChain(
+      one.target,
+      chain.map(({ source }) => source),
+    );
+  }
+  return chosen;
+}
+
+/**
+ * Returns the warnings that the export has recorded, and those about what else a copy lacks.
+ * `isFirst`: no earlier export of the table is imported. `isCreated`: the import makes the table.
+ */
+export function describeGaps(
+  { source, table }: Chosen,
+  isFirst: boolean,
+  isCreated: boolean,
+): string[] {
+  const { dir, manifest } = source;
+  const exported = manifest?.tables.find(({ name }) => name === table.name);
+  if (manifest === null || exported === undefined) return [];
+  const others = manifest.tables.filter((one) => one !== exported);
+  // A warning names its table. One about a table that was dropped applies to the whole export.
+  const recorded = (manifest.warnings ?? []).filter(
+    (text) => !others.some(({ name }) => text.includes(`table ${name} `)),
+  );
+  if (isFirst && isCreated && exported.isIncremental === true) {
+    recorded.push(`it has only changes of table ${exported.name}: import the full export with it`);
+  }
+  if (!isFirst && manifest.options['raw'] !== true) {
+    recorded.push(`it has no deletes of table ${exported.name}: export with --since`);
+  }
+  return recorded.map((text) => `${dir}: ${text}`);
+}
+
+/**
+ * Returns the tables to make, by name, as their last exports describe them. Throws
+ * TableNotFoundException for one that may not be made.
+ */
+export async function missingTables(
+  store: PortableConnection,
+  chosen: readonly Chosen[],
+  options: TargetOptions,
+): Promise<Map<string, TableSchema>> {
+  const missing = new Map<string, TableSchema>();
+  for (const one of chosen) {
+    const { table, target } = one;
+    if (await store.admin.tableExists(target)) continue;
+    if (options.create !== true || table.schema === null) {
+      throw new TableNotFoundException(`Table '${target}' was not found: create it first`);
+    }
+    if (missing.has(target)) continue;
+    const schemas = chosen.flatMap(
+      (other) => (isSameImport(one, other) && other.table.schema) || [],
+    );
+    // An earlier export may have cells of a family that was dropped since.
+    const families = new Map(schemas.flatMap((schema) => schema.families).map((f) => [f.name, f]));
+    missing.set(target, { ...schemas.at(-1)!, families: [...families.values()] });
+  }
+  return missing;
+}
+
+export async function createTable({ admin }: PortableConnection, spec: TableSpec): Promise<void> {
+  const { namespace } = parseTableName(spec.name);
+  if (!(await admin.listNamespaces()).includes(namespace)) await admin.createNamespace(namespace);
+  await admin.createTable(spec);
+}
+
+export function specOf(schema: TableSchema, options: TargetOptions): TableSpec {
+  const renamed = new Map(Object.entries(options.renameFamilies ?? {}));
+  const families = schema.families.map((family) =>
+    familySpecOf({ ...family, name: renamed.get(family.name) ?? family.name }),
+  );
+  const attributes = withCurrentTypes({ attributes: schema.attributes, families }, renamed);
+  return {
+    name: schema.name,
+    // A read-only table would refuse the import. A push leaves its tables so at the cut-over.
+    METADATA: { ...attributes, READONLY: null },
+    CONFIGURATION: schema.configuration,
+    families,
+  };
+}

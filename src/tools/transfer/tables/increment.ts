@@ -1,0 +1,131 @@
+/** Plans the scans of a table in an incremental export, and warns of the deletes that it lacks. */
+import { LATEST } from '../../../base/cell/index.ts';
+import { familySettings, isOnHBase, readSavedTypes } from '../../../base/model/index.ts';
+import { IllegalArgumentException } from '../../../base/model/index.ts';
+import type { Connection, ScanOptions, TableSchema } from '../../../base/model/index.ts';
+import type { ExportScanOptions } from '../../../base/model/read_spec.ts';
+import { EmbeddedConnection } from '../../../core/engine/index.ts';
+import type { DeleteHistory } from '../../../core/engine/state/delete_markers.ts';
+import type { RemoteConnection } from '../../../protocol/client/index.ts';
+import { physicalMsOf, tsoFrom } from '../../../storage/tso/index.ts';
+import { rangeOfExport, timeText } from '../formats/export_chain.ts';
+import type { ExportManifest } from '../formats/export_manifest.ts';
+import type { ChangeBounds } from './changed_cells.ts';
+import type { TimeBounds } from './export_moment.ts';
+
+/** Where a store does not say when a table was made: as milliseconds, a time in seconds is before this. */
+const CREATED_MS_MIN = 100_000_000_000;
+const REMEDY = 'take a full export, and import that into a new table';
+
+export type RangedScan = Omit<ScanOptions, 'timeRange'> & { readonly timeRange?: TimeBounds };
+
+export interface TableScan {
+  readonly scan: ExportScanOptions;
+  /** Selects among the scan's cells; null to take all. */
+  readonly changes: ChangeBounds | null;
+  /** A copy needs an earlier export of the table. */
+  readonly isIncremental: boolean;
+  readonly warning: string | null;
+  /** Applies if the scan finds no cell. */
+  readonly warningIfEmpty: string | null;
+}
+
+/**
+ * Makes the tables keep their markers for the next export. Returns the scan of each, given that of
+ * the export and the export that it continues.
+ */
+export async function planScans(
+  store: Connection | RemoteConnection,
+  tables: readonly TableSchema[],
+  scan: RangedScan,
+  earlier: ExportManifest | null,
+): Promise<TableScan[]> {
+  const histories = await recordExport(store, tables);
+  return tables.map((table, i) => {
+    const history = histories[i] ?? null;
+    const createdMs = history === null ? CREATED_MS_MIN : physicalMsOf(history.createdTso);
+    const endMs = scan.timeRange?.max ?? LATEST;
+    const warningIfEmpty =
+      endMs < createdMs
+        ? `the range ends at ${timeText(endMs)}, before table ${table.name} existed: give dates, or milliseconds and not seconds`
+        : null;
+    return {
+      ...planScan({ isHBase: isOnHBase(store), table, history, earlier }, scan),
+      warningIfEmpty,
+    };
+  });
+}
+
+/** Returns no histories for Apache HBase, and for a server of 0.6.0 or earlier. */
+async function recordExport(
+  store: Connection | RemoteConnection,
+  tables: readonly TableSchema[],
+): Promise<(DeleteHistory | null)[]> {
+  const names = tables.map(({ name }) => name);
+  if (store instanceof EmbeddedConnection) return store.recordExport(names);
+  if (!('recordExport' in store)) return [];
+  return store.recordExport(names).catch((error: unknown) => {
+    if (error instanceof IllegalArgumentException) return [];
+    throw error;
+  });
+}
+
+interface Source {
+  readonly isHBase: boolean;
+  readonly table: TableSchema;
+  readonly history: DeleteHistory | null;
+  readonly earlier: ExportManifest | null;
+}
+
+function planScan(source: Source, scan: RangedScan): Omit<TableScan, 'warningIfEmpty'> {
+  const { isHBase, table, history, earlier } = source;
+  const { min, max } = scan.timeRange ?? { min: 0n, max: LATEST };
+  const unbounded = { ...scan, timeRange: { min: 0n, max } };
+  const isNew = earlier?.tables.every(({ name }) => name !== table.name) === true;
+  if (min === 0n || isNew) {
+    return { scan: isNew ? unbounded : scan, changes: null, isIncremental: false, warning: null };
+  }
+  const plain = { scan, changes: null, isIncremental: true };
+  if (scan.raw !== true || min >= max) return { ...plain, warning: null };
+  const endTso = earlier === null ? null : rangeOfExport(earlier).endTso;
+  const fromTso = endTso === null ? firstTsoOf(min) : endTso + 1n;
+  const warning = describeLostDeletes(source, fromTso);
+  // A filter would see the older cells too, and Apache HBase does not say when a cell was written.
+  const addsMarkers = readSavedTypes(table).isDeclared && scan.filter === undefined;
+  if (isHBase || (earlier === null && !addsMarkers)) return { ...plain, warning };
+  return {
+    scan: history === null ? unbounded : { ...unbounded, changedFrom: fromTso },
+    changes: {
+      fromTimestamp: endTso === null ? min : LATEST,
+      fromTso,
+      toTso: earlier === null ? firstTsoOf(max) : LATEST,
+      takesOlderPuts: earlier !== null,
+    },
+    isIncremental: true,
+    warning,
+  };
+}
+
+/** A timestamp may be later than any TSO. */
+const firstTsoOf = (ms: bigint): bigint =>
+  ms > physicalMsOf(LATEST) ? LATEST : tsoFrom(Number(ms));
+
+/** Returns a warning if deletes from this TSO on may have left no marker, or null. */
+function describeLostDeletes(
+  { isHBase, table, history, earlier }: Source,
+  fromTso: bigint,
+): string | null {
+  const lacks = `the export of table ${table.name} may lack deletes`;
+  if (history === null) {
+    const isKept = table.families.every((one) => familySettings(one).keepDeletedCells === 'TRUE');
+    if (isKept) return null;
+    const server = isHBase ? 'Apache HBase' : 'this release of the server';
+    return `${lacks}, because ${server} does not report purged markers: set KEEP_DELETED_CELLS => true on its families`;
+  }
+  const tso =
+    earlier !== null && history.createdTso > history.purgedTso
+      ? history.createdTso
+      : history.purgedTso;
+  if (tso < fromTso) return null;
+  return `${lacks} up to ${timeText(physicalMsOf(tso))}, because a compaction, a truncation or a drop left no marker of them: ${REMEDY}`;
+}

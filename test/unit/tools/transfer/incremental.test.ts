@@ -1,0 +1,315 @@
+/** A chain of exports gives a copy that equals its source, or says why it does not. */
+import { describe, expect, test } from 'vitest';
+import { codecs, declareTable } from '../../../../src/index.ts';
+import type { StoreConnection } from '../../../../src/embedded/index.ts';
+import { simEnv } from '../../../../src/io/index.ts';
+import type { SimEnv } from '../../../../src/io/index.ts';
+import { importTables, exportTables } from '../../../../src/tools/transfer/index.ts';
+import type { ExportOptions } from '../../../../src/tools/transfer/index.ts';
+import { openOn } from '../../../support/transactions.ts';
+
+const DAY_MS = 86_400_000;
+const COPY = { create: true, rename: { '': 'copy' } };
+const LACKS = /table t may lack deletes.*take a full export/;
+
+interface Scene {
+  store: StoreConnection;
+  env: SimEnv;
+  /** Exports table t, and returns the manifest. */
+  save: (out: string, options?: ExportOptions) => ReturnType<typeof exportTables>;
+  load: (dirs: string[], options?: object) => ReturnType<typeof importTables>;
+  reopen: (pauseMs?: number) => Promise<void>;
+}
+
+/** Runs `work` on a table t with the rows a and b. */
+function onTable(work: (scene: Scene) => Promise<void>): Promise<void> {
+  const env = simEnv({ seed: 1 });
+  const life = async (): Promise<void> => {
+    const scene: Scene = {
+      store: await openOn(env),
+      env,
+      save: async (out, options) => {
+        await env.timers.sleep(5);
+        const manifest = await exportTables(scene.store, env, ['t'], out, options);
+        await env.timers.sleep(5);
+        return manifest;
+      },
+      load: (dirs, options = COPY) => importTables(scene.store, env, dirs, options),
+      reopen: async (pauseMs = 0) => {
+        await scene.store.close();
+        env.clock.step(pauseMs);
+        scene.store = await openOn(env);
+        // Compactions go by the confirmed time.
+        if (pauseMs > 0) await env.timers.sleep(11 * 60_000);
+      },
+    };
+    await scene.store.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 3 }, 'g'] });
+    for (const row of ['a', 'b']) await scene.store.table('t').put(row, { 'f:q': row, 'g:q': row });
+    await work(scene);
+    await scene.store.close();
+  };
+  return env.drive(life());
+}
+
+async function cellsOf(store: StoreConnection, table: string): Promise<string[]> {
+  const cells: string[] = [];
+  for await (const result of store.table(table).scan()) {
+    for (const { row, family, qualifier, ts, value } of result.cells) {
+      cells.push([row, family, qualifier, ts, value].map((one) => String(one)).join('/'));
+    }
+  }
+  return cells;
+}
+
+const expectEqual = async (store: StoreConnection): Promise<void> =>
+  expect(await cellsOf(store, 'copy')).toEqual(await cellsOf(store, 't'));
+
+/** Flushes until the store has compacted all its files by itself. */
+async function keepBusy({ store, env }: Scene): Promise<void> {
+  for (let i = 0; i < 8; i++) {
+    await store.table('t').put(`busy${i}`, { 'f:q': '', 'g:q': '' });
+    await store.admin.flush('t');
+    await env.timers.sleep(100);
+  }
+  expect((await store.files('t')).some(({ level }) => level > 0)).toBe(true);
+}
+
+async function markersOf(store: StoreConnection): Promise<number> {
+  const results = await store.table('t').scan({ raw: true }).toArray();
+  return results.flatMap(({ cells }) => cells).filter(({ type }) => type !== 'Put').length;
+}
+
+async function compactAll({ admin }: StoreConnection): Promise<void> {
+  await admin.flush('t');
+  await admin.compact('t', { major: true });
+}
+
+describe('since', () => {
+  test.each([
+    ['a whole export', () => ({})],
+    ['a raw export', () => ({ raw: true })],
+    ['an export with an end time', (nowMs: number) => ({ endTime: BigInt(nowMs + 2) })],
+  ])('has every kind of change after %s', (_, optionsAt) =>
+    onTable(async ({ store, env, save, load }) => {
+      const table = store.table('t');
+      await table.put('c', { 'f:q': 'c' }, { ts: 1000n });
+      await table.put('future', { 'f:q': '' }, { ts: BigInt(env.clock.nowMs() + DAY_MS) });
+      await store.admin.flush('t');
+      await save('/0', optionsAt(env.clock.nowMs()));
+      await table.delete('a');
+      await table.replace('b', { 'f:other': 'b' });
+      await table.delete('c', { versions: ['f:q'], ts: 1000n });
+      await table.put('backdated', { 'f:q': '' }, { ts: 5n });
+      await store.admin.flush('t');
+      await save('/1', { since: '/0' });
+      await table.put('d', { 'f:q': 'd' });
+      const last = await save('/2', { since: '/1', format: 'csv' });
+      expect(last.tables[0]).toMatchObject({ cells: 1, isIncremental: true });
+      const done = await load(['/0', '/1', '/2']);
+      expect(done.map(({ table: name, warnings }) => [name, warnings])).toEqual([
+        ['copy', undefined],
+      ]);
+      await expectEqual(store);
+    }),
+  );
+
+  test('exports a table whole that the earlier export lacks, and reports a dropped one', () =>
+    onTable(async ({ store, env, save }) => {
+      await store.admin.createTable({ name: 'u', families: ['f'] });
+      await store.table('u').put('old', { 'f:q': '' });
+      await save('/0');
+      await store.admin.disableTable('t');
+      await store.admin.dropTable('t');
+      const { tables, warnings } = await exportTables(store, env, null, '/1', { since: '/0' });
+      expect(tables.map(({ name, rows }) => [name, rows])).toEqual([['u', 1]]);
+      expect(warnings).toEqual([expect.stringMatching(/table t was dropped/)]);
+    }));
+
+  test('refuses what cannot continue the earlier export', () =>
+    onTable(async ({ env, save }) => {
+      await save('/part', { prefix: 'a' });
+      await env.fs.ensureFolder('/empty');
+      await expect(save('/1', { since: '/part' })).rejects.toThrow('give the same prefix, "a"');
+      await expect(save('/1', { since: '/empty' })).rejects.toThrow('not the folder of an export');
+      await expect(save('/1', { since: '/part', startTime: 1n })).rejects.toThrow('excludes');
+      expect(await env.fs.stat('/1')).toBeNull();
+      await save('/1', { since: '/part', prefix: 'a' });
+    }));
+});
+
+describe('delete markers', () => {
+  test('survive automatic compactions for a week after an export, also after a restart', () =>
+    onTable(async (scene) => {
+      await scene.save('/0');
+      await scene.store.table('t').delete('a');
+      await scene.reopen();
+      await keepBusy(scene);
+      await scene.reopen(7 * DAY_MS);
+      await keepBusy(scene);
+      await scene.store.admin.maintain();
+      expect((await scene.save('/1', { since: '/0' })).warnings).toBeUndefined();
+      await scene.load(['/0', '/1']);
+      await expectEqual(scene.store);
+    }));
+
+  test('are purged as in HBase in a table that is not exported, or no longer', () =>
+    onTable(async (scene) => {
+      await scene.store.table('t').delete('a');
+      await keepBusy(scene);
+      expect(await markersOf(scene.store)).toBe(0);
+      await scene.save('/0');
+      await scene.reopen(9 * DAY_MS);
+      await scene.store.table('t').delete('b');
+      await keepBusy(scene);
+      expect(await markersOf(scene.store)).toBe(0);
+      expect((await scene.save('/1', { since: '/0' })).warnings?.[0]).toMatch(LACKS);
+    }));
+
+  const losses: Record<string, (store: StoreConnection) => Promise<unknown>> = {
+    'a major compaction': (store) =>
+      store
+        .table('t')
+        .delete('a')
+        .then(() => compactAll(store)),
+    'a major compaction that leaves no file': async (store) => {
+      for (const row of ['a', 'b']) await store.table('t').delete(row);
+      await compactAll(store);
+    },
+    'a truncation': (store) => store.admin.truncateTable('t'),
+    'a dropped family': (store) => store.admin.dropFamily('t', 'g'),
+  };
+  test.each(Object.keys(losses))('lost to %s are reported by export and import', (name) =>
+    onTable(async (scene) => {
+      const { tso } = await scene.save('/0');
+      await losses[name]!(scene.store);
+      await scene.reopen();
+      const byTime = await scene.save('/time', { raw: true, startTime: BigInt(tso) >> 18n });
+      expect(byTime.warnings).toEqual([expect.stringMatching(LACKS)]);
+      expect((await scene.save('/1', { since: '/0' })).warnings).toEqual(byTime.warnings);
+      expect((await scene.save('/2', { since: '/1' })).warnings).toBeUndefined();
+      const [done] = await scene.load(['/0', '/1', '/2']);
+      expect(done!.warnings).toEqual([`/1: ${byTime.warnings![0]}`]);
+    }),
+  );
+
+  test('that were exported before their purge cause no warning', () =>
+    onTable(async ({ store, save }) => {
+      await store.table('t').delete('a');
+      await save('/0');
+      await compactAll(store);
+      expect((await save('/1', { since: '/0' })).warnings).toBeUndefined();
+    }));
+
+  test('count as purged after a compaction of a release that kept no record', () =>
+    onTable(async (scene) => {
+      await scene.save('/0');
+      await scene.store.table('t').delete('a');
+      await compactAll(scene.store);
+      const { manifest, catalog } = scene.store.engine;
+      await manifest.saveSetting(`markers.purged/${catalog.get('t').id}`, null);
+      await scene.reopen();
+      expect((await scene.save('/1', { since: '/0' })).warnings?.[0]).toMatch(LACKS);
+    }));
+});
+
+describe('an import of several exports', () => {
+  test.each([
+    [['/0', '/2'], /\/0 ends at .* and \/2 begins at .* is missing/],
+    [['/1', '/0'], /\/0 ends before \/1/],
+    [['/0', '/2', '/1'], /\/1 ends before \/2/],
+    [['/0', '/1', '/whole'], /\/whole is a full export/],
+    [['/0', '/1/default/t'], /has no manifest/],
+  ])('refuses %j before it writes', (dirs, message) =>
+    onTable(async ({ store, save, load }) => {
+      await save('/0');
+      await save('/1', { since: '/0' });
+      await save('/2', { since: '/1' });
+      await save('/whole');
+      await expect(load(dirs)).rejects.toThrow(message);
+      expect(await store.admin.tableExists('copy')).toBe(false);
+    }),
+  );
+
+  test('checks the files of the last one before it writes', () =>
+    onTable(async ({ store, env, save, load }) => {
+      await save('/0');
+      const { tables } = await save('/1', { since: '/0' });
+      await env.fs.remove(`/1/${tables[0]!.files[0]!.path}`);
+      await expect(load(['/0', '/1'])).rejects.toThrow('the export is damaged');
+      expect(await store.admin.tableExists('copy')).toBe(false);
+    }));
+
+  test('takes ranges that overlap, and a family that was added', () =>
+    onTable(async ({ store, save, load }) => {
+      await save('/0');
+      await store.table('t').delete('a');
+      await save('/1', { since: '/0' });
+      await store.admin.addFamily('t', 'h');
+      await store.table('t').put('a', { 'h:q': '' });
+      await save('/2', { since: '/0' });
+      await load(['/0', '/1', '/2']);
+      await expectEqual(store);
+    }));
+
+  test('warns if a new table gets only changes', () =>
+    onTable(async ({ save, load }) => {
+      await save('/0');
+      await save('/1', { since: '/0' });
+      expect((await load(['/1']))[0]!.warnings?.[0]).toMatch('import the full export with it');
+    }));
+
+  test.each(['sequencefile', 'hfile'] as const)('resumes after a first export as %s', (format) =>
+    onTable(async ({ store, save, load }) => {
+      const rows = Array.from({ length: 50 }, (_, i) => `r${i}`);
+      await store.table('t').batch(rows.map((put) => ({ put, values: { 'f:q': '' } })));
+      await save('/0', { format });
+      await store.table('t').batch(rows.map((row) => ({ delete: row, spec: { families: ['f'] } })));
+      await save('/1', { since: '/0' });
+      const first = format === 'hfile' ? 0 : 54;
+      let written = 0;
+      const stopping = {
+        onProgress: ({ cells }: { cells: number }) => (written = cells),
+        isStopped: () => written > first + 25,
+      };
+      await expect(load(['/0', '/1'], { ...COPY, batch: 1, ...stopping })).rejects.toThrow(
+        'interrupted',
+      );
+      await store.admin.flush('copy');
+      await store.admin.compact('copy', { major: true });
+      const [done] = await load(['/0', '/1']);
+      expect(done!.resumed).toBe(format === 'hfile' ? 0 : first + 26);
+      await expectEqual(store);
+    }),
+  );
+});
+
+test('a range that ends before its table existed gets a warning, unless it has cells', () =>
+  onTable(async ({ store, env, save }) => {
+    const endTime = BigInt(Math.floor(env.clock.nowMs() / 1000));
+    expect((await save('/0', { endTime })).warnings?.[0]).toMatch('before table t existed');
+    await store.table('t').put('old', { 'f:q': '' }, { ts: 5n });
+    expect((await save('/1', { endTime })).warnings).toBeUndefined();
+  }));
+
+test('an incremental export after a replace reads no file that was exported before', () =>
+  onTable(async ({ store, env }) => {
+    const fields = { name: codecs.text, city: codecs.text };
+    const users = await declareTable(store, { name: 'users', fields });
+    for (const row of ['a', 'b']) await users.put(row, { name: row, city: 'Oslo' });
+    await store.admin.flush('users');
+    const [old] = await store.files('users');
+    await env.timers.sleep(5);
+    const { tso } = await exportTables(store, env, ['users'], '/0');
+    await env.timers.sleep(5);
+    await users.replace('a', { name: 'Ada' });
+    await store.admin.flush('users');
+    await store.close();
+    await using again = await openOn(env);
+    // A read of the old file would now fail.
+    await env.fs.remove(again.engine.layout.resolve(old!.path));
+    const startTime = BigInt(tso) >> 18n;
+    for (const [i, options] of [{ since: '/0' }, { raw: true, startTime }].entries()) {
+      const { tables } = await exportTables(again, env, ['users'], `/next${i}`, options);
+      expect(tables[0]).toMatchObject({ rows: 1, puts: 1, deletes: 2 });
+    }
+  }));
