@@ -1,9 +1,29 @@
 /** The requests of writes. Every function throws as `toByteMutation` does. */
-import { IllegalArgumentException } from '../model/index.ts';
-import type { Bytes, Condition, Mutation, ReplaceOptions, Values } from '../model/index.ts';
+import { mapKeyOf, toStringBinary } from '../cell/index.ts';
 import {
+  IllegalArgumentException,
+  checkOptionNames,
+  requireArray,
+  requireObject,
+} from '../model/index.ts';
+import type {
+  Bytes,
+  Condition,
+  MutateRowsOptions,
+  MutateRowsResult,
+  Mutation,
+  ReplaceOptions,
+  RowCondition,
+  Values,
+} from '../model/index.ts';
+import { copyArgument } from '../model/argument_copy.ts';
+import {
+  MUTATE_DELETE,
+  cellKeysOf,
   checkMutations,
-  isBlind,
+  columnKey,
+  isDelta,
+  ownRow,
   toByteCondition,
   toByteMutation,
   toReplacement,
@@ -11,22 +31,26 @@ import {
 } from '../mutation/index.ts';
 import type { CallerCondition, CallerMutation } from '../mutation/index.ts';
 
-/** Mutations that are committed together, if the condition holds. */
+const NO_CONDITIONS: readonly CallerCondition[] = [];
+const ROWS_OPTIONS: ReadonlySet<string> = new Set(['conditions']);
+
+/** Mutations that are committed together, if all conditions hold. */
 export class WriteRequest {
   /** `single` is a put, replace, delete, increment or append. The others are names of methods. */
   readonly kind: 'single' | 'mutateRow' | 'mutateRows' | 'checkAndMutate';
   /** At least one. */
   readonly mutations: readonly CallerMutation[];
-  readonly condition: CallerCondition | null;
+  /** One in `checkAndMutate`, any number in `mutateRows`, and otherwise none. */
+  readonly conditions: readonly CallerCondition[];
 
   constructor(
     kind: WriteRequest['kind'],
     mutations: readonly CallerMutation[],
-    condition: CallerCondition | null = null,
+    conditions: readonly CallerCondition[] = NO_CONDITIONS,
   ) {
     this.kind = kind;
     this.mutations = mutations;
-    this.condition = condition;
+    this.conditions = conditions;
   }
 
   /** The row of the first mutation, which is the only one except in `mutateRows`. */
@@ -56,15 +80,60 @@ export function toCheckedWrite(
   const given = (Array.isArray(action) ? action : [action]) as readonly Mutation[];
   const mutations = toRowMutations(row, given);
   const checked = toByteCondition(mutations[0]!.row, condition);
-  return new WriteRequest('checkAndMutate', mutations, checked);
+  return new WriteRequest('checkAndMutate', mutations, [checked]);
 }
 
-/** Returns the request of `mutateRows`. */
-export function toRowsWrite(given: readonly Mutation[]): WriteRequest {
+/**
+ * Runs `mutateRows` through `write`. Returns the TSO or, if the options have conditions, whether
+ * those held too. Throws as `write` does.
+ */
+export async function mutateRows(
+  given: readonly Mutation[],
+  options: MutateRowsOptions | undefined,
+  write: (request: WriteRequest) => Promise<MutateRowsResult>,
+): Promise<MutateRowsResult | bigint | null> {
   checkMutations(given);
-  const mutations = given.map(toByteMutation);
-  if (mutations.every(isBlind)) return new WriteRequest('mutateRows', mutations);
-  throw new IllegalArgumentException(
-    'mutateRows takes puts and deletes (of versions only with ts)',
-  );
+  let mutations = given.map(toByteMutation);
+  if (mutations.some(isDelta)) {
+    checkChangedOnce(mutations);
+    mutations = mutations.map((one) => (isDelta(one) ? { ...one, returnResults: false } : one));
+  }
+  const conditions = toRowConditions(options);
+  const { processed, tso } = await write(new WriteRequest('mutateRows', mutations, conditions));
+  return conditions === undefined ? tso : { processed, tso };
+}
+
+function toRowConditions(options: MutateRowsOptions | undefined): CallerCondition[] | undefined {
+  // As the callback of `map`, the method gets an index here.
+  if (typeof options !== 'object' || options === null) return undefined;
+  checkOptionNames(options, ROWS_OPTIONS, 'mutateRows');
+  const { conditions } = options;
+  if (conditions === undefined) return undefined;
+  requireArray(conditions, 'conditions');
+  return Array.from(conditions, (given: RowCondition) => {
+    requireObject(given, 'A condition');
+    const { row, ...condition } = copyArgument(given);
+    return toByteCondition(ownRow(row), condition);
+  });
+}
+
+/**
+ * Refuses a second write of a column that is incremented or appended to. Each would start from the
+ * stored value and only the last would stay, so a transfer from an account to itself would add money.
+ */
+function checkChangedOnce(mutations: readonly CallerMutation[]): void {
+  const wasDelta = new Map<string, boolean>();
+  for (const mutation of mutations) {
+    if (mutation.type === MUTATE_DELETE) continue;
+    const { row } = mutation;
+    for (const { family, qualifier } of cellKeysOf(mutation)) {
+      const key = `${row.length} ${mapKeyOf(row)}${columnKey(family, qualifier)}`;
+      if (wasDelta.has(key) && (wasDelta.get(key)! || isDelta(mutation))) {
+        throw new IllegalArgumentException(
+          `mutateRows writes column ${family}:${toStringBinary(qualifier)} of row '${toStringBinary(row)}' twice, and an increment or append would not see the other write: combine them, or use transact`,
+        );
+      }
+      wasDelta.set(key, isDelta(mutation));
+    }
+  }
 }

@@ -17,6 +17,7 @@ import type {
   DeleteSpec,
   Durability,
   IncrementOptions,
+  MutateRowsOptions,
   Mutation,
   MutationOptions,
   Operation,
@@ -94,8 +95,10 @@ export interface PortableTable {
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]>;
   /** Applies mutations of one row atomically. See {@link Table.mutateRow}. */
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<WithOptionalTso<MutationResult>>;
-  /** Applies puts and deletes to rows of one region atomically. See {@link Table.mutateRows}. */
+  /** Applies mutations to rows of one region atomically. See {@link Table.mutateRows}. */
   mutateRows(mutations: readonly Mutation[]): Promise<bigint | null>;
+  /** Applies mutations to rows of one region if all conditions hold. See {@link Table.mutateRows}. */
+  mutateRows(mutations: readonly Mutation[], options: MutateRowsOptions): Promise<MutateRowsResult>;
   /** Adds to 8-byte counters and returns the new cells. See {@link Table.increment}. */
   increment(
     row: Bytes,
@@ -301,10 +304,16 @@ export interface Table extends PortableTable {
    */
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult>;
   /**
-   * Applies puts and deletes to rows of one region atomically, and returns the TSO. Throws
-   * WrongRegionException for rows of several regions.
+   * Applies mutations to rows of one region atomically, and returns the TSO. Throws
+   * WrongRegionException for rows of several regions, and IllegalArgumentException if a column that
+   * is incremented or appended to is written twice.
    */
   mutateRows(mutations: readonly Mutation[]): Promise<bigint>;
+  /**
+   * Applies the mutations only if all conditions hold, and returns whether they did. Throws
+   * UnsupportedOperationException, before any write, if the server cannot check conditions.
+   */
+  mutateRows(mutations: readonly Mutation[], options: MutateRowsOptions): Promise<MutateRowsResult>;
   /**
    * Adds to 8-byte big-endian counters and returns the new cells. An absent cell counts as 0. If a
    * list names a column twice, both amounts see the old value and the last one wins, as in HBase.
@@ -452,6 +461,9 @@ export interface CheckAndMutateResult {
   /** The new cells of increments and appends, or null. */
   readonly result: Result | null;
 }
+
+/** The result of a conditional `mutateRows`. As in HBase, it has no cells. */
+export type MutateRowsResult = Omit<CheckAndMutateResult, 'result'>;
 
 /**
  * The outcome of an operation that failed within a batch. `error` is a StoreException unless the

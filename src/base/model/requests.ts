@@ -269,6 +269,15 @@ export interface FilterCondition {
   readonly timeRange?: TimeRange;
 }
 
+/** A condition of `mutateRows`, on any row of the region. */
+export type RowCondition = Condition & { readonly row: Bytes };
+
+/** The options of a conditional `mutateRows`. */
+export interface MutateRowsOptions {
+  /** The mutations are applied only if all of these hold. They see the rows before the mutations. */
+  readonly conditions: readonly RowCondition[];
+}
+
 /** One conditional change of a row, for `checkAndMutateAll` and batches. */
 export interface CheckAndMutate {
   readonly checkAndMutate: Bytes;

@@ -5,7 +5,7 @@ export const methodNames = (names: string): ReadonlySet<unknown> => new Set(name
 
 export const TABLE: ReadonlySet<unknown> = methodNames(`put get getMany exists delete count explain
   replace batch mutateRow mutateRows increment append checkAndMutate checkAndMutateAll fillIndex
-  refreshIndex`);
+  refreshIndex mutateRowsIf`);
 
 /** Returns the method's result. Throws IllegalArgumentException if `allowed` does not list it. */
 export function callMethod(
@@ -16,5 +16,7 @@ export function callMethod(
 ): unknown {
   if (!allowed.has(method))
     throw new IllegalArgumentException(`the method ${shown(method)} is unknown`);
-  return Reflect.apply(Reflect.get(object, method as string) as () => unknown, object, args);
+  // A name of its own makes earlier releases refuse the call, whose conditions they would ignore.
+  const name = method === 'mutateRowsIf' ? 'mutateRows' : (method as string);
+  return Reflect.apply(Reflect.get(object, name) as () => unknown, object, args);
 }

@@ -18,7 +18,7 @@ const PROJECTS = {
     ...API,
     'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
     'test/process/{client/declared_tables,client/queries,client/indexes,cli/typed_tables}.test.ts',
-    'test/process/client/record_expiry.test.ts',
+    'test/process/client/{record_expiry,mutate_rows}.test.ts',
     'test/unit/protocol/client/copying.test.ts',
     'test/unit/tools/migration/cluster_schemas.test.ts',
     KEYS,
@@ -26,6 +26,7 @@ const PROJECTS = {
   zk: [...API, PAGES],
   faults: FAULTS,
   migration: ['test/interop/hbase-cluster/migration.cluster.ts'],
+  old: ['test/interop/hbase-cluster/old_endpoint.cluster.ts'],
   oracle: ['test/process/tso/failover.test.ts'],
 };
 

@@ -510,9 +510,9 @@ describe('several mutations', () => {
       text: "row='z'",
     },
     {
-      name: 'mutateRows with an increment',
-      call: (t) => t.mutateRows([{ increment: 'a', amounts: { 'g:n': 1 } }]),
-      text: 'mutateRows takes puts and deletes',
+      name: 'mutateRows with two increments of a column',
+      call: (t) => t.mutateRows([1, -1].map((n) => ({ increment: 'a', amounts: { 'g:n': n } }))),
+      text: "column g:n of row 'a' twice",
     },
     { name: 'mutateRow of nothing', call: (t) => t.mutateRow('a', []), text: 'No mutations' },
     { name: 'mutateRows of nothing', call: (t) => t.mutateRows([]), text: 'No mutations' },

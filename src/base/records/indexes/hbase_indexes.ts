@@ -143,7 +143,7 @@ export function withMaintainedWrites<T extends PortableTable>(
       const described = await known.reload();
       const scan: PortableTable['scan'] = (range = {}) =>
         table.scan(scanOfRecords(described, range));
-      const rows = { scan, batch, mutateRows: (all: readonly Mutation[]) => table.mutateRows(all) };
+      const rows = { scan, batch, mutateRows: table.mutateRows.bind(table) };
       return deleteRange({ table: rows, regions: null }, ...args);
     },
   };

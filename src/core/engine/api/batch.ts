@@ -104,7 +104,7 @@ class Batch {
       const result = this.#target.get(request, this.#written!.has(mapKeyOf(request.row)));
       return this.#await(result.then(toOperationResult), index, false);
     }
-    this.#await(this.#target.write(request), index, request.condition !== null);
+    this.#await(this.#target.write(request), index, request.conditions.length > 0);
     this.#written?.add(mapKeyOf(request.row));
   }
 

@@ -6,6 +6,7 @@ import {
   PagedScanner,
   checkAndMutateAll,
   deleteRange,
+  mutateRows,
   toCheckedWrite,
   toExists,
   toRead,
@@ -13,7 +14,6 @@ import {
   toReplace,
   toRowWrite,
   toRows,
-  toRowsWrite,
   toScan,
   toWrite,
 } from '../../../base/front/index.ts';
@@ -46,6 +46,8 @@ import type {
   ExplainTarget,
   GroupTransaction,
   IncrementOptions,
+  MutateRowsOptions,
+  MutateRowsResult,
   Mutation,
   MutationResult,
   Operation,
@@ -231,7 +233,7 @@ export class EmbeddedTable implements Table, IndexHost {
   }
 
   /** Runs a write, and resolves after the `onHidden` of its puts was called. May throw. */
-  #write({ kind, mutations, condition }: WriteRequest): Promise<CheckAndMutateResult> {
+  #write({ kind, mutations, conditions }: WriteRequest): Promise<CheckAndMutateResult> {
     const { name } = this;
     const first = mutations[0]!;
     const isWatched = mutations.some(({ onHidden }) => onHidden !== undefined);
@@ -242,8 +244,8 @@ export class EmbeddedTable implements Table, IndexHost {
     this.#engine.lostPuts.check(name, mutations);
     const answer =
       kind === 'mutateRows'
-        ? this.#byteRows.mutateRows(name, mutations, [])
-        : this.#byteRows.mutateRow(name, mutations, condition, this.#timing);
+        ? this.#byteRows.mutateRows(name, mutations, conditions)
+        : this.#byteRows.mutateRow(name, mutations, conditions[0] ?? null, this.#timing);
     if (!isWatched) return this.#paced(answer);
     return this.#engine.track(async () => {
       const outcome = await answer;
@@ -312,9 +314,11 @@ export class EmbeddedTable implements Table, IndexHost {
     return checkAndMutateAll(checks, (operations) => this.#batch(operations));
   }
 
-  async mutateRows(given: readonly Mutation[]): Promise<bigint> {
+  mutateRows(given: readonly Mutation[]): Promise<bigint>;
+  mutateRows(given: readonly Mutation[], options: MutateRowsOptions): Promise<MutateRowsResult>;
+  async mutateRows(given: readonly Mutation[], options?: MutateRowsOptions): Promise<unknown> {
     this.#engine.checkOpen();
-    return tsoOf(await this.#write(toRowsWrite(given)));
+    return mutateRows(given, options, (request) => this.#write(request));
   }
 
   transact<T>(

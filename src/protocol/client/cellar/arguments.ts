@@ -95,8 +95,13 @@ export function scanOptions(request: ScanRequest): Members {
   return options;
 }
 
-/** Returns a condition. Throws as `toFilterSpec` does. */
-export function conditionOf(condition: CallerCondition): Members {
+/** Returns the conditions of a write. Throws as `toFilterSpec` does. */
+export const conditionsOf = ({ kind, conditions }: WriteRequest): Members[] =>
+  conditions.map((one) =>
+    kind === 'mutateRows' ? { row: one.row, ...conditionOf(one) } : conditionOf(one),
+  );
+
+function conditionOf(condition: CallerCondition): Members {
   const { comparison, givenFilter, givenValue: value } = condition;
   const timeRange = condition.timeRange.isAllTime ? undefined : rangeOf(condition.timeRange);
   if (comparison === null) {
@@ -124,18 +129,18 @@ export class WriteArguments {
   /** Each `onHidden` is sent as `{ listener }`, with its index in this list. */
   readonly listeners: HiddenListener[] = [];
 
-  /** Returns the call of a write. `nonce` stands for all its mutations; `condition` is its own. */
+  /** Returns the call of a write. `nonce` stands for all its mutations; `conditions` are its own. */
   call(
     { kind, row, mutations }: WriteRequest,
     nonce: Nonce | undefined,
-    condition: Members | null,
+    conditions: readonly Members[],
   ): MethodCall {
     if (kind === 'single') return this.mutation(mutations[0]!, nonce);
     const list = mutations.map((one, i) =>
       operationOf(this.mutation(one, i === 0 ? nonce : undefined)),
     );
-    if (kind === 'mutateRows') return [kind, list];
-    return condition === null ? [kind, row, list] : [kind, row, condition, list];
+    if (kind !== 'mutateRows') return [kind, row, ...conditions, list];
+    return conditions.length === 0 ? [kind, list] : ['mutateRowsIf', list, { conditions }];
   }
 
   /** Returns the call of one mutation. `nonce` is for one that has none. */

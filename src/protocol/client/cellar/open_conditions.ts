@@ -29,7 +29,7 @@ export interface OpenCondition {
   readonly key: string;
   readonly request: WriteRequest;
   readonly write: Write;
-  /** The condition in the call's arguments; null if the write has none. */
+  /** The first condition in the call's arguments; null if the write has none. */
   readonly sent: Record<string, unknown> | null;
 }
 
@@ -39,29 +39,31 @@ export class OpenConditions {
   readonly uniqueTables: Set<string> = new Set();
   readonly #rows = new Map<string, { count: number; last: Write }>();
 
-  /** Records a write. If it reads its one row, it returns what to pass to `close`. */
+  /** Records a write. If it reads, it returns what to pass to `close` for each of its rows. */
   add(
     table: string,
     request: WriteRequest,
     nonce: Nonce | undefined,
     sent: OpenCondition['sent'],
-  ): OpenCondition | null {
-    const { kind, mutations } = request;
+  ): OpenCondition[] {
+    const { mutations, conditions } = request;
     const isUnique = this.uniqueTables.has(table);
-    const reads =
-      sent !== null || (kind !== 'mutateRows' && (isUnique || !mutations.every(isBlind)));
-    if (!reads && this.#rows.size === 0) return null;
+    const reads = sent !== null || isUnique || !mutations.every(isBlind);
+    const open: OpenCondition[] = [];
+    if (!reads && this.#rows.size === 0) return open;
     const isIncrement = !isUnique && mutations.every(({ type }) => type === MUTATE_INCREMENT);
-    const keys = new Set(mutations.map(({ row }) => `${table} ${mapKeyOf(row)}`));
+    const keys = new Set(
+      [...mutations, ...conditions].map(({ row }) => `${table} ${mapKeyOf(row)}`),
+    );
     for (const key of keys) {
       const write = { nonce, isIncrement, next: null };
       const row = this.#rows.get(key);
       if (row !== undefined) row.last = row.last.next = write;
       if (!reads) continue;
       this.#rows.set(key, { count: (row?.count ?? 0) + 1, last: write });
-      return { key, request, write, sent };
+      open.push({ key, request, write, sent });
     }
-    return null;
+    return open;
   }
 
   close({ key }: OpenCondition): void {
@@ -88,7 +90,7 @@ export async function failOvertaken(
     if (nonces.length === 0 || !(await isAnyCommitted(nonces))) continue;
     if (sent === null) refuse(request);
     else {
-      for (const name of Object.keys(sent)) delete sent[name];
+      for (const name of Object.keys(sent)) if (name !== 'row') delete sent[name];
       sent['filter'] = { type: 'FilterAllFilter' };
     }
   }

@@ -5,6 +5,7 @@ import {
   checkExplainTarget,
   deleteRange,
   failed,
+  mutateRows,
   sendBatch,
   toCheckedWrite,
   toRead,
@@ -13,7 +14,6 @@ import {
   toRequest,
   toRowWrite,
   toRows,
-  toRowsWrite,
   toScan,
   toWrite,
 } from '../../../base/front/index.ts';
@@ -24,6 +24,9 @@ import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import type { IndexHost } from '../../../base/model/index.ts';
 import type {
   Bytes,
+  MutateRowsOptions,
+  MutateRowsResult,
+  Mutation,
   Operation,
   OperationOutcome,
   ReadOptions,
@@ -33,8 +36,14 @@ import type { ScanOptions } from '../../../base/model/index.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
 import { cellKeysOf, ownRow } from '../../../base/mutation/index.ts';
 import type { HiddenReport } from '../../wire/extension/index.ts';
-import { lacksReplace } from '../errors.ts';
-import { WriteArguments, conditionOf, operationOf, readOptions, scanOptions } from './arguments.ts';
+import { UnsupportedOperationException, lacksReplace } from '../errors.ts';
+import {
+  WriteArguments,
+  conditionsOf,
+  operationOf,
+  readOptions,
+  scanOptions,
+} from './arguments.ts';
 import type { MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
 import type { Call } from './link.ts';
@@ -102,6 +111,11 @@ export function serverTable(
   // In a folder's holder, the embedded table makes the request itself.
   const write = <T>(method: string, args: unknown[], request: () => WriteRequest): Promise<T> =>
     invoker.isDirect ? invoker.write(target, method, ...args) : send(request);
+  const sendRows = (request: WriteRequest): Promise<MutateRowsResult> =>
+    send<bigint | MutateRowsResult>(() => request).then(
+      (result) => (typeof result === 'bigint' ? { processed: true, tso: result } : result),
+      throwExplained,
+    );
   const batch = (operations: readonly Operation[]): Promise<OperationOutcome[]> =>
     whileOpen(invoker, () => {
       if (invoker.isDirect && Array.isArray(operations) && operations.every(hasNoFilter)) {
@@ -130,9 +144,7 @@ export function serverTable(
       write('put', [row, values, options], () => toWrite({ put: row, values, options })),
     replace: (row, values, options) =>
       write<bigint>('replace', [row, values, options], () => toReplace(row, values, options)).catch(
-        (error: unknown) => {
-          throw explained(error);
-        },
+        throwExplained,
       ),
     deleteRange: (...args) =>
       deleteRange({ table, regions: () => invoker.read(['connection'], 'regions', name) }, ...args),
@@ -144,7 +156,10 @@ export function serverTable(
     append: (row, values, options) =>
       write('append', [row, values, options], () => toWrite({ append: row, values, options })),
     mutateRow: (row, list) => write('mutateRow', [row, list], () => toRowWrite(row, list)),
-    mutateRows: (list) => write('mutateRows', [list], () => toRowsWrite(list)),
+    mutateRows: ((list: readonly Mutation[], options?: MutateRowsOptions) =>
+      invoker.isDirect && options === undefined
+        ? invoker.write(target, 'mutateRows', list)
+        : whileOpen(invoker, () => mutateRows(list, options, sendRows))) as Table['mutateRows'],
     checkAndMutate: (row, condition, action) => send(() => toCheckedWrite(row, condition, action)),
     batch: (operations, options = {}) => batchWith(options, () => batch(operations)),
     checkAndMutateAll: (checks) => checkAndMutateAll(checks, batch),
@@ -157,8 +172,20 @@ export function serverTable(
 /** The released servers announce no features. They refuse a replace, alone or in a batch, like this. */
 const UNKNOWN_REPLACE = /^(the method 'replace' is unknown|An operation needs one of)/;
 
-const explained = (error: unknown): unknown =>
-  UNKNOWN_REPLACE.test(toError(error).message) ? lacksReplace() : error;
+const UNKNOWN_ROWS_WRITE = /^(the method 'mutateRowsIf' is unknown|mutateRows takes puts and)/;
+
+function explained(error: unknown): unknown {
+  const { message } = toError(error);
+  if (UNKNOWN_REPLACE.test(message)) return lacksReplace();
+  if (!UNKNOWN_ROWS_WRITE.test(message)) return error;
+  return new UnsupportedOperationException(
+    'mutateRows with more than puts and deletes needs a later release than 0.6.0 in the server, or in the process that holds the folder: upgrade it, or use transact',
+  );
+}
+
+function throwExplained(error: unknown): never {
+  throw explained(error);
+}
 
 /** Returns what `call` returns, and rejects if it throws or the connection is closed. */
 function whileOpen<T>(invoker: Invoker, call: () => Promise<T>): Promise<T> {
@@ -192,14 +219,14 @@ class RemoteWrite {
   /** Adds a write, and returns its call. Throws as `toFilterSpec` does. */
   call(request: WriteRequest): MethodCall {
     const { repeatsWrites, session, conditions } = this.#invoker;
-    const condition = request.condition && conditionOf(request.condition);
+    const sent = conditionsOf(request);
     // Puts need a nonce too: a repeat must not apply a put again over the increment that followed it.
     const needsNonce = repeatsWrites && request.mutations.every(({ nonce }) => nonce === null);
     const nonce = needsNonce ? session.takeNonce() : undefined;
-    const open = repeatsWrites ? conditions.add(this.#table, request, nonce, condition) : null;
-    if (open !== null) this.#conditions.push(open);
+    const open = repeatsWrites ? conditions.add(this.#table, request, nonce, sent[0] ?? null) : [];
+    for (const one of open) this.#conditions.push(one);
     this.#requests.push(request);
-    return this.#arguments.call(request, nonce, condition);
+    return this.#arguments.call(request, nonce, sent);
   }
 
   /** As `call`, for an operation of a batch. */

@@ -78,7 +78,8 @@ export function checkWrite({ nonce, onHidden }: CallerMutation): void {
   }
 }
 
-function convertCondition(condition: CallerCondition): Uint8Array {
+/** Returns a Condition message. Throws as `toFilterSpec` does, and PlainIOException for NO_OP. */
+export function convertCondition(condition: CallerCondition): Uint8Array {
   const { row, comparison, timeRange, givenFilter, givenValue: value } = condition;
   if (comparison === null) return encodeCondition(row, toFilterSpec(givenFilter!), timeRange);
   const { family, qualifier, operator, isEmpty } = comparison;
@@ -91,14 +92,18 @@ function convertCondition(condition: CallerCondition): Uint8Array {
   );
 }
 
-/** Returns the action of a request. Throws UnsupportedOperationException for what HBase lacks. */
+/**
+ * Returns the action of a request, without the conditions of `mutateRows`, which a Multi cannot
+ * carry. Throws UnsupportedOperationException for what HBase lacks.
+ */
 export function toAction(request: BatchRequest): Action {
   if (request.kind === 'get') return getAction(request.row, getOptions(request.spec));
   request.mutations.forEach(checkWrite);
   if (request.kind === 'single') return writeAction(request.mutations[0]!);
   // The server locks the rows in this order.
   const mutations = request.mutations.toSorted((a, b) => compareBytes(a.row, b.row));
-  const condition = request.condition === null ? null : convertCondition(request.condition);
+  const condition =
+    request.kind === 'checkAndMutate' ? convertCondition(request.conditions[0]!) : null;
   return { row: mutations[0]!.row, get: null, mutations, condition, isAtomic: true };
 }
 

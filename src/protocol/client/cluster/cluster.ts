@@ -28,6 +28,8 @@ export class Cluster {
   readonly lostPuts: LostPutWarning = new LostPutWarning(null);
   /** Whether the server is Cellar. */
   isCellar: boolean = false;
+  /** The addresses of the servers whose MultiRowMutationEndpoint is known to check conditions. */
+  readonly checkingServers: Set<string> = new Set();
   readonly #registry: Registry;
   #master: Address | null = null;
 

@@ -3,6 +3,7 @@ import {
   FIRST_KEY,
   checkAndMutateAll,
   deleteRange,
+  mutateRows,
   sendBatch,
   toCheckedWrite,
   toRead,
@@ -11,7 +12,6 @@ import {
   toRequest,
   toRowWrite,
   toRows,
-  toRowsWrite,
   toScan,
   toWrite,
 } from '../../../base/front/index.ts';
@@ -31,6 +31,8 @@ import type {
   DeleteSpec,
   FilterSpec,
   IncrementOptions,
+  MutateRowsOptions,
+  MutateRowsResult,
   Mutation,
   MutationOptions,
   MutationResult,
@@ -66,6 +68,7 @@ import { toScanFilter } from '../portable_filter.ts';
 import { remoteScanner } from '../scanner.ts';
 import {
   checkRead,
+  convertCondition,
   getAction,
   getOptions,
   toAction,
@@ -78,6 +81,7 @@ import { groupCells } from './cells.ts';
 import type { RawCell } from './cells.ts';
 import type { Cluster, RegionCall } from './cluster.ts';
 import { MultiRun } from './multi.ts';
+import { callMultiRow } from './multi_row.ts';
 import { RegionScan } from './region_scan.ts';
 import { isReplace, runWithReplaces } from './replace.ts';
 import type { RowAccess } from './replace.ts';
@@ -268,10 +272,30 @@ export class HBaseTable implements PortableTable {
     return { tso: null, result };
   }
 
-  /** An atomic RegionAction takes several rows, and needs no coprocessor. */
-  async mutateRows(mutations: readonly Mutation[]): Promise<null> {
-    await this.#atomic(toRowsWrite(mutations));
-    return null;
+  mutateRows(mutations: readonly Mutation[]): Promise<null>;
+  mutateRows(mutations: readonly Mutation[], options: MutateRowsOptions): Promise<MutateRowsResult>;
+  mutateRows(mutations: readonly Mutation[], options?: MutateRowsOptions): Promise<unknown> {
+    return mutateRows(mutations, options, async (request) => {
+      if (request.conditions.length > 0)
+        return { processed: await this.#mutateRowsIf(request), tso: null };
+      // An atomic RegionAction takes several rows, and needs no coprocessor.
+      await this.#atomic(request);
+      return { processed: true, tso: null };
+    });
+  }
+
+  #mutateRowsIf(request: WriteRequest): Promise<boolean> {
+    const { mutations } = this.#toAction(request);
+    const call = {
+      method: 'mutateRows',
+      table: this.#table,
+      rows: [...mutations, ...request.conditions].map(({ row }) => row),
+      mutations,
+      conditions: request.conditions.map(convertCondition),
+    };
+    return this.#cluster.session.run(`mutateRows on table '${this.name}'`, this.#limits, (op) =>
+      callMultiRow(op, this.#cluster, call),
+    );
   }
 
   async checkAndMutate(

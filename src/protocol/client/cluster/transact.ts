@@ -12,17 +12,13 @@ import type {
   PortableTransaction,
   TransactResult,
 } from '../../../base/model/index.ts';
-import { checkRow } from '../../../base/mutation/index.ts';
 import type { ByteMutation } from '../../../base/mutation/index.ts';
-import { writeMutation } from '../../wire/client/index.ts';
-import { Fields, ProtoWriter } from '../../wire/index.ts';
-import { UnsupportedOperationException, notOnHBase } from '../errors.ts';
+import { notOnHBase } from '../errors.ts';
 import type { Limits } from '../options.ts';
-import { codeOf, requestOf } from '../rpc/session.ts';
 import type { Operation } from '../rpc/session.ts';
 import type { Cluster } from './cluster.ts';
+import { callMultiRow } from './multi_row.ts';
 import { OutsideWrites } from './own_writes.ts';
-import { copyMessage } from './registry.ts';
 import { TransactAttempt } from './transact_attempt.ts';
 import type { RowAccess } from './replace.ts';
 
@@ -51,7 +47,11 @@ export async function transact<T>(
     const region = await run((op) => findRegion(op, cluster, request.region));
     const tx = new TransactAttempt(access, region);
     const commit = (writes: readonly ByteMutation[]): Promise<boolean> =>
-      run((op) => mutateRows(op, cluster, table, tx, writes));
+      run((op) => {
+        const conditions = tx.conditions(writes.length > 0);
+        const call = { method: 'transact', table, rows: tx.rows, mutations: writes, conditions };
+        return callMultiRow(op, cluster, call);
+      });
     const list = new OperationList();
     const outcome = await cluster.work.run(outside, () =>
       list.runWork(() => work(transactionTable(list, tx))),
@@ -86,48 +86,4 @@ export function regionNamed<R extends PortableRegion>(regions: readonly R[], nam
   const found = regions.find((region) => region.encodedName === name || bytes.equals(region.name));
   if (found === undefined) throw new UnknownRegionException(`Region ${shown(name)} was not found`);
   return found;
-}
-
-/** Returns whether the conditions held (MultiRowMutation.proto: MutateRowsRequest). */
-async function mutateRows(
-  op: Operation,
-  cluster: Cluster,
-  table: string,
-  tx: TransactAttempt,
-  writes: readonly ByteMutation[],
-): Promise<boolean> {
-  const body = new ProtoWriter();
-  for (const mutation of writes) writeMutation(body, 1, mutation, null);
-  for (const condition of tx.conditions(writes.length > 0)) body.bytes(5, condition);
-  const { rows } = tx;
-  try {
-    const response = await cluster.callRegion(op, {
-      table,
-      row: rows[0]!,
-      isRepeatable: writes.length === 0,
-      decode: copyMessage,
-      request: (location) => {
-        // The region may have split since the work began.
-        for (const row of rows) checkRow(row, tx, location, 'transact');
-        const writer = new ProtoWriter();
-        writer.bytes(1, location.specifier);
-        const call = writer.begin(2);
-        writer.bytes(1, rows[0]!);
-        writer.string(2, 'MultiRowMutationService');
-        writer.string(3, 'MutateRows');
-        writer.bytes(4, body.take());
-        writer.end(call);
-        return requestOf('ExecService', writer.take());
-      },
-    });
-    const processed = new Fields(response).message(2)?.message(2)?.big(1) ?? null;
-    if (processed !== null) return processed !== 0n;
-  } catch (error) {
-    if (codeOf(error) !== 'UnknownProtocolException') throw error;
-    throw new UnsupportedOperationException(
-      `transact needs org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint on table '${table}': add it to hbase.coprocessor.region.classes or to the table's coprocessors`,
-      { cause: error },
-    );
-  }
-  throw op.unknown('the server is older than HBase 2.4 and ignores conditions');
 }

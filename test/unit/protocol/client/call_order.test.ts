@@ -42,6 +42,29 @@ test('a repeated condition does not see the write that was called after it', asy
   expect([(await checked).processed, await table.exists('a')]).toEqual([false, true]);
 });
 
+test.each(['a', 'b', 'c'])(
+  'a repeated mutateRows does not follow the later write of row %s',
+  async (row) => {
+    await using proxy = await proxiedServer();
+    await using db = await connect(proxy.url, { retryWrites: true });
+    const table = db.table('t');
+    const move = (value) =>
+      table.mutateRows(
+        ['a', 'b'].map((increment) => ({ increment, amounts: { 'f:n': 1 } })),
+        { conditions: [{ row: 'c', column: 'f:q', value }] },
+      );
+    // Another client makes the condition hold before the repeat.
+    proxy.loseNextResponse(() => void proxy.store.table('t').put('c', VALUES).then(proxy.cut));
+    const refused = move('1');
+    await table.put(row, { 'f:later': '' });
+    expect((await refused).processed).toBe(false);
+    proxy.loseNextResponse();
+    const applied = move('1');
+    await table.put(row, { 'f:later': '' });
+    expect([(await applied).processed, (await table.get('b')).int64('f:n')]).toEqual([true, 1n]);
+  },
+);
+
 test.each([
   ['text', 'f:q', 'DoNotRetryIOException'],
   [1n, 'no:q', 'NoSuchColumnFamilyException'],
