@@ -6,8 +6,7 @@ import type { ClientSession } from './session.ts';
 
 const LONG_POLLS = methodNames('feedNext feedWait taskNext');
 /** The methods whose first or second argument is a table's name or descriptor. */
-const TABLE_FIRST =
-  methodNames(`scanOpen reporting transactBegin files regions createTable alterTable
+const TABLE_FIRST = methodNames(`scanOpen reporting files regions createTable alterTable
   addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
   tableExists describeTable flush compact bulkLoad split mergeRegions normalize vacuum`);
 const TABLE_SECOND = methodNames('snapshot cloneSnapshot get scan');
@@ -34,9 +33,12 @@ export function nameCall(session: ClientSession, call: Call): Partial<RpcAnswer>
 
 function findTable(session: ClientSession, { method, args }: Call): unknown {
   const [first, second, third] = args;
+  if (method === 'transactBegin') return first ?? memberOf(memberOf(args[4], 0), 1);
   if (TABLE_FIRST.has(method)) return memberOf(first, 'name') ?? first;
   if (TABLE_SECOND.has(method)) return second;
   if (method === 'transactCall') return third ?? session.tableOf(first);
+  // A list of operations is named by its first.
+  if (method === 'transactCalls') return memberOf(memberOf(second, 0), 1) ?? session.tableOf(first);
   // A commit over several tables is named by its first write.
   if (method === 'transactEnd') return session.tableOf(first) ?? memberOf(memberOf(second, 0), 0);
   return session.tableOf(first);

@@ -24,12 +24,14 @@ import type {
 } from '../../base/model/index.ts';
 import { toDurability } from '../../base/mutation/index.ts';
 import type {
+  CallOutcome,
   HiddenReport,
   QueuedWrite,
   ReadyFeeds,
   ScanPage,
   TableShapes,
   TaskStep,
+  TransactCall,
   TransactStep,
 } from '../../protocol/wire/extension/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
@@ -62,7 +64,7 @@ interface Resource {
 interface KeptResource extends LeasedResource {
   readonly resource: Resource;
   readonly table: string | null;
-  /** For a scanner, the number of the call that opened it. */
+  /** For a scanner or a transaction, the number of the call that opened it. */
   readonly callNumber: unknown;
 }
 
@@ -163,7 +165,7 @@ export class ClientSession {
   }
 
   #keep(id: string, resource: Resource, table: string | null = null, requestBytes = 0): void {
-    const callNumber = id.startsWith('scan') ? this.callNumber : null;
+    const callNumber = /^(scan|transaction)/.test(id) ? this.callNumber : null;
     const kept = { id, resource, table, callNumber, requestBytes, isBusy: false, renewedMs: 0 };
     this.#resources.set(id, kept);
     this.#all.add(kept);
@@ -181,7 +183,7 @@ export class ClientSession {
     return this.#resources.get(id as string)?.table ?? null;
   }
 
-  /** Stops the read of this call. If it has opened a scanner, the client has never got its id. */
+  /** Stops the read of this call, and releases what it has opened: the client never got that id. */
   cancel(number: unknown): void {
     if (typeof number !== 'number') return;
     this.reads.cancel(number);
@@ -348,12 +350,16 @@ export class ClientSession {
     return this.caller.tableShapes();
   }
 
-  /** Begins a transaction over one region of `table`, or over all tables if `table` is null. */
+  /**
+   * Begins a transaction over one region of `table`, or over all tables if `table` is null, and runs
+   * `calls` in it.
+   */
   transactBegin(
     table: string | null,
     target: TransactTarget,
     given: TransactOptions = {},
     nonce?: Nonce,
+    calls?: TransactCall[],
   ): Promise<TransactStep> {
     requireObject(given, 'Options of transact');
     const options = nonce === undefined ? given : { ...given, nonce };
@@ -369,7 +375,13 @@ export class ClientSession {
         table === null ? toTransact(work, options) : toRegionTransact(table, target, work, options);
       return caller.transact(request, { id, session: this }, work);
     });
-    return this.#step(id, step);
+    const withOutcomes = async (next: TransactStep): Promise<TransactStep> =>
+      next.state === 'work' ? { ...next, outcomes: await transaction.callAll(calls!) } : next;
+    return this.#step(id, calls === undefined ? step : step.then(withOutcomes));
+  }
+
+  transactCalls(id: string, calls: TransactCall[]): Promise<CallOutcome[]> {
+    return this.#find<DrivenTransaction>('transaction', id).callAll(calls);
   }
 
   transactCall(

@@ -1,6 +1,6 @@
 /** An embedded transaction whose work is done by a client, one call at a time. */
 import { withOption } from '../../base/model/argument_copy.ts';
-import { IllegalArgumentException } from '../../base/model/index.ts';
+import { IllegalArgumentException, requireArray } from '../../base/model/index.ts';
 import type {
   GroupTransaction,
   ScanOptions,
@@ -9,8 +9,10 @@ import type {
 } from '../../base/model/index.ts';
 import type { RegionBounds } from '../../base/mutation/index.ts';
 import type {
+  CallOutcome,
   HiddenReport,
   QueuedWrite,
+  TransactCall,
   TransactStep,
   WorkStep,
 } from '../../protocol/wire/extension/index.ts';
@@ -68,6 +70,7 @@ export class DrivenTransaction {
           state: 'work',
           id: this.#id,
           region,
+          takesLists: true,
           ...this.#describeStore(),
         });
       });
@@ -101,6 +104,19 @@ export class DrivenTransaction {
       args[0] = withOption(args[0] as ScanOptions, 'signal', signal);
     }
     return this.#callOn(work.tx, table, method, args);
+  }
+
+  /** Begins all operations in their order, and returns the outcome of each. */
+  callAll(calls: readonly TransactCall[]): Promise<CallOutcome[]> {
+    requireArray(calls, 'The operations of a transaction');
+    const outcomes = calls.map(async (call): Promise<CallOutcome> => {
+      try {
+        return [true, await this.call(...call)];
+      } catch (error) {
+        return [false, error];
+      }
+    });
+    return Promise.all(outcomes);
   }
 
   /** Ends the work with its last writes, or with null if it failed. Returns the next step. */

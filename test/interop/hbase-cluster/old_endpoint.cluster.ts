@@ -10,7 +10,10 @@ test('an HBase that ignores conditions is refused before any write', async () =>
   await db.admin.createTable({ name: 't', families: ['f'] });
   const table = db.table('t');
   const values = { 'f:q': 'v' };
-  const refusal = { code: 'UnsupportedOperationException', message: expect.stringContaining('ignores the conditions') };
+  const refusal = {
+    code: 'UnsupportedOperationException',
+    message: expect.stringContaining('ignores the conditions'),
+  };
   const conditions = [{ row: 'a', column: 'f:q', value: 'other' }];
   await expect(table.mutateRows([{ put: 'a', values }], { conditions })).rejects.toMatchObject(
     refusal,

@@ -1,6 +1,6 @@
 /** Calls methods of a Cellar server's embedded API through its extension of the RPC. */
 import { resolve } from 'node:path';
-import { toError } from '../../../io/index.ts';
+import { afterMicrotasks, toError } from '../../../io/index.ts';
 import type { ExtensionTarget } from '../../wire/extension/index.ts';
 import { withSignal } from '../options.ts';
 import type { Limits } from '../options.ts';
@@ -77,9 +77,28 @@ export class Invoker {
       .catch(() => undefined);
   }
 
+  get adminCalls(): number {
+    return this.#link.adminCalls;
+  }
+
+  /** Calls `send` when the microtasks have run or, if that is sooner, before the connection's next call. */
+  beforeNextCall(send: () => void): void {
+    this.#link.delayed.push(send);
+    // Outside a microtask, `afterMicrotasks` would resolve before any has run.
+    void Promise.resolve()
+      .then(afterMicrotasks)
+      .then(() => this.#sendDelayed());
+  }
+
+  #sendDelayed(): void {
+    const { delayed } = this.#link;
+    if (delayed.length > 0) for (const send of delayed.splice(0)) send();
+  }
+
   /** Makes a call after those made before it. The caller may reuse the arguments at once. */
   invoke<T>(call: Call): Promise<T> {
     const { target, method, args } = call;
+    this.#sendDelayed();
     try {
       if (!this.#isPart) this.session.checkOpen();
       if (this.isDirect) return this.#link.direct!(target, method, args) as Promise<T>;

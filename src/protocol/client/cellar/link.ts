@@ -69,6 +69,8 @@ export interface Call {
   readonly needsDefault?: boolean;
   /** It is pointless once the socket is lost, so it does not wait for the server to return. */
   readonly endsWithSocket?: boolean;
+  /** Default: that of the running code. */
+  readonly scope?: WorkScope;
 }
 
 export const NOTICE_LIMITS: Limits = { timeoutMs: 1000, signal: undefined };
@@ -102,6 +104,10 @@ export class Link {
   readonly folder: SharedFolder | null;
   readonly conditions: OpenConditions = new OpenConditions();
   readonly feedWaits: FeedWaits = new FeedWaits();
+  /** Counts the calls that may have changed a schema. */
+  adminCalls = 0;
+  /** Functions that each make a call, which must go before any later one. */
+  readonly delayed: (() => void)[] = [];
   readonly #options: LinkOptions;
   readonly #line = new CallLine(() => this.#local !== null);
   /** The socket on which the durability was sent, and the default that its peer applies. */
@@ -127,7 +133,8 @@ export class Link {
     const line = this.#line;
     const { target, method, args, isRepeatable } = call;
     const place = line.join();
-    const scope = currentScope();
+    const scope = call.scope ?? currentScope();
+    if (target[0] === 'admin') this.adminCalls++;
     const encode = (): Uint8Array =>
       encodeCall(this.#options.authorization, target, method, args, scope, place.number);
     let message = encode();
@@ -170,7 +177,8 @@ export class Link {
       }
     } finally {
       line.leave(place);
-      if (response === null && mayBeRunning && isLongRead(method)) this.#cancel(place);
+      const isCancellable = isLongRead(method) || method === 'transactBegin';
+      if (response === null && mayBeRunning && isCancellable) this.#cancel(place);
     }
     if (response[0] !== true) throw response[1];
     return response[1];

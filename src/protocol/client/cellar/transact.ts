@@ -3,16 +3,22 @@
  * conflicts and turns, and waits within each attempt while the client runs the caller's work.
  */
 import type { TransactRequest, WorkOutcome } from '../../../base/front/index.ts';
-import { currentScope, runInScope } from '../../../io/index.ts';
+import { currentScope, isError, runInScope } from '../../../io/index.ts';
 import type { Nonce, ReadSpec, TransactResult } from '../../../base/model/index.ts';
 import { durabilityWord } from '../../../base/mutation/index.ts';
-import type { TableShapes, TransactStep } from '../../wire/extension/index.ts';
+import type {
+  TableShapes,
+  TransactCall,
+  TransactStep,
+  WorkStep,
+} from '../../wire/extension/index.ts';
 import { ConnectionException } from '../errors.ts';
 import { toFilterSpec } from '../portable_filter.ts';
 import { nonceOf } from './arguments.ts';
 import { Contenders } from './contenders.ts';
 import type { Invoker } from './invoker.ts';
 import { RemoteAttempt } from './transact_attempt.ts';
+import type { ServerState } from './transact_attempt.ts';
 
 /** Work that makes its holder or server die must not do so for ever. */
 const LOSSES_MAX = 10;
@@ -23,6 +29,8 @@ type RemoteWork<T> = (tx: never) => Promise<T>;
 export class RemoteTransactor {
   /** Fetched once for each version. Without them, the server alone checks the writes. */
   #shapes: { version: string; tables: Promise<TableShapes | null> } | null = null;
+  /** The state with which the last transaction began, and the connection's `adminCalls` before that. */
+  #last: { state: ServerState; adminCalls: number } | null = null;
   readonly #contenders = new Contenders();
 
   /**
@@ -57,7 +65,24 @@ export class RemoteTransactor {
     return tables;
   }
 
-  /** Returns null if the transaction was lost with its socket, and did not commit. */
+  async #stateOf(invoker: Invoker, step: WorkStep): Promise<ServerState> {
+    return { step, shapes: await this.#shapesOf(invoker, step.shapesVersion) };
+  }
+
+  /**
+   * Returns the state with which the work may start before the begin is answered. Returns null if the
+   * begin is likely to fail or to bring other shapes, or if the work must not run a second time.
+   */
+  #expectedState(invoker: Invoker, { region, attemptsMax }: TransactRequest): ServerState | null {
+    if (this.#last?.adminCalls !== invoker.adminCalls || invoker.isDirect) return null;
+    const { state } = this.#last;
+    if (state.step.takesLists !== true || state.shapes === null || attemptsMax === 1) return null;
+    if (region === null) return state;
+    const shape = state.shapes.get(region.table);
+    return shape === undefined || isError(shape) || 'region' in region.target ? null : state;
+  }
+
+  /** Returns null if the transaction did not commit, because its socket was lost or its attempt void. */
   async #runOnSocket<T>(
     invoker: Invoker,
     request: TransactRequest,
@@ -66,24 +91,47 @@ export class RemoteTransactor {
     counts: { attempts: number },
   ): Promise<TransactResult<T> | null> {
     const scope = currentScope();
-    const begin = [...beginArguments(request), nonce];
-    let step = await invoker.read<TransactStep>(['session'], 'transactBegin', ...begin);
-    let attempt!: RemoteAttempt;
-    let outcome!: WorkOutcome<T>;
+    const begin = async (calls?: readonly TransactCall[]): Promise<ServerState> => {
+      const { adminCalls } = invoker;
+      const args = [...beginArguments(request), nonce, calls];
+      const call = { target: ['session'], method: 'transactBegin', args, scope } as const;
+      const first = await invoker.invoke<WorkStep>({ ...call, isRepeatable: true });
+      const state = await this.#stateOf(invoker, first);
+      // Without the outcomes, which would keep their rows in memory.
+      this.#last = { state: { ...state, step: { ...first, outcomes: [] } }, adminCalls };
+      return state;
+    };
+    const expected = counts.attempts === 0 ? this.#expectedState(invoker, request) : null;
+    let attempt = new RemoteAttempt(
+      invoker,
+      request,
+      expected ?? (await begin()),
+      nonce,
+      expected && begin,
+    );
+    let step: TransactStep;
+    let outcome: WorkOutcome<T>;
     let leave: (() => void) | null = null;
     try {
-      for (let isRetry = false; step.state === 'work'; isRetry = true) {
-        const shapes = await this.#shapesOf(invoker, step.shapesVersion);
-        attempt = new RemoteAttempt(invoker, request, step, shapes, nonce);
+      for (let retryId: string | null = null; ; retryId = step.id) {
         counts.attempts++;
         const run = (): Promise<WorkOutcome<T>> => attempt.run(work);
         const { timers } = invoker.session.env;
-        outcome = await (isRetry ? runInScope([...scope, step.id], timers, run) : run());
+        outcome = await (retryId === null ? run() : runInScope([...scope, retryId], timers, run));
+        if (!(await attempt.isValid())) return null;
         // A nested transaction must not wait: the contenders may all be waiting for its caller.
         if (scope.length === 0 && (attempt.written.size > 0 || 'error' in outcome)) {
           leave ??= await this.#contenders.enter([...attempt.written]);
         }
         step = await attempt.finish(outcome);
+        if (step.state !== 'work') break;
+        attempt = new RemoteAttempt(
+          invoker,
+          request,
+          await this.#stateOf(invoker, step),
+          nonce,
+          null,
+        );
       }
     } finally {
       leave?.();

@@ -1,8 +1,12 @@
 /**
  * One attempt of a transaction on a Cellar server. Puts and deletes are checked here, against the
  * shapes of the server's tables, and are sent before the next read or with the commit.
+ *
+ * A first attempt may start before its transaction has begun on the server. Until then it checks
+ * against the shapes that the connection knows, and takes every row to lie in the region. It repeats
+ * those checks when the server responds, and is void if one has another outcome.
  */
-import { mapKeyOf } from '../../../base/cell/index.ts';
+import { NO_BYTES, mapKeyOf } from '../../../base/cell/index.ts';
 import { LACKS_STORE_TIME, OperationList, transactionTable } from '../../../base/front/index.ts';
 import type {
   TransactRequest,
@@ -18,7 +22,7 @@ import {
 } from '../../../base/model/index.ts';
 import type { Nonce, TransactTable } from '../../../base/model/index.ts';
 import { checkCells, checkRow, isReplacement } from '../../../base/mutation/index.ts';
-import type { CallerMutation, TableShape } from '../../../base/mutation/index.ts';
+import type { CallerMutation, RegionBounds, TableShape } from '../../../base/mutation/index.ts';
 import type {
   QueuedWrite,
   TableShapes,
@@ -30,6 +34,8 @@ import { Operation, codeOf } from '../rpc/session.ts';
 import { WriteArguments, nonceOf, readOptions, scanOptions } from './arguments.ts';
 import type { HiddenListener, MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
+import { TransactCalls } from './transact_calls.ts';
+import type { Begin } from './transact_calls.ts';
 
 const SESSION = ['session'] as const;
 const POLL_MS = 1000;
@@ -40,28 +46,52 @@ const TIME_STEP_MS = 100;
 const isUnsent = (error: unknown, signal: AbortSignal | undefined): boolean =>
   error === signal?.reason || /^(Connection|Timeout|StoreClosed)Exception$/.test(codeOf(error));
 
+/** The region of an attempt that does not know its own yet. The server checks its scans. */
+const ANY_REGION: RegionBounds = { encodedName: '', startKey: NO_BYTES, endKey: NO_BYTES };
+
+/** What the server has said about an attempt and its tables. */
+export interface ServerState {
+  readonly step: WorkStep;
+  /** Null with a server of an earlier release, which refuses a write only when it arrives. */
+  readonly shapes: TableShapes | null;
+}
+
+function passes(check: () => void): boolean {
+  try {
+    check();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 export class RemoteAttempt {
   /** A name for each row that the work has written. */
   readonly written: Set<string> = new Set();
   readonly #invoker: Invoker;
   readonly #request: TransactRequest;
-  readonly #step: WorkStep;
-  /** Null with a server of an earlier release, which refuses a write only when it arrives. */
-  readonly #shapes: TableShapes | null;
+  #step: WorkStep;
+  #shapes: TableShapes | null;
+  /** The checks that were made before the server's first response; null after that. */
+  #guesses: { readonly check: () => void; hasPassed: boolean }[] | null = null;
+  #isVoid = false;
+  readonly #calls: TransactCalls;
+  readonly #tables = new Map<string, TransactTable>();
   readonly #operations = new OperationList();
   readonly #arguments = new WriteArguments();
   readonly #writes: QueuedWrite[] = [];
   /** Those that the commit may have; undefined if a lost transaction is not run again. */
   readonly #nonces: Nonce[] | undefined;
-  readonly #startMs: number;
+  #startMs: number;
   #needsDefault = false;
 
+  /** With `begin`, the state is that of an earlier transaction. */
   constructor(
     invoker: Invoker,
     request: TransactRequest,
-    step: WorkStep,
-    shapes: TableShapes | null,
+    { step, shapes }: ServerState,
     nonce: Nonce | undefined,
+    begin: ((...args: Parameters<Begin>) => Promise<ServerState>) | null,
   ) {
     const own = nonce === undefined ? [] : [nonce];
     this.#nonces = invoker.session.settings.retryWrites ? own : undefined;
@@ -70,6 +100,42 @@ export class RemoteAttempt {
     this.#step = step;
     this.#startMs = invoker.session.env.clock.monotonicMs();
     this.#shapes = shapes;
+    if (begin !== null) {
+      this.#guesses = [];
+      this.#step = { ...step, region: request.region && ANY_REGION };
+    }
+    this.#calls = new TransactCalls(
+      invoker,
+      begin === null ? step : async (calls) => this.#confirm(await begin(calls)),
+    );
+  }
+
+  #confirm({ step, shapes }: ServerState): WorkStep {
+    const guesses = this.#guesses!;
+    this.#guesses = null;
+    this.#step = step;
+    this.#shapes = shapes;
+    this.#startMs = this.#invoker.session.env.clock.monotonicMs();
+    // A process of an earlier release may have taken over since the last transaction.
+    this.#isVoid ||=
+      step.takesLists !== true ||
+      guesses.some(({ check, hasPassed }) => passes(check) !== hasPassed);
+    return step;
+  }
+
+  /** Runs a check of the server's state, and throws as that does. */
+  #check(check: () => void): void {
+    const guess = { check, hasPassed: false };
+    this.#guesses?.push(guess);
+    check();
+    guess.hasPassed = true;
+  }
+
+  /** Returns whether the outcome of `run` counts, and otherwise ends the transaction. Throws as its begin does. */
+  async isValid(): Promise<boolean> {
+    const { id } = await this.#calls.begun;
+    if (this.#isVoid) void this.#invoker.release(id);
+    return !this.#isVoid;
   }
 
   get listeners(): readonly HiddenListener[] {
@@ -80,34 +146,51 @@ export class RemoteAttempt {
   run<T>(work: (tx: never) => Promise<T>): Promise<WorkOutcome<T>> {
     const { region } = this.#request;
     const prefix = region && { bounds: this.#step.region ?? null, ...region };
-    const table = (name: string): TransactTable =>
-      transactionTable(this.#operations, this.#backend(canonicalTableName(name)), prefix);
+    const table = (given: string): TransactTable => {
+      const name = canonicalTableName(given);
+      let known = this.#tables.get(name);
+      if (known === undefined)
+        this.#tables.set(
+          name,
+          (known = transactionTable(this.#operations, this.#backend(name), prefix)),
+        );
+      return known;
+    };
     const wide = this.#step.nowMs === undefined ? { table, [LACKS_STORE_TIME]: true } : { table };
     return this.#operations.runWork(() => work((region ? table(region.table) : wide) as never));
   }
 
   #backend(name: string): TransactionBackend {
     const table = this.#request.region === null ? name : null;
-    const shape = this.#shapeOf(name, table);
-    const { region, shapesVersion } = this.#step;
+    try {
+      this.#check(() => this.#shapeOf(name));
+    } catch (error) {
+      // If the table was created or altered during this attempt, its use makes the server retry.
+      const use = this.#calls.send([[], table, 'scan', [{ limit: 0 }]]);
+      this.#operations.require(use.catch(() => undefined));
+      throw error;
+    }
     const write = (mutation: CallerMutation): void =>
       void this.#writes.push([table, ...this.#note(name, mutation)] as QueuedWrite);
     return {
       name,
-      keepsOrder: shape !== null,
+      keepsOrder: this.#shapes !== null,
       nowMs: () => this.#nowMs(),
       get: (row, spec) => this.#call(table, ['get', row, readOptions({ spec, asOf: undefined })]),
       exists: (row, spec) =>
         this.#call(table, ['exists', row, readOptions({ spec, asOf: undefined })]),
       scan: (spec) =>
         untilAborted(spec.signal, () =>
-          this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })]),
+          this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })], Boolean(spec.signal)),
         ),
-      checkWrite: (mutation) => {
-        if (shapesVersion === undefined && isReplacement(mutation)) throw lacksReplace();
-        if (region) checkRow(mutation.row, { name }, region, 'transact');
-        if (shape !== null) checkCells(shape, mutation);
-      },
+      checkWrite: (mutation) =>
+        this.#check(() => {
+          const { region, shapesVersion } = this.#step;
+          const shape = this.#shapeOf(name);
+          if (shapesVersion === undefined && isReplacement(mutation)) throw lacksReplace();
+          if (region) checkRow(mutation.row, { name }, region, 'transact');
+          if (shape !== null) checkCells(shape, mutation);
+        }),
       write,
       replace: write,
       change: async (mutation) => {
@@ -125,18 +208,17 @@ export class RemoteAttempt {
   }
 
   #nowMs(): number {
+    this.#isVoid ||= this.#guesses !== null;
     const { clock } = this.#invoker.session.env;
     const steps = Math.floor((clock.monotonicMs() - this.#startMs) / TIME_STEP_MS);
     return this.#step.nowMs === undefined ? clock.nowMs() : this.#step.nowMs + steps * TIME_STEP_MS;
   }
 
   /** Throws what `tx.table` throws on an embedded store. */
-  #shapeOf(name: string, table: string | null): TableShape | null {
+  #shapeOf(name: string): TableShape | null {
     if (this.#shapes === null) return null;
     const shape = this.#shapes.get(name);
     if (shape !== undefined && !isError(shape)) return shape;
-    // If the table was created or altered during this attempt, its use makes the server retry.
-    this.#send([], table, ['scan', { limit: 0 }]).catch(() => undefined);
     throw shape ?? new TableNotFoundException(`Table '${name}' was not found`);
   }
 
@@ -147,19 +229,15 @@ export class RemoteAttempt {
     return this.#arguments.mutation(mutation);
   }
 
-  /** The queued writes go ahead in a call of their own, whose failure `work` cannot catch. */
-  #call<T>(table: string | null, call: MethodCall): Promise<T> {
+  /** The queued writes go ahead as an operation of their own, whose failure `work` cannot catch. */
+  #call<T>(table: string | null, [method, ...args]: MethodCall, hasSignal = false): Promise<T> {
     const last = this.#writes.pop();
     if (last !== undefined) {
-      const [lastTable, ...lastCall] = last;
-      this.#operations.require(this.#send(this.#writes.splice(0), lastTable, lastCall));
+      const [lastTable, lastMethod, ...lastArgs] = last;
+      const writes = this.#writes.splice(0);
+      this.#operations.require(this.#calls.send([writes, lastTable, lastMethod, lastArgs]));
     }
-    return this.#send([], table, call);
-  }
-
-  /** If the socket is lost, so is the transaction: the repeated call fails with that. */
-  #send<T>(writes: QueuedWrite[], table: string | null, [method, ...args]: MethodCall): Promise<T> {
-    return this.#invoker.read(SESSION, 'transactCall', this.#step.id, writes, table, method, args);
+    return this.#calls.send([[], table, method, args], hasSignal);
   }
 
   /** Ends the attempt, and returns what the server made of it. */

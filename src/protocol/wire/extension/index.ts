@@ -38,6 +38,17 @@ export type QueuedWrite = readonly [
   ...unknown[],
 ];
 
+/** An operation of an interactive transaction, after the writes that were queued before it. */
+export type TransactCall = readonly [
+  writes: readonly QueuedWrite[],
+  table: string | null,
+  method: string,
+  args: unknown[],
+];
+
+/** The result or the error of one `TransactCall` of a list. */
+export type CallOutcome = readonly [isOk: boolean, value: unknown];
+
 /**
  * The state of an interactive transaction: its work is to run (again), or it has ended. One that is
  * `lost` ended with its socket, and did not commit. One that is `waiting` for its turn is polled.
@@ -61,6 +72,10 @@ export interface WorkStep {
   readonly nowMs?: number;
   /** That of `table.transact`. */
   readonly region?: RegionBounds | null;
+  /** `transactCalls` and `transactBegin` take a list of operations. Not so up to release 0.6.0. */
+  readonly takesLists?: true;
+  /** Those of the operations that came with the begin. */
+  readonly outcomes?: readonly CallOutcome[];
 }
 
 /** For each table by name, its shape or the error that a transaction gets for it. */

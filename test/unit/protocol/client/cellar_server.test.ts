@@ -71,6 +71,8 @@ test('a transaction commits nothing after a bad write or a lost connection', asy
   await expect(bad).rejects.toMatchObject({ code: 'NoSuchColumnFamilyException' });
   const lost = table.transact('a', async (tx) => {
     tx.put('a', { 'f:a': '1' });
+    // The first read travels with the begin, which is repeated.
+    await tx.get('b');
     proxy.loseNextResponse();
     await tx.get('a');
   });

@@ -1,0 +1,198 @@
+/** The calls that a transaction makes over a socket, and the start of its work before its begin. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { codecs, connect, declareTable, orderedKey, required } from '../../../src/index.ts';
+import { Operation } from '../../../src/protocol/client/rpc/session.ts';
+import { ClientSession } from '../../../src/server/extension/session.ts';
+import { BACKENDS } from '../../support/backends.ts';
+import { proxiedServer } from '../../support/proxy.ts';
+
+const VALUES = { 'f:q': 'v' };
+
+/** Returns the number of calls that `run` makes the second time, when the schemas are known. */
+async function callsOf(run: () => Promise<unknown>): Promise<number> {
+  await run();
+  using calls = vi.spyOn(Operation.prototype, 'call');
+  await run();
+  return calls.mock.calls.length;
+}
+
+const REMOTE = BACKENDS.filter(({ name }) => /^(Cellar server|shared, second caller)$/.test(name));
+
+describe.each(REMOTE)('$name', (backend) => {
+  async function opened(...names: string[]) {
+    const { db, close } = await backend.open();
+    onTestFinished(close);
+    const fields = { n: required(codecs.long), name: required(codecs.text) };
+    const tables = [];
+    for (const name of names) {
+      const table = await declareTable(db, { name, key: orderedKey('int', 'int'), fields });
+      for (let i = 0; i < 10; i++) await table.put([0, i], { n: 100n, name });
+      tables.push(table);
+    }
+    return { db, tables };
+  }
+
+  test('a transfer takes a call for each read that it awaits, and one to commit', async () => {
+    const {
+      db,
+      tables: [accounts],
+    } = await opened('accounts');
+    const [a, b] = [
+      [0, 1],
+      [0, 2],
+    ];
+    const transfer = (read) => () =>
+      accounts.transact([0], async (tx) => {
+        const [from, to] = await read(tx);
+        await tx.update(a, { n: from.n - 1n });
+        await tx.update(b, { n: to.n + 1n });
+      });
+    const add = (key, n) => ({
+      increment: orderedKey('int', 'int').encode(key),
+      amounts: { 'd:n': n },
+    });
+    const conditions = [{ row: add(a, 0).increment, column: 'd:n', operator: 'LESS', value: 0n }];
+    expect([
+      await callsOf(transfer(async (tx) => [await tx.get(a), await tx.get(b)])),
+      await callsOf(transfer((tx) => Promise.all([tx.get(a), tx.get(b)]))),
+      await callsOf(() => db.table('accounts').mutateRows([add(a, -1), add(b, 1)], { conditions })),
+    ]).toEqual([3, 2, 1]);
+    expect((await accounts.getMany([a, b])).map(({ n }) => n)).toEqual([94n, 106n]);
+  });
+
+  test('a TPC-C order of ten lines takes three calls', async () => {
+    const { db, tables } = await opened(
+      'items',
+      'warehouses',
+      'districts',
+      'customers',
+      'stock',
+      'lines',
+    );
+    const keys = Array.from({ length: 10 }, (_, i) => [0, i]);
+    const order = () =>
+      db.transact(async (tx) => {
+        const [items, warehouses, districts, customers, stock, lines] = tables.map((one) =>
+          one.within(tx),
+        );
+        const prices = await items.getMany(keys);
+        const [stocked, district] = await Promise.all([
+          stock.getMany(keys),
+          ...[districts, warehouses, customers].map((table) => table.get([0, 0])),
+        ]);
+        for (const [i, key] of keys.entries()) {
+          await stock.update(key, { n: stocked[i].n - 1n });
+          lines.put([Number(district.n), i], prices[i]);
+        }
+        await districts.update([0, 0], { n: district.n + 1n });
+      });
+    expect(await callsOf(order)).toBe(3);
+    expect([(await tables[4].get([0, 9])).n, await tables[5].count()]).toEqual([98n, 30]);
+  });
+});
+
+describe('work that starts before its begin is answered', () => {
+  /** Returns a connection that has learned the server's tables in a first transaction. */
+  async function warmed(options = {}) {
+    const proxy = await proxiedServer();
+    const db = await connect(proxy.url, options);
+    onTestFinished(() => db.close().then(() => proxy[Symbol.asyncDispose]()));
+    await db.transact(async (tx) => tx.table('t').put('n', { 'f:n': 0n }));
+    return { db, proxy, store: proxy.store };
+  }
+
+  test('conflicts with a commit that its read outside the transaction has missed', async () => {
+    const { db } = await warmed();
+    const table = db.table('t');
+    let runs = 0;
+    await db.transact(async (tx) => {
+      const outside = table.get('n');
+      if (runs++ === 0) void table.increment('n', { 'f:n': 1 });
+      await tx.table('t').get('n');
+      tx.table('t').put('n', { 'f:n': (await outside).int64('f:n') + 1n });
+    });
+    expect((await table.get('n')).int64('f:n')).toBe(2n);
+  });
+
+  test.each([
+    ['a new table', (admin) => admin.createTable({ name: 'u', families: ['f'] }), 'u', 'f'],
+    ['a new family', (admin) => admin.addFamily('t', 'g'), 't', 'g'],
+  ])('can write to %s', async (_, change, name, family) => {
+    const work = async (tx) => tx.table(name).put('a', { [`${family}:q`]: 'v' });
+    const other = await warmed();
+    await change(other.store.admin);
+    expect((await other.db.transact(work)).attempts).toBe(2);
+    expect(await other.store.table(name).exists('a')).toBe(true);
+    const once = await warmed();
+    await change(once.store.admin);
+    expect((await once.db.transact(work, { attemptsMax: 1 })).attempts).toBe(1);
+    const own = await warmed();
+    await change(own.db.admin);
+    expect((await own.db.transact(work)).attempts).toBe(1);
+  });
+
+  test('runs once after a split, and after a change of another table', async () => {
+    const { db, store } = await warmed();
+    await store.admin.createTable({ name: 'u', families: ['f'] });
+    await store.admin.split('t', 'c');
+    expect((await db.table('t').transact('a', async (tx) => tx.put('b', VALUES))).attempts).toBe(1);
+  });
+
+  test('can catch the refusal of a row or a scan of another region', async () => {
+    const { db, store } = await warmed();
+    const { value } = await db.table('t').transact('a', async (tx) => {
+      tx.put('a', VALUES);
+      try {
+        return tx.put('z', VALUES);
+      } catch (error) {
+        return error.code;
+      }
+    });
+    expect([value, await store.table('t').exists('a')]).toEqual(['WrongRegionException', true]);
+    await store.admin.split('t', 'a5');
+    const scan = db.table('t').transact('a', (tx) => tx.scan({ prefix: 'a' }));
+    await expect(scan).rejects.toMatchObject({ code: 'WrongRegionException' });
+  });
+
+  test('gets the error of a begin that fails, in all its operations', async () => {
+    const { db, store } = await warmed();
+    await store.admin.disableTable('t');
+    const codes = [];
+    const work = async (tx) => {
+      for (const row of 'ab') await tx.get(row).catch(({ code }) => codes.push(code));
+    };
+    const code = 'TableNotEnabledException';
+    await expect(db.table('t').transact('a', work)).rejects.toMatchObject({ code });
+    expect(codes).toEqual([code, code]);
+  });
+
+  test('keeps the order of many operations, of which each fails alone', async () => {
+    const { db } = await warmed();
+    const { value } = await db.transact((tx) => {
+      const table = tx.table('t');
+      const refused = table.get('n', { columns: ['no:q'] }).catch(({ code }) => code);
+      const sums = Array.from({ length: 1000 }, () => table.increment('n', { 'f:n': 1 }));
+      return Promise.all([refused, ...sums.map(async (sum) => Number((await sum)['f:n']))]);
+    });
+    expect(value).toEqual([
+      'NoSuchColumnFamilyException',
+      ...Array.from({ length: 1000 }, (_, i) => i + 1),
+    ]);
+  });
+
+  test('applies its first operations once if their response is lost', async () => {
+    const { db, proxy, store } = await warmed({ retryWrites: true });
+    proxy.loseNextResponse();
+    const { attempts } = await db.transact((tx) => tx.table('t').increment('n', { 'f:n': 1 }));
+    expect([attempts, (await store.table('t').get('n')).int64('f:n')]).toEqual([1, 1n]);
+  });
+
+  test('leaves no transaction behind if its begin times out', async () => {
+    const { db, proxy } = await warmed();
+    using release = vi.spyOn(ClientSession.prototype, 'release');
+    proxy.loseNextResponse(() => undefined);
+    const read = db.withOptions({ timeoutMs: 300 }).transact((tx) => tx.table('t').get('n'));
+    await expect(read).rejects.toMatchObject({ code: 'TimeoutException' });
+    await expect.poll(() => release.mock.calls[0]?.[0]).toMatch(/^transaction/);
+  });
+});
