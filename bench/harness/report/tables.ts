@@ -33,6 +33,13 @@ const peer = (heading: string, name: string): Column => [
 /** The parts that docs/bench.md shows. `memory` has no peer, and is only printed and saved. */
 type ShownPart = Exclude<Part, 'memory'>;
 
+const APPLICATION_COLUMNS: readonly Column[] = [
+  figure('Cellar', 'cellar'),
+  peer('lmdb', 'lmdb'),
+  peer('SQLite', 'sqlite'),
+  ratio('ratio', 'cellar'),
+];
+
 const COLUMNS: Readonly<Record<Exclude<ShownPart, 'cliffs'>, readonly Column[]>> = {
   embedded: [
     figure('Cellar', 'cellar'),
@@ -41,12 +48,8 @@ const COLUMNS: Readonly<Record<Exclude<ShownPart, 'cliffs'>, readonly Column[]>>
     peer('SQLite', 'sqlite'),
     ratio('ratio', 'cellar'),
   ],
-  applications: [
-    figure('Cellar', 'cellar'),
-    peer('lmdb', 'lmdb'),
-    peer('SQLite', 'sqlite'),
-    ratio('ratio', 'cellar'),
-  ],
+  applications: APPLICATION_COLUMNS,
+  transactions: APPLICATION_COLUMNS,
   queries: [figure('Cellar', 'cellar'), peer('SQLite', 'sqlite'), ratio('ratio', 'cellar')],
   guest: [
     figure('Cellar', 'cellar'),

@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { APPLICATION_STORES } from '../../workloads/applications/stores.ts';
 import { STORES_OF_PART } from '../../workloads/embedded/stores/index.ts';
 import { QUERY_STORES } from '../../workloads/queries/stores.ts';
+import { BOOKS_STORES } from '../../workloads/transactions/driver.ts';
 import type { Scale } from './plan.ts';
 import { PARTS, planPart } from './workloads.ts';
 import type { Part } from './workloads.ts';
@@ -11,7 +12,12 @@ import type { Part } from './workloads.ts';
 /** HBase loads first, so that no compaction of Cellar's runs beside its load. */
 const SERVERS: readonly string[] = ['hbase', 'cellar', 'cellar:fsync'];
 
-const STORES = { ...STORES_OF_PART, applications: APPLICATION_STORES, queries: QUERY_STORES };
+const STORES = {
+  ...STORES_OF_PART,
+  applications: APPLICATION_STORES,
+  transactions: BOOKS_STORES,
+  queries: QUERY_STORES,
+};
 
 const storesOf = (part: Part): readonly string[] =>
   part === 'server' ? SERVERS : Object.keys(STORES[part]);

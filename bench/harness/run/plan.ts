@@ -12,7 +12,12 @@ export interface Layout {
   readonly isApplication?: true;
   /** The stores are those of `bench/workloads/queries`. */
   readonly isQueried?: true;
+  /** The stores are those of `bench/workloads/transactions`, and keep these books. */
+  readonly books?: Books;
 }
+
+/** The peers run both kinds of TPC-C alike. */
+export type Books = 'ledger' | 'tpcc' | 'tpcc-prefix';
 
 /** Operations that callers repeat. The shares add up to 1. */
 export interface Mix {
@@ -76,6 +81,13 @@ export type Turn =
   | { readonly kind: 'fill'; readonly filling: Filling }
   | { readonly kind: 'repeat'; readonly operation: Operation; readonly ms: number }
   | { readonly kind: 'query'; readonly query: Query; readonly ms: number }
+  /** With `audits`, the books are checked after the timed work. */
+  | {
+      readonly kind: 'transact';
+      readonly callers: number;
+      readonly ms: number;
+      readonly audits: boolean;
+    }
   /** Scans the whole table with a filter on one column's value. */
   | { readonly kind: 'search'; readonly ms: number }
   | { readonly kind: 'session'; readonly session: Session }

@@ -1,11 +1,13 @@
 /** Every workload of `npm run bench`, in the order in which it runs. */
 import { planApplications } from '../../workloads/applications/workloads.ts';
 import { planQueries } from '../../workloads/queries/workloads.ts';
+import { planTransactions } from '../../workloads/transactions/workloads.ts';
 import type { Dataset, Layout, Mix, Scale, Timing, Turn, Unit, Workload } from './plan.ts';
 
 export const PARTS = [
   'embedded',
   'applications',
+  'transactions',
   'queries',
   'guest',
   'outgrown',
@@ -22,6 +24,7 @@ export const CALLERS = 32;
 
 const EMBEDDED: Timing = { warmMs: 1000, turnMs: 400, turns: 4 };
 const APPLICATIONS: Timing = { warmMs: 800, turnMs: 300, turns: 4 };
+const TRANSACTIONS: Timing = { warmMs: 2000, turnMs: 300, turns: 6 };
 const QUERIES: Timing = { warmMs: 2000, turnMs: 200, turns: 5 };
 const SERVER: Timing = { warmMs: 1500, turnMs: 600, turns: 3 };
 const CLIFFS: Timing = { warmMs: 1200, turnMs: 250, turns: 4 };
@@ -52,6 +55,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   const base = {
     embedded: EMBEDDED,
     applications: APPLICATIONS,
+    transactions: TRANSACTIONS,
     queries: QUERIES,
     guest: GUEST,
     outgrown: OUTGROWN,
@@ -76,6 +80,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   });
   if (part === 'guest') return [guest(layout(50_000, 1, 1000), timing)];
   if (part === 'large') return [quietly(grown(layout(12_000_000), timing))];
+  if (part === 'transactions') return planTransactions(timing, scale, CALLERS);
   if (part === 'applications') return planApplications(timing, scale);
   if (part === 'queries') return planQueries(timing, scale);
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];

@@ -3,6 +3,7 @@ import { ApplicationDriver } from '../applications/driver.ts';
 import { APPLICATION_STORES } from '../applications/stores.ts';
 import { QueryDriver } from '../queries/driver.ts';
 import { QUERY_STORES } from '../queries/stores.ts';
+import { BOOKS_STORES, BooksDriver } from '../transactions/driver.ts';
 import type { Sample, Turn } from '../../harness/run/plan.ts';
 import { Driver } from './driver.ts';
 import { startProfile } from './profile.ts';
@@ -20,7 +21,7 @@ export interface Response {
   readonly error?: string;
 }
 
-let driver: Driver | ApplicationDriver | QueryDriver;
+let driver: Driver | ApplicationDriver | QueryDriver | BooksDriver;
 let printProfile: () => Promise<void>;
 
 async function handle(request: Request): Promise<Response> {
@@ -30,6 +31,10 @@ async function handle(request: Request): Promise<Response> {
   } else if ('open' in request && request.options.layout.isQueried) {
     const { options } = request;
     driver = new QueryDriver(await QUERY_STORES[request.open]!(options.dist), options);
+  } else if ('open' in request && request.options.layout.books !== undefined) {
+    const { options } = request;
+    const store = await BOOKS_STORES[request.open]!(options.layout.books!, options);
+    driver = new BooksDriver(store, options.layout);
   } else if ('open' in request) {
     const { options } = request;
     const open = STORES[request.open]!;

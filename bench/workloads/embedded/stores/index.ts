@@ -33,7 +33,10 @@ const backedUp =
 export const PEER_PACKAGES: readonly string[] = ['lmdb', 'classic-level', 'better-sqlite3'];
 
 export const STORES_OF_PART: Readonly<
-  Record<Exclude<Part, 'server' | 'applications' | 'queries'>, Readonly<Record<string, OpenStore>>>
+  Record<
+    Exclude<Part, 'server' | 'applications' | 'queries' | 'transactions'>,
+    Readonly<Record<string, OpenStore>>
+  >
 > = {
   embedded: {
     cellar: cellar({}),
