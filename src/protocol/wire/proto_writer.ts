@@ -7,6 +7,8 @@ import { invariant } from '../../io/index.ts';
 import { WIRE_BYTES, WIRE_FIXED32, WIRE_FIXED64, WIRE_VARINT } from './proto_reader.ts';
 
 const INITIAL_SIZE = 256;
+/** Below this length, a loop is faster than the two native calls that encode a text. */
+const SHORT_TEXT = 32;
 
 export class ProtoWriter {
   buf: Buffer;
@@ -102,11 +104,25 @@ export class ProtoWriter {
   }
 
   string(field: number, value: string): void {
+    if (value.length < SHORT_TEXT && this.#shortAscii(field, value)) return;
     const length = Buffer.byteLength(value, 'utf8');
     this.reserve(10 + length);
     this.#bare((field << 3) | WIRE_BYTES);
     this.#bare(length);
     this.at += this.buf.write(value, this.at, 'utf8');
+  }
+
+  /** Returns false, with nothing written, unless the text is ASCII. */
+  #shortAscii(field: number, value: string): boolean {
+    this.reserve(6 + value.length);
+    const { buf, at: start } = this;
+    this.#bare((field << 3) | WIRE_BYTES);
+    let { at } = this;
+    let bits = 0;
+    buf[at++] = value.length;
+    for (let i = 0; i < value.length; i++) bits |= buf[at++] = value.charCodeAt(i);
+    this.at = bits < 0x80 ? at : start;
+    return bits < 0x80;
   }
 
   /** Begins the message of a field and gives a mark for `end`. */

@@ -23,6 +23,7 @@ import type {
   TransactTarget,
 } from '../../base/model/index.ts';
 import { toDurability } from '../../base/mutation/index.ts';
+import { ColumnTexts } from '../../protocol/wire/extension/index.ts';
 import type {
   CallOutcome,
   HiddenReport,
@@ -116,6 +117,7 @@ export class ClientSession {
   readonly #all: LeaseTable<KeptResource>;
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
+  readonly #columnTexts = new ColumnTexts();
   #count = 0;
   #feedCount = 0;
   /** The feeds that the next `feedWait` reports. */
@@ -365,7 +367,7 @@ export class ClientSession {
     const options = nonce === undefined ? given : { ...given, nonce };
     const id = this.#newId('transaction');
     const { caller } = this;
-    const transaction = new DrivenTransaction(id, () => ({
+    const transaction = new DrivenTransaction(id, this.#columnTexts, () => ({
       shapesVersion: `${this.#prefix}-${caller.catalogVersion}`,
       nowMs: caller.nowMs,
     }));

@@ -10,6 +10,7 @@ import type {
 import type { RegionBounds } from '../../base/mutation/index.ts';
 import type {
   CallOutcome,
+  ColumnTexts,
   HiddenReport,
   QueuedWrite,
   TransactCall,
@@ -42,15 +43,18 @@ export class DrivenTransaction {
   step!: Promise<TransactStep>;
   readonly #id: string;
   readonly #describeStore: () => StoreState;
+  readonly #texts: ColumnTexts;
   readonly #hidden: HiddenReport[] = [];
   #work: ClientWork | null = null;
   #isAbandoned = false;
   /** Stops the scans of the running attempt, whose end would wait for them. */
   #scans: AbortController | null = null;
+  #scanCount = 0;
   #resolve!: (step: TransactStep) => void;
   #reject!: (error: unknown) => void;
 
-  constructor(id: string, describeStore: () => StoreState) {
+  constructor(id: string, texts: ColumnTexts, describeStore: () => StoreState) {
+    this.#texts = texts;
     this.#describeStore = describeStore;
     this.#id = id;
   }
@@ -99,11 +103,20 @@ export class DrivenTransaction {
   ): unknown {
     const work = this.#apply(writes);
     if (work.failure !== null) throw work.failure.error;
-    if (method === 'scan') {
-      const { signal } = (this.#scans ??= new AbortController());
-      args[0] = withOption(args[0] as ScanOptions, 'signal', signal);
-    }
+    if (method === 'scan') return this.#scan(work.tx, table, args[0] as ScanOptions);
+    if ((method === 'get' || method === 'exists') && typeof args[1] === 'string')
+      args[1] = this.#texts.optionsOf(args[1]);
     return this.#callOn(work.tx, table, method, args);
+  }
+
+  async #scan(tx: Tx, table: string | null, options: ScanOptions): Promise<unknown> {
+    const { signal } = (this.#scans ??= new AbortController());
+    this.#scanCount++;
+    try {
+      return await this.#callOn(tx, table, 'scan', [withOption(options, 'signal', signal)]);
+    } finally {
+      this.#scanCount--;
+    }
   }
 
   /** Begins all operations in their order, and returns the outcome of each. */
@@ -155,7 +168,7 @@ export class DrivenTransaction {
   }
 
   #stopScans(): void {
-    if (this.#scans !== null) abandon(this.#scans);
+    if (this.#scans !== null && this.#scanCount > 0) abandon(this.#scans);
     this.#scans = null;
   }
 

@@ -154,6 +154,29 @@ describe('work that starts before its begin is answered', () => {
     await expect(scan).rejects.toMatchObject({ code: 'WrongRegionException' });
   });
 
+  test('can scan beyond its region if it reaches its limit in records', async () => {
+    const { db, store } = await warmed();
+    const fields = { n: required(codecs.int) };
+    const table = await declareTable(db, { name: 'u', fields });
+    for (const key of 'abz') await table.put(key, { n: 1 });
+    await store.admin.split('u', 'm');
+    const scan = (limit) => table.transact('', (tx) => tx.scan({ stop: 'zz', limit }));
+    for (let i = 0; i < 2; i++) expect((await scan(2)).value).toHaveLength(2);
+    await expect(scan(3)).rejects.toMatchObject({ code: 'WrongRegionException' });
+  });
+
+  test('reads the columns that it names, whatever their bytes', async () => {
+    const { db } = await warmed();
+    const names = ['f:a', 'f:a b', 'f:a:b', 'f:é', 'f:'];
+    await db.table('t').put('r', Object.fromEntries(names.map((name) => [name, name])));
+    const reads = [...names.map((name) => [name]), ['f'], ['f:a', 'f:a:b']];
+    const read = (table) =>
+      Promise.all(reads.map(async (columns) => (await table.get('r', { columns })).toJSON()));
+    expect((await db.transact((tx) => read(tx.table('t')))).value).toEqual(
+      await read(db.table('t')),
+    );
+  });
+
   test('gets the error of a begin that fails, in all its operations', async () => {
     const { db, store } = await warmed();
     await store.admin.disableTable('t');

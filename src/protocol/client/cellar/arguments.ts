@@ -20,7 +20,13 @@ import {
   READ_DEFAULT,
   STORE_LIMIT_NONE,
 } from '../../../base/model/index.ts';
-import type { Nonce, PutOptions, TimeRange, TimeRangeSpec } from '../../../base/model/index.ts';
+import type {
+  Nonce,
+  PutOptions,
+  ReadSpec,
+  TimeRange,
+  TimeRangeSpec,
+} from '../../../base/model/index.ts';
 import {
   MUTATE_DELETE,
   MUTATE_INCREMENT,
@@ -33,6 +39,7 @@ import {
   ttlOfTags,
 } from '../../../base/mutation/index.ts';
 import type { CallerCondition, CallerMutation } from '../../../base/mutation/index.ts';
+import { toColumnText } from '../../wire/extension/index.ts';
 import { toFilterSpec } from '../portable_filter.ts';
 
 type Members = Record<string, unknown>;
@@ -70,6 +77,18 @@ export function readOptions({ spec, asOf }: ReadRequest): Members | undefined {
   if (asOf !== undefined) options['asOf'] = asOf;
   if (spec.filter !== null) options['filter'] = toFilterSpec(spec.filter);
   return options;
+}
+
+const COLUMN_TEXTS = new WeakMap<ReadSpec, string>();
+
+/** As `readOptions`, but returns a column text if the read only names columns. */
+export function shortReadOptions(spec: ReadSpec): Members | string | undefined {
+  const known = COLUMN_TEXTS.get(spec);
+  if (known !== undefined) return known;
+  const options = readOptions({ spec, asOf: undefined });
+  const text = options && Object.keys(options).length === 1 ? toColumnText(spec) : null;
+  if (text !== null) COLUMN_TEXTS.set(spec, text);
+  return text ?? options;
 }
 
 /** Returns the options of a scan. Throws as `toFilterSpec` does. */

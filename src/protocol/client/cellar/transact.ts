@@ -74,7 +74,7 @@ export class RemoteTransactor {
    * begin is likely to fail or to bring other shapes, or if the work must not run a second time.
    */
   #expectedState(invoker: Invoker, { region, attemptsMax }: TransactRequest): ServerState | null {
-    if (this.#last?.adminCalls !== invoker.adminCalls || invoker.isDirect) return null;
+    if (this.#last?.adminCalls !== invoker.adminCalls) return null;
     const { state } = this.#last;
     if (state.step.takesLists !== true || state.shapes === null || attemptsMax === 1) return null;
     if (region === null) return state;

@@ -20,7 +20,13 @@ import {
   canonicalTableName,
   toValueBytes,
 } from '../../../base/model/index.ts';
-import type { Nonce, TransactTable } from '../../../base/model/index.ts';
+import type {
+  Nonce,
+  ReadSpec,
+  Result,
+  ScanSpec,
+  TransactTable,
+} from '../../../base/model/index.ts';
 import { checkCells, checkRow, isReplacement } from '../../../base/mutation/index.ts';
 import type { CallerMutation, RegionBounds, TableShape } from '../../../base/mutation/index.ts';
 import type {
@@ -31,7 +37,13 @@ import type {
 } from '../../wire/extension/index.ts';
 import { TimeoutException, lacksReplace } from '../errors.ts';
 import { Operation, codeOf } from '../rpc/session.ts';
-import { WriteArguments, nonceOf, readOptions, scanOptions } from './arguments.ts';
+import {
+  WriteArguments,
+  nonceOf,
+  readOptions,
+  scanOptions,
+  shortReadOptions,
+} from './arguments.ts';
 import type { HiddenListener, MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
 import { TransactCalls } from './transact_calls.ts';
@@ -46,7 +58,7 @@ const TIME_STEP_MS = 100;
 const isUnsent = (error: unknown, signal: AbortSignal | undefined): boolean =>
   error === signal?.reason || /^(Connection|Timeout|StoreClosed)Exception$/.test(codeOf(error));
 
-/** The region of an attempt that does not know its own yet. The server checks its scans. */
+/** The region of an attempt that does not know its own yet. */
 const ANY_REGION: RegionBounds = { encodedName: '', startKey: NO_BYTES, endKey: NO_BYTES };
 
 /** What the server has said about an attempt and its tables. */
@@ -145,15 +157,19 @@ export class RemoteAttempt {
   /** Runs the work and all operations that it begins. Never rejects. */
   run<T>(work: (tx: never) => Promise<T>): Promise<WorkOutcome<T>> {
     const { region } = this.#request;
-    const prefix = region && { bounds: this.#step.region ?? null, ...region };
+    const boundsNow = (): RegionBounds | null => this.#step.region ?? null;
+    const prefix = region && {
+      table: region.table,
+      target: region.target,
+      get bounds() {
+        return boundsNow();
+      },
+    };
     const table = (given: string): TransactTable => {
       const name = canonicalTableName(given);
-      let known = this.#tables.get(name);
-      if (known === undefined)
-        this.#tables.set(
-          name,
-          (known = transactionTable(this.#operations, this.#backend(name), prefix)),
-        );
+      const known =
+        this.#tables.get(name) ?? transactionTable(this.#operations, this.#backend(name), prefix);
+      this.#tables.set(name, known);
       return known;
     };
     const wide = this.#step.nowMs === undefined ? { table, [LACKS_STORE_TIME]: true } : { table };
@@ -172,17 +188,15 @@ export class RemoteAttempt {
     }
     const write = (mutation: CallerMutation): void =>
       void this.#writes.push([table, ...this.#note(name, mutation)] as QueuedWrite);
+    const optionsOf = (spec: ReadSpec): unknown =>
+      this.#step.takesLists ? shortReadOptions(spec) : readOptions({ spec, asOf: undefined });
     return {
       name,
       keepsOrder: this.#shapes !== null,
       nowMs: () => this.#nowMs(),
-      get: (row, spec) => this.#call(table, ['get', row, readOptions({ spec, asOf: undefined })]),
-      exists: (row, spec) =>
-        this.#call(table, ['exists', row, readOptions({ spec, asOf: undefined })]),
-      scan: (spec) =>
-        untilAborted(spec.signal, () =>
-          this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })], Boolean(spec.signal)),
-        ),
+      get: (row, spec) => this.#call(table, ['get', row, optionsOf(spec)]),
+      exists: (row, spec) => this.#call(table, ['exists', row, optionsOf(spec)]),
+      scan: (spec) => untilAborted(spec.signal, () => this.#scan(table, spec)),
       checkWrite: (mutation) =>
         this.#check(() => {
           const { region, shapesVersion } = this.#step;
@@ -205,6 +219,17 @@ export class RemoteAttempt {
         return Object.values(await values).map((value) => toValueBytes(value));
       },
     };
+  }
+
+  #scan(table: string | null, spec: ScanSpec): Promise<Result[]> {
+    const call: MethodCall = ['scan', scanOptions({ spec, asOf: undefined })];
+    const results = this.#call<Result[]>(table, call, Boolean(spec.signal));
+    // Without the bounds, a scan is not cut to its region, and may be refused although its limit excuses it.
+    if (this.#guesses !== null && spec.limit === Infinity)
+      results.catch(
+        (error: unknown) => (this.#isVoid ||= codeOf(error) === 'WrongRegionException'),
+      );
+    return results;
   }
 
   #nowMs(): number {

@@ -13,6 +13,7 @@
 import type { HiddenPut, Result } from '../../../base/model/index.ts';
 import type { RegionBounds, TableShape } from '../../../base/mutation/index.ts';
 
+export * from './column_text.ts';
 export * from './local_handshake.ts';
 export * from './long_reads.ts';
 export * from './values.ts';
@@ -72,7 +73,10 @@ export interface WorkStep {
   readonly nowMs?: number;
   /** That of `table.transact`. */
   readonly region?: RegionBounds | null;
-  /** `transactCalls` and `transactBegin` take a list of operations. Not so up to release 0.6.0. */
+  /**
+   * `transactCalls` and `transactBegin` take a list of operations, and reads a column text.
+   * Not so up to release 0.6.0.
+   */
   readonly takesLists?: true;
   /** Those of the operations that came with the begin. */
   readonly outcomes?: readonly CallOutcome[];
