@@ -15,16 +15,14 @@ const COPY_AFTER: readonly number[] = [0.1, 0.2];
 const COPY_UPLOAD_AFTER: readonly number[] = [0.3];
 /** An attempt gets another `stallMs` for each so many bytes that its copies have sent together. */
 const BYTES_PER_STALL: number = 2 << 20;
-/** How long a request is repeated while the server replies that it is busy. */
-const BUSY_MS = 10_000;
+/** How long a request is repeated after its first failure, however many attempts that takes. */
+const PATIENCE_MS = 10_000;
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 1000;
 
-/** `busy`: the server asks for patience. `broken`: no whole reply came. `final`: no retry helps. */
-export type FailureKind = 'busy' | 'broken' | 'final';
-
 export interface RetryOptions {
-  readonly classify: (error: unknown) => FailureKind;
+  /** Returns whether a retry can help after this error. */
+  readonly isTransient: (error: unknown) => boolean;
   /** Ends the request at once, with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** The silence that ends an attempt. */
@@ -49,29 +47,24 @@ export class StalledError extends Error {
 /** Returns the first result of `send`. Throws its last error, StalledError, or the signal's reason. */
 export async function sendWithRetries<T>(
   { timers, clock, random }: Pick<Env, 'timers' | 'clock' | 'random'>,
-  { classify, signal, stallMs = STALL_MS, attempts = ATTEMPTS }: RetryOptions,
+  { isTransient, signal, stallMs = STALL_MS, attempts = ATTEMPTS }: RetryOptions,
   send: Send<T>,
 ): Promise<T> {
-  const failures = { busy: 0, broken: 0 };
-  let busyUntilMs: number | undefined;
-  for (;;) {
+  let patientUntilMs: number | undefined;
+  for (let count = 1; ; count++) {
     const attempt = new Attempt(timers, stallMs, send);
     try {
       return await untilAborted(signal, () => attempt.run());
     } catch (error) {
       signal?.throwIfAborted();
-      const kind = error instanceof StalledError ? 'broken' : classify(error);
-      if (kind === 'final') throw error;
+      if (!(error instanceof StalledError || isTransient(error))) throw error;
       const nowMs = clock.monotonicMs();
-      const isPatient = kind === 'busy' && nowMs < (busyUntilMs ??= nowMs + BUSY_MS);
-      if (++failures[kind] >= attempts && !isPatient) throw error;
+      patientUntilMs ??= nowMs + PATIENCE_MS;
+      if (count >= attempts && nowMs >= patientUntilMs) throw error;
     } finally {
       attempt.end();
     }
-    const pauseMs = Math.min(
-      PAUSE_MS_FIRST * 2 ** (failures.busy + failures.broken - 1),
-      PAUSE_MS_MAX,
-    );
+    const pauseMs = Math.min(PAUSE_MS_FIRST * 2 ** (count - 1), PAUSE_MS_MAX);
     await pause(timers, 0.75 * pauseMs + random.int(pauseMs / 2), signal);
   }
 }

@@ -14,8 +14,8 @@ import type {
 } from './bucket.ts';
 import { ATTEMPTS, STALL_MS, StalledError, sendWithRetries } from './retries.ts';
 import {
-  classifyFailure,
   createClient,
+  isTransient,
   md5Of,
   quoteServer,
   requestFailure,
@@ -220,7 +220,7 @@ class S3Bucket implements Bucket {
         () => (session.client ??= createClient(this.#url, session.given)),
       );
       const attempts = (await s3.config?.maxAttempts?.()) ?? ATTEMPTS;
-      const rule = { classify: classifyFailure, signal, stallMs: session.stallMs, attempts };
+      const rule = { isTransient, signal, stallMs: session.stallMs, attempts };
       return await sendWithRetries(session.env, rule, ({ controller, onProgress }) =>
         call(s3!, object, { abortSignal: controller.signal, onProgress }, controller),
       );

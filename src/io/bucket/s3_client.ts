@@ -5,13 +5,15 @@ import type * as Sdk from '@aws-sdk/client-s3';
 import { toError } from '../realms.ts';
 import { BucketException, UnusableBucketException } from './bucket.ts';
 import type { S3Options } from './bucket.ts';
-import type { FailureKind, Transmission } from './retries.ts';
+import type { Transmission } from './retries.ts';
 
 /** An optional peer dependency: a variable keeps the bundler from resolving it. */
 const PACKAGE_NAME: string = '@aws-sdk/client-s3';
 /** An upload reports its progress in steps of this size. */
 const PIECE_BYTES: number = 64 << 10;
 const BUSY_STATUSES: readonly number[] = [409, 429, 500, 502, 503, 504];
+/** The error code for an object in cold storage, which is listed but cannot be read. */
+const ARCHIVED = 'InvalidObjectState';
 
 /** The SDK's options for a request, and one of Cellar's. */
 interface CallOptions {
@@ -121,17 +123,17 @@ export const statusOf = (error: unknown): number | undefined =>
   (error as Partial<Sdk.S3ServiceException>).$metadata?.httpStatusCode;
 
 /** Returns whether a retry can help after an error of the SDK. */
-export function classifyFailure(error: unknown): FailureKind {
+export function isTransient(error: unknown): boolean {
   const { name, code, $metadata } = error as NodeJS.ErrnoException & {
     $metadata?: { clockSkewCorrected?: boolean };
   };
-  if (error instanceof BucketException || name === 'CredentialsProviderError') return 'final';
+  if (error instanceof BucketException || name === 'CredentialsProviderError') return false;
   const status = statusOf(error) ?? 0;
-  if (BUSY_STATUSES.includes(status) || /SlowDown|Throttl/.test(name)) return 'busy';
+  if (BUSY_STATUSES.includes(status) || /SlowDown|Throttl/.test(name)) return true;
   // A reply can break off after its status, and the SDK signs the next request with the right time.
   const isBroken =
     status < 300 || code === 'ECONNRESET' || status === 408 || name === 'RequestTimeout';
-  return isBroken || $metadata?.clockSkewCorrected === true ? 'broken' : 'final';
+  return isBroken || $metadata?.clockSkewCorrected === true;
 }
 
 /** Returns the value of Content-MD5, without which a bucket with Object Lock takes no upload. */
@@ -169,10 +171,16 @@ export function requestFailure(
   const { name, code = name } = toError(error) as NodeJS.ErrnoException;
   const status = statusOf(error);
   const cause = status === undefined ? code : `${code} (HTTP ${status}${quote && `: ${quote}`})`;
-  return new BucketException(`failed to ${action} ${url}: ${cause}${remedyFor(name, status)}`, url);
+  const message = `failed to ${action} ${url}: ${cause}${remedyFor(name, status)}`;
+  // Like a bad sector, this concerns one object, and says nothing about the others.
+  return Object.assign(
+    new BucketException(message, url),
+    name === ARCHIVED && { isUnreadable: true },
+  );
 }
 
 function remedyFor(name: string, status: number | undefined): string {
+  if (name === ARCHIVED) return '; the object is archived: have the provider restore it first';
   if (name === 'NoSuchBucket') return '; create the bucket first';
   if (name === 'CredentialsProviderError') {
     return '; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or log in to an AWS_PROFILE';

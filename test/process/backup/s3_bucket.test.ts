@@ -7,7 +7,7 @@ import * as sdk from '@aws-sdk/client-s3';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { s3Buckets } from '../../../src/io/bucket/s3_bucket.ts';
 import { open as openStore } from '../../../src/index.ts';
-import { realEnv } from '../../../src/io/index.ts';
+import { isUnreadable, realEnv } from '../../../src/io/index.ts';
 import { useEndpoint } from '../../interop/buckets/minio.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
@@ -82,6 +82,7 @@ test('a start without a store probes its bucket once', async () => {
 describe.each([false, true])("with the program's own client: %s", (isOwn) => {
   test.each([
     ['no reply', 1, () => true],
+    ['a broken connection', 4, (response) => response.destroy()],
     ['503', 4, (response) => refuse(response, 503, 'SlowDown')],
     ['429', 4, (response) => refuse(response, 429, 'TooManyRequests')],
   ])('an upload arrives whole after %s', async (_, times, spoil) => {
@@ -117,6 +118,17 @@ describe.each([false, true])("with the program's own client: %s", (isOwn) => {
     await site.bucket.download('key', async (chunk) => void chunks.push(Buffer.from(chunk)));
     expect(Buffer.concat(chunks)).toEqual(body);
   });
+});
+
+test('an archived object is unreadable, whereas a denied request says nothing of its object', async () => {
+  const site = await startBucket();
+  site.intercept = ({ url }, response) =>
+    refuse(response, 403, url.includes('old') ? 'InvalidObjectState' : 'AccessDenied');
+  const [archived, denied] = await Promise.all(
+    ['old', 'new'].map((key) => site.bucket.get(key).catch((error) => error)),
+  );
+  expect([archived, denied].map(isUnreadable)).toEqual([true, false]);
+  expect(archived.message).toContain('the object is archived');
 });
 
 test("the program's own requests keep the SDK's retries", async () => {

@@ -5,6 +5,7 @@ import {
   FileNotFoundException,
   IoException,
   StoreException,
+  isUnreadable,
 } from '../../../io/index.ts';
 import { BACKUP_ID } from '../../../storage/manifest/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../../storage/tso/index.ts';
@@ -20,7 +21,7 @@ import { sideBySide } from '../../work/index.ts';
 export interface BrokenBackup {
   readonly id: string;
   readonly what: string;
-  /** Present if the disk gave an error, so that the backup may be intact. */
+  /** Present if the disk gave an error or the bucket has archived it, so that it may be intact. */
   readonly isUnread?: true;
 }
 
@@ -71,7 +72,8 @@ export async function readBackups(
     try {
       backups.push(await readBackup(env, dir, id));
     } catch (error) {
-      if (!(error instanceof StoreException) || error instanceof BucketException) throw error;
+      const isOutage = error instanceof BucketException && !isUnreadable(error);
+      if (!(error instanceof StoreException) || isOutage) throw error;
       const isMissing = error instanceof FileNotFoundException;
       if (isMissing && !BACKUP_ID.test(id)) return;
       if (await hasVanished(env, dir, id)) return;

@@ -98,7 +98,9 @@ export async function verifyFiles(
     count: (dir: string) => Promise<number | string>,
   ): Promise<void> => {
     await using mirror = quick ? null : await storageOf(work.env, dest).mirror(work);
-    await mirror?.fetch(keysOf(id, entries));
+    const unread = await guarded(async () => mirror?.fetch(keysOf(id, entries)));
+    if (unread !== undefined)
+      return void faults.push({ path: `${dest}/${id}/${name}`, what: unread });
     const known = faults.length;
     for (const entry of entries) {
       work.begin(entry.path);

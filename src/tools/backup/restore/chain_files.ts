@@ -1,7 +1,7 @@
 /** Gives a restore the files of its backups, and verifies each one that it reads. */
 import { verifyFile } from '../../../storage/check/index.ts';
 import { CorruptionException, IoException, syncFile } from '../../../io/index.ts';
-import type { Work } from '../../work/index.ts';
+import { type Work, sideBySide } from '../../work/index.ts';
 import { findMissing, storedFault } from '../chain/entries.ts';
 import { sizeOf } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
@@ -9,6 +9,9 @@ import { checkCopied } from '../common/checked_file.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import { storageOf } from '../storage/index.ts';
 import type { Mirror } from '../storage/index.ts';
+
+/** In a bucket, a small backup takes two round trips. A disk reads best in order. */
+const BACKUPS_AT_ONCE = 8;
 
 export interface ChainSource {
   readonly dest: string;
@@ -38,14 +41,15 @@ export class ChainFiles {
 
   /** Checks the length of every file and the CRC of the WAL's, before anything is written. */
   async check(chain: readonly Backup[]): Promise<void> {
-    for (const backup of chain) {
+    const { dest, mirror } = this.#source;
+    await sideBySide(chain, mirror.dir === dest ? 1 : BACKUPS_AT_ONCE, async (backup) => {
       this.#work.bytesTotal += sizeOf(backup);
-      const fault = await findMissing(this.#work.env, this.#source.dest, backup);
+      const fault = await findMissing(this.#work.env, dest, backup);
       if (fault !== null) throw damaged(backup, fault.path, fault.what);
       const segments = backup.parts.flatMap(({ log }) => log);
-      await this.#source.mirror.fetch(segments.map((entry) => this.#keyOf(backup, entry)));
-      for (const entry of segments) await this.#verify(this.#source.mirror.dir, backup, entry);
-    }
+      await mirror.fetch(segments.map((entry) => this.#keyOf(backup, entry)));
+      for (const entry of segments) await this.#verify(mirror.dir, backup, entry);
+    });
   }
 
   /** Verifies the store files that have been neither copied nor fetched. */

@@ -55,12 +55,12 @@ async function rehearse(
   options: RestoreOptions,
 ): Promise<RestoreReport> {
   await using mirror = await storageOf(env, dest).mirror(new Work(env, options));
-  for (const backup of choice.chain) {
-    await mirror.fetch([
-      ...keysOf(backup.id, entriesOf(backup)),
-      `${backup.id}/${BACKUP_MANIFEST}`,
-    ]);
-  }
+  await mirror.fetch(
+    choice.chain.flatMap((one) => [
+      ...keysOf(one.id, entriesOf(one)),
+      `${one.id}/${BACKUP_MANIFEST}`,
+    ]),
+  );
   const view = viewEnv(env, VIEW_ROOT);
   await view.fs.ensureFolder(VIEW_ROOT);
   const report = await restoreNew(view, mirror.dir, `${VIEW_ROOT}/store`, choice, {

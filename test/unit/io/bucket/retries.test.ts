@@ -15,7 +15,8 @@ async function request(serve, { abortAtMs = Infinity, ...options } = {}) {
   const caller = new AbortController();
   if (abortAtMs < Infinity) env.timers.after(abortAtMs, () => caller.abort(new Error('closed')));
   const copies = [];
-  const rule = { classify: (error) => error.message, signal: caller.signal, ...options };
+  const isTransient = (error) => error.message !== 'final';
+  const rule = { isTransient, signal: caller.signal, ...options };
   const sent = sendWithRetries(env, rule, ({ controller, onProgress }) =>
     serve(copies.push(controller.signal), { now, sleep, onProgress, copies }),
   );
@@ -25,7 +26,7 @@ async function request(serve, { abortAtMs = Infinity, ...options } = {}) {
   return { outcome, ms, aborted: copies.map(({ aborted }) => aborted) };
 }
 
-test('a request outlasts nine seconds of a busy server, but not a minute', async () => {
+test('a request outlasts nine seconds of failures, but not a minute', async () => {
   const busyFor = (ms) => request(async (_, { now }) => (now() < ms ? fail('busy') : 'ok'));
   expect(await busyFor(9000)).toMatchObject({ outcome: 'ok' });
   const { outcome, ms, aborted } = await busyFor(60_000);
@@ -36,8 +37,12 @@ test.each([
   ['final', {}, 1],
   ['broken', {}, 3],
   ['broken', { attempts: 7 }, 7],
-])('a %s failure with %j takes %i attempts', async (kind, options, count) => {
-  expect(await request(() => fail(kind), options)).toMatchObject({
+])('a slow %s failure with %j takes %i attempts', async (kind, options, count) => {
+  const serve = (_, { sleep, onProgress }) => {
+    const seconds = Array.from({ length: 11 }, (__, i) => sleep(1000 * (i + 1)).then(onProgress));
+    return Promise.all(seconds).then(() => fail(kind));
+  };
+  expect(await request(serve, options)).toMatchObject({
     outcome: kind,
     aborted: { length: count },
   });

@@ -7,7 +7,7 @@ import {
   restoreBackup,
   verifyBackups,
 } from '../../../../src/tools/backup/index.ts';
-import { MemoryBuckets, simEnv } from '../../../../src/io/index.ts';
+import { BucketException, MemoryBuckets, simEnv } from '../../../../src/io/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { INCREMENTAL, STAGED, X, prepare } from '../../../support/races.ts';
 import { BUCKET, DAY, Site } from '../../../support/scheduled.ts';
@@ -61,6 +61,37 @@ test.each(['/files/', '/log/'])('a changed or missing object in %s is named', (p
     }
   }),
 );
+
+test.each(['/backup.json', '/files/'])('an archived %s blocks no other backup', (part) =>
+  onChain(async (store, env, buckets, [old]) => {
+    const { id } = await store.backups.create(BUCKET);
+    buckets.before = ({ kind, url }) => {
+      if (kind !== 'get' || !url.includes(`${old}${part}`)) return null;
+      throw Object.assign(new BucketException('archived', url), { isUnreadable: true });
+    };
+    const next = await store.backups.create(BUCKET, INCREMENTAL);
+    expect((await restoreBackup(env, BUCKET, '/new')).backups).toEqual([id, next.id]);
+    await expect(restoreBackup(env, BUCKET, '/old', { id: old })).rejects.toThrow('archived');
+    const { faults } = await verifyBackups(env, BUCKET, null);
+    expect(faults[0]).toMatchObject({ path: expect.stringContaining(old), what: 'archived' });
+  }),
+);
+
+test('a restore fetches the backups of a chain side by side', () =>
+  onChain(async (_, env, buckets) => {
+    let [running, most] = [0, 0];
+    buckets.before = async ({ url }) => {
+      if (!url.includes('/log/')) return null;
+      most = Math.max(most, ++running);
+      await env.timers.sleep(100);
+      running--;
+      return null;
+    };
+    await restoreBackup(env, BUCKET, '/new');
+    expect(most).toBe(3);
+    await using restored = await open('/new', { ...SMALL, env });
+    expect(await contentOf(restored)).toHaveLength(4);
+  }));
 
 test('a request that fails is no damage', () =>
   onChain(async (_, env, buckets) => {
