@@ -13,20 +13,26 @@ import {
   summaryOf,
   verifyBackups,
 } from '../../tools/backup/index.ts';
-import type { BackupSummary, RestoreOptions, RestoreReport } from '../../tools/backup/index.ts';
+import type {
+  BackupOptions,
+  BackupSummary,
+  RestoreOptions,
+  RestoreReport,
+} from '../../tools/backup/index.ts';
+import type { Task, TaskResults } from '../../tools/tasks/index.ts';
 import { EmbeddedConnection } from '../../core/engine/index.ts';
 import type { RegionServer } from '../../core/engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf, Connection } from '../../base/model/index.ts';
 import { physicalMsOf } from '../../storage/tso/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
-import type { TargetOptions } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { addDeleteAndPrune } from './backup/prune.ts';
 import { addBandwidth, addParallel, parsePairs } from './export.ts';
-import type { Printer } from '../runtime/output.ts';
+import { type Printer, escapeControls } from '../runtime/output.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { printFaults } from './verify.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
@@ -36,6 +42,7 @@ A full backup copies the store files as of one TSO; an incremental one takes the
 backup in BACKUPS from the log, which the store keeps for it. Writers continue meanwhile.
   cellar backup create /backups
   cellar backup create /backups --incremental
+--incremental-or-full suits cron: it also takes the first backup, and fails if the disk of BACKUPS is absent.
 --standalone takes a full backup on which no incremental one can follow: the store need not keep its log.
 --link makes links to the store's files instead of copies: quick, but what damages one damages both.`;
 
@@ -53,6 +60,25 @@ export function serverOf(store: Connection): RegionServer {
   throw new UsageError('this command works on a data folder');
 }
 
+/** As `runOrAsk`, and prints a server's warnings of its WAL. A folder's store logs them itself. */
+export async function runAndWarn<T extends Task<'backup' | 'archive'>>(
+  context: CliContext,
+  flags: TargetOptions,
+  task: T,
+  verb: string,
+): Promise<TaskResults[T['task']] | null> {
+  let isServed = false;
+  const noteTarget = ({ kind }: Target): Promise<T> => {
+    isServed = kind !== 'folder';
+    return Promise.resolve(task);
+  };
+  const result = await runOrAsk<T>(context, flags, noteTarget, verb);
+  for (const warning of isServed ? (result?.warnings ?? []) : []) {
+    await context.io.stderr.write(`warning: ${escapeControls(warning)}\n`);
+  }
+  return result;
+}
+
 /** Adds the commands to the program. */
 export function addBackupCommands(program: Command, context: CliContext): void {
   const backup = program.command('backup').description('take, check, merge and delete backups');
@@ -67,6 +93,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
 interface CreateFlags extends TargetOptions {
   readonly tables?: string;
   readonly incremental?: boolean;
+  readonly incrementalOrFull?: boolean;
   readonly link?: boolean;
   readonly standalone?: boolean;
   readonly promote?: boolean;
@@ -79,6 +106,7 @@ function addCreate(group: Command, context: CliContext): void {
     .description('take a backup into BACKUPS: a folder, or s3://BUCKET/PREFIX')
     .option('--tables <TABLE,...>', 'only these tables; default: all, including later ones')
     .option('--incremental', 'only the commits since the newest backup in BACKUPS')
+    .option('--incremental-or-full', 'an incremental backup if possible, and otherwise a full one')
     .option('--link', 'full only: link store files instead of copying them')
     .option('--standalone', 'full only: keep no log for incremental backups')
     .option('--promote', 'full only: make this store the one that --restore-if-missing restores')
@@ -86,8 +114,8 @@ function addCreate(group: Command, context: CliContext): void {
     .action(async (dest: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<CreateFlags>();
       const { tables, bandwidth } = flags;
-      const options = {
-        incremental: flags.incremental === true,
+      const options: BackupOptions = {
+        incremental: flags.incrementalOrFull === true ? 'or-full' : flags.incremental === true,
         link: flags.link === true,
         standalone: flags.standalone === true,
         ...(flags.promote === true ? { promote: true } : {}),
@@ -95,7 +123,7 @@ function addCreate(group: Command, context: CliContext): void {
         ...(tables === undefined ? {} : { tables: tables.split(',') }),
         ...(bandwidth === undefined ? {} : { bytesPerSecondMax: bandwidth }),
       };
-      const summary = await runOrAsk(
+      const summary = await runAndWarn(
         context,
         flags,
         { task: 'backup', dest, options },
@@ -103,7 +131,10 @@ function addCreate(group: Command, context: CliContext): void {
       );
       if (summary === null) return;
       const printer = context.printer(flags);
-      printer.either({ created: true, ...summary }, `Created ${summaryText(summary)}`);
+      printer.either({ created: true, ...summary }, [
+        `Created ${summaryText(summary)}`,
+        ...(summary.whyFull === undefined ? [] : [`It is a full backup: ${summary.whyFull}`]),
+      ]);
       await printer.flush();
     });
 }

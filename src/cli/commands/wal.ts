@@ -24,10 +24,12 @@ import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { parsePairs } from './export.ts';
 import { escapeLines, toJson, type Printer } from '../runtime/output.ts';
 import { runOrAsk } from '../targets/task.ts';
+import { runAndWarn } from './backup.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 
 const ARCHIVE_HELP = `
-The log is kept beyond what recovery needs while backups or feeds need it, or from now on with --on, until --off.`;
+The log is kept beyond what recovery needs while backups or feeds need it, or from now on with --on, until --off.
+--release ends a chain and deletes none of its backups. The next backup there must be a full one.`;
 
 const REPLAY_HELP = `
 SRC is a data folder (its log and archive), or a folder of backups. Cells are written as puts and deletes with the timestamps
@@ -176,6 +178,7 @@ function printVerdict({ path, number, check, fault }: SegmentVerdict, printer: P
 interface ArchiveFlags extends TargetOptions {
   readonly on?: boolean;
   readonly off?: boolean;
+  readonly release?: string;
 }
 
 function addArchive(group: Command, context: CliContext): void {
@@ -183,13 +186,16 @@ function addArchive(group: Command, context: CliContext): void {
     .description('show which part of the WAL is archived, and why')
     .option('--on', 'keep the log from now on')
     .option('--off', 'keep it no longer than backups and feeds need it')
+    .option('--release <ID>', 'keep it no longer for the chain that ends with this backup')
     .addHelpText('after', ARCHIVE_HELP)
     .action(async (_: unknown, command: Command) => {
       const flags = command.optsWithGlobals<ArchiveFlags>();
       if (flags.on === true && flags.off === true)
         throw new UsageError('--on and --off exclude each other');
       const keep = flags.on === true ? true : flags.off === true ? false : null;
-      const done = await runOrAsk(context, flags, { task: 'archive', keep }, 'looking at the log');
+      const { release } = flags;
+      const task = { task: 'archive', keep, ...(release !== undefined && { release }) } as const;
+      const done = await runAndWarn(context, flags, task, 'looking at the log');
       if (done === null) return;
       const printer = context.printer(flags);
       printArchive(done, printer);

@@ -12,7 +12,7 @@
 export * from './common/errors.ts';
 export { absoluteDest } from './storage/index.ts';
 export type { Fault, VerifyOptions, VerifyReport } from './common/verification.ts';
-export { createBackup } from './create/create_backup.ts';
+export { createBackup } from './create/by_hand.ts';
 export { describeOwner, reconcile } from './create/own_backups.ts';
 export type { BackupOwner } from './create/own_backups.ts';
 export type { BackupOptions } from './create/take.ts';

@@ -28,8 +28,9 @@ export function parseTable({ table }: Members): string {
   throw new IllegalArgumentException('table must be a name');
 }
 
-export function parseArchive({ keep = null }: Members): object {
-  if (keep === null || typeof keep === 'boolean') return { keep };
+export function parseArchive({ keep = null, release }: Members): object {
+  if (release !== undefined) requireText('release', release);
+  if (keep === null || typeof keep === 'boolean') return { keep, release };
   throw new IllegalArgumentException('keep must be true, false or null');
 }
 

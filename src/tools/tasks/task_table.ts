@@ -80,8 +80,11 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     folder: 'dest',
     isPolled: true,
     onHBase: BACKUP,
-    run: async ({ engine }, { dest, options }, work) =>
-      summaryOf(await createBackup(engine, dest, { ...options, ...work })),
+    run: async ({ engine }, { dest, options }, work) => {
+      const summary = summaryOf(await createBackup(engine, dest, { ...options, ...work }));
+      const { warnings } = engine.archive;
+      return { ...summary, ...(warnings.length > 0 && { warnings }) };
+    },
   },
   restore: {
     folder: 'dest',
@@ -100,7 +103,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   archive: {
     parse: parseArchive,
     onHBase: ['wal archive', 'set hbase.master.logcleaner.ttl'],
-    run: ({ engine }, { keep }) => keepLog(engine, keep),
+    run: ({ engine }, { keep, release }) => keepLog(engine, keep, release),
   },
   diff: { parse: parseDiff, onHBase: ['diff', 'use cellar scan --raw --time-range'], run: diff },
   check: {

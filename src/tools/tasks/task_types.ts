@@ -45,13 +45,13 @@ interface Signatures {
     ExportManifest,
   ];
   import: [{ dir: string | readonly string[]; options: ImportOptions }, readonly ImportedTable[]];
-  backup: [{ dest: string; options: BackupOptions }, BackupSummary];
+  backup: [{ dest: string; options: BackupOptions }, BackupSummary & Pick<LogKeeping, 'warnings'>];
   restore: [{ dest: string; options: RestoreOptions }, RestoreReport];
   fork: [{ dir: string; options: ForkOptions }, ForkReport];
   /** With `hfiles`, writes HFiles into that folder instead of the store's tables. */
   replay: [{ src: string; hfiles?: string; options: ReplayOptions }, ReplayReport];
-  /** Starts (true) or stops (false) archiving the WAL. Null only reports the state. */
-  archive: [{ keep: boolean | null }, LogKeeping];
+  /** Starts (true) or stops (false) archiving the WAL. `release` ends the chain of a backup. */
+  archive: [{ keep: boolean | null; release?: string }, LogKeeping];
   /** Each difference is an item. */
   diff: [
     { table: string; from: AsOf; to: AsOf; options: Pick<DiffOptions, 'raw' | 'versions'> },

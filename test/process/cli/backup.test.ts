@@ -47,6 +47,14 @@ test('export, verify, import', async () => {
   expect(JSON.parse(damaged.stdout)).toMatchObject({ ok: false });
 });
 
+test('one line for cron takes the first backup and says why, and then continues it', async () => {
+  const cli = await filled();
+  const line = 'backup create b --incremental-or-full';
+  expect(await ok(cli, line)).toMatch(/: full, .*\nIt is a full backup: b has no backup of this/);
+  expect(await ok(cli, line)).toMatch(/^Created \S+: incremental, .*\n$/);
+  expect(await cli.run(words(`${line} --standalone`))).toMatchObject({ status: 2 });
+});
+
 test('backups there and back', async () => {
   const cli = await filled();
   const created = JSON.parse(await ok(cli, 'backup create backups --json')) as {

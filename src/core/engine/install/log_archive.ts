@@ -19,11 +19,12 @@ import type {
   FileRecord,
   Manifest,
 } from '../../../storage/manifest/index.ts';
-import { tableSettings } from '../../../base/model/index.ts';
+import { IllegalArgumentException, tableSettings } from '../../../base/model/index.ts';
 import type { Oracle } from '../../../storage/tso/index.ts';
 import { listSegments, outlineArchive, pruneArchive } from '../../../storage/wal/index.ts';
 import type { ArchiveOutline, LogWriter } from '../../../storage/wal/index.ts';
 import { highOf, joinHalves, lesser, lowOf } from '../../../base/cell/index.ts';
+import { type Logger, warnOwner } from '../logger.ts';
 import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import type { StoreFiles } from '../state/store_files.ts';
 import { FeedRetention, firstTsoOf, firstWithin } from './feed_retention.ts';
@@ -37,6 +38,8 @@ const SKIPPED_SETTING = 'log.archive.skipped';
 const LIMIT_PREFIX = 'log.archive.limit.';
 /** The default limit is the size of the store, beyond which a full backup is cheaper, or this. */
 const LIMIT_BYTES_MIN: number = 1 << 30;
+/** A chain without a limit may have been forgotten, and is reported once it keeps more than this. */
+const WARNING_BYTES: number = 1 << 30;
 
 /** Marks an extra file record that keeps the file for the archive. */
 export const ARCHIVED_FLAG = 'archived';
@@ -68,11 +71,12 @@ export class LogArchive {
   readonly #log: LogWriter | null;
   readonly #oracle: Oracle;
   readonly #clock: ConfirmedClock;
+  readonly #logger: Logger;
   #outline = NO_SEGMENTS;
+  /** The chains by hand that keep much of the WAL, as of the last measurement or prune. */
+  warnings: readonly string[] = [];
   /** The ids of the backups that this process is taking. */
   readonly underWay: Set<string> = new Set();
-  /** The target of each manual incremental backup, from before it chooses its parent. */
-  readonly manualTargets: string[] = [];
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
   /** Serializes releases and prunes: each acts on the needs and segments it saw at its start. */
   readonly #mutex = new Mutex();
@@ -85,6 +89,7 @@ export class LogArchive {
     readonly log: LogWriter | null;
     readonly oracle: Oracle;
     readonly confirmedClock: ConfirmedClock;
+    readonly logger: Logger;
   }) {
     this.#env = deps.env;
     this.#layout = deps.layout;
@@ -93,6 +98,7 @@ export class LogArchive {
     this.#log = deps.log;
     this.#oracle = deps.oracle;
     this.#clock = deps.confirmedClock;
+    this.#logger = deps.logger;
     this.feed = new FeedRetention(deps);
   }
 
@@ -164,7 +170,7 @@ export class LogArchive {
 
   /** Reads the sizes of the archived segments, which each prune then updates. Throws IoException. */
   measure(): Promise<void> {
-    return this.#mutex.run(() => this.#readOutline());
+    return this.#mutex.run(() => this.#readOutline().then(() => this.#warnOfLargeChains()));
   }
 
   async #readOutline(): Promise<void> {
@@ -287,7 +293,45 @@ export class LogArchive {
         await release();
       }
     }
+    await this.#warnOfLargeChains();
     return removed;
+  }
+
+  /**
+   * Keeps no more WAL for the chain that ends with this backup, so only a full one can follow. Throws
+   * IllegalArgumentException if no WAL is kept for that backup.
+   */
+  async endChain(id: string): Promise<void> {
+    const records = [...this.#manifest.all('backup')];
+    const end = chainEnds(records).find((one) => one.id === id && one.state === 'complete');
+    if (end === undefined) {
+      throw new IllegalArgumentException(
+        `no WAL is kept for backup ${id}: 'cellar wal archive' names the last backup of each chain`,
+      );
+    }
+    // The chains that it has superseded would otherwise need the WAL again.
+    const ended = records.filter((one) => one === end || supersedes(end, one));
+    await this.#manifest.commit(ended.map((record) => put('backup', asStandalone(record))));
+  }
+
+  /** Warns once of each such chain. It ends none, because a nightly job may be about to continue it. */
+  async #warnOfLargeChains(): Promise<void> {
+    const keptBytes = this.segmentBytes + this.#loadedBytesAbove(0n);
+    const warnings: string[] = [];
+    for (const end of keptBytes > WARNING_BYTES
+      ? chainEnds([...this.#manifest.all('backup')])
+      : []) {
+      const hasLimit = this.#manifest.get('setting', LIMIT_PREFIX + locationKey(end)) !== undefined;
+      if (hasLimit || end.state !== 'complete') continue;
+      if (await this.#fitsAbove(end.toTso, WARNING_BYTES)) continue;
+      warnings.push(
+        `more than 1 GiB of WAL is kept for the chain of backup ${end.id} in ${backupFolder(end)}: take an incremental backup there or, if none will follow, run 'cellar wal archive --release ${end.id} --data ${this.#layout.dir}'`,
+      );
+    }
+    for (const warning of warnings.filter((one) => !this.warnings.includes(one))) {
+      warnOwner(this.#logger, 'CellarBackupWarning', warning);
+    }
+    this.warnings = warnings;
   }
 
   /** Marks the backups of chains over their limit as standalone, so only a full one can follow. */
@@ -306,13 +350,15 @@ export class LogArchive {
 
   /** Returns whether the archived segments and loaded files above `tso` fit into `bytesMax`. */
   async #fitsAbove(tso: bigint, bytesMax: number): Promise<boolean> {
-    const loadedBytes = this.#sumFiles(
-      ({ flags, addedTso }) => addedTso > tso && flags.includes(ARCHIVED_FLAG),
-    );
+    const loadedBytes = this.#loadedBytesAbove(tso);
     if (loadedBytes > bytesMax) return false;
     const live = this.#log?.segments[0];
     if (live === undefined || joinHalves(live.firstHigh, live.firstLow) <= tso) return true;
     return firstWithin(await this.#listArchived(), live, bytesMax - loadedBytes) <= tso;
+  }
+
+  #loadedBytesAbove(tso: bigint): number {
+    return this.#sumFiles(({ flags, addedTso }) => addedTso > tso && flags.includes(ARCHIVED_FLAG));
   }
 
   /** Counts a file once, however many records name it. */
@@ -361,11 +407,17 @@ const asStandalone = (record: BackupRecord): BackupRecord => ({
   detail: packBackupDetail({ ...backupDetail(record), standalone: true }),
 });
 
+const backupNeeds = (records: readonly BackupRecord[]): LogNeed[] =>
+  chainEnds(records).map((end) => ({
+    tso: end.toTso,
+    owner: `backup ${end.id} in ${backupFolder(end)}`,
+  }));
+
 /**
- * Returns the WAL need of each chain's newest backup. A chain has none if a newer one at the same
- * destination covers all its tables.
+ * Returns the newest backup of each chain that needs the WAL. A chain does not if a newer one at the
+ * same destination covers all its tables.
  */
-function backupNeeds(records: readonly BackupRecord[]): LogNeed[] {
+function chainEnds(records: readonly BackupRecord[]): BackupRecord[] {
   // A running incremental backup still needs the WAL from its parent on.
   const live = records.filter(
     ({ state, kind }) => state === 'complete' || (state === 'running' && kind === 'full'),
@@ -375,12 +427,7 @@ function backupNeeds(records: readonly BackupRecord[]): LogNeed[] {
   const chained = newest.filter((record) => backupDetail(record).standalone !== true);
   // The newest nearly always supersedes all others, which ends each search at once.
   const newestFirst = chained.toSorted((a, b) => Number(b.toTso - a.toTso));
-  return chained
-    .filter((record) => !newestFirst.some((other) => supersedes(other, record)))
-    .map((record) => ({
-      tso: record.toTso,
-      owner: `backup ${record.id} in ${backupFolder(record)}`,
-    }));
+  return chained.filter((record) => !newestFirst.some((other) => supersedes(other, record)));
 }
 
 /** Returns the folder that a backup was written to. */

@@ -4,15 +4,15 @@
  */
 import { locationKey, packBackupDetail } from '../../../core/engine/index.ts';
 import type { BackupHost, RegionServer } from '../../../core/engine/index.ts';
-import { BucketException, invariant } from '../../../io/index.ts';
+import { BucketException, CorruptionException, invariant } from '../../../io/index.ts';
 import { put, remove } from '../../../storage/manifest/index.ts';
 import type { BackupRecord } from '../../../storage/manifest/index.ts';
 import { IllegalArgumentException } from '../../../base/model/index.ts';
 import { requireWholeLedger } from '../../../core/txn/index.ts';
 import { encodeBackup, sealedOf } from '../chain/format.ts';
 import type { Backup, BackupBody } from '../chain/format.ts';
-import { requireFolder } from '../common/errors.ts';
-import { absoluteDest, storageOf } from '../storage/index.ts';
+import { BackupException, requireFolder } from '../common/errors.ts';
+import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
 import {
   claimKey,
@@ -23,10 +23,11 @@ import {
   refreshKey,
   removeAbandoned,
   removeKey,
-  requireKey,
+  stayingWith,
 } from './destination.ts';
 import { chooseTimeline } from './branching.ts';
 import { recordOf } from './classify.ts';
+import { rememberFolder } from './known_folders.ts';
 import { locationOf, surveyBackups } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
 import { chooseParent, requireChain, requireLinks } from './parent.ts';
@@ -36,6 +37,7 @@ import type { BackupOptions, Target } from './take.ts';
 import { LeaseNote } from '../chain/lease_note.ts';
 import { readContents } from '../chain/retired.ts';
 import {
+  ReplacedException,
   announce,
   confirm,
   findClaim,
@@ -54,7 +56,7 @@ export interface KnownChain {
 
 /** What a schedule prescribes for its backups. */
 export interface Scheduled {
-  /** The key that the folder must have. */
+  /** The folder's key. */
   readonly key: string;
   /** The backup to continue, which need not be the newest while two chains overlap. */
   readonly parentId?: string;
@@ -70,46 +72,33 @@ interface Plan extends Target {
   readonly dest: string;
   /** The folder's key, or the one that it gets if it has none. */
   readonly key: string;
-  readonly hasKey: boolean;
   readonly note: LeaseNote;
   /** Null for a full backup. */
   readonly parent: Backup | null;
   readonly known: KnownChain | null;
 }
 
-/**
- * Takes a backup into `dest/<id>` and returns its manifest. Throws BackupException (with the reason
- * why an incremental one cannot be taken), TableNotFoundException, InterruptedIOException,
- * CorruptionException or IoException. The folder and the store's chains are then as they were.
- */
-export async function createBackup(
-  engine: RegionServer,
-  dest: string,
-  options: BackupOptions = {},
-  scheduled: Scheduled | null = null,
-): Promise<Backup> {
-  if (scheduled !== null || options.incremental !== true)
-    return planAndTake(engine, dest, options, scheduled);
-  const { manualTargets } = engine.archive;
-  const target = absoluteDest(engine.env.fs, dest);
-  manualTargets.push(target);
-  try {
-    return await planAndTake(engine, dest, options, null);
-  } finally {
-    manualTargets.splice(manualTargets.indexOf(target), 1);
-  }
-}
+/** Returns whether an incremental backup has failed for a reason that a full one remedies. */
+export const endsChain = (error: unknown): error is Error =>
+  (error instanceof BackupException || error instanceof CorruptionException) &&
+  !(error instanceof ReplacedException);
 
-async function planAndTake(
+/**
+ * Takes a backup, and returns its manifest. Throws as `createBackup` does. For an incremental one,
+ * the caller makes sure that no other has the same parent. The rate limit ends with `isAwaited`.
+ */
+export async function takeBackup(
   engine: RegionServer,
   dest: string,
   options: BackupOptions,
   scheduled: Scheduled | null,
+  isAwaited?: () => boolean,
 ): Promise<Backup> {
-  const plan = await planBackup(engine, dest, options, scheduled);
+  const work = new Work(engine.env, options, isAwaited);
+  const plan = await planBackup(engine, dest, { options, work }, scheduled);
   engine.archive.underWay.add(plan.id);
   try {
-    const backup = await takeBackup(engine, plan, scheduled);
+    const backup = await writeBackup(plan, scheduled);
     await engine.env.giveWay?.();
     if (backup.leased) await confirm(engine, plan.note, plan.key);
     if (options.promote === true) await saveOvertaken(engine, plan.key, false);
@@ -119,13 +108,9 @@ async function planAndTake(
   }
 }
 
-async function takeBackup(
-  engine: RegionServer,
-  plan: Plan,
-  scheduled: Scheduled | null,
-): Promise<Backup> {
+async function writeBackup(plan: Plan, scheduled: Scheduled | null): Promise<Backup> {
+  const { engine, id, dest, draft, parent, known, work } = plan;
   const { env } = engine;
-  const { id, dest, draft, parent, known, work } = plan;
   const storage = storageOf(env, dest);
   const removeFolders = await storage.prepare();
   let published: Backup | null = null;
@@ -173,7 +158,7 @@ async function takeBackup(
 async function planBackup(
   engine: RegionServer,
   dest: string,
-  options: BackupOptions,
+  { options, work }: Pick<Plan, 'options' | 'work'>,
   scheduled: Scheduled | null,
 ): Promise<Plan> {
   const { env } = engine;
@@ -190,17 +175,20 @@ async function planBackup(
     throw new IllegalArgumentException('link needs a folder of backups: a bucket has no links');
   }
   requireWholeLedger(engine);
-  const work = new Work(env, options);
   await storage.checkPlace(engine.layout.dir);
   const tables = options.tables === undefined ? null : tableNames(engine, options.tables);
-  const { parent, ...found } = await findStart(engine, dest, incremental, tables, scheduled);
+  const { parent, ...found } = await findStart(engine, dest, !!incremental, tables, scheduled);
+  if (incremental === 'or-full' && tables === null && parent?.all === false) {
+    throw new BackupException(`backup ${parent.id} has only ${parent.tables.join(', ')}`);
+  }
   const id = nextId(env, found.ids);
   const key = found.key ?? newKey(env);
+  const staying = stayingWith(engine, dest, found.key);
   return {
-    engine,
+    engine: staying,
     work,
     id,
-    draft: storage.draft(id, await draftTag(engine)),
+    draft: storageOf(staying.env, dest).draft(id, await draftTag(engine)),
     options,
     closingEdit: (body) =>
       put('backup', {
@@ -209,7 +197,6 @@ async function planBackup(
       }),
     dest,
     key,
-    hasKey: found.key !== null,
     note: scheduled?.note ?? new LeaseNote(dest),
     parent,
     known: scheduled?.known ?? null,
@@ -226,12 +213,10 @@ async function findStart(
 ): Promise<Pick<Survey, 'key' | 'ids'> & Pick<Plan, 'parent'>> {
   if (scheduled?.known !== undefined) {
     const { key, known } = scheduled;
-    requireKey(dest, await readKey(engine.env, dest), key);
     const own = [...engine.manifest.all('backup')].filter((one) => locationKey(one) === key);
     return { key, ids: own.map(({ id }) => id).sort(), parent: known.parent };
   }
   const survey = await surveyBackups(engine, dest);
-  if (scheduled !== null) requireKey(dest, survey.key, scheduled.key);
   const parent = incremental
     ? await chooseParent(engine, survey, tables, scheduled?.parentId)
     : null;
@@ -250,13 +235,11 @@ function recordAt(location: string, body: BackupBody, options: BackupOptions): B
  * within `exclusive`, and calls `record` to bring the store's manifest up to date.
  */
 async function publish(
-  { engine, id, dest, key, hasKey, note, draft, parent, known, options }: Plan,
+  { engine, id, dest, key, note, draft, parent, known, options }: Plan,
   body: BackupBody,
 ): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
   const { env, manifest } = engine;
   const knownKey = await readKey(env, dest);
-  // A disk that was unmounted since the plan must not pass its key on to its mount point.
-  if (hasKey) requireKey(dest, knownKey, key);
   try {
     const location = locationOf(engine, dest, knownKey ?? (await claimKey(env, dest, key)));
     // A bucket's rule that expires old objects must not reach the key before it reaches a chain.
@@ -284,10 +267,8 @@ async function publish(
     const whole = { ...placed, ...timeline };
     await draft.publish(encodeBackup(whole));
     const complete = put('backup', recordAt(location, whole, options));
-    return {
-      backup: sealedOf(whole),
-      record: () => manifest.commit([...(survey?.edits ?? []), complete]),
-    };
+    const edits = [...(survey?.edits ?? []), ...rememberFolder(manifest, location, 'backup')];
+    return { backup: sealedOf(whole), record: () => manifest.commit([...edits, complete]) };
   } catch (error) {
     if (knownKey === null) await undo(engine, [() => removeKey(env, dest)]);
     throw error;

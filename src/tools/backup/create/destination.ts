@@ -1,33 +1,25 @@
 /** The folder that a store backs up into: its key, its unfinished backups and the next id. */
 import { crc32 } from 'node:zlib';
 import type { BackupHost } from '../../../core/engine/index.ts';
-import type { Env } from '../../../io/index.ts';
+import { type Env, overriding } from '../../../io/index.ts';
 import { BACKUPS_KEY_FILE as KEY_FILE, resolvePlace } from '../../../storage/manifest/index.ts';
 import { crcText } from '../common/checked_file.ts';
-import { BackupException } from '../common/errors.ts';
-import { storageOf } from '../storage/index.ts';
+import { type ExpectedKeys, expectKeys, storageOf } from '../storage/index.ts';
 
-/** Returns the folder's key, or null if no store has used it for backups yet. */
-export async function readKey(env: Env, dest: string): Promise<string | null> {
-  const bytes = await storageOf(env, dest).read(KEY_FILE);
-  return bytes === null ? null : Buffer.from(bytes).toString('latin1');
-}
+/** Returns the folder's key, or null if it has none. Throws BackupException if it is unexpected. */
+export const readKey = (env: Env, dest: string): Promise<string | null> =>
+  storageOf(env, dest).readKey();
 
-/** Throws BackupException unless the key `found` in `dest` is the one that is expected there. */
-export function requireKey(dest: string, found: string | null, expected: string): void {
-  if (found === expected) return;
-  throw new BackupException(
-    `${dest} is not the folder that has this store's backups: mount its disk or, to begin anew there, take a full backup with 'cellar backup create'`,
-  );
-}
+/** Returns the engine with an `env` that expects these keys of `dest`. */
+export const expecting = <T extends BackupHost>(
+  engine: T,
+  dest: string,
+  expected: ExpectedKeys,
+): T => overriding(engine, { env: expectKeys(engine.env, dest, expected) } as Partial<T>);
 
-/**
- * Throws BackupException if a folder has lost this key. Call it before acting on a missing file,
- * because all files seem to be missing from a disk that went away.
- */
-export async function requireMounted(env: Env, dest: string, key: string): Promise<void> {
-  if (storageOf(env, dest).folder !== null) requireKey(dest, await readKey(env, dest), key);
-}
+/** Returns the engine for work that must stay with the folder which had this key, if it had one. */
+export const stayingWith = <T extends BackupHost>(engine: T, dest: string, key: string | null): T =>
+  key === null ? engine : expecting(engine, dest, { keys: () => [key] });
 
 export const newKey = (env: Env): string => Buffer.from(env.random.bytes(8)).toString('hex');
 

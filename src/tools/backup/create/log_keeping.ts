@@ -15,14 +15,22 @@ export interface LogKeeping {
   readonly archived: SegmentSum;
   /** The holders of the WAL, each with the TSO above which it needs the records. */
   readonly needs: readonly LogNeed[];
+  /** Names the chains that keep much of it. A server of release 0.6.0 or earlier sends none. */
+  readonly warnings?: readonly string[];
 }
 
 /**
  * Keeps the WAL from now on (true), only as long as others need it (false), or as before (null).
- * Then releases the segments that are not needed, and returns the state.
+ * Ends the chain of the backup `release`, if any. Then releases the segments that are not needed,
+ * and returns the state. Throws IllegalArgumentException.
  */
-export async function keepLog(engine: BackupHost, keep: boolean | null): Promise<LogKeeping> {
-  const { manifest, env, layout } = engine;
+export async function keepLog(
+  engine: BackupHost,
+  keep: boolean | null,
+  release?: string,
+): Promise<LogKeeping> {
+  const { manifest, env, layout, archive } = engine;
+  if (release !== undefined) await archive.endChain(release);
   const isKept = manifest.get('setting', ARCHIVE_SETTING) !== undefined;
   if (keep === true && !isKept) {
     await manifest.saveSetting(ARCHIVE_SETTING, String(await engine.tso()));
@@ -31,7 +39,8 @@ export async function keepLog(engine: BackupHost, keep: boolean | null): Promise
   await engine.background.releaseLog();
   const live = await listSegments(env, layout.wal);
   const archived = await listSegments(env, layout.archivedWal);
-  return { live: sumOf(live), archived: sumOf(archived), needs: engine.archive.needs() };
+  const { warnings } = archive;
+  return { live: sumOf(live), archived: sumOf(archived), needs: archive.needs(), warnings };
 }
 
 const sumOf = (segments: readonly ArchivedSegment[]): SegmentSum => ({

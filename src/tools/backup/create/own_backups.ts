@@ -14,7 +14,7 @@ import { timelineOf } from '../chain/timelines.ts';
 import type { Backup } from '../chain/format.ts';
 import { buildEdits, classify } from './classify.ts';
 import type { FolderFacts } from './classify.ts';
-import { readKey, removeAbandoned, requireMounted } from './destination.ts';
+import { readKey, removeAbandoned, stayingWith } from './destination.ts';
 import { absoluteDest, storageOf } from '../storage/index.ts';
 import { backupStoreId } from '../chain/origin.ts';
 import { readContents } from '../chain/retired.ts';
@@ -51,11 +51,13 @@ export interface SurveyOptions {
 
 /** Looks at `dest`, which may be absent, and changes nothing. Reads only new backups and `last`. */
 export async function surveyBackups(
-  engine: BackupHost,
+  host: BackupHost,
   dest: string,
   options: SurveyOptions = {},
 ): Promise<Survey> {
-  const facts = await readFacts(engine, dest, options);
+  const key = await readKey(host.env, dest);
+  const engine = stayingWith(host, dest, key);
+  const facts = await readFacts(engine, dest, key, options);
   const { own, foreign } = classify(facts, await findLogged(engine, facts));
   const place = await locateStore(engine);
   const claim = await findClaim(engine, facts.key, place);
@@ -77,6 +79,7 @@ export async function surveyBackups(
 async function readFacts(
   engine: BackupHost,
   dest: string,
+  key: string | null,
   { replacesOriginal = false }: SurveyOptions,
 ): Promise<FolderFacts> {
   const { env, manifest, archive } = engine;
@@ -84,7 +87,6 @@ async function readFacts(
   const records = [...manifest.all('backup')];
   const underWay = new Set(archive.underWay);
   let ids = await backupIdsIn(env, dest);
-  const key = await readKey(env, dest);
   const listed = new Set([...ids, ...underWay]);
   const unlisted = records.filter((one) => locationKey(one) === key && !listed.has(one.id));
   if (unlisted.length > 0) {
@@ -99,7 +101,6 @@ async function readFacts(
   const isNew = (id: string): boolean =>
     !recorded.has(id) && (id > newestId || closingId(id) !== id);
   const { backups, broken } = await readBackups(env, dest, ids.filter(isNew));
-  if (unlisted.length > 0 && key !== null) await requireMounted(env, dest, key);
   const location = locationOf(engine, dest, key);
   const movedFrom = new Set<string>();
   for (const other of new Set(records.map((record) => record.location))) {

@@ -39,8 +39,12 @@ import { resumedOf } from '../chain/origin.ts';
 export interface BackupOptions extends WorkOptions {
   /** The tables to back up. Default: all tables, including those created later. */
   readonly tables?: readonly string[];
-  /** Copies only the commits since the newest backup in the folder that has the tables. */
-  readonly incremental?: boolean;
+  /**
+   * Copies only the commits since the newest backup in the folder that has the tables. It waits for
+   * any other incremental backup to that folder. With `or-full`, a full backup is taken if there is
+   * none to continue, unless the folder's disk seems to be absent.
+   */
+  readonly incremental?: boolean | 'or-full';
   /**
    * Makes a full backup link the store files instead of copying them. The WAL and the manifest are
    * never linked.

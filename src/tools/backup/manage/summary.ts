@@ -33,9 +33,11 @@ export interface BackupSummary {
   readonly skipped: number;
   /** Transactions that were PREPARED at `toTso`; null if an earlier release left them out. */
   readonly prepared: readonly PreparedName[] | null;
+  /** Why `incremental: 'or-full'` has taken a full backup, if it has. */
+  readonly whyFull?: string;
 }
 
-export function summaryOf(backup: Backup): BackupSummary {
+export function summaryOf(backup: Backup & Pick<BackupSummary, 'whyFull'>): BackupSummary {
   const { id, kind, parentId, createdMs, all, tables, linked, replaces, parts } = backup;
   const log = parts.flatMap((part) => part.log);
   const parent = backup.ancestors?.at(-1);
@@ -60,5 +62,6 @@ export function summaryOf(backup: Backup): BackupSummary {
     replaces,
     skipped: parts.reduce((sum, part) => sum + part.skipped.length, 0),
     prepared: backup.prepared ?? null,
+    ...(backup.whyFull !== undefined && { whyFull: backup.whyFull }),
   };
 }

@@ -26,6 +26,8 @@ import { storageOf } from '../storage/index.ts';
 import { withTempInStore } from '../common/temp_folders.ts';
 import { ChainFiles } from './chain_files.ts';
 import { inheritClaim } from '../create/claim.ts';
+import { rememberFolder } from '../create/known_folders.ts';
+import { locationOf } from '../create/own_backups.ts';
 
 /**
  * Restores the backups in `dest` into the folder `dir`, a new or an existing store. Throws
@@ -128,6 +130,7 @@ export async function restoreInto(
   const restore = new Restore({ target, work, source, choice, options });
   if (isStore) return await restore.run();
   await source.check(choice.chain);
+  if (target.isNew) await inheritKey(target.engine, dest);
   if (
     target.isNew &&
     isWhole(choice.chain, options) &&
@@ -138,4 +141,18 @@ export async function restoreInto(
     if (choice.tso === last.toTso) await inheritClaim(target.engine, dest, last);
   }
   return await restore.run();
+}
+
+/** Lets a new store tell the folder of its backups from the mount point of an absent disk. */
+async function inheritKey(engine: BackupHost, dest: string): Promise<void> {
+  const storage = storageOf(engine.env, dest);
+  if (storage.folder === null) return;
+  const key = await storage.readKey().catch((error: unknown) => {
+    // A restore needs nothing but the backups.
+    if (error instanceof IoException) return null;
+    throw error;
+  });
+  if (key === null) return;
+  const { manifest } = engine;
+  await manifest.commit(rememberFolder(manifest, locationOf(engine, dest, key), 'restore'));
 }

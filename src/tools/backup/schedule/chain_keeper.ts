@@ -1,19 +1,19 @@
 /** The steps by which a schedule changes its chains: it extends, renews and prunes them. */
 import { backupDetail, warnOwner } from '../../../core/engine/index.ts';
 import type { ArchiveHold, RegionServer } from '../../../core/engine/index.ts';
-import { CorruptionException, Mutex, overriding, within } from '../../../io/index.ts';
+import { Mutex, overriding, within } from '../../../io/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import { closingId } from '../chain/chains.ts';
 import { findMissing } from '../chain/entries.ts';
 import type { Backup } from '../chain/format.ts';
 import { BackupException } from '../common/errors.ts';
-import { type Scheduled, createBackup } from '../create/create_backup.ts';
+import { type Scheduled, endsChain, takeBackup } from '../create/create_backup.ts';
 import type { BackupOptions } from '../create/take.ts';
-import { requireKey, requireMounted } from '../create/destination.ts';
 import { applySurvey, surveyBackups } from '../create/own_backups.ts';
 import type { Expiry } from '../manage/expiry.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { graceOf } from '../manage/removal.ts';
+import { resolveDest } from '../storage/index.ts';
 import { BACKUP_WARNING, type JobContext, forAutomaticBackup } from './job.ts';
 import type { Lineage } from './lineage.ts';
 import { Merger } from './merger.ts';
@@ -23,7 +23,7 @@ import type { Precedence } from './precedence.ts';
 import type { ScheduleSettings } from './settings.ts';
 import type { Target } from './target.ts';
 import { resumedOf } from '../chain/origin.ts';
-import { ReplacedException, confirm, readClaim } from '../create/claim.ts';
+import { confirm, readClaim } from '../create/claim.ts';
 import { canLease } from './lease.ts';
 import type { Lease } from './lease.ts';
 
@@ -49,10 +49,12 @@ const asBackup = ({ engine, isStopped }: JobContext): JobContext => ({
 
 export class ChainKeeper {
   readonly merger: Merger;
+  /** The number of syncs that are waiting. A backup by hand that delays them has no rate limit. */
+  syncCount = 0;
   readonly #engine: RegionServer;
   readonly #target: Target;
   readonly #settings: ScheduleSettings;
-  /** Held by each backup. Housekeeping never holds it while it copies or reads backups. */
+  /** Held by each automatic backup. Housekeeping never holds it while it copies or reads backups. */
   readonly #mutex = new Mutex();
   readonly #lineage: Lineage;
   readonly #lease: Lease;
@@ -114,7 +116,8 @@ export class ChainKeeper {
 
   /** As `backUp`, with a fixed number of requests. Returns false if `backUp` must follow. */
   append(context: JobContext): Promise<boolean> {
-    return this.#mutex.run(() => this.#precedence.run(() => this.#append(context)));
+    const append = (): Promise<boolean> => this.#precedence.run(() => this.#append(context));
+    return this.#mutex.run(() => this.#inTurn(context, append));
   }
 
   /** Leaves a mark between two backups. Throws IoException and BackupException. */
@@ -158,11 +161,22 @@ export class ChainKeeper {
     if (first !== undefined) throw new BackupException(`${first.id} is damaged: ${first.what}`);
   }
 
-  /** Extends a new chain until it ends after the old one, whose WAL of that time may be large. */
+  /** Runs `backUp` while no incremental backup by hand is being taken. */
+  async #inTurn<T>({ engine, isStopped }: JobContext, backUp: () => Promise<T>): Promise<T> {
+    const target = await resolveDest(engine.env.fs, this.#target.path);
+    return engine.backupTurns.run(
+      { target, isStopped, isUrgent: () => this.syncCount > 0 },
+      backUp,
+    );
+  }
+
+  /**
+   * Extends a new chain until it ends after the old one, whose WAL of that time may be large. Until
+   * then all other backups continue the old chain, so these need no turn.
+   */
   async #overtake(context: JobContext, full: Backup): Promise<void> {
-    for (let end = full, round = 1; ; round++) {
-      end = await this.#create(context, { incremental: true }, { parentId: end.id });
-      const isAhead = await this.#mutex.run(async () => {
+    for (let end = full, round = 0; ; round++) {
+      const getAhead = async (): Promise<boolean> => {
         if (this.#target.growingChain()?.[0]?.id === full.id) {
           if (end.toTso > (this.#last ?? end).toTso) this.#last = end;
           return true;
@@ -171,8 +185,9 @@ export class ChainKeeper {
         // In a store that syncs all the time, the new chain gets ahead only by taking a turn.
         await this.#precedence.run(() => this.#extend(asBackup(context), end.id));
         return true;
-      });
-      if (isAhead) return;
+      };
+      if (await this.#mutex.run(() => this.#inTurn(context, getAhead))) return;
+      end = await this.#create(context, { incremental: true }, { parentId: end.id });
     }
   }
 
@@ -181,7 +196,13 @@ export class ChainKeeper {
     this.#last = null;
     const key = await this.#target.identify(engine);
     await engine.archive.limitChains(key, this.#settings.logBytesMax);
+    // Before the turn, because writes may be waiting for the lease.
     await this.#look(context);
+    await this.#inTurn(context, () => this.#catchUp(context, key));
+  }
+
+  async #catchUp(context: JobContext, key: string): Promise<void> {
+    const { engine } = context;
     const end = await this.#findEnd(context);
     // The last backup may have been published, and its confirmation have failed.
     const claim = readClaim(engine.manifest, key);
@@ -225,7 +246,6 @@ export class ChainKeeper {
     // The status counts every record with the folder's key, so none may stay for a backup that only
     // a copy of the folder has.
     const survey = await surveyBackups(engine, this.#target.path, { replacesOriginal: true });
-    requireKey(survey.dest, survey.key, key);
     await applySurvey(engine, survey);
     await this.#lineage.look(engine, survey, this.#lease.note);
     const { restoreIfMissing, to } = this.#settings;
@@ -258,7 +278,6 @@ export class ChainKeeper {
       const broken = this.#lineage.set.broken.find((one) => one.id === id);
       const damage = fault ? `${fault.path}: ${fault.what}` : broken?.what;
       if (damage === undefined) continue;
-      await requireMounted(engine.env, this.#target.path, this.#target.remembered!.key);
       await this.#target.saveDamage(id, damage);
       return null;
     }
@@ -272,8 +291,7 @@ export class ChainKeeper {
       await this.#extend(context, parentId, step);
       return true;
     } catch (error) {
-      if (error instanceof ReplacedException) throw error;
-      if (!(error instanceof BackupException || error instanceof CorruptionException)) throw error;
+      if (!endsChain(error)) throw error;
       this.#engine.logger.info({ reason: error.message }, 'failed to extend the chain of backups');
       return false;
     }
@@ -283,7 +301,7 @@ export class ChainKeeper {
     const { path, remembered } = this.#target;
     const { keepMs } = this.#settings;
     const scheduled = { ...step, key: remembered!.key, keepMs, note: this.#lease.note };
-    return createBackup(forAutomaticBackup(engine), path, { ...options, isStopped }, scheduled);
+    return takeBackup(forAutomaticBackup(engine), path, { ...options, isStopped }, scheduled);
   }
 
   async #extend(context: JobContext, parentId: string, step: Step = {}): Promise<void> {

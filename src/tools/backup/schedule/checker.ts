@@ -77,8 +77,6 @@ export class Checker {
       await this.#writeNote(context, { endMs: check?.endMs ?? null, begunMs: sinceMs });
     }
     const findings = await findDamage(context, this.#target, isClosing);
-    // A disk that went away meanwhile would make every backup look damaged.
-    await this.#target.identify(context.engine);
     const endMs = oracle.nowMs();
     await this.#target.saveCheck(findings, endMs);
     this.isWanted = false;

@@ -29,8 +29,8 @@ import {
   saveClaim,
   saveOvertaken,
 } from '../create/claim.ts';
-import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
-import { storageOf } from '../storage/index.ts';
+import { claimKey, newKey, readKey } from '../create/destination.ts';
+import { expectKeys, storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
 import { Fence } from './fence.ts';
 import { LEASE_MS_DEFAULT } from './settings.ts';
@@ -162,7 +162,9 @@ export class Lease {
   ): Promise<void> {
     if (this.#endStartWait === null) return backup();
     try {
-      const [state, claim] = [await this.note.read(engine.env), readClaim(engine.manifest, key)];
+      // The backup decides whether to accept a folder that an operator has begun afresh.
+      const env = expectKeys(engine.env, this.note.dest, { keys: () => [] });
+      const [state, claim] = [await this.note.read(env), readClaim(engine.manifest, key)];
       if (state !== null && claim?.tokens.includes(state.holder) === false) {
         this.#hasSeenRival = state.durationMs > 0 || state.head !== claim.head;
       }
@@ -424,12 +426,14 @@ export class Lease {
 
   async #renew(env: Env): Promise<void> {
     const { dest } = this.note;
-    const isOwn = await this.note.update(env, async (state) => {
-      if (state === null) requireKey(dest, await readKey(env, dest), this.key);
-      if (!this.isHeld || (state !== null && state.holder !== this.#token)) return null;
-      this.lacksHead = (state?.head ?? null) === null;
-      return handOver(state, this.#terms(), () => true);
-    });
+    const isOwn = await this.note.update(
+      expectKeys(env, dest, { keys: () => [this.key] }),
+      (state) => {
+        if (!this.isHeld || (state !== null && state.holder !== this.#token)) return null;
+        this.lacksHead = (state?.head ?? null) === null;
+        return handOver(state, this.#terms(), () => true);
+      },
+    );
     if (isOwn || !this.isHeld) return;
     // During the restore of a start there is no schedule yet.
     if (this.user === null) this.#hasSeenRival = true;

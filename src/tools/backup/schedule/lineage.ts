@@ -11,7 +11,6 @@ import { describeStore } from '../chain/store_wide.ts';
 import { Timelines, branchText, storeText, timelineOf } from '../chain/timelines.ts';
 import type { Line } from '../chain/timelines.ts';
 import { mustBranch } from '../create/branching.ts';
-import { requireMounted } from '../create/destination.ts';
 import type { Survey } from '../create/own_backups.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { adviseToPromote, confirm } from '../create/claim.ts';
@@ -126,8 +125,6 @@ export class Lineage {
     // Until the next mark, a restore would take the rows of a supposed successor.
     const isUrgent = !this.marks.has(timeline) || timelines.isContinued(timeline);
     if (!isUrgent && atMs - this.#markedAtMs < MARK_EVERY_MS) return;
-    // With the disk absent, the store would forget its last mark, and later take it for a copy's.
-    if (!this.marks.has(timeline)) await requireMounted(engine.env, survey.dest, survey.key!);
     await writeMark(engine, survey, timeline, this.marks);
     this.#markedAtMs = atMs;
     if (this.set.broken.length > 0) return;

@@ -77,8 +77,6 @@ export class Merger {
     const { engine, isStopped } = context;
     const { path } = this.#target;
     const present = new Set(isTidy ? [] : await backupIdsIn(engine.env, path));
-    // A manual backup may fork the chain, and `findForks` sees that only once it is recorded.
-    if (engine.archive.manualTargets.includes(path)) return false;
     const growingId = this.#target.growingChain()?.[0]?.id;
     const records = this.#target.records();
     // The end of the line must not be merged with a backup that the lease may yet fence.

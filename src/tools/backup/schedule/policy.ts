@@ -47,7 +47,7 @@ export function linkChains(records: readonly BackupRecord[]): RecordedChain[] {
     .sort((a, b) => Number(a.at(-1)!.toTso - b.at(-1)!.toTso));
 }
 
-/** Returns the ids of the chain's backups that one outside it follows, as after two at once. */
+/** Returns the ids of the chain's backups that one outside it follows, as 0.6.0 allowed. */
 export function findForks(chain: RecordedChain, records: readonly BackupRecord[]): string[] {
   const ids = new Set(chain.map(({ id }) => id));
   const others = records.filter(({ id }) => !ids.has(id));

@@ -31,7 +31,7 @@ import type { JobName, ScheduleState } from './plan.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
-import { type Role, TargetIo } from './target_io.ts';
+import { type Role, type TargetAccess, TargetIo } from './target_io.ts';
 import { BucketLockedException } from '../storage/bucket_lock.ts';
 import { resumedOf } from '../chain/origin.ts';
 import { ReplacedException, describeReplaced, saveOvertaken } from '../create/claim.ts';
@@ -113,7 +113,11 @@ export class BackupSchedule {
       settings,
     );
     this.#checker = new Checker(engine, this.#target, this.#lineage, restoreIfMissing);
-    const job = (role: Role, action: string): Job => new Job(engine, () => io.access(role), action);
+    const access = (role: Role): TargetAccess => {
+      const { env, ...rest } = io.access(role);
+      return { ...rest, env: this.#target.guard(env) };
+    };
+    const job = (role: Role, action: string): Job => new Job(engine, () => access(role), action);
     this.#jobs = {
       backup: job('backup', `back up to ${to}`),
       mark: job('backup', `leave a mark in ${to}`),
@@ -198,12 +202,14 @@ export class BackupSchedule {
     this.#engine.checkOpen();
     const [tso, count] = [this.#lastTso(), this.#backupCount];
     const keepAlive = env.timers.after(Infinity, () => undefined, true);
+    this.#keeper.syncCount++;
     // A backup that is under way may end before `tso`. All who wait for it share the next.
     while (!this.#has(tso) && this.#closing === null) {
       const isLast = !this.#jobs.backup.isRunning || this.#backupCount > count;
       await this.#run('backup', true);
       if (isLast) break;
     }
+    this.#keeper.syncCount--;
     if (!this.#has(tso)) await Promise.allSettled([this.#closing]);
     keepAlive.cancel();
     // A replaced holder's successor has restored what the lease had confirmed.

@@ -7,13 +7,15 @@
  */
 import { backupDetail, backupFolder, locationKey, warnOwner } from '../../../core/engine/index.ts';
 import type { BackupHost, RegionServer } from '../../../core/engine/index.ts';
+import type { Env } from '../../../io/index.ts';
 import { hasStore, settingsUnder } from '../../../storage/manifest/index.ts';
 import type { BackupRecord, Manifest } from '../../../storage/manifest/index.ts';
 import { IllegalArgumentException } from '../../../base/model/index.ts';
 import { Work } from '../../work/index.ts';
 import { BACKUP_WARNING } from './job.ts';
-import { storageOf } from '../storage/index.ts';
-import { claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
+import { expectKeys, storageOf } from '../storage/index.ts';
+import { claimKey, newKey, readKey } from '../create/destination.ts';
+import { findInheritedKey } from '../create/known_folders.ts';
 import { findRestorable, linkChains } from './policy.ts';
 import type { RecordedChain } from './policy.ts';
 import { TARGET_PREFIX } from './settings.ts';
@@ -114,19 +116,28 @@ export class Target {
     return this.#remembered;
   }
 
+  /** Returns an `env` in which the folder must have the key that the store remembers by then. */
+  guard(env: Env): Env {
+    const keys = (): string[] => (this.#remembered === null ? [] : [this.#remembered.key]);
+    return expectKeys(env, this.path, { keys });
+  }
+
   /**
-   * Returns the folder's key. Only a store that never backed up to this path creates the folder.
+   * Returns the folder's key. Only a store that has never had backups at this path creates it.
    * Throws BackupException if the path leads to another folder than before, such as the mount point
    * of an absent disk, unless an operator has since taken a backup of the store there.
    */
   async identify(engine: BackupHost): Promise<string> {
     const records = this.#complete();
     const earlier = records.findLast((record) => backupFolder(record) === this.path);
-    const known = this.#remembered?.key ?? (earlier === undefined ? null : locationKey(earlier));
-    const found = known === null ? await this.#claim(engine) : await readKey(engine.env, this.path);
-    const isAccepted = known === null || records.some((record) => locationKey(record) === found);
-    const key = isAccepted ? found! : known;
-    requireKey(this.path, found, key);
+    const known =
+      this.#remembered?.key ??
+      (earlier === undefined ? findInheritedKey(this.#manifest, this.path) : locationKey(earlier));
+    const keys = (): string[] => [known!, ...records.map(locationKey)];
+    const key =
+      known === null
+        ? await this.#claim(engine)
+        : (await readKey(expectKeys(engine.env, this.path, { keys }), this.path))!;
     await this.remember(key, engine.oracle.nowMs());
     return key;
   }

@@ -4,12 +4,13 @@
  */
 import { BucketException, FileNotFoundException, parentOf } from '../../../io/index.ts';
 import type { Bucket, ChunkReader, Env, Sink, Versioned } from '../../../io/index.ts';
-import { BACKUP_ID, BACKUP_MANIFEST } from '../../../storage/manifest/index.ts';
+import { BACKUPS_KEY_FILE, BACKUP_ID, BACKUP_MANIFEST } from '../../../storage/manifest/index.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work } from '../../work/index.ts';
 import { copyChunks, eachChunk } from '../common/checked_file.ts';
 import type { FileFacts } from '../common/checked_file.ts';
 import { withBucketLock } from './bucket_lock.ts';
+import { checkKey, expectedIn } from './key.ts';
 import { LOCK_WAIT_MS } from './storage.ts';
 import type { BackupStorage, Change, Draft, FoundDraft, Intent, Mirror } from './storage.ts';
 
@@ -53,6 +54,10 @@ export class BucketStorage implements BackupStorage {
     if (name === undefined) return [];
     const objects = await this.#bucket.list(others.length === 0 ? name : '');
     return keys.map((key) => objects.get(key)?.sizeBytes ?? null);
+  }
+
+  async readKey(): Promise<string | null> {
+    return checkKey(this.#url, await this.read(BACKUPS_KEY_FILE), expectedIn(this.#env, this.#url));
   }
 
   read(key: string): Promise<Uint8Array | null> {
@@ -100,7 +105,9 @@ export class BucketStorage implements BackupStorage {
     return this.#bucket.getCurrent(name);
   }
 
-  swap(name: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
+  async swap(name: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
+    // A note that has vanished with all other objects must not come back.
+    if (etag === null && expectedIn(this.#env, this.#url) !== null) await this.readKey();
     return this.#bucket.swap(name, bytes, etag);
   }
 

@@ -7,6 +7,7 @@ import {
 } from '../../../io/index.ts';
 import type { ChunkReader, Env, Sink, Versioned } from '../../../io/index.ts';
 import {
+  BACKUPS_KEY_FILE,
   BACKUP_MANIFEST,
   refuseManagedPlace,
   resolvePlace,
@@ -21,9 +22,11 @@ import {
   syncFolders,
 } from '../common/checked_file.ts';
 import type { FileFacts } from '../common/checked_file.ts';
+import { BackupException } from '../common/errors.ts';
 import { FileSink, SYNC_OFTEN, replaceFile } from '../common/file_sink.ts';
 import { withLock } from '../common/folder_lock.ts';
 import { newFoldersOf } from '../common/new_folders.ts';
+import { checkKey, expectedIn } from './key.ts';
 import { LOCK_WAIT_MS } from './storage.ts';
 import type { BackupStorage, Change, Draft, FoundDraft, Intent, Mirror } from './storage.ts';
 
@@ -56,7 +59,10 @@ export class FolderStorage implements BackupStorage {
 
   async list(): Promise<string[] | null> {
     const { fs } = this.#env;
-    return (await fs.stat(this.folder))?.isDirectory === true ? fs.list(this.folder) : null;
+    const isThere = (await fs.stat(this.folder))?.isDirectory === true;
+    const names = isThere ? await fs.list(this.folder) : null;
+    await this.#requireDisk();
+    return names;
   }
 
   revalidate(): Promise<void> {
@@ -64,7 +70,9 @@ export class FolderStorage implements BackupStorage {
   }
 
   async has(id: string): Promise<boolean> {
-    return (await this.#env.fs.stat(`${this.folder}/${id}`))?.isDirectory === true;
+    const stat = await this.#env.fs.stat(`${this.folder}/${id}`);
+    if (stat === null) await this.#requireDisk();
+    return stat?.isDirectory === true;
   }
 
   async sizes(keys: readonly string[]): Promise<(number | null)[]> {
@@ -72,27 +80,32 @@ export class FolderStorage implements BackupStorage {
     for (const key of keys) {
       sizes.push((await this.#env.fs.stat(`${this.folder}/${key}`))?.sizeBytes ?? null);
     }
+    if (sizes.includes(null)) await this.#requireDisk();
     return sizes;
   }
 
+  async readKey(): Promise<string | null> {
+    const [dest, parent] = [this.folder, parentOf(this.folder)];
+    const expected = expectedIn(this.#env, dest);
+    const key = checkKey(dest, await this.#readFile(BACKUPS_KEY_FILE), expected);
+    if (key !== null || expected === null || (await this.#env.fs.stat(parent)) !== null) return key;
+    throw new BackupException(
+      `cannot back up to ${dest}, which has held this store's backups: ${parent} does not exist; mount its disk or, to begin anew there, create that folder and take a full backup`,
+    );
+  }
+
   async read(key: string): Promise<Uint8Array | null> {
-    try {
-      return await this.#env.fs.readFile(`${this.folder}/${key}`);
-    } catch (error) {
-      // A path that leads through a file fails in other ways.
-      if (error instanceof FileNotFoundException || (await this.sizes([key]))[0] === null) {
-        return null;
-      }
-      throw error;
-    }
+    const bytes = await this.#readFile(key);
+    if (bytes === null) await this.#requireDisk();
+    return bytes;
   }
 
   scan(work: Work, key: string, use: ChunkReader): Promise<void> {
-    return eachChunk(work, `${this.folder}/${key}`, use);
+    return this.#reading(eachChunk(work, `${this.folder}/${key}`, use));
   }
 
   copyOut(work: Work, key: string, to: string): Promise<FileFacts> {
-    return copyFile(work, `${this.folder}/${key}`, to);
+    return this.#reading(copyFile(work, `${this.folder}/${key}`, to));
   }
 
   mirror(): Promise<Mirror> {
@@ -115,6 +128,7 @@ export class FolderStorage implements BackupStorage {
   }
 
   async prepare(): Promise<() => Promise<void>> {
+    await this.#requireDisk();
     const undo = await newFoldersOf(this.#env, this.folder);
     try {
       await ensureDurableFolder(this.#env, this.folder);
@@ -127,6 +141,7 @@ export class FolderStorage implements BackupStorage {
 
   async write(name: string, bytes: Uint8Array, ifAbsent = false): Promise<void> {
     if (ifAbsent && (await this.read(name)) !== null) return;
+    await this.#requireDisk();
     await replaceFile(this.#env, `${this.folder}/${name}`, bytes);
   }
 
@@ -140,6 +155,7 @@ export class FolderStorage implements BackupStorage {
   }
 
   async swap(name: string, bytes: Uint8Array, etag: string | null): Promise<string | null> {
+    await this.#requireDisk();
     await requireFolder(this.#env, this.folder);
     // Not the folder's own lock, which a merge may hold for long.
     const guard = `${this.folder}/${name}-lock`;
@@ -156,7 +172,8 @@ export class FolderStorage implements BackupStorage {
   }
 
   draft(id: string, tag: string): Draft {
-    return new FolderDraft(this.#env, this.folder, `${PARTIAL}${tag}${id}`, id);
+    const name = `${PARTIAL}${tag}${id}`;
+    return new FolderDraft(this.#env, this.folder, name, id, () => this.#requireDisk());
   }
 
   async removeDrafts(isAbandoned: (draft: FoundDraft) => boolean): Promise<void> {
@@ -174,9 +191,35 @@ export class FolderStorage implements BackupStorage {
   }
 
   async exclusive<T>(work: Work, _: Intent, change: Change<T>): Promise<T> {
+    await this.#requireDisk();
     await requireFolder(this.#env, this.folder);
     // The file system itself refuses changes once the lock is lost.
     return withLock(work, this.folder, LOCK_WAIT_MS, () => change(() => undefined));
+  }
+
+  /** Precedes each write, and each report of a missing file: an absent disk lacks every file. */
+  async #requireDisk(): Promise<void> {
+    if (expectedIn(this.#env, this.folder) !== null) await this.readKey();
+  }
+
+  async #readFile(key: string): Promise<Uint8Array | null> {
+    const [{ fs }, path] = [this.#env, `${this.folder}/${key}`];
+    try {
+      return await fs.readFile(path);
+    } catch (error) {
+      // A path that leads through a file fails in other ways.
+      if (error instanceof FileNotFoundException || (await fs.stat(path)) === null) return null;
+      throw error;
+    }
+  }
+
+  async #reading<T>(read: Promise<T>): Promise<T> {
+    try {
+      return await read;
+    } catch (error) {
+      if (error instanceof FileNotFoundException) await this.#requireDisk();
+      throw error;
+    }
   }
 
   /** The backup is renamed, or loses its manifest, first, so a rest is never listed as one. */
@@ -204,8 +247,10 @@ class FolderDraft implements Draft {
   readonly #partial: string;
   readonly #published: string;
   readonly #folders = new Set<string>();
+  readonly #requireDisk: () => Promise<void>;
 
-  constructor(env: Env, dest: string, name: string, id: string) {
+  constructor(env: Env, dest: string, name: string, id: string, requireDisk: () => Promise<void>) {
+    this.#requireDisk = requireDisk;
     this.name = name;
     this.#env = env;
     this.#dest = dest;
@@ -246,7 +291,9 @@ class FolderDraft implements Draft {
   async #place(path: string): Promise<string> {
     const full = `${this.#partial}/${path}`;
     const folder = parentOf(full);
-    if (!this.#folders.has(folder)) await this.#env.fs.ensureFolder(folder);
+    if (this.#folders.has(folder)) return full;
+    await this.#requireDisk();
+    await this.#env.fs.ensureFolder(folder);
     this.#folders.add(folder);
     return full;
   }

@@ -2,11 +2,13 @@
 import { UnusableBucketException, isBucketUrl } from '../../../io/index.ts';
 import type { Env, FileSystem } from '../../../io/index.ts';
 import { IllegalArgumentException } from '../../../base/model/index.ts';
+import { resolvePlace } from '../../../storage/manifest/index.ts';
 import { BucketStorage } from './bucket_storage.ts';
 import { FolderStorage } from './folder_storage.ts';
 import type { BackupStorage } from './storage.ts';
 
 export { refuseUrlAsPath } from './folder_storage.ts';
+export { type ExpectedKeys, expectKeys } from './key.ts';
 export type * from './storage.ts';
 
 /** Returns the storage at `dest`, without I/O. Throws IllegalArgumentException for a bad URL. */
@@ -20,6 +22,10 @@ export function storageOf(env: Env, dest: string): BackupStorage {
 /** Returns `dest` in a form that names the same storage in every working directory. */
 export const absoluteDest = (fs: FileSystem, dest: string): string =>
   isBucketUrl(dest) ? parseBucketUrl(dest) : (fs.absolute?.(dest) ?? dest);
+
+/** As `absoluteDest`, but also the same for every link to a folder. Throws IoException. */
+export const resolveDest = async (fs: FileSystem, dest: string): Promise<string> =>
+  isBucketUrl(dest) ? parseBucketUrl(dest) : resolvePlace(fs, dest);
 
 /** Returns the URL in its one spelling. The error does not quote it, since it may hold a secret. */
 function parseBucketUrl(url: string): string {

@@ -11,7 +11,10 @@ import type { ChunkReader, Sink, Versioned } from '../../../io/index.ts';
 import type { Work } from '../../work/index.ts';
 import type { FileFacts } from '../common/checked_file.ts';
 
-/** Every method throws IoException if the storage fails, and never reports a failure as an absent file. */
+/**
+ * Every method throws IoException if the storage fails, and never reports a failure as an absent
+ * file. A folder without an expected key (key.ts) throws BackupException, and takes no write.
+ */
 export interface BackupStorage {
   /** Its path if it is on a file system, and so has links and locks that end with their process. */
   readonly folder: string | null;
@@ -26,6 +29,8 @@ export interface BackupStorage {
   has(id: string): Promise<boolean>;
   /** Returns the size of each file, or null for an absent one. */
   sizes(keys: readonly string[]): Promise<(number | null)[]>;
+  /** Returns the storage's key, or null if it has none. Throws BackupException if it is unexpected. */
+  readKey(): Promise<string | null>;
   /** Returns a note or a manifest, or null if it is absent. */
   read(key: string): Promise<Uint8Array | null>;
   /** Passes a file of any size to `use`. Throws FileNotFoundException. */

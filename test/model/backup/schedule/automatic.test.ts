@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { deleteBackups, restoreBackup, verifyBackups } from '../../../../src/tools/backup/index.ts';
+import { takeBackup } from '../../../../src/tools/backup/create/create_backup.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
@@ -117,10 +118,11 @@ describe('a working target', () => {
     expect(await site.restored()).toEqual({ a: 'a' });
   });
 
-  test('is still merged after a backup by hand has overlapped with an automatic one', async () => {
+  test('is still merged after an earlier release has forked its chain', async () => {
     const site = await Site.start();
     const { reached, resume } = stall(site, /partial.*\.wal$/);
-    const byHand = site.db.backups.create(TO, { incremental: true });
+    // Up to 0.6.0, a backup by hand did not wait for its turn.
+    const byHand = takeBackup(site.db.engine, TO, { incremental: true }, null);
     await reached;
     site.beforeOpen = () => undefined;
     await site.put('r').then(() => site.pass());

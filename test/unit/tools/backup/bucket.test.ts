@@ -150,26 +150,6 @@ test('a backup by hand during a merge stays in the chain', async () => {
   expect((await site.backups()).at(-1)!.parentId).toBe(byHand);
 });
 
-test.each(['.wal', '/backup.json'])(
-  'no merge takes the parent of a manual backup that is writing its %s',
-  async (ending) => {
-    const site = await Site.start({ to: BUCKET });
-    await site.put('r', 'manual');
-    site.buckets.before = async ({ kind, url }) => {
-      if (kind !== 'put' || !url.endsWith(ending)) return null;
-      site.buckets.before = null;
-      for (let i = 0; i < 17; i++) await site.put('r', `${i}`).then(() => site.pass());
-      return null;
-    };
-    const { id } = await site.db.backups.create(`${BUCKET}/`, INCREMENTAL);
-    await site.put('s').then(() => site.pass());
-    expect(await site.restored({ id })).toEqual({ r: 'manual' });
-    expect(await site.restored()).toEqual({ r: '16', s: 's' });
-    expect(site.status.warnings).toEqual([]);
-    expect((await site.backups()).length).toBeLessThan(10);
-  },
-);
-
 test("another writer's upload is removed after a day, and other objects never", async () => {
   const site = await Site.start({ to: BUCKET });
   const urls = ['20290101T000000000Z-0000/log', '20290101T000000000Z-0000.tar', 'mine/x'].map(

@@ -6,6 +6,7 @@ import {
   mergeBackups,
   restoreBackup,
 } from '../../../../src/tools/backup/index.ts';
+import { takeBackup } from '../../../../src/tools/backup/create/create_backup.ts';
 import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { copyTree, treeOf } from '../../../support/copy_tree.ts';
@@ -144,7 +145,10 @@ test('a merge does not orphan a source that an interrupted one has left', () =>
 test('a merge that would orphan a backup is refused', () =>
   onStore(1, async (store, env) => {
     const full = await store.backups.create('/b');
-    const [one] = await Promise.all([1, 2].map(() => store.backups.create('/b', INCREMENTAL)));
+    // Up to 0.6.0, backups did not take turns, and so could fork a chain.
+    const [one] = await Promise.all(
+      [1, 2].map(() => takeBackup(store.engine, '/b', INCREMENTAL, null)),
+    );
     await expect(mergeBackups(env, '/b', [full.id, one!.id])).rejects.toThrow('lose its parent');
   }));
 

@@ -1,0 +1,56 @@
+/**
+ * Lets a store take one incremental backup at a time for each target. A turn lasts from the choice
+ * of the parent until the backup is recorded. Two backups with one parent would fork the chain, and
+ * a merge that sees only one of them would orphan the other.
+ */
+import { KeyedMutex, within } from '../../../io/index.ts';
+import type { Timers } from '../../../io/index.ts';
+import { InterruptedIOException } from '../../../base/model/index.ts';
+
+const STOP_POLL_MS = 100;
+
+export interface TurnRequest {
+  /** The one name of the target, however its path was spelled. */
+  readonly target: string;
+  /** Ends the wait for the turn. */
+  readonly isStopped?: (() => boolean) | undefined;
+  /** Returns whether a caller is blocked until this backup has been taken. */
+  readonly isUrgent?: () => boolean;
+}
+
+export class BackupTurns {
+  readonly #timers: Timers;
+  readonly #mutex = new KeyedMutex();
+  readonly #requests = new Set<TurnRequest>();
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** Runs `backUp` after the earlier requests. Throws its error, or InterruptedIOException. */
+  async run<T>(request: TurnRequest, backUp: () => Promise<T>): Promise<T> {
+    let release!: () => void;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const granted = new Promise<boolean>((grant) => {
+      void this.#mutex.run(request.target, () => {
+        grant(true);
+        return released;
+      });
+    });
+    this.#requests.add(request);
+    try {
+      while (!(await within(this.#timers, STOP_POLL_MS, granted, false))) {
+        if (request.isStopped?.() === true) throw new InterruptedIOException('interrupted');
+      }
+      return await backUp();
+    } finally {
+      this.#requests.delete(request);
+      release();
+    }
+  }
+
+  /** Returns whether an urgent backup to the target is under way or waits for its turn. */
+  isUrgent(target: string): boolean {
+    return [...this.#requests].some((one) => one.target === target && one.isUrgent?.() === true);
+  }
+}

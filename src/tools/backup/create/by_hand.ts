@@ -1,0 +1,46 @@
+/** Takes a backup that a program or an operator has asked for. */
+import type { RegionServer } from '../../../core/engine/index.ts';
+import { overriding } from '../../../io/index.ts';
+import type { Backup } from '../chain/format.ts';
+import { absoluteDest, resolveDest } from '../storage/index.ts';
+import { endsChain, takeBackup } from './create_backup.ts';
+import { expecting, readKey } from './destination.ts';
+import { findKnownKeys } from './known_folders.ts';
+import type { BackupOptions } from './take.ts';
+
+/**
+ * Takes a backup into `dest/<id>` and returns its manifest, with the reason if it is a full one in
+ * place of an incremental one. Throws BackupException (with the reason why an incremental one
+ * cannot be taken), TableNotFoundException, InterruptedIOException, CorruptionException or
+ * IoException. The folder and the store's chains are then as they were.
+ */
+export async function createBackup(
+  engine: RegionServer,
+  dest: string,
+  options: BackupOptions = {},
+): Promise<Backup & { readonly whyFull?: string }> {
+  const { env, manifest, backupTurns } = engine;
+  const { incremental = false, isStopped } = options;
+  const known = findKnownKeys(manifest, absoluteDest(env.fs, dest));
+  const keys = (): string[] => known;
+  // The turn may come during a close, which waits for this backup but refuses new calls.
+  const sync = (): Promise<void> => (engine.isClosed ? engine.syncCommits() : engine.sync());
+  const guarded = expecting(overriding(engine, { sync }), dest, { keys, mayBeginAfresh: true });
+  if (!incremental) return takeBackup(guarded, dest, options, null, () => engine.isClosed);
+
+  const target = await resolveDest(env.fs, dest);
+  const isAwaited = (): boolean => engine.isClosed || backupTurns.isUrgent(target);
+  return backupTurns.run({ target, isStopped }, async () => {
+    try {
+      return await takeBackup(guarded, dest, options, null, isAwaited);
+    } catch (error) {
+      if (!endsChain(error)) throw error;
+      // A full backup is no remedy for an absent disk.
+      await readKey(expecting(engine, dest, { keys }).env, dest);
+      if (incremental !== 'or-full') throw error;
+      const asFull = { ...options, incremental: false };
+      const full = await takeBackup(guarded, dest, asFull, null, isAwaited);
+      return { ...full, whyFull: error.message.replace(/: take a full backup.*/s, '') };
+    }
+  });
+}
