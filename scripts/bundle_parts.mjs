@@ -56,7 +56,7 @@ export const LIBRARY_PARTS = {
   ),
   filters: under('dist/base/filter'),
   feed: under('dist/core/feed/(?!leased_pins)\\w+'),
-  memory: under('dist/io/sim', 'dist/testing'),
+  memory: under('dist/io/sim', 'dist/testing', 'dist/core/engine/open/memory_image'),
   trees: under('node_modules/(?:fs-extra|graceful-fs|jsonfile|universalify)'),
 };
 

@@ -1,47 +1,62 @@
 /** An embedded store for the tests of one file, under any runner that has hooks. */
-import { Fixtures, open } from '../embedded/index.ts';
+import { open } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { folderlessEnv } from '../io/index.ts';
 import { IllegalArgumentException } from '../base/model/index.ts';
 import type { TestHooks } from '../server/index.ts';
-import type { TestClock } from './test_clock.ts';
+import { RewindableStore } from './rewindable_store.ts';
+import { TestClock } from './test_clock.ts';
 
 /** The options of {@link storeFixture}. */
-export interface StoreFixtureOptions extends Omit<StoreOptions, 'env'> {
+export interface StoreFixtureOptions<T = unknown> extends Omit<StoreOptions, 'env'> {
   /** Runs once, and makes the tables and rows that every test begins with. */
-  readonly setUp?: (db: StoreConnection) => Promise<unknown>;
-  /** The store's clock; by default the real one. It is not set back between tests. */
+  readonly setUp?: (db: StoreConnection) => Promise<T>;
+  /** The store's clock; by default the real one. Each test begins at the time that `setUp` left. */
   readonly clock?: TestClock;
 }
 
 /** Gives tests the store that {@link storeFixture} manages. */
-export interface StoreFixture {
+export interface StoreFixture<T = unknown> {
   /** The store. Reading it before `beforeAll` has run throws IllegalArgumentException. */
   readonly db: StoreConnection;
+  /** What `setUp` returned, such as its tables. Reading it before then throws as `db` does. */
+  readonly value: T;
 }
-
-const FIXTURE = 'setUp';
 
 /**
  * Opens a store in memory before all tests, returns it to what `setUp` left before each, and closes
- * it after all. Not for concurrent tests.
+ * it after all. The handles that `setUp` made stay valid. Not for concurrent tests.
  */
-export function storeFixture(hooks: TestHooks, options: StoreFixtureOptions = {}): StoreFixture {
+export function storeFixture<T = undefined>(
+  hooks: TestHooks,
+  options: StoreFixtureOptions<T> = {},
+): StoreFixture<T> {
   const { setUp, clock, ...store } = options;
-  let db: StoreConnection | null = null;
-  let fixtures: Fixtures | null = null;
+  let db: RewindableStore | null = null;
+  let ready: { readonly value: T; reset(): Promise<void> } | null = null;
   hooks.beforeAll(async () => {
-    db = await open(undefined, { ...store, env: folderlessEnv(clock) });
-    await setUp?.(db);
-    fixtures = new Fixtures(db);
-    await fixtures.keep(FIXTURE);
+    db = new RewindableStore(await open(undefined, { ...store, env: folderlessEnv(clock) }));
+    const value = (await setUp?.(db)) as T;
+    const rewind = await db.mark();
+    const nowMs = clock?.nowMs() ?? 0;
+    const reset = (): Promise<void> => {
+      if (clock instanceof TestClock) clock.returnTo(nowMs);
+      return rewind();
+    };
+    ready = { value, reset };
   });
-  hooks.beforeEach(async () => fixtures?.reset(FIXTURE));
+  hooks.beforeEach(async () => ready?.reset());
   hooks.afterAll(async () => db?.close());
   return {
     get db(): StoreConnection {
-      if (db !== null) return db;
-      throw new IllegalArgumentException('the store is not open yet: use it within a test');
+      return db ?? refuseEarlyUse();
+    },
+    get value(): T {
+      return (ready ?? refuseEarlyUse()).value;
     },
   };
+}
+
+function refuseEarlyUse(): never {
+  throw new IllegalArgumentException('the store is not open yet: use it within a test');
 }

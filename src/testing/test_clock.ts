@@ -6,7 +6,7 @@ import { IllegalArgumentException, shown } from '../base/model/index.ts';
 /** A clock that a test moves with `advance`, so that TTLs and history expire without waiting. */
 export class TestClock implements Clock {
   readonly #real: Clock = realEnv({ workersMax: 0 }).clock;
-  readonly #startMs: number;
+  #startMs: number;
   #advancedMs = 0;
 
   /** Starts at `now`, by default the present. Throws IllegalArgumentException for no valid time. */
@@ -30,6 +30,11 @@ export class TestClock implements Clock {
   /** Lets `ms` pass. Throws IllegalArgumentException unless it is a whole number of at least 0. */
   advance(ms: number): void {
     this.#advancedMs += checkMs(ms, 'The step');
+  }
+
+  /** @internal Sets the time, for a fixture's reset. The monotonic time does not go back. */
+  returnTo(nowMs: number): void {
+    this.#startMs = nowMs - this.#advancedMs;
   }
 }
 

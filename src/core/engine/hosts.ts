@@ -45,6 +45,7 @@ interface Host {
 
 /** The engine as two-phase transactions see it. */
 export interface TransactionHost extends Host {
+  readonly isInMemory: boolean;
   readonly settings: Pick<Settings, 'memstoreBytes'>;
   /** Why the store takes no more writes; null while it does. */
   readonly fatal: StoreException | null;

@@ -39,6 +39,7 @@ export { describeNewFile } from './state/store_files.ts';
 export type { TableState } from './state/table_state.ts';
 export type { LoadOptions } from './admin/bulk_load.ts';
 export type { BackupHost, FeedHost, MigrationHost, TransactionHost } from './hosts.ts';
+export { MemoryImage } from './open/memory_image.ts';
 export { openRegionServer } from './open/open.ts';
 export { saveProgramOptions } from './open/program_options.ts';
 export type { RecoverySummary, RegionServer } from './region_server.ts';

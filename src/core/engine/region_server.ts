@@ -78,6 +78,11 @@ interface ServerDependencies {
 
 /** @internal */
 export class RegionServer implements TransactionHost, BackupHost, MigrationHost {
+  /**
+   * This engine. The handles of a test fixture hold a proxy instead, whose target a reset may
+   * replace. They keep none of its members, and a transaction keeps this one.
+   */
+  readonly target: RegionServer = this;
   readonly env: Env;
   readonly layout: DataLayout;
   readonly settings: Settings;
@@ -311,6 +316,11 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   /** Whether `close` has been called. */
   get isClosed(): boolean {
     return this.#closing !== null;
+  }
+
+  /** Whether an operation, a flush or a compaction is running. */
+  get isBusy(): boolean {
+    return this.#running > 0 || this.background.isBusy;
   }
 
   checkOpen(): void {

@@ -122,6 +122,8 @@ export class Expiry {
   /** Returns whether the wall clock has jumped ahead by more than the threshold since `start`. */
   #clockRan(): boolean {
     const { engine } = this.#deps;
+    // A store in memory follows a faked clock.
+    if (engine.isInMemory) return false;
     const wall = engine.oracle.nowMs() - this.#startWallMs;
     const monotonic = engine.env.clock.monotonicMs() - this.#startMonotonicMs;
     const isAhead = wall - monotonic > engine.oracle.knobs.tso_clock_backward_startup_threshold_ms;

@@ -83,6 +83,7 @@ export class TransactionManager implements Transactions {
   readonly #memory: SharedMemory = new SharedMemory();
   readonly #loading: LoadDependencies;
   #knobs: TransactionKnobs;
+  #operationCount = 0;
 
   private constructor(engine: RegionServer, knobs: TransactionKnobs) {
     this.engine = engine;
@@ -172,6 +173,16 @@ export class TransactionManager implements Transactions {
   /** Throws IllegalArgumentException naming the knob. */
   setKnob(name: string, value: unknown): void {
     this.#knobs = changeTransactionKnob(this.#knobs, name, value);
+    this.#operationCount++;
+  }
+
+  /**
+   * A number that changes whenever the manager's memory may. It is NaN, which equals nothing, while
+   * a transaction is undecided, because that can time out.
+   */
+  get version(): number {
+    const isIdle = this.registry.all().next().done === true;
+    return isIdle ? this.#operationCount + this.metrics.labelsForgotten : NaN;
   }
 
   /** Stops the time-outs and waits for running operations. OPEN transactions are lost. */
@@ -191,6 +202,7 @@ export class TransactionManager implements Transactions {
 
   #tracked<T>(work: () => Promise<T>): Promise<T> {
     this.#damage.check();
+    this.#operationCount++;
     return this.engine.track(work);
   }
 

@@ -448,7 +448,8 @@ export class SimFs implements FileSystem, SimDisk {
     };
     const { capacityBytes } = this;
     const personality = this.#personalityName;
-    return new SimFs({ random: random.fork(), capacityBytes, personality, ...outside }, tree);
+    const kept = { capacityBytes, personality, isVolatile: this.#isVolatile };
+    return new SimFs({ random: random.fork(), ...kept, ...outside }, tree);
   }
 
   /** A change that may take a file its last name, or give it its first: then the space in use changes. */

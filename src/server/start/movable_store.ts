@@ -4,10 +4,9 @@
  */
 import { copySnapshots } from '../../embedded/index.ts';
 import type { FixtureClock, StoreTime, StoreConnection } from '../../embedded/index.ts';
-import { folderlessEnv } from '../../io/index.ts';
+import { folderlessEnv, forwarding } from '../../io/index.ts';
 import type { Clock, Env } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
-import { forwarding } from './forwarding.ts';
 
 /** Region ids are times, and HBase's clients find only those of 13 digits, before the year 2286. */
 const YEARS_AHEAD_MAX = 100;

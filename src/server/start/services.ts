@@ -9,7 +9,7 @@ import { bootstrapNodeService, registryService } from '../registry/index.ts';
 import { clientService } from '../rpc/client_service/index.ts';
 import type { RpcService, ServerDependencies } from '../rpc/service.ts';
 import { ZooKeeperServer } from '../zookeeper/index.ts';
-import { forwarding } from './forwarding.ts';
+import { forwarding } from '../../io/index.ts';
 
 export interface Served {
   readonly services: readonly RpcService[];

@@ -40,7 +40,8 @@ import {
   type StoreRecord,
   type TableRecord,
 } from './records.ts';
-import { type AnyEdit, type Edit, ManifestState, packEdit, put, remove } from './state.ts';
+import { ManifestState, packEdit, put, remove } from './state.ts';
+import type { AnyEdit, Edit, PutEdit } from './state.ts';
 
 export interface ManifestOptions {
   /**
@@ -154,9 +155,11 @@ export class Manifest {
     return manifest;
   }
 
-  /** A manifest of a store without a folder. */
-  static inMemory(env: Env): Manifest {
-    return new Manifest(null, stateOfNewStore(env), {});
+  /** Returns the manifest of a new store without a folder, or one with the result of `capture`. */
+  static inMemory(env: Env, captured: readonly AnyEdit[] = []): Manifest {
+    const state = stateOfNewStore(env);
+    for (const edit of captured) state.apply(edit);
+    return new Manifest(null, state, {});
   }
 
   static async #create(
@@ -200,6 +203,11 @@ export class Manifest {
   /** All records, in no promised order. The iterator lives until the next edit of the collection. */
   all<C extends CollectionName>(collection: C): IterableIterator<RecordOf<C>> {
     return this.#state.all(collection);
+  }
+
+  /** Returns all records, as the edits that put them. */
+  capture(): PutEdit<CollectionName>[] {
+    return this.#state.capture();
   }
 
   size(collection: CollectionName): number {

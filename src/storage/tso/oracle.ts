@@ -5,7 +5,7 @@
  * Invariants: TSOs and the window only grow. No TSO is issued twice, even after a crash. Logical 0
  * is never issued. A TSO from `allocate`, or one that passed `publish`, is below the end of a
  * synced window. Reads advance the cursor with the clock, but that causes no save, and it is undone
- * if the clock turns out to have been far ahead.
+ * if the clock turns out to have been far ahead. The one exception is a test fixture's `rewind`.
  */
 import {
   DiskFullException,
@@ -107,6 +107,8 @@ export class Oracle {
   #idle = false;
   /** The cursor does not follow the clock: see `runAt`. */
   #isHeld = false;
+  /** An advance by reads alone stays, up to this size, when the clock is set back. */
+  #keptAdvanceMs: number = FAR_MS;
   #tickedAtMs = 0;
   #clockMaxMs = 0;
   #clockIsBehind = false;
@@ -288,6 +290,20 @@ export class Oracle {
     this.#isDirty = true;
   }
 
+  /**
+   * Sets the cursor back to an earlier result of `cursor`, so that the TSOs above it are issued
+   * again. Only a store in memory may do so, after it has dropped everything that had such a TSO.
+   * From then on, the cursor follows the clock back as far as the issued TSOs allow.
+   */
+  rewind(cursor: bigint): void {
+    this.#physicalMs = this.#promisedMs = physicalMsOf(cursor);
+    this.#logical = logicalOf(cursor);
+    this.#keptAdvanceMs = 0;
+    this.#allocated = false;
+    this.#clockMaxMs = 0;
+    this.#clockOffsetMs = null;
+  }
+
   #leapLimitMs(): number {
     return this.#knobs.tso_clock_forward_threshold_second * 1000;
   }
@@ -350,12 +366,12 @@ export class Oracle {
     const now = this.nowMs();
     this.#tickIfOverdue(now);
     if (now > this.#physicalMs) this.#moveTo(now);
-    else if (this.#physicalMs - now > FAR_MS) this.#undoReadAdvance(now);
+    else if (this.#physicalMs - now > this.#keptAdvanceMs) this.#undoReadAdvance(now);
   }
 
   /** After a clock correction, rewinds a cursor that reads alone had advanced. */
   #undoReadAdvance(now: number): void {
-    if (this.#physicalMs - this.#promisedMs > FAR_MS) this.#setBack(now);
+    if (this.#physicalMs - this.#promisedMs > this.#keptAdvanceMs) this.#setBack(now);
   }
 
   #setBack(now: number): void {

@@ -74,6 +74,13 @@ export class RecentPuts {
     }
   }
 
+  /** Forgets all puts. */
+  clear(): void {
+    this.#puts.clear();
+    this.#waiting = null;
+    this.ms = this.#latestMs = -1;
+  }
+
   #putsAt(ms: number): Puts {
     if (this.ms !== this.#oracle.physicalMs) {
       this.ms = this.#oracle.physicalMs;

@@ -67,6 +67,13 @@ export function lastRowMs(bounds: { maxTimestamp: bigint; maxWriteNumber: bigint
   return Math.min(Number(bounds.maxTimestamp), limitMs);
 }
 
+/** The result of `RowTimes#save`. */
+export interface SavedRowTimes {
+  readonly ticks: ReadonlyMap<number, number>;
+  readonly lastTick: number;
+  readonly lastColumnTick: number;
+}
+
 export class RowTimes {
   readonly #oracle: Oracle;
   #ticks = new Map<number, number>();
@@ -86,6 +93,24 @@ export class RowTimes {
   /** The first millisecond that no commit and no row has used. */
   get freshMs(): number {
     return Math.max(this.#oracle.freshMs, Math.floor(this.#lastTick / 2) + 1);
+  }
+
+  save(): SavedRowTimes {
+    const [lastTick, lastColumnTick] = [this.#lastTick, this.#lastColumnTick];
+    return { ticks: this.#ticksFrom(this.#oracle.physicalMs), lastTick, lastColumnTick };
+  }
+
+  /** Replaces the rows' times by saved ones, for a store that has dropped all later commits. */
+  restore({ ticks, lastTick, lastColumnTick }: SavedRowTimes): void {
+    this.#ticks = new Map(ticks);
+    this.#lastTick = lastTick;
+    this.#lastColumnTick = lastColumnTick;
+  }
+
+  #ticksFrom(ms: number): Map<number, number> {
+    const kept = new Map<number, number>();
+    this.#ticks.forEach((tick, hash) => tick >= 2 * ms && kept.set(hash, tick));
+    return kept;
   }
 
   /** Returns the row's time. */
@@ -234,10 +259,7 @@ export class RowTimes {
   sweep({ batchMs }: Timing): void {
     if (this.#ticks.size < this.#sweepAtSize) return;
     const oracle = this.#oracle;
-    const oldestTick = 2 * (batchMs || oracle.physicalMs);
-    const kept = new Map<number, number>();
-    this.#ticks.forEach((tick, hash) => tick >= oldestTick && kept.set(hash, tick));
-    this.#ticks = kept;
+    const kept = (this.#ticks = this.#ticksFrom(batchMs || oracle.physicalMs));
     this.#sweepAtSize = Math.max(SWEEP_ENTRIES_MIN, kept.size + Math.min(kept.size, ENTRIES_MAX));
     if (kept.size > ENTRIES_MAX) oracle.closeMillisecond(batchMs || oracle.physicalMs);
   }

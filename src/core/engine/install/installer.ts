@@ -27,6 +27,8 @@ import { withReserve } from '../state/reserve.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { Watches } from '../watch/watches.ts';
 import type { LateSyncs } from './late_sync.ts';
+import { withFreshMemstores, withOnlyFrozen } from './region_edits.ts';
+import type { FrozenMemstores } from './region_edits.ts';
 import { checkFilesMatch, checkRegionsCover } from './version_checks.ts';
 import { VersionSwap } from './version_swap.ts';
 import type { SwapDependencies, VersionEdit } from './version_swap.ts';
@@ -149,7 +151,12 @@ export class Installer {
 
   /** Freezes the region's memstores that hold cells and gives it empty ones, synchronously. */
   rotate(region: Region): void {
-    this.#swap.rotate(region);
+    this.#swap.replaceMemstores(region, withFreshMemstores(region.current));
+  }
+
+  /** Replaces all of the region's cells in memory, synchronously. No flush may be running. */
+  rewind(region: Region, frozen: FrozenMemstores): void {
+    this.#swap.replaceMemstores(region, withOnlyFrozen(region.current, frozen));
   }
 
   /**

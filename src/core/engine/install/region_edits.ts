@@ -23,6 +23,9 @@ export interface FlushedStore {
   readonly flushedTso: bigint;
 }
 
+/** The frozen memstores of a region, by family id. */
+export type FrozenMemstores = ReadonlyMap<number, readonly Memstore[]>;
+
 export function fileEditsOf(edits: readonly Edit[]): FileEdits {
   const added = new Map<number, FileRecord[]>();
   const removedIds = new Set<number>();
@@ -96,6 +99,16 @@ export function withFreshMemstores(version: RegionVersion): RegionVersion {
     if (store.memstore.cellCount === 0) return store;
     store.memstore.freeze();
     return store.with({ memstore: new Memstore(), frozen: store.memstores });
+  });
+  return isSame(stores, version.stores) ? version : new RegionVersion(stores, version.formerStores);
+}
+
+/** Returns a version whose only cells in memory are these frozen ones, by family id. */
+export function withOnlyFrozen(version: RegionVersion, frozenOf: FrozenMemstores): RegionVersion {
+  const stores = version.stores.map((store) => {
+    const frozen = frozenOf.get(store.familyId)!;
+    const isKept = store.memstore.cellCount === 0 && store.frozen === frozen;
+    return isKept ? store : store.with({ memstore: new Memstore(), frozen });
   });
   return isSame(stores, version.stores) ? version : new RegionVersion(stores, version.formerStores);
 }

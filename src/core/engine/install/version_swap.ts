@@ -17,13 +17,7 @@ import type { PastTables } from '../state/past_tables.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { TableVersion } from '../state/table_version.ts';
-import {
-  fileEditsOf,
-  redistribute,
-  withFamilies,
-  withFiles,
-  withFreshMemstores,
-} from './region_edits.ts';
+import { fileEditsOf, redistribute, withFamilies, withFiles } from './region_edits.ts';
 import type { FileEdits, FlushedStore } from './region_edits.ts';
 
 /** A change of versions, as a plan returns it. */
@@ -58,16 +52,23 @@ export class VersionSwap {
     this.#deps = deps;
   }
 
-  rotate(region: Region): void {
-    const next = withFreshMemstores(region.current);
+  /** Gives a region a version that differs only in its memstores. */
+  replaceMemstores(region: Region, next: RegionVersion): void {
+    if (next === region.current) return;
     const bytesBefore = region.memstoreHeapBytes;
     this.#swapRegion(region, next);
-    this.#deps.queue.memory.grew(region.memstoreHeapBytes - bytesBefore);
+    this.#account(region.memstoreHeapBytes - bytesBefore);
+  }
+
+  #account(grownBytes: number): void {
+    const { queue } = this.#deps;
+    if (grownBytes >= 0) queue.memory.grew(grownBytes);
+    else queue.released(-grownBytes);
   }
 
   /** Applies an edit to the tables, and opens the tables that it creates. */
   apply(tables: readonly TableState[], isTableChange: boolean, edit: VersionEdit): Swapped {
-    const { manifest, queue } = this.#deps;
+    const { manifest } = this.#deps;
     const swapped: Swapped = { tables: [], regions: [], loaded: [] };
     const bytesBefore = heapBytesOf(tables);
     const fileEdits = fileEditsOf(edit.edits);
@@ -82,9 +83,7 @@ export class VersionSwap {
     }
     const created = this.#openCreated(tables, edit.edits);
     swapped.tables.push(...created);
-    const grownBytes = heapBytesOf([...tables, ...created]) - bytesBefore;
-    if (grownBytes >= 0) queue.memory.grew(grownBytes);
-    else queue.released(-grownBytes);
+    this.#account(heapBytesOf([...tables, ...created]) - bytesBefore);
     return swapped;
   }
 

@@ -19,9 +19,6 @@
 import {
   CorruptionException,
   DiskFullException,
-  RealFs,
-  folderlessEnv,
-  invariant,
   isUnreadable,
   quickly,
   realEnv,
@@ -39,16 +36,14 @@ import {
   logBoundsOf,
   markClones,
   put,
-  putLogEnd,
-  putLogStart,
   readManifest,
   requireNamedFiles,
   refuseStoreInBucket,
 } from '../../../storage/manifest/index.ts';
 import { IllegalArgumentException, shown } from '../../../base/model/index.ts';
-import { FRESH_ORACLE, Oracle, inManifest } from '../../../storage/tso/index.ts';
-import { LogWriter, SEGMENT_HEADER_SIZE, recoverLog } from '../../../storage/wal/index.ts';
-import type { LogListener, LogOptions, RecoveredLog } from '../../../storage/wal/index.ts';
+import { FRESH_ORACLE, inManifest } from '../../../storage/tso/index.ts';
+import { LogWriter, recoverLog } from '../../../storage/wal/index.ts';
+import type { LogOptions, RecoveredLog } from '../../../storage/wal/index.ts';
 import { listKilledFiles } from '../background/compaction_rests.ts';
 import { Catalog } from '../state/catalog.ts';
 import { prepareFolder } from './data_folder.ts';
@@ -66,17 +61,12 @@ import { settingsOf } from '../options.ts';
 import type { OpenOptions, Settings } from '../options.ts';
 import { ReadPoint } from '../state/read_point.ts';
 import { highOf, joinHalves, lowOf } from '../../../base/cell/index.ts';
+import { openInMemory } from './in_memory.ts';
+import { logListener, logOptionsOf, openOracle } from './wiring.ts';
 import { LogReplay } from './replay.ts';
 import { StoreFiles } from '../state/store_files.ts';
 import { RegionServer } from '../region_server.ts';
 import type { RecoverySummary } from '../region_server.ts';
-
-/** Where a store in memory keeps its files, in a file system of its own. */
-const MEMORY_FOLDER = '/store';
-/** The defaults that bound the WAL of a store in memory: a segment, the live WAL and the archive. */
-const MEMORY_SEGMENT_BYTES = 1024 * 1024;
-const MEMORY_LOG_BYTES = 16 * MEMORY_SEGMENT_BYTES;
-const MEMORY_ARCHIVE_BYTES = 32 * MEMORY_SEGMENT_BYTES;
 
 /**
  * Opens the store in `dir`, making it if the folder is empty or absent, or a store in memory without one. Throws
@@ -138,74 +128,6 @@ async function lockAndOpen(
 
 const repairAdvice = (dir: string): string =>
   `. Restore the file from a copy or the store from its backups, or run 'cellar check --repair --dry-run --data ${dir}' to see what a repair would salvage`;
-
-/** A store in memory has a WAL, also in memory, only for its change feed. */
-async function openInMemory(
-  options: OpenOptions,
-  given: Settings,
-  logger: Logger,
-): Promise<RegionServer> {
-  const env = options.env ?? folderlessEnv();
-  const hasFeed = given.oracle.enable_feature_binlog === true && !(env.fs instanceof RealFs);
-  const settings = hasFeed ? withBoundedLog(given, options) : given;
-  const manifest = Manifest.inMemory(env);
-  // Stores that share an `env` must not share a WAL.
-  const layout = new DataLayout(
-    hasFeed ? `${MEMORY_FOLDER}-${manifest.store.storeId}` : MEMORY_FOLDER,
-  );
-  const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
-  const readPoint = new ReadPoint();
-  const oracle = await openOracle({ env, manifest, readPoint, settings, logger, lastTso: 0n });
-  const cursor = oracle.cursor();
-  readPoint.start(highOf(cursor), lowOf(cursor));
-  const recovery = { commits: 0, cells: 0, tookMs: 0, cleanClose: true, notes: [] };
-  const engine: { current: RegionServer | null } = { current: null };
-  let log: LogWriter | null = null;
-  if (hasFeed) {
-    const logOptions = { ...logOptionsOf(settings, manifest), archiveDir: layout.archivedWal };
-    const empty = await recoverLog(env, layout.wal, logOptions, () => undefined);
-    log = new LogWriter(env, layout.wal, logOptions, empty, logListener(readPoint, engine));
-  }
-  engine.current = new RegionServer({
-    env,
-    layout,
-    settings,
-    logger,
-    lock: null,
-    claim: null,
-    files,
-    manifest,
-    readPoint,
-    oracle,
-    log,
-    catalog: new Catalog(),
-    nonces: new Nonces(() => oracle.nowMs()),
-    recovery,
-  });
-  return engine.current;
-}
-
-const withBoundedLog = (settings: Settings, options: OpenOptions): Settings => ({
-  ...settings,
-  logSegmentBytes: options.logSegmentBytes ?? MEMORY_SEGMENT_BYTES,
-  logBytesMax: options.logBytesMax ?? MEMORY_LOG_BYTES,
-  oracle: {
-    ...settings.oracle,
-    binlog_max_bytes: settings.oracle.binlog_max_bytes || MEMORY_ARCHIVE_BYTES,
-  },
-});
-
-const logListener = (
-  readPoint: ReadPoint,
-  engine: { readonly current: RegionServer | null },
-): LogListener => ({
-  advanced: (readHigh, readLow, durableHigh, durableLow) =>
-    readPoint.advanced(readHigh, readLow, durableHigh, durableLow),
-  failed: (error) => {
-    invariant(engine.current !== null, 'a log fails only in use');
-    engine.current.logFailed(error);
-  },
-});
 
 async function openFolder(
   locked: Omit<Opened, 'manifest' | 'startMs'>,
@@ -360,50 +282,4 @@ async function replayLog(
   // Record the loss, so that the next open does not report it again.
   if (recovered.lost.length > 0) await manifest.commit(acceptLogLoss(manifest));
   return { ...recovered, nextNumber: await finishTakeover(opened, recovered.nextNumber) };
-}
-
-function logOptionsOf(
-  settings: Settings,
-  manifest: Manifest,
-): LogOptions & { storeId: Uint8Array } {
-  return {
-    segmentBytes: settings.logSegmentBytes,
-    asyncSyncMs: settings.asyncSyncMs,
-    blockingSync: settings.blockingSync,
-    storeId: Buffer.from(manifest.store.storeId, 'hex'),
-    onRolled: (segment) => {
-      // The log is valid without this note, and a failed manifest is reported by `onFailed`.
-      manifest.commit([putLogEnd({ segment, offset: SEGMENT_HEADER_SIZE })]).catch(() => undefined);
-    },
-    // If a full disk stopped the migration at open, no record may precede it.
-    beforeFirstWrite: () => manifest.migrate(),
-    recordStart: async (segment) => {
-      // The start never moves back: a displaced holder may still remove a segment before it.
-      const start = logBoundsOf(manifest).start ?? 0;
-      if (segment > start) await manifest.commit([putLogStart(segment)]);
-    },
-  };
-}
-
-function openOracle(deps: {
-  readonly env: Env;
-  readonly manifest: Manifest;
-  readonly readPoint: ReadPoint;
-  readonly settings: Settings;
-  readonly logger: Logger;
-  readonly lastTso: bigint;
-}): Promise<Oracle> {
-  const { env, manifest, readPoint, settings, logger, lastTso } = deps;
-  return Oracle.open({
-    env,
-    persistence: inManifest(manifest),
-    largestTso: lastTso,
-    dataExists: lastTso > 0n,
-    serverId: manifest.store.serverId,
-    knobs: settings.oracle,
-    ...(settings.tsoFloor === null ? {} : { repairFloor: settings.tsoFloor }),
-    committed: () => joinHalves(readPoint.high, readPoint.low),
-    durable: () => joinHalves(readPoint.durableHigh, readPoint.durableLow),
-    warn: (text) => logger.warn({}, text),
-  });
 }

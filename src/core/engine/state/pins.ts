@@ -23,7 +23,7 @@ export class PastHold {
   readonly owner: string;
   readonly isSnapshot: boolean;
   readonly #leaseMs: number;
-  readonly #holds: Set<PastHold>;
+  #holds: Set<PastHold>;
   #untilMs: number;
 
   constructor(deps: {
@@ -55,6 +55,12 @@ export class PastHold {
   /** Restarts the lease, unless it has ended. */
   renew(nowMs: number): void {
     if (this.isLive(nowMs)) this.#untilMs = nowMs + this.#leaseMs;
+  }
+
+  /** Makes the hold one of `holds` until `untilMs`, even if it has ended. For `Pins` only. */
+  rejoin(holds: Set<PastHold>, untilMs: number): void {
+    this.#holds = holds.add(this);
+    this.#untilMs = untilMs;
   }
 
   /** Idempotent. */
@@ -100,6 +106,18 @@ export class Pins {
   #hold(tso: bigint, owner: string, leaseMs: number, isSnapshot: boolean): PastHold {
     const nowMs = this.#nowMs();
     return new PastHold({ tso, owner, isSnapshot, leaseMs, nowMs, holds: this.#holds });
+  }
+
+  /** Returns the holds of users' snapshots, each with the end of its lease. */
+  save(): Map<PastHold, number> {
+    const snapshots = [...this.#holds].filter(({ isSnapshot }) => isSnapshot);
+    return new Map(snapshots.map((hold) => [hold, hold.expiresMs]));
+  }
+
+  /** Replaces all holds in memory by the result of `save`. */
+  restore(saved: ReadonlyMap<PastHold, number>): void {
+    this.#holds.clear();
+    for (const [hold, untilMs] of saved) hold.rejoin(this.#holds, untilMs);
   }
 
   isLive(hold: PastHold): boolean {

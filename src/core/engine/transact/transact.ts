@@ -52,7 +52,7 @@ export function transact<T>(
   caller: TransactCaller,
   work: TransactWork<T>,
 ): Promise<TransactResult<T>> {
-  return new Transaction(engine, request, caller).run(work);
+  return new Transaction(engine.target, request, caller).run(work);
 }
 
 class Transaction {

@@ -55,6 +55,11 @@ export class Watches {
     };
   }
 
+  /** Makes the reader of every watch read its range again. */
+  reset(): void {
+    for (const table of this.#tables.values()) table.reset();
+  }
+
   /** Ends every watch at once, and resolves when no file is read for them. Never rejects. */
   async close(): Promise<void> {
     const open = [...this.#tables.values()].flatMap(({ watches }) => watches.all);

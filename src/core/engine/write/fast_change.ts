@@ -9,25 +9,22 @@ import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import { MUTATE_PUT, isBlind, isDelta } from '../../../base/mutation/index.ts';
 import type { ByteCondition, ByteMutation } from '../../../base/mutation/index.ts';
 import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
-import type { Reads } from '../read/reads.ts';
 import type { TableState } from '../state/table_state.ts';
 import { comparisonHolds } from '../../../base/mutation/condition.ts';
 import { Delta, OldCell } from './delta.ts';
 import { NO_FLOOR, columnAt, encodeCells, fitsTable, namedColumn } from './encode_cells.ts';
-import type { RowTimes } from '../commit/row_times.ts';
+import type { WriteDependencies } from './dependencies.ts';
 
 /** Reusable scratch state. The caller calls `holds` and `encode` and commits, all synchronously. */
 export class FastChange {
-  readonly #reads: Reads;
-  readonly #rowTimes: RowTimes;
+  readonly #engine: WriteDependencies;
   /** The timestamp of the cell that the condition read, which is the minimum timestamp of puts. */
   readonly #floor = { floorHigh: 0, floorLow: 0 };
   readonly #delta: Delta = new Delta();
   readonly #old: OldCell = new OldCell();
 
-  constructor(reads: Reads, rowTimes: RowTimes) {
-    this.#rowTimes = rowTimes;
-    this.#reads = reads;
+  constructor(engine: WriteDependencies) {
+    this.#engine = engine;
   }
 
   /** Returns whether the condition holds, or null if the slow path has to decide. */
@@ -41,7 +38,7 @@ export class FastChange {
     const familyIndex = table.knownFamilyIndex(comparison.family);
     if (familyIndex < 0) return null;
     const column = namedColumn(table, familyIndex, comparison.qualifier);
-    const cell = this.#reads.newestCellSync(region, row, column, timeRange);
+    const cell = this.#engine.reads.newestCellSync(region, row, column, timeRange);
     if (cell === WAIT) return null;
     if (cell === null) return comparisonHolds(comparison, null);
     const { block, valueAt, valueLength, timestampAt } = cell;
@@ -77,12 +74,12 @@ export class FastChange {
     const old = this.#old;
     for (let at = from; at < to; at += 4 + u32(cells, at)) {
       const column = columnAt(table, cells, at + 4);
-      const cell = this.#reads.newestCellSync(region, row, column, mutation.timeRange);
+      const cell = this.#engine.reads.newestCellSync(region, row, column, mutation.timeRange);
       if (cell === WAIT) return null;
       if (cell !== null) {
         const high = u32(cell.block, cell.timestampAt);
         const low = u32(cell.block, cell.timestampAt + 4);
-        old.setView(cell).setTimestamp(this.#rowTimes, table, row, column, high, low);
+        old.setView(cell).setTimestamp(this.#engine.queue.rowTimes, table, row, column, high, low);
       }
       try {
         this.#delta.setKeyValue(mutation, at + 4).apply(buffer, table, row, column, cell && old);

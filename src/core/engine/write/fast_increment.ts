@@ -16,15 +16,12 @@ import type { CellView } from '../../../base/cell/index.ts';
 import { ALL_TIME, TTL_FOREVER } from '../../../base/model/index.ts';
 import type { MutationResult, Result } from '../../../base/model/index.ts';
 import { CellBatch } from '../../../storage/region/index.ts';
-import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
-import type { Catalog } from '../state/catalog.ts';
-import type { CommitOptions, CommitQueue } from '../commit/commit_queue.ts';
-import type { ReadPoint } from '../state/read_point.ts';
-import type { Reads } from '../read/reads.ts';
+import type { MutationBuffer, Region, RegionVersion } from '../../../storage/region/index.ts';
+import type { CommitOptions } from '../commit/commit_queue.ts';
 import { COUNTER_SIZE, Delta, OldCell } from './delta.ts';
 import { hasSameVersion, seeTable } from './locked_commit.ts';
 import type { SeenTable } from './locked_commit.ts';
-import type { RowWriter } from './row_writer.ts';
+import type { WriteDependencies } from './dependencies.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 
 /** Small, because a result that the caller retains keeps its whole chunk alive. */
@@ -34,11 +31,7 @@ const isCounter = (cell: CellView): boolean =>
 
 /** Serves one table handle. Holds scratch space and the counter that it wrote last. */
 export class FastIncrement {
-  readonly #catalog: Catalog;
-  readonly #queue: CommitQueue;
-  readonly #reads: Reads;
-  readonly #readPoint: ReadPoint;
-  readonly #rows: RowWriter;
+  readonly #engine: WriteDependencies;
   readonly #amount: Uint8Array = new Uint8Array(COUNTER_SIZE);
   readonly #delta: Delta = new Delta();
   readonly #old: OldCell = new OldCell();
@@ -46,18 +39,8 @@ export class FastIncrement {
   readonly #results: CellBatch = new CellBatch(RESULTS_CHUNK_SIZE);
   readonly #written: CellFields = new CellFields();
 
-  constructor(deps: {
-    readonly catalog: Catalog;
-    readonly queue: CommitQueue;
-    readonly reads: Reads;
-    readonly readPoint: ReadPoint;
-    readonly rows: RowWriter;
-  }) {
-    this.#catalog = deps.catalog;
-    this.#queue = deps.queue;
-    this.#reads = deps.reads;
-    this.#readPoint = deps.readPoint;
-    this.#rows = deps.rows;
+  constructor(engine: WriteDependencies) {
+    this.#engine = engine;
   }
 
   /**
@@ -72,29 +55,30 @@ export class FastIncrement {
     amount: number,
     optionsOf: (table: TableState, mutation: MutationBuffer) => CommitOptions,
   ): Promise<MutationResult> | null {
-    const table = this.#catalog.writable(tableName);
-    const region = this.#rows.freeRegionOf(table, row);
+    const { catalog, reads, readPoint, rows } = this.#engine;
+    const table = catalog.writable(tableName);
+    const region = rows.freeRegionOf(table, row);
     if (region === null) return null;
     const column = table.column(columnName);
     const isCached = this.#last.isValidFor(table, region, column, row);
-    const cell = isCached ? null : this.#reads.newestCellSync(region, row, column, ALL_TIME);
+    const cell = isCached ? null : reads.newestCellSync(region, row, column, ALL_TIME);
     if (cell === WAIT || (cell !== null && !isCounter(cell))) return null;
     const old = isCached
       ? this.#lastCell(table, row, column)
       : cell && this.#oldOf(cell, table, row, column);
     const mayCache = isCached || cell?.isUnmarked === true;
-    const mutation = this.#rows.take();
+    const mutation = rows.take();
     try {
       const delta = this.#delta.setAmount(amount, this.#amount);
       const sumAt = delta.apply(mutation, table, row, column, old);
       const options = optionsOf(table, mutation);
-      if (!this.#rows.tryCommit(table, region, mutation, options, true)) return null;
+      if (!rows.tryCommit(table, region, mutation, options, true)) return null;
       if (mayCache) this.#last.note(table, region, column, row, sumAt, mutation);
-      const tso = this.#readPoint.appliedTso;
+      const tso = readPoint.appliedTso;
       const result = this.#resultOf(mutation);
-      return this.#rows.whenCommitted(options, { tso, result });
+      return rows.whenCommitted(options, { tso, result });
     } finally {
-      this.#rows.release(mutation);
+      rows.release(mutation);
     }
   }
 
@@ -104,8 +88,8 @@ export class FastIncrement {
     cell.block = mutation.buf;
     cell.at = mutation.at[0]!;
     cell.length = mutation.length[0]!;
-    cell.writeHigh = this.#readPoint.appliedHigh;
-    cell.writeLow = this.#readPoint.appliedLow;
+    cell.writeHigh = this.#engine.readPoint.appliedHigh;
+    cell.writeLow = this.#engine.readPoint.appliedLow;
     this.#results.append(cell, mutation.words);
     return this.#results.takeRow();
   }
@@ -113,7 +97,14 @@ export class FastIncrement {
   #lastCell(table: TableState, row: Uint8Array, column: ResolvedColumn): OldCell {
     const { sum, timestampHigh, timestampLow } = this.#last;
     const old = this.#old.setValue(sum, 0);
-    return old.setTimestamp(this.#queue.rowTimes, table, row, column, timestampHigh, timestampLow);
+    return old.setTimestamp(
+      this.#engine.queue.rowTimes,
+      table,
+      row,
+      column,
+      timestampHigh,
+      timestampLow,
+    );
   }
 
   #oldOf(cell: CellView, table: TableState, row: Uint8Array, column: ResolvedColumn): OldCell {
@@ -121,7 +112,7 @@ export class FastIncrement {
     const low = u32(cell.block, cell.timestampAt + 4);
     return this.#old
       .setView(cell)
-      .setTimestamp(this.#queue.rowTimes, table, row, column, high, low);
+      .setTimestamp(this.#engine.queue.rowTimes, table, row, column, high, low);
   }
 }
 
@@ -137,7 +128,8 @@ class LastCounter {
   timestampHigh = 0;
   timestampLow = 0;
   #seen: SeenTable | null = null;
-  #region: Region | null = null;
+  /** A version's memstores only grow, whereas a test fixture repeats the TSOs of its regions. */
+  #version: RegionVersion | null = null;
   #newestHigh = 0;
   #newestLow = 0;
   #column: ResolvedColumn | null = null;
@@ -145,7 +137,7 @@ class LastCounter {
 
   isValidFor(table: TableState, region: Region, column: ResolvedColumn, row: Uint8Array): boolean {
     return (
-      this.#region === region &&
+      this.#version === region.current &&
       this.#newestLow === region.newestLow &&
       this.#newestHigh === region.newestHigh &&
       this.#seen?.table === table &&
@@ -173,8 +165,8 @@ class LastCounter {
     this.#newestHigh = region.newestHigh;
     this.#newestLow = region.newestLow;
     if (this.#seen?.table !== table || !hasSameVersion(this.#seen)) this.#seen = seeTable(table);
-    if (this.#region === region && this.#column === column && equalBytes(this.#row, row)) return;
-    this.#region = region;
+    this.#version = region.current;
+    if (this.#column === column && equalBytes(this.#row, row)) return;
     this.#column = column;
     this.#row = Uint8Array.from(row);
   }

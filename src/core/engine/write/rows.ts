@@ -52,7 +52,7 @@ export class ByteRows {
       returnsTso: !options.isHBase,
       timing: options.isHBase ? HBASE_TIMING : NATIVE_TIMING,
       defaultDurability: options.durability ?? engine.durability,
-      fast: new FastChange(engine.reads, engine.queue.rowTimes),
+      fast: new FastChange(engine),
     };
   }
 

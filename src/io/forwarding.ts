@@ -1,10 +1,12 @@
 /**
- * Returns an object whose properties, methods and class are always those of `current()`. It lets
- * a test server replace its store under clients that stay connected.
+ * Returns an object whose properties, methods and class are always those of `current()`. It lets a
+ * test's store be replaced under the clients and handles that use it. A property that is set on the
+ * result, as a spy is, stays there and takes precedence.
  */
 export function forwarding<T extends object>(current: () => T): T {
   return new Proxy({} as T, {
-    get(_, key) {
+    get(own, key) {
+      if (Object.hasOwn(own, key)) return Reflect.get(own, key) as unknown;
       const target = current();
       const value: unknown = Reflect.get(target, key);
       return typeof value === 'function' ? (value.bind(target) as unknown) : value;
