@@ -16,7 +16,7 @@ import { Worker, parentPort, workerData } from 'node:worker_threads';
 import { rolldown } from 'rolldown';
 import { parseSync } from 'rolldown/utils';
 import { codecFiles, writeCodecs } from './bundle_codecs.mjs';
-import { CORE_HEAD, OPTIONAL_IMPORTS } from './bundle_head.mjs';
+import { BUILTIN, CORE_HEAD, OPTIONAL_IMPORTS } from './bundle_head.mjs';
 import { LIBRARY_NEEDS, LIBRARY_PARTS, PROGRAM_PARTS } from './bundle_parts.mjs';
 import { ENTRIES, writeBundledEntries } from './entries.mjs';
 import { splitBundle } from './split_bundle.mjs';
@@ -36,6 +36,10 @@ const LATER = [
 // Node's own are getters of the global object, which V8 calls at each use; `performance` even by way of its runtime.
 const GLOBALS = `const { Buffer } = require('node:buffer');
 const { performance } = require('node:perf_hooks');`;
+/** A page's globals, which Jest's `jsdom` gives a test, lack these or have others in their place. */
+const NODE_GLOBALS = `const { URL } = require('node:url');
+const { TextDecoder, TextEncoder } = require('node:util');
+const structuredClone = globalThis.structuredClone ?? require('node:vm').runInThisContext('structuredClone');`;
 
 /** Workers, data and the pool find files by their own module's URL, which in one file would be the same for all. */
 const moduleUrls = (dist) => ({
@@ -182,12 +186,11 @@ async function writeCore(dist) {
     .map((name) => `export * as ${name} from ${JSON.stringify(path.join(dist, ENTRIES[name]))};`)
     .join('\n');
   const entry = virtualModule('core', code);
-  const core = await joined(dist, 'core', LATER, [entry], { dynamicImportInCjs: false });
-  const body = escaped(core.code)
-    .replaceAll(UNBUNDLED, '__load(')
-    .replaceAll(/(?<![.\w])require\((["']([\w:/]+)["'])\)/g, (call, quoted, name) =>
-      isBuiltin(name) ? `__builtin(${quoted})` : call,
-    );
+  const core = await joined(dist, 'core', LATER, [entry], {
+    dynamicImportInCjs: false,
+    intro: `${GLOBALS}\n${NODE_GLOBALS}`,
+  });
+  const body = withBuiltins(escaped(core.code).replaceAll(UNBUNDLED, '__load('));
   const outer = ['__filename', '__builtin', '__load'];
   const main = writeParts(dist, body, {
     name: 'core',
@@ -200,6 +203,30 @@ async function writeCore(dist) {
   writeFileSync(path.join(dist, 'bundle', 'core.cjs'), text);
   writeFileSync(path.join(dist, 'bundle', 'optional.js'), OPTIONAL_IMPORTS);
   return core.moduleIds;
+}
+
+/**
+ * Replaces each `require` of one of Node's modules, which a bundle that is an ES module lacks.
+ * @type {(code: string) => string}
+ */
+const withBuiltins = (code) =>
+  code.replaceAll(/(?<![.\w])require\((["']([\w:/]+)["'])\)/g, (call, quoted, name) =>
+    isBuiltin(name) ? `__builtin(${quoted})` : call,
+  );
+
+/**
+ * Writes the module through which the entries load core.cjs. Bundlers follow its `require`.
+ * @type {(dist: string) => Promise<void>}
+ */
+async function writeLoader(dist) {
+  const input = path.join(dist, 'io/real/library_code.js');
+  const { code } = await joined(dist, input, [], [], { intro: '' });
+  const load = `let core;\nexports.loadCore = () => (core ??= runLibrary(module) ?? require('./core.cjs'));
+exports.keepCode = () => keepLibraryCode(module);\n`;
+  writeFileSync(
+    path.join(dist, 'bundle', 'loader.cjs'),
+    `'use strict';\n${BUILTIN}\n${withBuiltins(code)}\n${load}`,
+  );
 }
 
 /** What `cellardb/level` loads: src/level alone, on top of the library's entry. */
@@ -282,6 +309,7 @@ async function writeLibrary(dist) {
   const jobs = await write(dist, 'jobs.cjs', JOBS, { plugins: [allJobs(dist)] });
   const core = await writeCore(dist);
   await writeLevel(dist);
+  await writeLoader(dist);
   writeBundledEntries(dist);
   return [...jobs, ...core];
 }

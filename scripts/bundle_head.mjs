@@ -15,6 +15,8 @@ const TRACED_FILES = [
 /** The text of optional.js, which never runs. Tracers follow its imports; bundlers do not see it. */
 export const OPTIONAL_IMPORTS = `import('@node-rs/crc32');\nimport('@aws-sdk/client-s3');\n`;
 
+export const BUILTIN = 'const __builtin = (name) => process.getBuiltinModule(name);';
+
 /**
  * An application may bundle the library as an ES module, which has neither `__filename` nor a
  * `require` for Node's own modules, and Turbopack makes up a `__filename`. A bundled library uses
@@ -25,7 +27,7 @@ export const OPTIONAL_IMPORTS = `import('@node-rs/crc32');\nimport('@aws-sdk/cli
  * The last block never runs. It is for tracers of files to read, and minifiers cannot drop it.
  */
 export const CORE_HEAD = `'use strict';
-const __builtin = (name) => process.getBuiltinModule(name);
+${BUILTIN}
 const __file = (() => {
   const files = __builtin('fs'), paths = __builtin('path');
   const exists = (file) => { try { return files.existsSync(file); } catch { return false; } };

@@ -62,19 +62,30 @@ export function runCompiled(file: string): CompiledProgram | null {
   if (source === null) return null;
   // A copy: what is kept for the run should not keep the whole file.
   const id = new Uint8Array(source.subarray(0, ID_SIZE));
+  const { script, isFromCode, keepCode } = compile(file, source.toString('latin1'), id);
+  const module = { exports: {} };
+  const run = script.runInThisContext() as (...values: unknown[]) => void;
+  run(module.exports, createRequire(file), module, file, path.dirname(file), importFrom(file));
+  return { exports: module.exports, isFromCode, keepCode };
+}
+
+/** Compiles the text of `file`, with the code beside it if that `isSound`: intact and of this `id`. */
+export function compile(
+  file: string,
+  text: string,
+  id: Uint8Array,
+): Omit<CompiledProgram, 'exports'> & { readonly script: Script; readonly isSound: boolean } {
   const kept = readCode(codePath(file));
   const isSound = kept !== null && isCodeOf(kept, id);
-  const script = new Script(source.toString('latin1'), {
+  const script = new Script(text, {
     filename: file,
     ...(isSound ? { cachedData: kept.subarray(CODE_AT) } : {}),
   });
   const isFromCode = isSound && script.cachedDataRejected !== true;
-  const module = { exports: {} };
-  const run = script.runInThisContext() as (...values: unknown[]) => void;
-  run(module.exports, createRequire(file), module, file, path.dirname(file), importFrom(file));
   const worthKept = isSound ? kept.readUInt32BE(WORTH_AT) : -1;
   return {
-    exports: module.exports,
+    script,
+    isSound,
     isFromCode,
     keepCode: (worth) => {
       // Code that this V8 refuses was made under other flags, which are the exception, and stays for those who have none.
