@@ -56,7 +56,7 @@ export class MemoryImage {
     this.#records = recordsOf(engine);
     this.tso = engine.readPoint.appliedTso;
     this.#cursor = oracle.cursor();
-    this.#nowMs = env.clock.nowMs();
+    this.#nowMs = oracle.nowMs() - oracle.knobs.tso_time_offset_debug_mode;
     this.#rowTimes = engine.queue.rowTimes.save();
     this.#holds = engine.pins.save();
     const nonces = engine.nonces.checkpoint([], this.tso);
