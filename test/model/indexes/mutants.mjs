@@ -67,6 +67,48 @@ export const INDEX_MUTANTS = [
     to: 'rule.ttlMs',
   },
   {
+    name: 'indexes: in a transaction, a record that was read outlasts its delete',
+    file: 'src/base/front/record_operations.ts',
+    from: '|| this.#found.removals !== removals',
+    to: '',
+  },
+  {
+    name: 'indexes: in a transaction, a row that was read counts as a record',
+    file: 'src/base/front/record_operations.ts',
+    from: 'if (record !== null) found.add(row);',
+    to: 'found.add(row);',
+  },
+  {
+    name: 'indexes: in a transaction, a typed put is missing from the index',
+    file: 'src/core/engine/transact/view.ts',
+    from: 'this.#noteWrite(row); this.writes.addRecord',
+    to: 'this.writes.addRecord',
+  },
+  {
+    name: 'indexes: in a transaction, a typed put stays beneath an earlier delete',
+    file: 'src/core/engine/transact/own_writes.ts',
+    from: 'this.#orders?.get(mapKeyOf(row))?.addPut(write);',
+    to: '',
+  },
+  {
+    name: 'indexes: in a transaction, an entry that comes back stays hidden',
+    file: 'src/core/engine/transact/own_writes.ts',
+    from: 'earlier.mutation = mutation;',
+    to: '',
+  },
+  {
+    name: 'indexes: in a transaction, an increment puts its amount',
+    file: 'src/core/engine/transact/own_writes.ts',
+    from: 'addCounter(own, to - COUNTER_SIZE, packedIn, heldTo - COUNTER_SIZE);',
+    to: '',
+  },
+  {
+    name: 'indexes: in a transaction, a synchronous commit checks no unique value',
+    file: 'src/core/engine/write/row_writer.ts',
+    from: '|| !runsAtOnce(writer.checkClaims())',
+    to: '|| !(how.readsOwnWrites || runsAtOnce(writer.checkClaims()))',
+  },
+  {
     name: 'builds: a step ignores the writes since its scan',
     file: 'src/core/engine/api/index_build_step.ts',
     from: 'written.has(mapKeyOf(row)) ||',

@@ -245,7 +245,7 @@ export class Program {
 
 const optionsOf = ({ kind, remove, ttl }) => {
   const options = ttl === undefined ? undefined : { ttl };
-  return kind === 'update' ? { ...options, remove } : options;
+  return kind === 'update' && remove?.length > 0 ? { ...options, remove } : options;
 };
 
 export function send(table, operation) {

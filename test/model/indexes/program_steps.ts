@@ -53,19 +53,46 @@ export async function batch(p: Program) {
   );
 }
 
-export async function transact(
-  p: Program,
-  operations = p.r.list(5, () => p.operation(p.handles[0].shape)),
-) {
+/** Half of the transactions keep to two rows, so that their writes meet. */
+function chooseOperations(p: Program) {
+  const rows = p.r.oneIn(2) ? ROWS : [p.r.pick(...ROWS), p.r.pick(...ROWS)];
+  return p.r.list(rows === ROWS ? 5 : 9, () => p.operation(p.handles[0].shape, rows));
+}
+
+/** Returns the test for the rows of this row's region, and a function that splits the table once. */
+async function choosePrefix(p: Program, row: string) {
+  const starts = (await p.db.regions(p.name)).map(({ startKey }) => Buffer.from(startKey));
+  const regionOf = (one) => starts.findLastIndex((start) => start.compare(Buffer.from(one)) <= 0);
+  const at = p.r.pick('c', 'f');
+  let isTaken = starts.some((start) => start.toString() === at);
+  return {
+    has: (other) => regionOf(other) === regionOf(row),
+    async split() {
+      if (!isTaken) await p.db.admin.split(p.name, at);
+      isTaken = true;
+    },
+  };
+}
+
+export async function transact(p: Program, operations = chooseOperations(p)) {
   const { r } = p;
   const [{ table: outside, shape }] = p.handles;
-  const steps = operations.map((one) => [one, chooseQuery(r, p.indexes), r.oneIn(2)]);
+  const prefix =
+    operations.length > 0 && r.oneIn(3) ? await choosePrefix(p, operations[0].row) : null;
+  const steps = operations
+    .filter(({ row }) => prefix?.has(row) ?? true)
+    .map((one) => [one, prefix ? null : chooseQuery(r, p.indexes), r.oneIn(2), r.oneIn(2)]);
   let next;
-  const work = async (tx) => {
-    const table = outside.within(tx);
+  const work = async (table) => {
     next = p.model.copy();
     const reads = [];
-    for (const [operation, read, isAwaited] of steps) {
+    const compareRecord = async (row) => {
+      const expected = next.records(shape).find((one) => one.row === row)?.values ?? null;
+      assert.deepEqual(await table.get(row), expected);
+    };
+    if (prefix !== null) await compareRecord(operations[0].row).then(() => prefix.split());
+    for (const [operation, read, isAwaited, readsFirst] of steps) {
+      if (readsFirst) await compareRecord(operation.row);
       const done = send(table, operation);
       if (!next.apply(operation)) assert.equal(await codeOf(done), NOT_FOUND);
       else if (isAwaited) await done;
@@ -76,7 +103,10 @@ export async function transact(
     }
     for (const [found, expected] of reads) assert.deepEqual(plain(await found), expected);
   };
-  const outcome = await p.db.transact(work).then(
+  const running = prefix
+    ? outside.transact(operations[0].row, work)
+    : p.db.transact((tx) => work(outside.within(tx)));
+  const outcome = await running.then(
     () => null,
     (error) => error,
   );

@@ -185,6 +185,13 @@ class Generator extends Choices {
 
   #transact(): TransactStep {
     const work = this.list(7, () => this.#workStep());
+    if (this.oneIn(3)) {
+      const split = { kind: 'event', event: { kind: 'split', row: this.#row() } } as const;
+      // A compaction would remove the marker of TOMB.
+      if (this.#has.maintenance && !this.#has.hidden) work.splice(this.int(work.length), 0, split);
+      work.splice(this.int(work.length), 0, { kind: 'scan', ...this.#range() });
+      return { kind: 'transact', prefix: this.#row(), ...this.#style(), work };
+    }
     const label = this.#has.labels && { label: this.pick(-1, 9, this.#near([128, 300, 65_536])) };
     const isolation = this.some(4, { snapshot: true });
     return { kind: 'transact', ...isolation, ...label, ...this.#style(), work };

@@ -93,6 +93,8 @@ export interface TransactStep extends Style {
   snapshot?: true;
   /** The length of the label; a negative number is passed as it is. */
   label?: number;
+  /** It is a prefix transaction of this row. */
+  prefix?: string;
 }
 
 /** Concurrent transactions on two connections that read lists and append to them. */

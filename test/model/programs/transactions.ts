@@ -10,12 +10,13 @@ import { Draft, apply, counterBytes, scan } from './model.ts';
 import type { Outcome } from './model.ts';
 import { expectList, expectOneOf, failure, latin1, outcomeOf } from './outcomes.ts';
 import { showResult, showRow } from './outcomes.ts';
-import type { RowOperation, TransactStep, WorkStep } from './program.ts';
+import type { Range, RowOperation, TransactStep, WorkStep } from './program.ts';
 
 /** A label of up to this length must be accepted. Any other may be refused. */
 const SAFE_LABEL = 300;
 /** Writes past `tx` go to rows after this key, which no scan of a transaction reaches. */
 const OUTSIDE = 'x';
+const WRONG_REGION = { error: 'WrongRegionException' };
 
 /** What the attempts of one transaction have done outside it. */
 interface Effects {
@@ -40,11 +41,15 @@ export async function runTransaction(context: Context, step: TransactStep) {
     ...(step.snapshot && { isolation: 'snapshot' }),
     ...(label !== 0 && { label: label < 0 ? label : 'l'.repeat(label) }),
   }) as WorkOptions;
+  const { prefix } = step;
+  const work = (table: TransactTable) => {
+    attempts.push(new Attempt(context, table, effects));
+    return attempts.at(-1)!.run(step.work, prefix);
+  };
   const call = args.pass(() =>
-    context.db.transact((tx) => {
-      attempts.push(new Attempt(context, tx.table(context.name), effects));
-      return attempts.at(-1)!.run(step.work);
-    }, options),
+    prefix === undefined
+      ? context.db.transact((tx) => work(tx.table(context.name)), options)
+      : context.table.transact(prefix, work, options),
   );
   const outcome = await outcomeOf(call, (result) => result.value);
   const last = attempts.at(-1);
@@ -75,6 +80,8 @@ class Attempt {
   readonly #draft: Draft;
   /** Results count only if the attempt commits, because a lost attempt may fail anywhere. */
   readonly #checks: (() => unknown)[] = [];
+  /** The rows that it may use. A prefix transaction keeps them if its region splits. */
+  #region: { start: string; stop: string | undefined } = { start: '', stop: undefined };
 
   constructor(context: Context, table: TransactTable, effects: Effects) {
     this.#context = context;
@@ -83,13 +90,53 @@ class Attempt {
     this.#draft = new Draft(context.model);
   }
 
-  async run(work: WorkStep[]) {
+  async run(work: WorkStep[], prefix: string | undefined) {
+    if (prefix !== undefined) await this.#findRegion(prefix);
     for (const step of work) {
       // An await of nothing would still let pending operations advance.
-      const waiting = 'row' in step ? this.#operate(step) : this.#act(step);
+      const waiting = !('row' in step)
+        ? this.#act(step)
+        : this.#holds(step.row)
+          ? this.#operate(step)
+          : this.#stray(step.row);
       if (waiting) await waiting;
     }
     return 'done';
+  }
+
+  async #findRegion(prefix: string) {
+    // A client's transaction begins with its first read.
+    await this.#table.get(prefix);
+    const starts = await this.#context.regionStarts();
+    const at = starts.findLastIndex((start) => start <= prefix);
+    this.#region = { start: starts[at]!, stop: starts[at + 1] };
+  }
+
+  #holds(row: string) {
+    const { start, stop } = this.#region;
+    return row >= start && (stop === undefined || row < stop);
+  }
+
+  async #stray(row: string) {
+    const found = await outcomeOf(this.#table.get(row), showResult);
+    this.#checks.push(() => expectOneOf('tx.get in another region', found, [WRONG_REGION]));
+  }
+
+  /** A scan returns all rows between the bounds that it names, or is refused for one in another region. */
+  async #scan(step: Range) {
+    const range = { [step.reversed ? 'start' : 'stop']: OUTSIDE, ...step };
+    const low = range[step.reversed ? 'stop' : 'start'];
+    const rows = this.#draft.rows().filter((row) => low !== undefined || row >= this.#region.start);
+    const expected = scan({ rows: () => rows, cellsOf: (row) => this.#draft.cellsOf(row) }, range);
+    const mayStray = [range.start, range.stop].some(
+      (row) => row !== undefined && !this.#holds(row),
+    );
+    try {
+      const found = await this.#table.scan(new Arguments({}).range(range));
+      this.#checks.push(() => expectList('tx.scan', found.map(showRow), expected));
+    } catch (error) {
+      if (!mayStray || error.code !== WRONG_REGION.error) throw error;
+    }
   }
 
   async commit() {
@@ -131,12 +178,7 @@ class Attempt {
       this.aborts.push({ error: 'thrown' });
       throw Object.assign(new Error('work gives up'), { code: 'thrown' });
     }
-    if (step.kind === 'scan') {
-      const range = { [step.reversed ? 'start' : 'stop']: OUTSIDE, ...step };
-      const expected = scan(this.#draft, range);
-      const found = await this.#table.scan(new Arguments({}).range(range));
-      return void this.#checks.push(() => expectList('tx.scan', found.map(showRow), expected));
-    }
+    if (step.kind === 'scan') return this.#scan(step);
     if (effects.closing) return;
     if (step.kind === 'outside' && step.invalidates) return this.#invalidate(step);
     if (step.kind === 'outside') return this.#incrementOutside(`${OUTSIDE}-other`, step.nested);
@@ -154,6 +196,7 @@ class Attempt {
   /** Only one step does this, and no lost connection adds attempts, so that both can be counted. */
   async #invalidate(step: Extract<WorkStep, { kind: 'outside' }>) {
     const effects = this.#effects;
+    if (!this.#holds(`${OUTSIDE}-own`)) return;
     if (effects.isInterrupted || (effects.invalidations > 0 && !effects.done.has(step))) return;
     effects.done.add(step);
     await this.#table.increment(`${OUTSIDE}-own`, { 'f:n': 100 });

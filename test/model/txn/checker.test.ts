@@ -29,6 +29,7 @@ test.each(seeds(2))(
 function withOther(connection: StoreConnection, other: Partial<CheckedStore>): CheckedStore {
   return {
     table: (name) => connection.table(name),
+    regions: (name) => connection.regions(name),
     transact: (work, options) => connection.transact(work, options),
     transaction: (options) => connection.transaction(options),
     status: () => connection.status(),
@@ -97,6 +98,7 @@ const DOUBLES: Readonly<Record<string, (connection: StoreConnection) => CheckedS
         return {
           put: (row, values, options) => table.put(row, values, options),
           delete: (row, spec) => table.delete(row, spec),
+          transact: (prefix, work) => table.transact(prefix, work),
           get: (row, options) => {
             const asked = options?.asOf as bigint;
             // The tables were made at the point where the double took over.
@@ -114,6 +116,7 @@ const DOUBLES: Readonly<Record<string, (connection: StoreConnection) => CheckedS
           put: async (row, values, options) =>
             (await table.put(row, values, options)) - (1n << 18n),
           delete: (row, spec) => table.delete(row, spec),
+          transact: (prefix, work) => table.transact(prefix, work),
           get: (row, options) => table.get(row, options),
         };
       },

@@ -33,9 +33,9 @@ export interface AsOfRead {
 /** What is checked: a store, or a double of one that breaks a promise. */
 export interface CheckedStore extends Pick<
   StoreConnection,
-  'transact' | 'transaction' | 'admin' | 'status'
+  'transact' | 'transaction' | 'admin' | 'status' | 'regions'
 > {
-  table(name: string): Pick<Table, 'put' | 'delete' | 'get'>;
+  table(name: string): Pick<Table, 'put' | 'delete' | 'get' | 'transact'>;
 }
 
 /** A history of `operations` operations on one store. */
@@ -48,6 +48,7 @@ export class History {
   readonly asOfReads: AsOfRead[] = [];
   #ended = 0n;
   #count = 0;
+  #isChangingRegions = false;
 
   constructor(connection: CheckedStore, env: SimEnv, seed: number, operations: number) {
     this.connection = connection;
@@ -71,7 +72,7 @@ export class History {
         pick < 3
           ? await this.put(`${n}`)
           : pick < 6
-            ? await this.transact(`${n}`)
+            ? await (pick < 5 ? this.transact(`${n}`) : this.inPrefix(`${n}`))
             : pick < 8
               ? await this.twoPhase(`${n}`)
               : await this.read();
@@ -103,6 +104,39 @@ export class History {
       return seen;
     });
     return { tso: tso!, reads, writes: new Map([[to.key, value]]) };
+  }
+
+  /** A scan of a prefix counts as a read of all its rows, whichever regions they lie in. */
+  async inPrefix(value: string): Promise<Omit<Done, 'after'> | null> {
+    const [{ table, row, key }, other] = [this.place(), this.place()];
+    const [prefix, reversed] = [other.row[0]!, this.random.chance(0.5)];
+    try {
+      const { tso, value: reads } = await this.connection.table(table).transact(row, async (tx) => {
+        const seen = new Map([[key, (await tx.get(row))?.text('f:q') ?? null]]);
+        if (this.random.chance(0.1)) await this.changeRegions(table);
+        for (let i = 0; i < ROWS; i++)
+          if (prefix + i !== row) seen.set(`${table}/${prefix}${i}`, null);
+        for (const found of await tx.scan({ prefix, reversed }))
+          seen.set(`${table}/${found.rowText}`, found.text('f:q'));
+        tx.put(row, { 'f:q': value });
+        return seen;
+      });
+      return { tso: tso!, reads, writes: new Map([[key, value]]) };
+    } catch (error) {
+      if (error.code !== 'WrongRegionException') throw error;
+      return null;
+    }
+  }
+
+  /** Splits a table of one region, and merges the regions of any other. */
+  async changeRegions(table: string): Promise<void> {
+    if (this.#isChangingRegions) return;
+    this.#isChangingRegions = true;
+    const { admin } = this.connection;
+    const [one, other] = await this.connection.regions(table);
+    if (other !== undefined) await admin.mergeRegions(table, one!.encodedName, other.encodedName);
+    else await admin.split(table, this.random.chance(0.5) ? 'm' : this.place().row);
+    this.#isChangingRegions = false;
   }
 
   async twoPhase(value: string): Promise<Omit<Done, 'after'>> {

@@ -1,0 +1,27 @@
+// One-line faults that the histories of history.ts must find; see ../sim/mutants.mjs.
+export const TXN_MUTANTS = [
+  {
+    name: 'transactions: the conflict test is skipped after other commits',
+    file: 'src/core/engine/transact/attempt.ts',
+    from: 'readPoint.appliedHigh === high && readPoint.appliedLow === low',
+    to: 'readPoint.appliedHigh === high',
+  },
+  {
+    name: 'transactions: a small set of rows compares only their last bytes',
+    file: 'src/base/front/row_keys.ts',
+    from: 'if (at < 0) return true;',
+    to: 'if (at < row.length - 1) return true;',
+  },
+  {
+    name: 'transactions: a scan omits the rows after its region',
+    file: 'src/base/front/prefix_scan.ts',
+    from: 'await checkUpperEnd(reader, scope, scan);',
+    to: ';',
+  },
+  {
+    name: 'transactions: a scan omits the rows before its region',
+    file: 'src/base/front/prefix_scan.ts',
+    from: 'throw outside(scope, from);',
+    to: ';',
+  },
+].map((mutant) => ({ ...mutant, theme: 'transactions' }));
