@@ -7,7 +7,7 @@
 import { andThen } from '../../io/index.ts';
 import type { Bytes, Mutation, ReadSpec, Result } from '../model/index.ts';
 import type { RankedRecord } from '../model/records/record_encoder.ts';
-import { isBlind, ownRow } from '../mutation/index.ts';
+import { ownRow } from '../mutation/index.ts';
 import { RowKeys } from './row_keys.ts';
 import { TableOperations, toSum } from './table_operations.ts';
 import { allOf, findsRecord } from './transaction_backend.ts';
@@ -31,6 +31,8 @@ export interface GuardedWrite {
   readonly row: Bytes;
   readonly kind: RecordKind;
   readonly mutations: readonly Mutation[];
+  /** Returns the result of an increment. */
+  readonly decodeSums: ((sums: bigint[]) => unknown) | undefined;
 }
 
 export class RecordOperations extends TableOperations {
@@ -75,16 +77,16 @@ export class RecordOperations extends TableOperations {
     });
   }
 
-  /** Adds any other update, or an increment, whose sums it returns. */
-  writeIfFound({ row, kind, mutations }: GuardedWrite): Promise<bigint[] | undefined> {
+  /** Adds any other update, or an increment. */
+  writeIfFound({ row, kind, mutations, decodeSums }: GuardedWrite): Promise<unknown> {
     const { list, backend } = this;
     return list.add(true, () => {
       const own = ownRow(row);
       const found = this.#foundNow(kind);
       const writes = mutations.map((one) => this.checkedWrite(one));
-      return this.#ifFound(row, own, kind, found, () => {
-        if (!isBlind(writes[0]!))
-          return andThen(backend.change(writes[0]!), (all) => all.map(toSum));
+      return this.#ifFound<unknown>(row, own, kind, found, () => {
+        if (decodeSums !== undefined)
+          return andThen(backend.change(writes[0]!), (all) => decodeSums(all.map(toSum)));
         for (const write of writes) backend.write(write);
         return undefined;
       });

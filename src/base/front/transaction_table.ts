@@ -21,7 +21,7 @@ export interface GuardingTable extends TransactTable {
   readonly [PARTS]: RecordOperations;
   readonly [OWN_METHODS]: Methods;
   /** As `RecordOperations#writeIfFound`. Views that check or rewrite the writes replace it. */
-  [WRITE_IF_FOUND](write: GuardedWrite): Promise<bigint[] | undefined>;
+  [WRITE_IF_FOUND](write: GuardedWrite): Promise<unknown>;
 }
 
 /** Returns the operations of a transaction's table. Throws IllegalArgumentException for a wrapper. */

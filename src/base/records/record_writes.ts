@@ -222,7 +222,7 @@ export class RecordWrites {
   }
 
   /** Returns the sums of a transaction's increment, which are in the order of its amounts, as a record. */
-  toSums(row: Uint8Array, amounts: object, sums: readonly bigint[]): Record<string, unknown> {
+  toSums(row: Bytes, amounts: object, sums: readonly bigint[]): Record<string, unknown> {
     const record: Record<string, unknown> = {};
     for (const [i, column] of Object.keys(amounts).entries()) {
       const { field, key } = this.#schema.partOfColumn(column);

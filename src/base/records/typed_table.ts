@@ -29,7 +29,7 @@ import { RecordSchema } from './record_schema.ts';
 import { notFound } from './record_writes.ts';
 import { recordsOf, type Records } from './records.ts';
 import { PARTS, WRITE_IF_FOUND, partsOf, shortcutOf } from '../front/transaction_table.ts';
-import type { GuardingTable } from '../front/transaction_table.ts';
+import type { GuardedWrite, GuardingTable } from '../front/index.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
 const WRITE_NAMES = ['put', 'update', 'replace', 'delete', 'increment'] as const;
@@ -181,12 +181,11 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
   view.delete = (row, spec) => tx.delete(schema.row(row), writes.deleteSpec(spec));
   view.increment = (given, record, options) => {
     const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
-    const sums =
-      schema.required.length === 0
-        ? tx.increment(row, amounts, options).then((named) => Object.values(named))
-        : writeIfFound(tx, records, row, [{ increment: row, amounts, options }]);
-    const own = Buffer.from(toArgumentBytes(row, 'Row'));
-    return sums.then((all) => writes.toSums(own, amounts, all!));
+    const own = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
+    const decodeSums = (sums: bigint[]): unknown => writes.toSums(own, amounts, sums);
+    if (schema.required.length === 0)
+      return tx.increment(row, amounts, options).then((named) => decodeSums(Object.values(named)));
+    return writeIfFound(tx, records, row, [{ increment: row, amounts, options }], decodeSums);
   };
   if (records.lapsed === null) return view;
   return awaitingLapses(view, records, (result, noted) => {
@@ -200,11 +199,12 @@ function writeIfFound(
   { schema, kind }: Records,
   row: Bytes,
   mutations: readonly Mutation[],
-): Promise<bigint[] | undefined> {
+  decodeSums?: GuardedWrite['decodeSums'],
+): Promise<unknown> {
   // This throws for the invalid name.
   if (kind === null) normalizeRead({ columns: schema.columns });
   if (WRITE_IF_FOUND in tx)
-    return (tx as GuardingTable)[WRITE_IF_FOUND]({ row, kind: kind!, mutations });
+    return (tx as GuardingTable)[WRITE_IF_FOUND]({ row, kind: kind!, mutations, decodeSums });
   throw new IllegalArgumentException(
     "Cannot check that a record exists through a wrapper: use the transaction's own table",
   );

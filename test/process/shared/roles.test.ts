@@ -4,6 +4,8 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConnectionException } from '../../../src/protocol/client/errors.ts';
+import { readHolderRecord } from '../../../src/io/index.ts';
+import { dialHolder } from '../../../src/protocol/client/index.ts';
 import { Unanswered } from '../../../src/protocol/client/rpc/channel.ts';
 import { Operation } from '../../../src/protocol/client/rpc/session.ts';
 import { open, openShared } from '../../../src/index.ts';
@@ -84,6 +86,7 @@ describe.each([0, 1])('caller %i', (role) => {
     const table = (await callers(2)).all[role]!.table('t');
     const filter = () => ({ filterCell: () => 0 });
     await expect(table.get('a', { filter })).rejects.toThrow('written in JavaScript');
+    await expect(table.transact('a', (tx) => tx.get('a', { filter }))).rejects.toThrow('written in JavaScript');
     expect('getSync' in table).toBe(false);
   });
 
@@ -213,6 +216,30 @@ describe('when the holder closes', () => {
     expect(result).toMatchObject({ value: 1n, attempts: 2 });
     expect((await db!.table('t').get('n'))?.int64('f:n')).toBe(1n);
   });
+
+  test.each(['reads', 'commits'])(
+    "the holder's own transaction that %s after a handover runs again",
+    async (next) => {
+      const { folder, all } = await callers(1);
+      const db = all[0]!;
+      let isFirst = true;
+      const result = await db.transact(async (tx) => {
+        const sums = await tx.table('t').increment('n', { 'f:n': 1 });
+        if (isFirst) {
+          const record = (await readHolderRecord(folder))!;
+          (await dialHolder(record, 'handOver', new AbortController().signal))?.destroy();
+          await expect.poll(() => readHolderRecord(folder), PATIENT).not.toEqual(record);
+        }
+        isFirst = false;
+        // The handover must not wait for this work, which waits for the next holder.
+        await db.table('t').get('n');
+        if (next === 'reads') await tx.table('t').get('n');
+        return sums['f:n'];
+      });
+      expect(result).toMatchObject({ value: 1n, attempts: 2 });
+      expect((await db.table('t').get('n'))?.int64('f:n')).toBe(1n);
+    },
+  );
 
   test.each([undefined, { group: 1n, nonce: 2n }])(
     'a transaction whose response was lost returns what it committed (own nonce: %o)',

@@ -66,7 +66,7 @@ export function expiringTransaction(
         const change = check([toByteMutation({ increment: row, amounts, options })], false, null);
         return () => apply(change);
       }) as Promise<never>,
-    [WRITE_IF_FOUND]: ({ row, mutations, kind: { test, refusal } }) =>
+    [WRITE_IF_FOUND]: ({ row, mutations, kind: { test, refusal }, decodeSums }) =>
       list.add(true, () => {
         const change = check(mutations.map(toByteMutation), false, isRecord);
         return async () => {
@@ -74,7 +74,7 @@ export function expiringTransaction(
             backend.checksOnlyColumns === true && !(await findsRecord(backend, change.row, test));
           const sums = isAbsent ? null : await apply(change);
           if (sums === null) throw refusal(typeof row === 'string' ? row : change.row);
-          return sums.length > 0 ? sums : undefined;
+          return decodeSums?.(sums);
         };
       }),
   });

@@ -9,6 +9,9 @@
 import { afterMicrotasks } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
 
+/** Work that computes for more time slices than this would delay the others for too long. */
+const PAUSES_MAX = 10;
+
 interface Waiter {
   readonly transaction: object;
   readonly start: () => void;
@@ -22,6 +25,7 @@ export class StartLine {
   #first: Waiter | null = null;
   #last: Waiter | null = null;
   #isWatching = false;
+  #isHeld = false;
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -50,15 +54,22 @@ export class StartLine {
     });
   }
 
+  /** Keeps the transaction from being passed over, if it is the leader. */
+  hold(transaction: object): void {
+    this.#isHeld ||= transaction === this.#leader;
+  }
+
   /** Starts the next transaction. Does nothing if this one has left, or was passed over. */
   leave(transaction: object | null): void {
     if (transaction !== this.#leader) return;
+    this.#isHeld = false;
     const waiter = this.#first;
     this.#leader = waiter?.transaction ?? null;
     if (waiter === null) return;
     this.#first = waiter.next;
     waiter.next = null;
     if (this.#first === null) this.#last = null;
+    else if (!this.#isWatching) void this.#watch();
     waiter.start();
   }
 
@@ -70,16 +81,18 @@ export class StartLine {
     this.#isWatching = true;
     // Outside a microtask, `afterMicrotasks` would resolve before any has run.
     await Promise.resolve();
-    while (this.#first !== null) {
+    while (this.#first !== null && !this.#isHeld) {
       const leader = this.#leader;
-      // One round for the work, and one for the commit.
-      await afterMicrotasks();
-      if (leader === this.#leader) await afterMicrotasks();
-      if (leader !== this.#leader) continue;
-      // A read pauses when the time slice is over. That is no I/O, so the leader gets one pause.
-      const pause = this.#timers.overdueTurn?.() ?? null;
-      if (pause !== null) await pause.then(afterMicrotasks).then(afterMicrotasks);
-      this.leave(leader);
+      for (let pauses = 0; leader === this.#leader; pauses++) {
+        // One round for the work, and one for the commit.
+        await afterMicrotasks();
+        if (leader === this.#leader) await afterMicrotasks();
+        if (leader !== this.#leader || this.#isHeld) break;
+        // A read pauses when the time slice is over. That is no I/O, so the leader stays.
+        const pause = pauses < PAUSES_MAX ? (this.#timers.overdueTurn?.() ?? null) : null;
+        if (pause === null) this.leave(leader);
+        else await pause;
+      }
     }
     this.#isWatching = false;
   }

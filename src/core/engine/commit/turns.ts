@@ -15,6 +15,7 @@ import type { Env, Timer, WorkScope } from '../../../io/index.ts';
 import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
+import { RowLines } from './row_lines.ts';
 import { StartLine } from './start_line.ts';
 
 /** A lease lasts this long, plus twice the time that the work took in its last attempt. */
@@ -91,6 +92,7 @@ export class Turns {
   readonly retrying: Map<string, Contender> = new Map();
   /** First attempts start in this line, so that most need no turn. */
   readonly starts: StartLine;
+  readonly rowLines: RowLines;
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #turns = new Map<string, Turn>();
   readonly #queues = new Map<string, Turn[]>();
@@ -104,6 +106,7 @@ export class Turns {
   constructor(env: Pick<Env, 'timers' | 'random'>) {
     this.#env = env;
     this.starts = new StartLine(env.timers);
+    this.rowLines = new RowLines(env.timers);
   }
 
   /** Returns the age of a transaction that begins now. A lower number is older. */

@@ -73,6 +73,11 @@ export class ConflictTest {
     return files === null ? null : this.#testFiles(files);
   }
 
+  /** Returns true if there is no conflict, and no file has to be read to know that. */
+  findsNoneInMemory(): boolean {
+    return this.#testMemory() === null && this.found.size === 0;
+  }
+
   /** Tests the memstores, and returns the files that are still to be read, or null for none. */
   #testMemory(): FileItems | null {
     let files: FileItems | null = null;

@@ -54,6 +54,9 @@ export class Attempt {
   #throttle: Promise<void> | null = null;
   /** `presentReads` when the call of the work returned, if the work then waited for `tx`. */
   #readsAtWait: number | null = null;
+  /** `presentReads` at the snapshot. */
+  #readsAtStart = 0;
+  #inRowLine: Promise<void> | null = null;
 
   constructor(
     engine: RegionServer,
@@ -70,25 +73,50 @@ export class Attempt {
       moment,
       memory: new TransactMemory(engine),
       check: caller.check,
+      line: null,
     };
     this.#hold = engine.pins.hold(tso, 'a transaction');
   }
 
   /**
-   * Delays the snapshot and the operations until `start`. The work still begins within its call,
-   * since it may use variables that its caller changes next. Call this before `run`.
+   * Delays the snapshot and the operations until `start`, if there is one, and lets reads wait in
+   * the lines of rows. The work still begins within its call, since it may use variables that its
+   * caller changes next. Call this before `run`.
    *
    * Work that may have read outside `tx` meanwhile keeps the snapshot of its call. A later one would
    * hide the conflict with a commit that this read has missed.
    */
-  startAfter(start: Promise<void>): void {
+  startInLine(start: Promise<void> | null): void {
     const { reads } = this.#engine;
-    const readsAtCall = reads.presentReads;
+    this.#readsAtStart = reads.presentReads;
+    this.#snapshot.line = this;
+    if (start === null) return;
     const resume = this.#operations.pause();
     void start.then(() => {
-      if ((this.#readsAtWait ?? reads.presentReads) === readsAtCall) this.#moveSnapshot();
+      if ((this.#readsAtWait ?? reads.presentReads) === this.#readsAtStart) this.#moveSnapshot();
       resume();
     });
+  }
+
+  /** Returns the wait in the line of a row that is about to be read, or null. */
+  beforeRead(table: TableState, row: Uint8Array): Promise<void> | null {
+    if (this.#inRowLine !== null) return this.#inRowLine;
+    const start = this.#engine.turns.rowLines.join(this, table, row);
+    return start && (this.#inRowLine = this.#restartAfter(start));
+  }
+
+  /** Moves the snapshot at `start`, if the work so far would have gone the same way at the new one. */
+  async #restartAfter(start: Promise<void>): Promise<void> {
+    // The work may read outside `tx` in the tick of this read.
+    await Promise.resolve();
+    const hasReadOutside = this.#engine.reads.presentReads !== this.#readsAtStart;
+    await start;
+    this.#inRowLine = null;
+    const isMovable = ({ table, writes }: TransactView): boolean =>
+      table.gate === null && writes.canFollowSnapshot;
+    if (hasReadOutside || !this.#isCurrent() || !this.#views.every(isMovable)) return;
+    const tests = [this.#conflictTest(this.#read), this.#conflictTest(this.written)];
+    if (tests.every((test) => test.findsNoneInMemory())) this.#moveSnapshot();
   }
 
   /** The hold on the earlier snapshot covers the new one too. */
@@ -96,6 +124,7 @@ export class Attempt {
     const { tso, moment } = presentOf(this.#engine);
     this.#snapshot.tso = tso;
     this.#snapshot.moment = moment;
+    this.#readsAtStart = this.#engine.reads.presentReads;
     for (const { writes } of this.#views) writes.followSnapshot();
   }
 
@@ -196,8 +225,9 @@ export class Attempt {
       if (outcome !== null) return outcome;
     }
     const test = early ?? this.#conflictTest(this.tested);
+    const onClockWait = (): void => this.#engine.turns.rowLines.hold(this, this.written);
     return rows
-      .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit))
+      .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit), onClockWait)
       .catch(async (error: unknown) => {
         if (!(error instanceof DuplicateValueException)) throw error;
         // The work may have found the value free, and would act otherwise now.
@@ -308,6 +338,7 @@ export class Attempt {
 
   release(): void {
     this.#releaseParts();
+    this.#engine.turns.rowLines.leave(this);
     this.#hold.release();
     this.#snapshot.memory.release();
   }

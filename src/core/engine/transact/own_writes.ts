@@ -13,6 +13,7 @@ import {
   equalBytes,
   highOf,
   joinHalves,
+  laterCellsAt,
   lowOf,
   mapKeyOf,
   timestampAt,
@@ -24,8 +25,11 @@ import type { Cell, ReadSpec, Result } from '../../../base/model/index.ts';
 import type { RankedRecord } from '../../../base/model/records/record_encoder.ts';
 import {
   MUTATE_DELETE,
+  MUTATE_INCREMENT,
+  MUTATE_PUT,
   cellKeysOf,
   columnKey,
+  familyIndexAt,
   isVoid,
   toByteMutation,
   ttlOfTags,
@@ -45,7 +49,7 @@ import { chooseDurability } from '../commit/commit_options.ts';
 import type { RegionServer } from '../region_server.ts';
 import { RowSet } from '../state/row_set.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
-import { Delta, OldCell } from '../write/delta.ts';
+import { COUNTER_SIZE, Delta, OldCell, addCounter } from '../write/delta.ts';
 import { NO_FLOOR, addCell, columnAt, encodeCells, namedColumn } from '../write/encode_cells.ts';
 import { CellEncoder } from '../write/encode_values.ts';
 import { WRITE_OVERHEAD_BYTES } from './memory.ts';
@@ -62,6 +66,8 @@ export interface Snapshot {
   readonly memory: TransactMemory;
   /** `TransactCaller#check`. */
   readonly check?: ((read: ReadSpec) => void) | undefined;
+  /** Set if a read may wait for the commits of its row. The snapshot may move meanwhile. */
+  line?: { beforeRead(table: TableState, row: Uint8Array): Promise<void> | null } | null;
 }
 
 class Write implements OrderedWrite {
@@ -140,9 +146,15 @@ export class OwnWrites {
     this.followSnapshot();
   }
 
-  /** Notes the time of the snapshot's rows. The snapshot may move only before the first operation. */
+  /** False once a cell has a provisional timestamp, which depends on the snapshot. */
+  get canFollowSnapshot(): boolean {
+    return this.#indexed === 0;
+  }
+
+  /** Notes the time of the snapshot's rows. */
   followSnapshot(): void {
     this.#latestMs = this.#snapshot.engine.queue.rowTimes.latestMs;
+    this.#rowMs = null;
   }
 
   get isEmpty(): boolean {
@@ -263,6 +275,8 @@ export class OwnWrites {
    * in the order of the mutation's cells. Throws as `Delta#apply` does.
    */
   addDelta(mutation: CallerMutation, old: Result | null): Uint8Array[] {
+    const sum = old && this.#addAsPut(mutation, old);
+    if (sum !== null) return [sum];
     const table = this.#table;
     const { row } = mutation;
     const oldCells = new Map<string, OldCell>();
@@ -282,6 +296,25 @@ export class OwnWrites {
       if (this.#isAhead(row, floor - 1n)) this.#orderOf(row).raise(cell, floor);
     }
     return values;
+  }
+
+  /**
+   * The fast path of an increment of one counter, which returns the sum. If neither cell has a TTL,
+   * and a put now would replace the old one, a put of the sum is the same write. Otherwise returns null.
+   */
+  #addAsPut(increment: CallerMutation, old: Result): Uint8Array | null {
+    const { type, cells, from, to, ttlMs } = increment;
+    const { packedIn, packedAt, heldTo } = old;
+    if (type !== MUTATE_INCREMENT || ttlMs > 0 || !isOneCounter(cells, from + 4, to)) return null;
+    if (!isOneCounter(packedIn, packedAt + PACKED_CELL_HEADER, heldTo)) return null;
+    const { versions } =
+      this.#table.families[familyIndexAt(this.#table, cells, from + 4)]!.settings;
+    if (versions > 1 || hasCellAfter(old, this.#snapshot.moment.nowMs)) return null;
+    if (u64(cells, timestampAt(cells, from + 4)) !== LATEST) return null;
+    const own = Buffer.from(cells);
+    addCounter(own, to - COUNTER_SIZE, packedIn, heldTo - COUNTER_SIZE);
+    this.addBlind({ ...increment, type: MUTATE_PUT, cells: own });
+    return own.subarray(to - COUNTER_SIZE, to);
   }
 
   /** Encodes the writes in order and returns the strongest of their durabilities. */
@@ -471,6 +504,10 @@ export function newestMsOf({ stores }: Region): number {
 
 const maxMsOf = (times: { maxTimestampHigh: number; maxTimestampLow: number }): number =>
   times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow;
+
+/** Returns whether `buf[at, to)` is one KeyValue without tags, whose value has a counter's size. */
+const isOneCounter = (buf: Uint8Array, at: number, to: number): boolean =>
+  u32(buf, at + 4) === COUNTER_SIZE && laterCellsAt(buf, at) === to;
 
 function valueOf({ buf, at }: MutationBuffer, index: number): Uint8Array {
   const valueAt = timestampAt(buf, at[index]!) + 9;

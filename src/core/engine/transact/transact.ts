@@ -77,7 +77,7 @@ class Transaction {
     try {
       for (let attempts = 1; ; attempts++) {
         const attempt = new Attempt(this.#engine, this.#request, this.#caller);
-        if (attempts === 1 && start !== null) attempt.startAfter(start);
+        if (attempts === 1 && this.#caller.client === null) attempt.startInLine(start);
         const startMs = env.clock.monotonicMs();
         try {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
@@ -87,6 +87,7 @@ class Transaction {
           // The slow path commits within microtasks too. The line passes over one that waits longer.
           if (end instanceof Promise) end = await end;
           turns.starts.leave(this);
+          turns.rowLines.leave(attempt);
           if (end.state === 'done') {
             this.#endTurn();
             await attempt.acknowledged(end.tso);
@@ -162,6 +163,7 @@ class Transaction {
     return andThen(attempt.commit(mayCommit), (outcome) => {
       if (outcome !== null) return outcome;
       const contender = this.#contend();
+      turns.rowLines.leave(attempt);
       // This turn is for the commit alone.
       contender.workMs = 0;
       contender.reserve(attempt.written);

@@ -144,7 +144,10 @@ export class TransactView implements TransactionBackend {
     form: ResultForm = 'encoded',
   ): Result | null | Promise<Result | null> {
     this.#snapshot.check?.(spec);
-    const wait = this.#whenInstalled() ?? this.#whenIndexed(spec);
+    const wait =
+      this.#snapshot.line?.beforeRead(this.table, row) ??
+      this.#whenInstalled() ??
+      this.#whenIndexed(spec);
     if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn, form));
     const { table, writes } = this;
     const { engine, moment, memory } = this.#snapshot;
@@ -161,13 +164,14 @@ export class TransactView implements TransactionBackend {
 
   async #scan(given: ScanSpec): Promise<Result[]> {
     const { table } = this;
-    const { engine, moment, memory } = this.#snapshot;
     this.#snapshot.check?.(given);
     const prepared = prepareScan(given);
     for (const { family } of prepared.families ?? []) table.familyIndex(family);
     const spec = this.#bounds === null ? prepared : cutToRegion(prepared, this.#bounds);
     if (spec === null || spec.limit === 0) return [];
     await (this.#whenIndexed(spec) ?? this.#whenInstalled());
+    // The snapshot may move at any wait, until the range is recorded.
+    const { engine, moment, memory } = this.#snapshot;
     const { from, to } = spec;
     memory.take(2 * (from.length + to.length) + READ_OVERHEAD_BYTES);
     const range = { from, to, key: `${mapKeyOf(from)} ${mapKeyOf(to)}` };
@@ -262,9 +266,9 @@ export class TransactView implements TransactionBackend {
 
   async replace(given: Replacement): Promise<void> {
     const { table, writes } = this;
-    const { engine, moment } = this.#snapshot;
     const replacement = afterOwnWrites(given, writes.mutationsOf(given.row));
     const stored = await this.#read(given.row, scopeToRead(table, replacement), false);
+    const { engine, moment } = this.#snapshot;
     const plan = await drive(prepareReplace(engine, table, replacement, stored, moment));
     this.#noteWrite(given.row);
     writes.addReplacement(replacement, plan);

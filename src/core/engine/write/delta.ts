@@ -173,7 +173,7 @@ function checkCounter(length: number): void {
 }
 
 /** Adds the 64-bit number at `otherAt` of `other` to the one at `at`, wrapping around as Java does. */
-function addCounter(buf: Uint8Array, at: number, other: Uint8Array, otherAt: number): void {
+export function addCounter(buf: Uint8Array, at: number, other: Uint8Array, otherAt: number): void {
   const low = u32(buf, at + 4) + u32(other, otherAt + 4);
   const carry = low > 0xffffffff ? 1 : 0;
   putU32(buf, at, (u32(buf, at) + u32(other, otherAt) + carry) >>> 0);

@@ -352,12 +352,13 @@ export class RowWriter {
 
   /**
    * Runs a transaction's commit as `lockedCommit` does, after `wait` and after the writes of its rows
-   * that were called before it.
+   * that were called before it. Calls `onClockWait` if the commit begins to wait for its rows' time.
    */
   async commitInOrder<T>(
     written: TableRows,
     wait: Promise<void> | null,
     makePlan: () => WritePlan<T>,
+    onClockWait: () => void,
   ): Promise<T> {
     const waits = [wait];
     for (const [table, { list }] of written) {
@@ -370,7 +371,7 @@ export class RowWriter {
     // While it waits for some of its rows, the others stay free: it takes effect only at its commit.
     const busy = all.filter(({ name, row }) => !queues.isFree(name, row));
     const keys = (busy.length > 0 ? busy : all).map(({ name, row }) => queueKey(name, row));
-    return this.#commitAfter(keys, makePlan);
+    return this.#commitAfter(keys, makePlan, onClockWait);
   }
 
   /** Runs a two-phase commit as `lockedCommit` does, after the writes that its rows have queued. */
@@ -383,13 +384,20 @@ export class RowWriter {
     return this.#commitAfter(keys, makePlan);
   }
 
-  #commitAfter<T>(keys: readonly string[], makePlan: () => WritePlan<T>): Promise<T> {
+  #commitAfter<T>(
+    keys: readonly string[],
+    makePlan: () => WritePlan<T>,
+    onClockWait?: () => void,
+  ): Promise<T> {
     const queues = this.#queues;
     const recentMs = this.#queue.recentPuts.ms;
     return queues.run(keys, 0, (place) => {
       const waiter = {
         recentMs,
-        onClockWait: () => queues.park(place),
+        onClockWait: () => {
+          queues.park(place);
+          onClockWait?.();
+        },
         onIntentWait: () => queues.stepAside(place),
       };
       return lockedCommit(this.#commitDeps, makePlan, waiter).finally(() => queues.leave(place));

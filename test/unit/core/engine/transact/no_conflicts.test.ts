@@ -1,9 +1,11 @@
 /** Transactions that wait for no I/O do not conflict, whatever their commits have to do. */
 import { expect, test } from 'vitest';
 import { codecs, declareTable, required } from '../../../../../src/index.ts';
+import { onStore } from '../../../../support/transactions.ts';
 import { reach } from '../../../../support/ways.ts';
 
-const COUNT = 12;
+/** More than the milliseconds by which a row may lead the clock, so that some commits wait for it. */
+const COUNT = 100;
 const TABLES = {
   plain: {},
   'an index': { indexes: { byRef: { on: ['ref'] } } },
@@ -17,10 +19,8 @@ const TABLES = {
   },
   CHANGE_BEFORE: {},
 };
-const CASES = ['open', 'holder'].flatMap((way) => Object.keys(TABLES).map((kind) => [way, kind]));
 
-test.each(CASES)('on %s, with %s', async (way, kind) => {
-  const db = await reach(way);
+async function payAtOnce(db, kind) {
   const fields = { ref: required(codecs.text), balance: required(codecs.long) };
   const table = await declareTable(db, { name: 'accounts', fields, ...TABLES[kind] });
   if (kind === 'CHANGE_BEFORE')
@@ -43,4 +43,48 @@ test.each(CASES)('on %s, with %s', async (way, kind) => {
     results.map((_, i) => [i, 1]),
   );
   expect(await table.count()).toBe(COUNT + 1);
-});
+}
+
+// The simulated clock stands still while transactions run, as if the machine were very fast.
+test.each(Object.keys(TABLES))('with %s', (kind) => onStore(1, (db) => payAtOnce(db, kind)));
+
+test('in the holder of a shared folder', async () => payAtOnce(await reach('holder'), 'an index'));
+
+test('work keeps its place through several pauses of the time slice', () =>
+  onStore(2, async (db, { timers }) => {
+    timers.overdueTurn = () => new Promise((resolve) => timers.soon(resolve));
+    const add = async (tx) => {
+      for (const row of ['a', 'b', 'c']) await tx.table('t').get(row);
+      tx.table('t').put('a', { 'f:q': 'x' });
+    };
+    const results = await Promise.all([1, 2, 3].map(() => db.transact(add)));
+    expect(results.map(({ attempts }) => attempts)).toEqual([1, 1, 1]);
+  }));
+
+test('commits that wait for the clock delay only the readers of their rows', () => onStore(3, async (db) => {
+  const fields = { balance: required(codecs.long) };
+  const table = await declareTable(db, { name: 'accounts', fields, ...TABLES["expiry: 'record'"] });
+  for (const row of ['hot', 'cold', 'rate']) await table.put(row, { balance: 1n });
+  const order = [];
+  const add = (row) =>
+    db
+      .transact(async (tx) => {
+        const own = table.within(tx);
+        const rate = await own.get('rate');
+        const { balance } = await own.get(row);
+        await own.update(row, { balance: balance + rate.balance });
+        return rate.balance;
+      })
+      .finally(() => order.push(row));
+  const hot = Array.from({ length: 2 * COUNT }, () => add('hot'));
+  expect((await add('cold')).attempts).toBe(1);
+  expect(order.length).toBeLessThan(COUNT);
+  // The waiting transactions have read the old rate, and must not commit with it.
+  const tso = await table.put('rate', { balance: 1000n });
+  const results = await Promise.all(hot);
+  expect(results.map(({ value }) => value)).toEqual(
+    results.map((one) => (one.tso > tso ? 1000n : 1n)),
+  );
+  expect((await table.get('hot')).balance).toBe(
+    results.reduce((sum, { value }) => sum + value, 1n));
+}));
