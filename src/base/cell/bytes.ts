@@ -21,14 +21,21 @@ export function putU32(buf: Uint8Array, at: number, value: number): void {
   buf[at + 3] = value;
 }
 
-/** An unsigned 64-bit number at `at` as a bigint. For the API and for control records, not for hot paths. */
+/** Arithmetic on bigints would allocate one for each step. */
+const SCRATCH = new DataView(new ArrayBuffer(8));
+
+/** Returns the unsigned 64-bit number at `at`. */
 export function u64(buf: Uint8Array, at: number): bigint {
-  return (BigInt(u32(buf, at)) << 32n) | BigInt(u32(buf, at + 4));
+  SCRATCH.setUint32(0, u32(buf, at));
+  SCRATCH.setUint32(4, u32(buf, at + 4));
+  return SCRATCH.getBigUint64(0);
 }
 
+/** Writes the low 64 bits of the value. */
 export function putU64(buf: Uint8Array, at: number, value: bigint): void {
-  putU32(buf, at, Number((value >> 32n) & 0xffffffffn));
-  putU32(buf, at + 4, Number(value & 0xffffffffn));
+  SCRATCH.setBigUint64(0, value);
+  putU32(buf, at, SCRATCH.getInt32(0));
+  putU32(buf, at + 4, SCRATCH.getInt32(4));
 }
 
 /** Whether two ranges of `length` bytes are equal. Looks at the end first: there neighbouring keys differ. */

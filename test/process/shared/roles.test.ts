@@ -86,7 +86,9 @@ describe.each([0, 1])('caller %i', (role) => {
     const table = (await callers(2)).all[role]!.table('t');
     const filter = () => ({ filterCell: () => 0 });
     await expect(table.get('a', { filter })).rejects.toThrow('written in JavaScript');
-    await expect(table.transact('a', (tx) => tx.get('a', { filter }))).rejects.toThrow('written in JavaScript');
+    await expect(table.transact('a', (tx) => tx.get('a', { filter }))).rejects.toThrow(
+      'written in JavaScript',
+    );
     expect('getSync' in table).toBe(false);
   });
 

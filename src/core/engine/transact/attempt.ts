@@ -79,15 +79,16 @@ export class Attempt {
   }
 
   /**
-   * Delays the snapshot and the operations until `start`, if there is one, and lets reads wait in
-   * the lines of rows. The work still begins within its call, since it may use variables that its
-   * caller changes next. Call this before `run`.
+   * Delays the snapshot and the operations until the attempt leads the start line, and lets reads
+   * wait in the lines of rows. The work still begins within its call, since it may use variables
+   * that its caller changes next. Call this before `run`.
    *
    * Work that may have read outside `tx` meanwhile keeps the snapshot of its call. A later one would
    * hide the conflict with a commit that this read has missed.
    */
-  startInLine(start: Promise<void> | null): void {
-    const { reads } = this.#engine;
+  startInLine(): void {
+    const { reads, turns } = this.#engine;
+    const start = turns.starts.enter(this);
     this.#readsAtStart = reads.presentReads;
     this.#snapshot.line = this;
     if (start === null) return;
@@ -96,6 +97,13 @@ export class Attempt {
       if ((this.#readsAtWait ?? reads.presentReads) === this.#readsAtStart) this.#moveSnapshot();
       resume();
     });
+  }
+
+  /** Lets the next transactions start, in a later microtask. Idempotent. */
+  leaveLines(): void {
+    const { starts, rowLines } = this.#engine.turns;
+    starts.leave(this);
+    rowLines.leave(this);
   }
 
   /** Returns the wait in the line of a row that is about to be read, or null. */
@@ -306,6 +314,8 @@ export class Attempt {
     const { label } = this.#request;
     for (const { mutation } of this.#parts)
       this.#leastMs = Math.max(this.#leastMs, mutation.leastMs);
+    // With no other transaction in the line, the WAL can then treat this one as a single writer.
+    this.leaveLines();
     queue.commitParts(parts, {
       durability: this.#durability,
       nonce: this.nonce,
@@ -338,7 +348,7 @@ export class Attempt {
 
   release(): void {
     this.#releaseParts();
-    this.#engine.turns.rowLines.leave(this);
+    this.leaveLines();
     this.#hold.release();
     this.#snapshot.memory.release();
   }

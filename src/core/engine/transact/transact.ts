@@ -72,12 +72,11 @@ class Transaction {
 
   async run<T>(work: TransactWork<T>): Promise<TransactResult<T>> {
     const { env, turns } = this.#engine;
-    // A client's work always waits for its socket.
-    const start = this.#caller.client === null ? turns.starts.enter(this) : null;
     try {
       for (let attempts = 1; ; attempts++) {
         const attempt = new Attempt(this.#engine, this.#request, this.#caller);
-        if (attempts === 1 && this.#caller.client === null) attempt.startInLine(start);
+        // A client's work always waits for its socket.
+        if (attempts === 1 && this.#caller.client === null) attempt.startInLine();
         const startMs = env.clock.monotonicMs();
         try {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
@@ -86,8 +85,7 @@ class Transaction {
           let end = 'error' in outcome ? attempt.checkReads() : this.#commit(attempt);
           // The slow path commits within microtasks too. The line passes over one that waits longer.
           if (end instanceof Promise) end = await end;
-          turns.starts.leave(this);
-          turns.rowLines.leave(attempt);
+          attempt.leaveLines();
           if (end.state === 'done') {
             this.#endTurn();
             await attempt.acknowledged(end.tso);
@@ -109,7 +107,6 @@ class Transaction {
         await turns.take(this.#contend());
       }
     } finally {
-      turns.starts.leave(this);
       this.#endTurn();
     }
   }
@@ -163,7 +160,7 @@ class Transaction {
     return andThen(attempt.commit(mayCommit), (outcome) => {
       if (outcome !== null) return outcome;
       const contender = this.#contend();
-      turns.rowLines.leave(attempt);
+      attempt.leaveLines();
       // This turn is for the commit alone.
       contender.workMs = 0;
       contender.reserve(attempt.written);

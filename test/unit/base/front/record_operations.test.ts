@@ -56,9 +56,9 @@ test("a spy on the transaction's table sees the typed calls", async () => {
   await db.transact(async (tx) => {
     const raw = tx.table('users');
     const spies = [vi.spyOn(raw, 'put'), vi.spyOn(raw, 'get')];
-    const { put, get } = users.within(raw);
-    put('ada', { name: 'Ada' });
-    expect(await get('ada')).toEqual({ name: 'Ada' });
+    const own = { ...users.within(raw) };
+    own.put('ada', { name: 'Ada' });
+    expect(await own.get('ada')).toEqual({ name: 'Ada' });
     expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
   });
 });

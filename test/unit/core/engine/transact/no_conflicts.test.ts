@@ -61,30 +61,36 @@ test('work keeps its place through several pauses of the time slice', () =>
     expect(results.map(({ attempts }) => attempts)).toEqual([1, 1, 1]);
   }));
 
-test('commits that wait for the clock delay only the readers of their rows', () => onStore(3, async (db) => {
-  const fields = { balance: required(codecs.long) };
-  const table = await declareTable(db, { name: 'accounts', fields, ...TABLES["expiry: 'record'"] });
-  for (const row of ['hot', 'cold', 'rate']) await table.put(row, { balance: 1n });
-  const order = [];
-  const add = (row) =>
-    db
-      .transact(async (tx) => {
-        const own = table.within(tx);
-        const rate = await own.get('rate');
-        const { balance } = await own.get(row);
-        await own.update(row, { balance: balance + rate.balance });
-        return rate.balance;
-      })
-      .finally(() => order.push(row));
-  const hot = Array.from({ length: 2 * COUNT }, () => add('hot'));
-  expect((await add('cold')).attempts).toBe(1);
-  expect(order.length).toBeLessThan(COUNT);
-  // The waiting transactions have read the old rate, and must not commit with it.
-  const tso = await table.put('rate', { balance: 1000n });
-  const results = await Promise.all(hot);
-  expect(results.map(({ value }) => value)).toEqual(
-    results.map((one) => (one.tso > tso ? 1000n : 1n)),
-  );
-  expect((await table.get('hot')).balance).toBe(
-    results.reduce((sum, { value }) => sum + value, 1n));
-}));
+test('commits that wait for the clock delay only the readers of their rows', () =>
+  onStore(3, async (db) => {
+    const fields = { balance: required(codecs.long) };
+    const table = await declareTable(db, {
+      name: 'accounts',
+      fields,
+      ...TABLES["expiry: 'record'"],
+    });
+    for (const row of ['hot', 'cold', 'rate']) await table.put(row, { balance: 1n });
+    const order = [];
+    const add = (row) =>
+      db
+        .transact(async (tx) => {
+          const own = table.within(tx);
+          const rate = await own.get('rate');
+          const { balance } = await own.get(row);
+          await own.update(row, { balance: balance + rate.balance });
+          return rate.balance;
+        })
+        .finally(() => order.push(row));
+    const hot = Array.from({ length: 2 * COUNT }, () => add('hot'));
+    expect((await add('cold')).attempts).toBe(1);
+    expect(order.length).toBeLessThan(COUNT);
+    // The waiting transactions have read the old rate, and must not commit with it.
+    const tso = await table.put('rate', { balance: 1000n });
+    const results = await Promise.all(hot);
+    expect(results.map(({ value }) => value)).toEqual(
+      results.map((one) => (one.tso > tso ? 1000n : 1n)),
+    );
+    expect((await table.get('hot')).balance).toBe(
+      results.reduce((sum, { value }) => sum + value, 1n),
+    );
+  }));
