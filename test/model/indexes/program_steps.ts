@@ -59,29 +59,21 @@ function chooseOperations(p: Program) {
   return p.r.list(rows === ROWS ? 5 : 9, () => p.operation(p.handles[0].shape, rows));
 }
 
-/** Returns the test for the rows of this row's region, and a function that splits the table once. */
-async function choosePrefix(p: Program, row: string) {
+/** Splits the table at `at`, and returns the test for the rows that were in this row's region before. */
+async function splitBeneath(p: Program, row: string, at: string) {
   const starts = (await p.db.regions(p.name)).map(({ startKey }) => Buffer.from(startKey));
   const regionOf = (one) => starts.findLastIndex((start) => start.compare(Buffer.from(one)) <= 0);
-  const at = p.r.pick('c', 'f');
-  let isTaken = starts.some((start) => start.toString() === at);
-  return {
-    has: (other) => regionOf(other) === regionOf(row),
-    async split() {
-      if (!isTaken) await p.db.admin.split(p.name, at);
-      isTaken = true;
-    },
-  };
+  if (!starts.some((start) => start.toString() === at)) await p.db.admin.split(p.name, at);
+  return (other) => regionOf(other) === regionOf(row);
 }
 
 export async function transact(p: Program, operations = chooseOperations(p)) {
   const { r } = p;
   const [{ table: outside, shape }] = p.handles;
-  const prefix =
-    operations.length > 0 && r.oneIn(3) ? await choosePrefix(p, operations[0].row) : null;
-  const steps = operations
-    .filter(({ row }) => prefix?.has(row) ?? true)
-    .map((one) => [one, prefix ? null : chooseQuery(r, p.indexes), r.oneIn(2), r.oneIn(2)]);
+  const prefix = r.oneIn(3) ? operations[0]?.row : undefined;
+  const splitAt = r.pick('c', 'f');
+  const indexes = prefix === undefined ? p.indexes : [];
+  const steps = operations.map((one) => [one, chooseQuery(r, indexes), r.oneIn(2), r.oneIn(2)]);
   let next;
   const work = async (table) => {
     next = p.model.copy();
@@ -90,8 +82,11 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
       const expected = next.records(shape).find((one) => one.row === row)?.values ?? null;
       assert.deepEqual(await table.get(row), expected);
     };
-    if (prefix !== null) await compareRecord(operations[0].row).then(() => prefix.split());
+    // A client's transaction begins with its first read, and each attempt finds its region anew.
+    const isInRegion =
+      prefix && (await compareRecord(prefix).then(() => splitBeneath(p, prefix, splitAt)));
     for (const [operation, read, isAwaited, readsFirst] of steps) {
+      if (isInRegion?.(operation.row) === false) continue;
       if (readsFirst) await compareRecord(operation.row);
       const done = send(table, operation);
       if (!next.apply(operation)) assert.equal(await codeOf(done), NOT_FOUND);
@@ -104,7 +99,7 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
     for (const [found, expected] of reads) assert.deepEqual(plain(await found), expected);
   };
   const running = prefix
-    ? outside.transact(operations[0].row, work)
+    ? outside.transact(prefix, work)
     : p.db.transact((tx) => work(outside.within(tx)));
   const outcome = await running.then(
     () => null,
