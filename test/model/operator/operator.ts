@@ -10,13 +10,15 @@
  * 4. No command makes a table's newest restorable state older, unless it named that backup.
  *
  * So that refusing everything does not pass, a command must succeed where the model knows no reason
- * against it. `npm run sim -- --operator` runs it. The theme `weeks` has a model of its own.
+ * against it. `npm run sim -- --operator` runs it. The themes `weeks`, `deploys` and `cron` have
+ * models of their own.
  */
 import { Codecs } from '../../../src/base/codec/index.ts';
 import { loadChecksums } from '../../../src/storage/hfile/checksums.ts';
 import { Journal } from '../sim/journal.ts';
 import { createStore, truncateInShell, work } from './application.ts';
 import { backup, restore, restoreAfterPartial } from './backups.ts';
+import { runCron } from './cron/cron.ts';
 import { harmBackup, overlap, prune, rotate, tidy } from './deleting.ts';
 import * as folders from './folders.ts';
 import { INTERRUPTIONS } from './machine.ts';
@@ -128,7 +130,7 @@ export class OperatorSimulation {
     const names = Object.keys(THEMES);
     this.#seed = options.seed;
     this.#theme = options.theme ?? names[options.seed % names.length]!;
-    names.push('weeks', 'deploys');
+    names.push('weeks', 'deploys', 'cron');
     if (!names.includes(this.#theme)) throw new Error(`the themes are ${names.join(', ')}`);
   }
 
@@ -137,6 +139,7 @@ export class OperatorSimulation {
     await loadModules();
     if (this.#theme === 'weeks') await runWeeks(this.#seed, this.#steps, this.journal);
     else if (this.#theme === 'deploys') await runDeploys(this.#seed, this.#steps, this.journal);
+    else if (this.#theme === 'cron') await runCron(this.#seed, this.#steps, this.journal);
     else await this.#giveCommands(THEMES[this.#theme]!);
     const done = Object.fromEntries(this.journal.counts);
     return { steps: this.journal.step, done, faults: {}, digest: this.journal.digest() };

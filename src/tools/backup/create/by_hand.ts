@@ -36,10 +36,11 @@ export async function createBackup(
     } catch (error) {
       if (!endsChain(error)) throw error;
       // A full backup is no remedy for an absent disk.
-      await readKey(expecting(engine, dest, { keys }).env, dest);
+      const strict = expecting(guarded, dest, { keys });
+      await readKey(strict.env, dest);
       if (incremental !== 'or-full') throw error;
       const asFull = { ...options, incremental: false };
-      const full = await takeBackup(guarded, dest, asFull, null, isAwaited);
+      const full = await takeBackup(strict, dest, asFull, null, isAwaited);
       return { ...full, whyFull: error.message.replace(/: take a full backup.*/s, '') };
     }
   });

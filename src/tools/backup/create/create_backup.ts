@@ -56,7 +56,7 @@ export interface KnownChain {
 
 /** What a schedule prescribes for its backups. */
 export interface Scheduled {
-  /** The folder's key. */
+  /** The folder's key, which the engine's `env` must expect. */
   readonly key: string;
   /** The backup to continue, which need not be the newest while two chains overlap. */
   readonly parentId?: string;
