@@ -72,6 +72,28 @@ export const CORRECTIONS: readonly Correction[] = [
     ],
   },
   {
+    result: 'mutateRows takes increments and appends.',
+    edits: [
+      {
+        releases: ['0.1.0', '0.1.0-2', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'],
+        file: '/faults/arguments.test.ts',
+        was: /\{\s*name: 'mutateRows with an increment',[^]*?puts and deletes',\s*\},/,
+        now: '',
+      },
+    ],
+  },
+  {
+    result: 'A transaction survives the loss of its connection during its first read.',
+    edits: [
+      {
+        releases: ['0.1.0-2', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'],
+        file: '/client/cellar_server.test.ts',
+        was: /proxy\.loseNextResponse\(\);\s*await tx\.get\('a'\);/,
+        now: "await tx.get('b'); $&",
+      },
+    ],
+  },
+  {
     result: 'Backups go to s3:// URLs. Other URLs are still refused.',
     edits: [{ releases: ['0.3.0'], file: '/schedule/option.test.ts', was: 's3://', now: 'gs://' }],
   },

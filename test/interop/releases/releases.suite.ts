@@ -88,6 +88,14 @@ async function exercise(db) {
     table.transact('a', work),
     db.transact((tx) => work(tx.table('t')), { label: 'x' }),
   ]);
+  // A later transaction of a connection may send its begin and the reads of a tick as one call.
+  const later = await db.transact(async (tx) => {
+    const own = tx.table('t');
+    own.put('g', ONE);
+    const reads = ['f:n', 'absent:q', 'g'].map((column) => own.get('e', { columns: [column] }));
+    return Promise.allSettled([...reads, own.get('g')]);
+  });
+  seen.push(later.attempts, later.value.map(({ value, reason }) => reason?.code ?? value.toJSON()));
   const rows = await table.scan({ reversed: true, start: 'z', maxResultSizeBytes: 1 }).toArray();
   rows.push(...(await table.getMany(['a', 'b'], { timeRange: { max: 7 }, versions: 3 })));
   return [...seen, await table.count({ prefix: 'a' }), ...rows.map((row) => row?.toJSON())];
@@ -128,6 +136,27 @@ test.each(RELEASES.slice(1).flatMap(bothWays))(
     expect([(await next.table('t').get('n')).int64('f:n'), next.isHolder]).toEqual([11n, true]);
   },
 );
+
+test.each(RELEASES)('a transaction finds its server replaced by one of %s', async (release) => {
+  const start = async (host, port) => {
+    const connection = closing(await builds[host].open());
+    await connection.admin.createTable({ name: 't', families: ['f'] });
+    return closing(await builds[host].startServer({ connection, port }));
+  };
+  const first = await start('current', 0);
+  const { rpc } = first.addresses;
+  const db = closing(await builds.current.connect(`hbase+rpc://${rpc}`));
+  const work = async (tx) => {
+    const table = tx.table('t');
+    const [a, b] = await Promise.all([table.get('a', { columns: ['f:n'] }), table.increment('b', ONE)]);
+    table.put('a', { 'f:n': (a?.int64('f:n') ?? 0n) + b['f:n'] });
+  };
+  await db.transact(work);
+  await first.close();
+  await start(release, Number(rpc.split(':').at(-1)));
+  for (let i = 0; i < 2; i++) await db.transact(work);
+  expect((await db.table('t').get('a')).int64('f:n')).toBe(3n);
+});
 
 test("0.5.0 declares no table with expiry: 'record', and keeps no index of one", async () => {
   const [old, current, folder] = [builds['0.5.0'], builds.current, scratchFolder()];
