@@ -422,7 +422,8 @@ export class EmbeddedTable implements Table, IndexHost {
 
   /** `check` is called at each step, even while no row matches, and may throw to end the scan. */
   scan(options?: ScanOptions, check?: () => void): Scanner {
-    return this.#scan(options, 'encoded', check);
+    // The long jobs that pass `check` copy whole cells.
+    return this.#scan(options, check === undefined ? 'encoded' : 'packed', check);
   }
 
   #scan(options: ScanOptions | undefined, form: ResultForm, check?: () => void): Scanner {

@@ -6,13 +6,13 @@ import { compressionNamed } from '../../../base/codec/index.ts';
 import { PACKED_CELL_HEADER, familySettings } from '../../../base/model/index.ts';
 import type { FamilySettings, Result, TableSchema } from '../../../base/model/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
-import { CheckedWriter, readEntry } from '../../backup/common/checked_file.ts';
+import { CheckedWriter, pieceSize, readEntry } from '../../backup/common/checked_file.ts';
 import { exchangeName } from '../../../storage/manifest/index.ts';
 import type { ExportedFile, ExportFormat } from './export_manifest.ts';
 import { ResultWriter } from './result_message.ts';
 import { SequenceFileWriter, sequenceCodec } from './sequence_file.ts';
 import type { SequenceCodec, SequenceCompression } from './sequence_file.ts';
-import { CSV_HEADER, csvLine, jsonLine } from './text_cells.ts';
+import { LineWriter } from './line_writer.ts';
 import type { Work } from '../../work/index.ts';
 import { FileSink, SYNC_OFTEN } from '../../backup/common/file_sink.ts';
 import { drainerOf, firstOfKeys } from '../../backup/common/cell_files.ts';
@@ -45,22 +45,20 @@ export interface SinkOptions {
 }
 
 export async function openSink(options: SinkOptions): Promise<ExportSink> {
-  if (options.format === 'hfile') return new HFileSink(options);
   const { out, dir, part, format, compress, work } = options;
+  if (format === 'hfile') return new HFileSink(options);
   const number = String(part).padStart(5, '0');
   await work.env.fs.ensureFolder(`${out}/${dir}`);
+  const create = async (path: string): Promise<CheckedWriter> =>
+    CheckedWriter.create(work, await FileSink.create(work.env, `${out}/${path}`, SYNC_OFTEN));
   if (format === 'sequencefile') {
     const path = `${dir}/part-m-${number}`;
-    const writer = await CheckedWriter.create(
-      work,
-      await FileSink.create(work.env, `${out}/${path}`, SYNC_OFTEN),
-    );
+    const writer = await create(path);
     const codec = await sequenceCodec(compress as SequenceCompression);
     return new SequenceSink(writer, path, codec, work);
   }
   const path = `${dir}/part-${number}.${format}${compress === 'gz' ? '.gz' : ''}`;
-  const writer = await CheckedWriter.create(work, `${out}/${path}`);
-  return new TextSink(writer, path, format, compress === 'gz');
+  return new TextSink(await create(path), path, new LineWriter(format), options);
 }
 
 class SequenceSink implements ExportSink {
@@ -108,42 +106,43 @@ class SequenceSink implements ExportSink {
   }
 }
 
-/** Characters gathered before they become bytes. */
-const TEXT_PIECE = 1 << 18;
+/** The text of one gzip member. */
+const GZIP_PIECE = 1 << 18;
 
 class TextSink implements ExportSink {
   readonly #writer: CheckedWriter;
   readonly #path: string;
-  readonly #format: ExportFormat;
+  readonly #lines: LineWriter;
   readonly #isPacked: boolean;
-  #text: string;
+  readonly #pieceSize: number;
+  readonly #view = new PackedCell();
 
-  constructor(writer: CheckedWriter, path: string, format: ExportFormat, isPacked: boolean) {
+  constructor(writer: CheckedWriter, path: string, lines: LineWriter, options: SinkOptions) {
     this.#writer = writer;
     this.#path = path;
-    this.#format = format;
-    this.#isPacked = isPacked;
-    this.#text = format === 'csv' ? `${CSV_HEADER}\n` : '';
+    this.#lines = lines;
+    this.#isPacked = options.compress === 'gz';
+    this.#pieceSize = this.#isPacked ? GZIP_PIECE : pieceSize(options.work);
   }
 
-  add(result: Result): Promise<void> | null {
-    for (const cell of result.cells) {
-      this.#text += `${this.#format === 'csv' ? csvLine(cell) : jsonLine(cell)}\n`;
+  add({ packed }: Result): Promise<void> | null {
+    for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
+      this.#view.set(packed, at);
+      this.#lines.add(this.#view);
     }
-    return this.#text.length >= TEXT_PIECE ? this.#let() : null;
+    return this.#lines.length >= this.#pieceSize ? this.#let() : null;
   }
 
   /** Each piece is a gzip member of its own: together they are one gzip file. */
   async #let(): Promise<void> {
-    const bytes = Buffer.from(this.#text, 'utf8');
-    this.#text = '';
+    const bytes = this.#lines.take();
     await this.#writer.write(this.#isPacked ? zlib.gzipSync(bytes) : bytes);
   }
 
   async finish({ rows, cells }: Counts): Promise<ExportedFile[]> {
     // An empty file is not valid gzip, so a part without rows gets an empty member.
     const isBare = this.#isPacked && this.#writer.sizeBytes === 0;
-    if (this.#text !== '' || isBare) await this.#let();
+    if (this.#lines.length > 0 || isBare) await this.#let();
     return [{ ...(await this.#writer.finish(this.#path)), rows, cells }];
   }
 

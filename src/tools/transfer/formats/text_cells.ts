@@ -8,8 +8,7 @@
  *             a character that would begin a spreadsheet formula is `\xNN` too, also in `family`
  */
 import { fromStringBinary, highOf, lowOf } from '../../../base/cell/index.ts';
-import { closest, type Cell, type CellType } from '../../../base/model/index.ts';
-import { escapeFormulas } from '../../../base/text/index.ts';
+import { closest, type CellType } from '../../../base/model/index.ts';
 import { keyValueOf, MessageFault } from './result_message.ts';
 
 export const CSV_HEADER = 'row,family,qualifier,ts,type,value,tags';
@@ -21,73 +20,6 @@ const TYPE_CODES: ReadonlyMap<string, number> = new Map<CellType, number>([
   ['DeleteColumn', 12],
   ['DeleteFamily', 14],
 ]);
-
-const HEX = '0123456789ABCDEF';
-
-/** How each byte is shown: by itself or as \xNN; within JSON text with its backslash and quote escaped. */
-const TEXTS: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
-  const isPlain = byte >= 0x20 && byte <= 0x7e && byte !== 0x5c;
-  return isPlain ? String.fromCharCode(byte) : `\\x${HEX[byte >> 4]}${HEX[byte & 15]}`;
-});
-
-/** The characters of each byte, a row of eight. */
-interface Shown {
-  readonly lengths: Uint8Array;
-  readonly characters: Uint8Array;
-}
-
-function shownAs(texts: readonly string[]): Shown {
-  const characters = new Uint8Array(256 * 8);
-  for (const [byte, text] of texts.entries()) characters.set(Buffer.from(text, 'latin1'), byte * 8);
-  return { lengths: Uint8Array.from(texts, ({ length }) => length), characters };
-}
-
-const SHOWN: Shown = shownAs(TEXTS);
-const SHOWN_IN_JSON: Shown = shownAs(TEXTS.map((text) => JSON.stringify(text).slice(1, -1)));
-
-/** Builds the text as bytes: a string grown by characters keeps every step until it is read. */
-function textOf(bytes: Uint8Array, { lengths, characters }: Shown): string {
-  let length = 0;
-  for (let i = 0; i < bytes.length; i++) length += lengths[bytes[i]!]!;
-  const text = Buffer.allocUnsafe(length);
-  let at = 0;
-  for (let i = 0; i < bytes.length; i++) {
-    const byte = bytes[i]!;
-    const from = byte * 8;
-    const to = from + lengths[byte]!;
-    for (let k = from; k < to; k++) text[at++] = characters[k]!;
-  }
-  return text.toString('latin1');
-}
-
-/** One line, without its end. */
-export function jsonLine(cell: Cell): string {
-  const value = cell.type === 'Put' ? `,"value":${quoted(cell.value)}` : '';
-  const tags = cell.tags.length === 0 ? '' : `,"tags":${quoted(cell.tags)}`;
-  return `{"row":${quoted(cell.row)},"family":${JSON.stringify(cell.family)},"qualifier":${quoted(cell.qualifier)},"ts":${cell.ts},"type":"${cell.type}"${value}${tags}}`;
-}
-
-const quoted = (bytes: Uint8Array): string => `"${textOf(bytes, SHOWN_IN_JSON)}"`;
-
-/** One line, without its end. */
-export function csvLine(cell: Cell): string {
-  return [
-    field(textOf(cell.row, SHOWN)),
-    field(cell.family),
-    field(textOf(cell.qualifier, SHOWN)),
-    String(cell.ts),
-    cell.type,
-    field(textOf(cell.value, SHOWN)),
-    field(textOf(cell.tags, SHOWN)),
-  ].join(',');
-}
-
-function field(plain: string): string {
-  const text = escapeFormulas(plain);
-  return /[",\r\n]/.test(text) || text.startsWith(' ') || text.endsWith(' ')
-    ? `"${text.replaceAll('"', '""')}"`
-    : text;
-}
 
 const NAMES = ['row', 'family', 'qualifier', 'ts', 'type', 'value', 'tags'] as const;
 type Name = (typeof NAMES)[number];
