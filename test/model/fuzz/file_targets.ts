@@ -4,6 +4,8 @@
  */
 import { readResult, MessageFault } from '../../../src/tools/transfer/formats/result_message.ts';
 import { readSequenceFile } from '../../../src/tools/transfer/formats/sequence_file.ts';
+import assert from 'node:assert';
+import { readTextCells } from '../../../src/tools/transfer/formats/text_source.ts';
 import { crc32c } from '../../../src/base/cell/index.ts';
 import { Codecs } from '../../../src/base/codec/index.ts';
 import {
@@ -71,14 +73,34 @@ export const sequencefile: FuzzTarget = {
     const { env } = new TestMachine();
     await writeFile(env.fs, '/f', input);
     await unlessRefused(async () => {
-      for await (const { value } of readSequenceFile(env, '/f')) {
+      for await (const records of readSequenceFile(env, '/f')) {
         try {
-          readResult(value, () => undefined);
+          for (const { value } of records) readResult(value, () => undefined);
         } catch (error) {
           if (!(error instanceof MessageFault)) throw error;
         }
       }
     });
+  },
+};
+
+/** The lines of an exported CSV file. A header in upper case keeps them from the fast path. */
+export const exportedCsv: FuzzTarget = {
+  seeds: async () => [Buffer.from('r,f,q,1,Put,"a,""\\x00",\nr,f,,20,DeleteFamily,,\n')],
+  async run(input) {
+    const { env } = new TestMachine();
+    const read = async (path: string, header: string): Promise<Buffer | null> => {
+      await writeFile(env.fs, path, Buffer.concat([Buffer.from(`${header}\n`), input]));
+      return unlessRefused(async () => {
+        const blocks = [];
+        for await (const block of readTextCells(env, 'csv', path)) blocks.push(block);
+        return Buffer.concat(blocks);
+      });
+    };
+    const header = 'row,family,qualifier,ts,type,value,tags';
+    const slow = await read('/slow', header.toUpperCase());
+    const fast = await read('/fast', header);
+    if (slow !== null) assert.deepStrictEqual(fast, slow);
   },
 };
 

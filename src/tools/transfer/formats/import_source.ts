@@ -11,9 +11,10 @@ import { describeUnfinishedExport } from '../../../storage/manifest/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
 import { requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
+import { BlockBuilder, cellsIn } from './cell_block.ts';
 import { readExportManifest } from './export_manifest.ts';
 import type { ExportFormat, ExportManifest } from './export_manifest.ts';
-import { MessageFault, readResult } from './result_message.ts';
+import { MessageFault, ResultReader } from './result_message.ts';
 import { readSequenceFile } from './sequence_file.ts';
 import { readTextCells } from './text_source.ts';
 import { bareLength, firstOfKeys } from '../../backup/common/cell_files.ts';
@@ -121,12 +122,21 @@ async function formatOf(env: Env, path: string): Promise<ExportFormat> {
   throw new ExportFormatException(`${path} is not a SequenceFile, HFile, .jsonl or .csv`);
 }
 
-/** Each cell of a file as a KeyValue of its own, in order. Throws CorruptionException naming file and place. */
-export function readCells(
+/** Each cell of a file as a KeyValue of its own, in order. Throws as `readBlocks` does. */
+export async function* readCells(
+  env: Env,
+  format: ExportFormat,
+  file: SourceFile,
+): AsyncGenerator<readonly Uint8Array[]> {
+  for await (const block of readBlocks(env, format, file)) yield cellsIn(block);
+}
+
+/** The cells of a file in order, as cell blocks. Throws CorruptionException naming file and place. */
+export function readBlocks(
   env: Env,
   format: ExportFormat,
   { path, rows }: SourceFile,
-): AsyncGenerator<readonly Uint8Array[]> {
+): AsyncGenerator<Uint8Array> {
   switch (format) {
     case 'sequencefile':
       return sequenceCells(env, path);
@@ -138,31 +148,34 @@ export function readCells(
   }
 }
 
-async function* sequenceCells(env: Env, path: string): AsyncGenerator<readonly Uint8Array[]> {
-  for await (const { value, offset } of readSequenceFile(env, path)) {
-    const cells: Uint8Array[] = [];
-    try {
-      readResult(value, (cell) => cells.push(cell));
-    } catch (error) {
-      if (!(error instanceof MessageFault)) throw error;
-      throw new CorruptionException(error.message, path, offset, { cause: error });
+async function* sequenceCells(env: Env, path: string): AsyncGenerator<Uint8Array> {
+  const reader = new ResultReader();
+  for await (const records of readSequenceFile(env, path)) {
+    reader.block.reserve(2 * records.reduce((sum, { value }) => sum + value.length, 0));
+    for (const { value, offset } of records) {
+      try {
+        reader.add(value);
+      } catch (error) {
+        if (!(error instanceof MessageFault)) throw error;
+        throw new CorruptionException(error.message, path, offset, { cause: error });
+      }
     }
-    if (cells.length > 0) yield cells;
+    yield reader.block.take();
   }
 }
 
-/** Cells handed over at a time. */
-const PIECE = 1000;
+/** The bytes of cells that are yielded at a time. */
+const PIECE_SIZE = 128 * 1024;
 
 async function* hfileCells(
   env: Env,
   path: string,
   rows: RowRange | undefined,
-): AsyncGenerator<readonly Uint8Array[]> {
+): AsyncGenerator<Uint8Array> {
   const reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
   try {
     const source = reader.cursor({ cacheBlocks: false, sequential: true });
-    let piece: Uint8Array[] = [];
+    const piece = new BlockBuilder();
     // Written after the newest of equal keys, an older one would replace it.
     const isFirst = firstOfKeys();
     let state = source.seekToFirst();
@@ -170,18 +183,13 @@ async function* hfileCells(
     while (state === READY) {
       const { cell } = source;
       if (isFirst(cell) && (rows === undefined || isInRange(cell, rows))) {
-        piece.push(
-          Uint8Array.prototype.slice.call(cell.block, cell.at, cell.at + bareLength(cell)),
-        );
+        piece.add(cell.block.subarray(cell.at, cell.at + bareLength(cell)));
       }
-      if (piece.length === PIECE) {
-        yield piece;
-        piece = [];
-      }
+      if (piece.at >= PIECE_SIZE) yield piece.take();
       state = source.next();
       for (; state === WAIT; state = source.next()) await source.load();
     }
-    if (piece.length > 0) yield piece;
+    yield piece.take();
   } finally {
     await reader.close();
   }

@@ -7,6 +7,7 @@
  */
 import type { Result } from '../../../base/model/index.ts';
 import { LATEST_HIGH, joinHalves, keyValueSize, writeKeyValue } from '../../../base/cell/index.ts';
+import { TIMESTAMP_SIZE, copyBytes, putU32 } from '../../../base/cell/index.ts';
 import type { KeyValueParts } from '../../../base/cell/index.ts';
 import {
   CellWriter,
@@ -16,6 +17,7 @@ import {
   readCell,
   varintSize,
 } from '../../../protocol/wire/index.ts';
+import { BlockBuilder, CELL_OVERHEAD, cellsIn } from './cell_block.ts';
 
 const FIELD_CELL = 1;
 const FIELD_STALE = 4;
@@ -49,20 +51,79 @@ export class MessageFault extends Error {
 
 /** Passes each cell of a delimited Result to `take`, as a KeyValue. Throws MessageFault. */
 export function readResult(buf: Uint8Array, take: (keyValue: Uint8Array) => void): void {
-  try {
-    const result = new ProtoReader(buf);
-    result.uint64Bare();
-    if (result.high !== 0 || result.low !== buf.length - result.at) {
-      throw new MessageFault('a Result has another length');
+  const reader = new ResultReader();
+  reader.add(buf);
+  for (const cell of cellsIn(reader.block.take())) take(cell);
+}
+
+/** The tags of a Cell's fields: the number, and the wire type. */
+const [ROW, FAMILY, QUALIFIER, TIMESTAMP, TYPE, VALUE] = [0x0a, 0x12, 0x1a, 0x20, 0x28, 0x32];
+
+/** Converts Results into a cell block. */
+export class ResultReader {
+  readonly block: BlockBuilder = new BlockBuilder();
+  readonly #result = new ProtoReader();
+  readonly #cell = new ProtoReader();
+
+  /** Adds the cells of a delimited Result. Throws MessageFault. */
+  add(buf: Uint8Array): void {
+    const result = this.#result;
+    result.begin(buf, 0, buf.length);
+    try {
+      result.uint64Bare();
+      if (result.high !== 0 || result.low !== buf.length - result.at) {
+        throw new MessageFault('a Result has another length');
+      }
+      while (result.next()) {
+        if (result.field !== FIELD_CELL) result.skip();
+        else this.#addCell(buf, result.enter(), result.at);
+      }
+    } catch (error) {
+      if (!(error instanceof MalformedMessageException)) throw error;
+      throw new MessageFault(error.message, { cause: error });
     }
-    while (result.next()) {
-      if (result.field !== FIELD_CELL) result.skip();
-      else take(keyValueOf(readCell(result.message())));
-    }
-  } catch (error) {
-    if (!(error instanceof MalformedMessageException)) throw error;
-    throw new MessageFault(error.message, { cause: error });
   }
+
+  #addCell(buf: Uint8Array, end: number, from: number): void {
+    const cell = this.#cell;
+    this.#result.at = end;
+    cell.begin(buf, from, end);
+    if (this.#addPlain(cell)) return;
+    cell.begin(buf, from, end);
+    this.block.add(keyValueOf(readCell(cell)));
+  }
+
+  /** The fast path for a valid cell that has just the fields 1 to 6, in their order. */
+  #addPlain(cell: ProtoReader): boolean {
+    const { block } = this;
+    const out = block.reserve(cell.end - cell.at + CELL_OVERHEAD);
+    const rowEnd = copyField(cell, ROW, out, block.rowAt);
+    const familyEnd = rowEnd < 0 ? -1 : copyField(cell, FAMILY, out, rowEnd + 1);
+    const timestampAt = familyEnd < 0 ? -1 : copyField(cell, QUALIFIER, out, familyEnd);
+    if (timestampAt < 0 || !takeTag(cell, TIMESTAMP)) return false;
+    cell.uint64Bare();
+    putU32(out, timestampAt, cell.high);
+    putU32(out, timestampAt + 4, cell.low);
+    if (cell.high > LATEST_HIGH || !takeTag(cell, TYPE)) return false;
+    const type = cell.uint32Bare();
+    const keyEnd = timestampAt + TIMESTAMP_SIZE + 1;
+    out[keyEnd - 1] = type;
+    const end = type > 255 ? -1 : copyField(cell, VALUE, out, keyEnd);
+    return end >= 0 && cell.at === cell.end && block.addWritten(rowEnd, familyEnd, keyEnd, end);
+  }
+}
+
+const takeTag = (cell: ProtoReader, tag: number): boolean =>
+  cell.at < cell.end && cell.buf[cell.at++] === tag;
+
+/** Copies the next field and returns the offset after the copy; -1 if it is another, or cut off. */
+function copyField(cell: ProtoReader, tag: number, out: Uint8Array, to: number): number {
+  if (!takeTag(cell, tag)) return -1;
+  const length = cell.uint32Bare();
+  if (length > cell.end - cell.at) return -1;
+  copyBytes(cell.buf, cell.at, out, to, length);
+  cell.at += length;
+  return to + length;
 }
 
 /** The parts of a cell as a KeyValue; lengths that no cell can have throw MessageFault. */

@@ -180,7 +180,7 @@ export class SequenceFileWriter {
   }
 }
 
-/** A record of a file. Valid until the next is asked for. */
+/** A record of a file. */
 export interface SequenceRecord {
   readonly row: Uint8Array;
   readonly value: Uint8Array;
@@ -241,6 +241,20 @@ class Input {
     return this.#buf.subarray(this.#at - count, this.#at);
   }
 
+  /** Returns the uncompressed records that are in the buffer, up to a sync mark or any fault. */
+  takeRecords(): SequenceRecord[] {
+    const buf = this.#buf;
+    const records: SequenceRecord[] = [];
+    for (let at = this.#at; at + 12 <= this.#length; at = this.#at) {
+      const [end, valueAt] = [at + 8 + u32(buf, at), at + 8 + u32(buf, at + 4)];
+      if (end > this.#length || valueAt > end || at + 12 + u32(buf, at + 8) !== valueAt) break;
+      const row = buf.subarray(at + 12, valueAt);
+      records.push({ row, value: buf.subarray(valueAt, end), offset: this.offset });
+      this.#at = end;
+    }
+    return records;
+  }
+
   async u32(): Promise<number> {
     return u32(await this.take(4), 0);
   }
@@ -298,8 +312,8 @@ async function readHeader(input: Input): Promise<Header> {
   return { codec, byBlocks: flags[1] === 1, sync };
 }
 
-/** The records of a file in order. Throws CorruptionException for whatever is no whole SequenceFile of HBase's Export. */
-export async function* readSequenceFile(env: Env, path: string): AsyncGenerator<SequenceRecord> {
+/** The records of a file in order, many at a time. Throws CorruptionException for whatever is no whole SequenceFile of HBase's Export. */
+export async function* readSequenceFile(env: Env, path: string): AsyncGenerator<SequenceRecord[]> {
   const handle = await env.fs.open(path, 'read');
   try {
     const input = new Input(handle);
@@ -310,9 +324,10 @@ export async function* readSequenceFile(env: Env, path: string): AsyncGenerator<
       if (length === SYNC_ESCAPE) await checkSync(input, header);
       if (header.byBlocks) {
         if (length !== SYNC_ESCAPE) throw input.fault('a block without a sync mark');
-        yield* readBlock(input, header, offset);
+        yield await readBlock(input, header, offset);
       } else if (length !== SYNC_ESCAPE) {
-        yield await readRecord(input, header, offset, length);
+        const first = await readRecord(input, header, offset, length);
+        yield header.codec === null ? [first, ...input.takeRecords()] : [first];
       }
     }
   } finally {
@@ -352,11 +367,7 @@ function rowOf(input: Input, key: Uint8Array): Uint8Array {
   return key.subarray(4);
 }
 
-async function* readBlock(
-  input: Input,
-  header: Header,
-  offset: number,
-): AsyncGenerator<SequenceRecord> {
+async function readBlock(input: Input, header: Header, offset: number): Promise<SequenceRecord[]> {
   const count = await input.vint();
   const parts: Uint8Array[] = [];
   for (let i = 0; i < 4; i++) {
@@ -365,9 +376,7 @@ async function* readBlock(
   }
   const keys = cut(input, parts[0]!, parts[1]!, count);
   const values = cut(input, parts[2]!, parts[3]!, count);
-  for (let i = 0; i < count; i++) {
-    yield { row: rowOf(input, keys[i]!), value: values[i]!, offset };
-  }
+  return keys.map((key, i) => ({ row: rowOf(input, key), value: values[i]!, offset }));
 }
 
 /** Cuts bytes by a list of vint lengths. */

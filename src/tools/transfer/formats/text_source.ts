@@ -10,6 +10,8 @@ import {
 import { readLines, readRecords, type TextRecord } from '../../../base/text/index.ts';
 import { chunksOf } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
+import { BlockBuilder, blockOf } from './cell_block.ts';
+import { PlainCsvParser } from './plain_csv.ts';
 import { MessageFault } from './result_message.ts';
 import {
   CSV_COLUMNS,
@@ -19,25 +21,21 @@ import {
   parseJsonLine,
 } from './text_cells.ts';
 
-/** Cells that are yielded at a time. */
-const PIECE = 1000;
 /** A value may take four characters a byte. */
 const RECORD_LENGTH_MAX = 256 * 1024 * 1024;
 
 /**
- * Yields the cells of a file as KeyValues, in order. Throws ExportFormatException naming the line,
+ * Yields the cells of a file as cell blocks, in order. Throws ExportFormatException naming the line,
  * UnreadableFileException for the encoding, and CorruptionException for damaged gzip.
  */
 export async function* readTextCells(
   env: Env,
   format: 'jsonl' | 'csv',
   path: string,
-): AsyncGenerator<readonly Uint8Array[]> {
+): AsyncGenerator<Uint8Array> {
   const reader = new TextReader(unpackedChunks(env, path), { name: path });
   try {
-    for await (const cells of format === 'csv' ? csvCells(reader) : jsonCells(reader)) {
-      for (let at = 0; at < cells.length; at += PIECE) yield cells.slice(at, at + PIECE);
-    }
+    yield* format === 'csv' ? csvCells(reader) : jsonCells(reader);
   } finally {
     await reader.close();
   }
@@ -52,14 +50,41 @@ function atLine<T>(reader: TextReader, line: number, parse: () => T): T {
   }
 }
 
-async function* jsonCells(reader: TextReader): AsyncGenerator<Uint8Array[]> {
+async function* jsonCells(reader: TextReader): AsyncGenerator<Uint8Array> {
   for await (const lines of readLines(reader)) {
-    yield lines.map(({ line, text }) => atLine(reader, line, () => parseJsonLine(text)));
+    yield blockOf(lines.map(({ line, text }) => atLine(reader, line, () => parseJsonLine(text))));
   }
 }
 
-async function* csvCells(reader: TextReader): AsyncGenerator<Uint8Array[]> {
+async function* csvCells(reader: TextReader): AsyncGenerator<Uint8Array> {
   const sample = await reader.sample();
+  const header = `${CSV_HEADER}\n`;
+  if (sample.toString('latin1', 0, header.length) !== header) {
+    yield* parseCsv(reader, sample, reader.blocks(), 0);
+    return;
+  }
+  const [blocks, parser, cells] = [reader.blocks(), new PlainCsvParser(), new BlockBuilder()];
+  let from = header.length;
+  for await (const text of blocks) {
+    const end = parser.parse(text, from, cells);
+    from = 0;
+    yield cells.take();
+    if (end === text.length) continue;
+    const rest = async function* (): AsyncGenerator<Buffer> {
+      yield text.subarray(end);
+      yield* blocks;
+    };
+    yield* parseCsv(reader, sample, rest(), 1 + parser.lineCount);
+  }
+}
+
+/** Parses any CSV that begins with `sample`. `blocks` are its text after so many lines. */
+async function* parseCsv(
+  reader: TextReader,
+  sample: Buffer,
+  blocks: AsyncIterable<Buffer>,
+  skipped: number,
+): AsyncGenerator<Uint8Array> {
   // Spaces belong to the values, unless the header has them too.
   const trim = /^"?row"?[,;\t|] /im.test(sample.toString('latin1', 0, 1000));
   // Values may be full of other separators, so the header of an export settles it.
@@ -71,14 +96,15 @@ async function* csvCells(reader: TextReader): AsyncGenerator<Uint8Array[]> {
     records.filter((one) => !isBlank(one)),
   );
   const start = Math.max(firstLine, announcedSeparator(sample) === null ? 1 : 2);
-  for await (const batch of readRecords(reader.blocks(), dialect, RECORD_LENGTH_MAX)) {
-    const rows = batch.filter((record) => record.line >= start && !isBlank(record));
-    yield rows.map(({ line, fields, fault }) =>
-      atLine(reader, line, () => {
+  for await (const batch of readRecords(blocks, dialect, RECORD_LENGTH_MAX)) {
+    const rows = batch.filter((record) => skipped + record.line >= start && !isBlank(record));
+    const cells = rows.map(({ line, fields, fault }) =>
+      atLine(reader, skipped + line, () => {
         if (fault !== null) throw new MessageFault(fault);
         return parseCsvFields(fields, columns);
       }),
     );
+    yield blockOf(cells);
   }
 }
 

@@ -12,7 +12,7 @@
  */
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
-import { TIMESTAMP_SIZE, TYPE_PUT, equalBytes, rowIn } from '../../../base/cell/index.ts';
+import { NO_BYTES, TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../../base/cell/index.ts';
 import { KnownIndexes, buildUnready } from '../../../base/records/index.ts';
 import type { RemoteConnection } from '../../../protocol/client/index.ts';
 import { EmbeddedConnection, withoutFaults } from '../../../core/engine/index.ts';
@@ -45,11 +45,13 @@ import { chooseTables, createTable, describeGaps, isSameImport } from './import_
 import { missingTables, specOf } from './import_targets.ts';
 import type { Chosen, TargetOptions } from './import_targets.ts';
 import { LeftOutMarkers } from './markers.ts';
+import { commitPlainPuts, isSameRow } from './plain_puts.ts';
 import { entryFault } from '../../backup/common/checked_file.ts';
 import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import { checkExportPart } from '../formats/export_part.ts';
-import { openSource, readCells } from '../formats/import_source.ts';
+import { cellsIn } from '../formats/cell_block.ts';
+import { openSource, readBlocks, readCells } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
@@ -363,28 +365,41 @@ class TableImport {
     let seen = 0;
     let noted = skip;
     let pending: Uint8Array[] = [];
-    for await (const cells of readCells(this.#work.env, this.#from.format, file)) {
-      for (const cell of cells) {
-        if (pending.length >= batch && !this.#continuesRecord(pending, cell, batch)) {
-          await this.#write(pending).catch(async (error: unknown) => {
+    let count = 0;
+    /** The block and the offset of the last cell that was taken. */
+    let [last, lastAt] = [NO_BYTES, 0];
+    const write = (): Promise<void> => {
+      const block = pending.length === 1 ? pending[0]! : Buffer.concat(pending);
+      const written = this.#write(block, count);
+      [pending, count] = [[], 0];
+      return written;
+    };
+    for await (const block of readBlocks(this.#work.env, this.#from.format, file)) {
+      let from = 0;
+      for (let at = 0; at < block.length; at += 4 + u32(block, at)) {
+        // A full batch takes the rest of its record, so that a duplicate leaves no half record.
+        const isFull = count >= batch + (this.#deferred === null ? 0 : BATCH_CELLS);
+        if (isFull || (count >= batch && !isSameRow(last, lastAt, block, at))) {
+          pending.push(block.subarray(from, at));
+          from = at;
+          await write().catch(async (error: unknown) => {
             // A cancellation is noticed only after the write, so that progress is saved.
             if (error instanceof InterruptedIOException) await this.#note(index, seen, true);
             throw error;
           });
-          pending = [];
           if (seen - noted >= NOTE_EVERY) await this.#note(index, (noted = seen));
         }
-        if (++seen <= skip) this.#resumed++;
-        else pending.push(cell);
+        if (++seen > skip) count++;
+        else {
+          this.#resumed++;
+          from = at + 4 + u32(block, at);
+        }
+        last = block;
+        lastAt = at;
       }
+      if (from < block.length) pending.push(block.subarray(from));
     }
-    await this.#write(pending);
-  }
-
-  /** Returns whether a full batch must take the cell too, so that a duplicate leaves no half record. */
-  #continuesRecord(pending: readonly Uint8Array[], cell: Uint8Array, batch: number): boolean {
-    if (this.#deferred === null || pending.length >= batch + BATCH_CELLS) return false;
-    return equalBytes(rowIn(pending.at(-1)!, 0), rowIn(cell, 0));
+    await write();
   }
 
   get #choice(): string {
@@ -458,12 +473,21 @@ class TableImport {
     return this.#renamed(Buffer.from(name).toString('latin1'));
   }
 
-  async #write(cells: readonly Uint8Array[]): Promise<void> {
+  async #write(block: Uint8Array, count: number): Promise<void> {
+    const { renameFamilies = {}, durability } = this.#options;
+    const isPlain =
+      this.#filter === null && this.#deferred === null && Object.keys(renameFamilies).length === 0;
+    const done =
+      isPlain && this.#store instanceof EmbeddedConnection
+        ? await commitPlainPuts(this.#store, this.#target, block, durability)
+        : 0;
+    const cells = cellsIn(block.subarray(done));
+    this.#writer.puts += count - cells.length;
     const kept = this.#admit(cells);
     this.#filtered += cells.length - kept.length;
     await this.#writer.write(kept);
-    this.#work.cells += cells.length;
-    await this.#work.step(cells.reduce((sum, cell) => sum + cell.length, 0));
+    this.#work.cells += count;
+    await this.#work.step(block.length - 4 * count);
   }
 
   #isFiltered(cell: Uint8Array): boolean {

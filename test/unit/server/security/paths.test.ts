@@ -58,7 +58,9 @@ test('tasks are refused outside the roots, before anything is written', async ()
   const path = `${root}/out/new`;
   for (const task of [
     { task: 'export', out: path },
+    { task: 'export', out: `${root}/a/next`, options: { since: path } },
     { task: 'import', dir: path },
+    { task: 'import', dir: [`${root}/a`, path] },
     { task: 'fork', dir: path },
     { task: 'fork', dir: root },
     { task: 'replay', src: path },

@@ -28,10 +28,16 @@ async function put(env: Env, bytes: Uint8Array): Promise<void> {
   await handle.close();
 }
 
+async function recordsOf(env: Env) {
+  const records = [];
+  for await (const some of readSequenceFile(env, 'file')) records.push(...some);
+  return records;
+}
+
 async function cellsOf(env: Env): Promise<string[]> {
   const cells: string[] = [];
   const view = new PackedCell();
-  for await (const { row, value } of readSequenceFile(env, 'file')) {
+  for (const { row, value } of await recordsOf(env)) {
     readResult(value, (cell) => {
       view.setKeyValue(cell, 0, cell.length);
       const text = (from: number, to: number): string => toStringBinary(cell.subarray(from, to));
@@ -73,7 +79,7 @@ describe('files of Hadoop', () => {
     const sink = { add: (bytes: Uint8Array): boolean => chunks.push(Uint8Array.from(bytes)) < 0 };
     const sync = golden.subarray(0x62, 0x72);
     const writer = new SequenceFileWriter(sink, null, sync);
-    for await (const { row, value } of readSequenceFile(env, 'file')) writer.append(row, value);
+    for (const { row, value } of await recordsOf(env)) writer.append(row, value);
     writer.finish();
     expect(Buffer.concat(chunks).toString('hex')).toBe(golden.toString('hex'));
   });
