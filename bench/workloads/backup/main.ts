@@ -3,11 +3,13 @@
  * a plain copy with sync of the same bytes, an incremental one beside the full one, our Export beside HBase's on the same rows.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { load, machine } from '../../harness/common/machine.ts';
 import { ROOT, cellarVersion } from '../../harness/common/peers.ts';
+import { replaceBlock } from '../../harness/report/tables.ts';
+import { commandTable, measureCommands } from './commands.ts';
 import { hbaseExports, missingForHBase } from './hbase_export.ts';
 import { goalOf, reportOf, workResult } from './report.ts';
 import type { BackupRun, Goal, WorkResult } from './report.ts';
@@ -36,6 +38,9 @@ const USAGE = `npm run bench -- backup [options]
 
 Writes bench/results/backup.{json,md}.
 
+  --commands      instead, prints the commands export, import, backup and restore beside the program
+                  sqlite3 and a synced copy
+  --record        with --commands: writes that table into docs/bench.md
   --mb N          size of the table; default 500
   --rounds N      default 3
   --only a,b      parts, such as load,backup
@@ -51,6 +56,8 @@ const { values: flags } = parseArgs({
     mb: { type: 'string', default: '500' },
     rounds: { type: 'string', default: '3' },
     'hbase-rows': { type: 'string', default: '200000' },
+    commands: { type: 'boolean', default: false },
+    record: { type: 'boolean', default: false },
     quick: { type: 'boolean', default: false },
     only: { type: 'string' },
     suite: { type: 'string', default: path.join(ROOT, 'test/interop/hbase-tools') },
@@ -167,9 +174,24 @@ function save(): void {
   process.stdout.write(`${reportOf(run)}\n`);
 }
 
-rmSync(dir, { recursive: true, force: true });
-mkdirSync(dir, { recursive: true });
-try {
+async function runCommands(): Promise<void> {
+  const times = await measureCommands(dir, { megabytes, rounds });
+  const { cpu, cores, system, node } = machine();
+  const text = [
+    `Cellar ${cellarVersion()}, measured on ${new Date().toISOString().slice(0, 10)}: ${cpu}, ${cores} cores,`,
+    `load average ${loadBefore.toFixed(1)} before the run;`,
+    `${system}, Node ${node}, sqlite3 ${times.sqlite3}; medians of ${rounds} rounds.`,
+    '',
+    commandTable(times),
+  ].join('\n');
+  process.stdout.write(`${text}\n`);
+  if (!flags.record) return;
+  const page = path.join(ROOT, 'docs/bench.md');
+  const open = '<!-- commands: written by npm run bench -- backup --commands --record -->';
+  writeFileSync(page, replaceBlock(readFileSync(page, 'utf8'), open, '<!-- /commands -->', text));
+}
+
+async function runSteps(): Promise<void> {
   for (const step of STEPS) {
     if (only !== null && !only.includes(step) && !only.includes(stepName(step))) continue;
     // Fetching and starting HBase alone takes longer than all else.
@@ -178,6 +200,12 @@ try {
     else note(child(step));
   }
   save();
+}
+
+rmSync(dir, { recursive: true, force: true });
+mkdirSync(dir, { recursive: true });
+try {
+  await (flags.commands ? runCommands() : runSteps());
 } finally {
   rmSync(dir, { recursive: true, force: true });
 }

@@ -287,7 +287,7 @@ export function sizeOf(folder: string): number {
 }
 
 /** The yardstick: read, write, sync, file by file. */
-function plainCopy(from: string, to: string): void {
+export function plainCopy(from: string, to: string): void {
   const buf = Buffer.allocUnsafe(CHUNK);
   for (const entry of readdirSync(from, { withFileTypes: true, recursive: true })) {
     if (!entry.isFile()) continue;
