@@ -124,6 +124,58 @@
                   <artifactItem>
                     <groupId>org.apache.hadoop</groupId> <artifactId>hadoop-common</artifactId> <version>3.4.2</version>
                   </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>1.1.13</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>1.7.2</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>2.0.6</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>2.6.3</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>3.0.0-beta-1</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-zookeeper</artifactId> <version>2.0.6</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-zookeeper</artifactId> <version>2.6.3</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-asyncfs</artifactId> <version>2.6.3</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-hadoop-compat</artifactId> <version>2.6.3</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-hadoop2-compat</artifactId> <version>2.6.3</version>
+                    <classifier>tests</classifier>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-client</artifactId> <version>2.6.3</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>2.6.3</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-zookeeper</artifactId> <version>2.0.6</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-zookeeper</artifactId> <version>2.6.3</version>
+                  </artifactItem>
                 </artifactItems>
               </configuration>
             </execution>

@@ -7,6 +7,7 @@ import type { Env } from '../../io/index.ts';
 import {
   ZK_CLOSE,
   ZK_LENGTH_SIZE,
+  ZK_NOT_READ_ONLY,
   ZK_OK,
   readZkConnect,
   readZkRequest,
@@ -18,6 +19,9 @@ import type { Cluster } from '../meta/index.ts';
 import { logIfTlsHello } from '../net/tls.ts';
 import { ZXID, respond } from './zookeeper_reads.ts';
 
+/** ZooKeeper's responses have a code but no text, so the log names the cause, once a session. */
+const WRITE_REFUSAL =
+  "refused a write with NotReadOnly: this ZooKeeper is Cellar's, and its znodes are read-only. An application that writes znodes needs a real ZooKeeper (docs/testing.md)";
 /** Ample, because the requests of a read-only client are short. */
 export const PACKET_BYTES_MAX: number = 1024 * 1024;
 const SETUP_TIMEOUT_MS = 20_000;
@@ -31,6 +35,7 @@ export class ZooKeeperSession {
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #logger: Logger;
   readonly #hold: Hold;
+  #hasRefused = false;
   #input: Buffer = Buffer.alloc(0);
   #isConnected = false;
   #timeoutMs = SETUP_TIMEOUT_MS;
@@ -146,6 +151,10 @@ export class ZooKeeperSession {
     }
     const { localAddress = '', localPort = 0 } = this.#socket;
     const { error, body } = respond(this.#cluster, request, { localAddress, localPort });
+    if (error === ZK_NOT_READ_ONLY && !this.#hasRefused) {
+      this.#hasRefused = true;
+      this.#logger.warn({ client: this.#socket.remoteAddress }, WRITE_REFUSAL);
+    }
     this.#socket.write(zkReply({ xid, zxid: ZXID, error }, body));
   }
 }

@@ -184,6 +184,21 @@ describe('znodes', () => {
     expect((await client.frame()).readInt32BE(12)).toBe(-119);
     client.close();
   });
+
+  test("a session's refused writes give one warning that names Cellar", async () => {
+    const warnings = [];
+    const logger = { ...SILENT, warn: (_, text) => warnings.push(text) };
+    await using own = await startServer({ port: 0, logger });
+    const client = await FrameClient.open(own.addresses.zookeeper!);
+    client.socket.write(connectPacket(false));
+    await client.frame();
+    for (const xid of [1, 2]) {
+      client.socket.write(request(xid, 1, '/locks'));
+      await client.frame();
+    }
+    client.close();
+    expect(warnings).toEqual([expect.stringMatching(/is Cellar's.*needs a real ZooKeeper/)]);
+  });
 });
 
 describe('response bodies, as ZooKeeper 3.8 sends them', () => {

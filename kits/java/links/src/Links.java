@@ -1,11 +1,11 @@
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
-import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.URL;
 import java.net.URLClassLoader;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -22,7 +22,8 @@ import java.util.stream.Stream;
  * Lists the classes, methods and fields of Hadoop and HBase that compiled classes use and a class
  * path lacks, and fails if there are any. It loads nothing, so the jars need no dependencies.
  *
- * <p>Arguments: the folder of classes, the class path, and a pattern of findings to allow.
+ * <p>Arguments: the folder of classes, the whole class path, and a pattern of findings to allow.
+ * With a jar in place of the folder, it checks only what the jar needs of the kit's classes.
  */
 public final class Links {
   private static final Pattern CHECKED = Pattern.compile("org/apache/[\\w/$]+");
@@ -39,18 +40,26 @@ public final class Links {
 
   public static void main(String[] arguments) throws IOException {
     List<URL> urls = new ArrayList<>();
-    for (String entry : (arguments[0] + ":" + arguments[1]).split(":")) {
+    for (String entry : arguments[1].split(":")) {
       urls.add(Path.of(entry).toRealPath().toUri().toURL());
     }
     Links links = new Links(new URLClassLoader(urls.toArray(new URL[0]), null));
+    Path user = Path.of(arguments[0]).toRealPath();
+    boolean isJar = !Files.isDirectory(user);
+    Path root = isJar ? FileSystems.newFileSystem(user).getPath("/") : user;
     Set<String> missing = new TreeSet<>();
     int count = 0;
-    try (Stream<Path> files = Files.walk(Path.of(arguments[0]))) {
-      for (File file : files.map(Path::toFile).filter(Links::isClass).toList()) {
-        for (String use : read(Files.newInputStream(file.toPath())).uses()) {
+    try (Stream<Path> files = Files.walk(root)) {
+      for (Path file : files.filter(one -> one.toString().endsWith(".class")).toList()) {
+        String name = root.relativize(file).toString().replace(".class", "");
+        // A class that the kit replaces is never loaded, and nor are its inner classes.
+        if (isJar && links.isOfKit(name.replaceAll("\\$.*", ""))) {
+          continue;
+        }
+        for (String use : read(Files.newInputStream(file)).uses()) {
           count++;
-          if (!links.has(use)) {
-            missing.add(file.getName().replace(".class", " needs ") + use);
+          if ((!isJar || links.concernsKit(use)) && !links.has(use)) {
+            missing.add(name.replaceAll(".*/", "") + " needs " + use);
           }
         }
       }
@@ -60,8 +69,17 @@ public final class Links {
     System.exit(count > 0 && missing.isEmpty() ? 0 : 1);
   }
 
-  private static boolean isClass(File file) {
-    return file.getName().endsWith(".class");
+  /** Returns whether the class would be loaded from a folder. All other entries are jars. */
+  private boolean isOfKit(String name) {
+    URL found = finder.getResource(name + ".class");
+    return found != null && found.getProtocol().equals("file");
+  }
+
+  /** Returns whether the used class is one of the kit's, or inherits from one. */
+  private boolean concernsKit(String use) {
+    String name = use.split("\\.", 2)[0];
+    ClassFile type = byName.computeIfAbsent(name, this::find);
+    return isOfKit(name) || type != null && type.parents().stream().anyMatch(this::concernsKit);
   }
 
   private boolean has(String use) {

@@ -3,14 +3,25 @@ package org.apache.hadoop.hbase;
 import io.cellardb.testing.hbase.Ports;
 import io.cellardb.testing.internal.TestFolders;
 import java.io.File;
+import java.util.Arrays;
+import java.util.List;
 import java.util.UUID;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** The part of {@link HBaseTestingUtility} that needs no server: a configuration and a folder. */
+/**
+ * The part of {@link HBaseTestingUtility} that needs no server: a configuration and a folder. It
+ * also has the members that the classes of HBase's other test jars use (links/check.sh).
+ */
 public class HBaseCommonTestingUtility {
   public static final String BASE_TEST_DIRECTORY_KEY = "test.build.data.basedirectory";
   public static final String DEFAULT_BASE_TEST_DIRECTORY = "target/test-data";
+  public static final List<Object[]> BOOLEAN_PARAMETERIZED =
+      Arrays.asList(new Object[] {false}, new Object[] {true});
+
+  protected static final Logger LOG = LoggerFactory.getLogger(HBaseCommonTestingUtility.class);
 
   protected final Configuration conf;
   private final File testDir = newTestDir();
@@ -44,6 +55,19 @@ public class HBaseCommonTestingUtility {
   /** Deletes the folder, unless hbase.testing.preserve.testdir is set. Returns false on failure. */
   public boolean cleanupTestDir() {
     return TestFolders.delete(testDir);
+  }
+
+  /** As {@link #cleanupTestDir()}, for one subfolder. */
+  public boolean cleanupTestDir(String name) {
+    return deleteDir(new File(testDir, name));
+  }
+
+  boolean deleteDir(File folder) {
+    return folder == null || TestFolders.delete(folder);
+  }
+
+  boolean deleteOnExit() {
+    return !TestFolders.arePreserved();
   }
 
   public static UUID getRandomUUID() {

@@ -84,9 +84,11 @@ public final class TestFolders {
 
   /** Deletes the folder, unless hbase.testing.preserve.testdir is set. Returns false on failure. */
   public static boolean delete(File folder) {
-    return Boolean.getBoolean("hbase.testing.preserve.testdir")
-        || !folder.exists()
-        || FileUtil.fullyDelete(folder);
+    return arePreserved() || !folder.exists() || FileUtil.fullyDelete(folder);
+  }
+
+  public static boolean arePreserved() {
+    return Boolean.getBoolean("hbase.testing.preserve.testdir");
   }
 
   private static void redirect(Configuration conf, File folder, String[] keys) {

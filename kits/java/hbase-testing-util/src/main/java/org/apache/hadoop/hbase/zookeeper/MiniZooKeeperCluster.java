@@ -1,6 +1,8 @@
 package org.apache.hadoop.hbase.zookeeper;
 
+import io.cellardb.testing.hbase.Unsupported;
 import io.cellardb.testing.hbase.ZooKeeperStandIn;
+import java.util.List;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.net.Address;
 
@@ -20,5 +22,9 @@ public class MiniZooKeeperCluster extends ZooKeeperStandIn {
 
   public Address getAddress() {
     return Address.fromParts("127.0.0.1", getClientPort());
+  }
+
+  public List<?> getZooKeeperServers() {
+    throw Unsupported.zooKeeper("getZooKeeperServers");
   }
 }
