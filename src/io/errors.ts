@@ -15,6 +15,35 @@ export function shortenMessage(message: string): string {
   return Buffer.from(message.slice(0, kept) + gap + message.slice(-kept)).toString();
 }
 
+/** The most frames that Cellar has between a program's call and an error. V8 keeps only ten. */
+const OWN_FRAMES_MAX = 30;
+
+/** Raises V8's limit so that a stack reaches the program's frames, and returns the former limit. */
+function deepenStacks(): number {
+  const limit = Error.stackTraceLimit;
+  // A frozen `Error` ignores this, and a program that has turned stacks off keeps that.
+  if (limit > 0) Reflect.set(Error, 'stackTraceLimit', limit + OWN_FRAMES_MAX);
+  return limit;
+}
+
+/** Bounds the stack of an error that many calls share, such as that of a stopped store. */
+const STACK_LENGTH_MAX = 10_000;
+
+/**
+ * Returns the error, with the present frames added to its stack. Call it to rethrow an error that
+ * was made in a socket's callback or in a queue, from which V8 finds no way to the program.
+ */
+export function withCallers<T>(error: T): T {
+  if (error instanceof StoreException && `${error.stack}`.length < STACK_LENGTH_MAX) {
+    const here = { stack: '' };
+    const limit = deepenStacks();
+    Error.captureStackTrace(here, withCallers);
+    Reflect.set(Error, 'stackTraceLimit', limit);
+    error.stack = `${error.stack}${String(here.stack).replace(/.*/, '')}`;
+  }
+  return error;
+}
+
 /** The base class of all expected errors. Match on the class or on `code`, never on the message. */
 export abstract class StoreException extends Error {
   /** A stable name of the error for programs. For most errors it is the name of the class. */
@@ -22,7 +51,10 @@ export abstract class StoreException extends Error {
   /** Whether the same request may succeed later. */
   abstract readonly retryable: boolean;
   constructor(message?: string, options?: ErrorOptions) {
-    super(typeof message === 'string' ? shortenMessage(message) : message, options);
+    const text = message === undefined ? message : shortenMessage(String(message));
+    const limit = deepenStacks();
+    super(text, options);
+    Reflect.set(Error, 'stackTraceLimit', limit);
   }
   /** The same text as `code`. */
   override get name(): string {

@@ -1,5 +1,5 @@
 /** Options and methods that every kind of connection builds alike on its basic operations. */
-import { toError } from '../../io/index.ts';
+import { toError, withCallers } from '../../io/index.ts';
 import type { BatchOptions, CreateTableOptions, FailedOperation } from './api.ts';
 import { checkOptionNames, requireArray } from './values.ts';
 
@@ -29,7 +29,7 @@ export async function batchWith<Outcome extends { readonly ok: true } | FailedOp
   checkOptionNames(options, BATCH_NAMES, 'batch');
   const { throwOnError } = options;
   const outcomes = await batch();
-  if (throwOnError === true) for (const one of outcomes) if (!one.ok) throw one.error;
+  if (throwOnError === true) for (const one of outcomes) if (!one.ok) throw withCallers(one.error);
   return outcomes;
 }
 

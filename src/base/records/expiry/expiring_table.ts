@@ -1,6 +1,6 @@
 /** The writes of a table whose records expire as a whole. Each is a transaction on its row. */
 import { mapKeyOf } from '../../cell/index.ts';
-import { overriding } from '../../../io/index.ts';
+import { overriding, withCallers } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith, failed } from '../../model/conveniences.ts';
 import { canonicalTableName, isOnHBase, readIndexes } from '../../model/index.ts';
@@ -46,7 +46,11 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Reco
   const run = async (operation: Operation, after?: Promise<unknown>): Promise<Done> => {
     const { row, send } = prepare(table, writer, operation);
     const key = `${canonicalTableName(table.name)} ${mapKeyOf(row)}`;
-    return queue.run(key, after === undefined ? send : () => after.then(send));
+    try {
+      return await queue.run(key, after === undefined ? send : () => after.then(send));
+    } catch (error) {
+      throw withCallers(error);
+    }
   };
   const runAll = (operations: readonly Operation[]): Promise<OperationOutcome[]> => {
     let lanes: Promise<number> | undefined;

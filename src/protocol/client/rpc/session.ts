@@ -1,6 +1,6 @@
 /** The sockets of one connection, and the retries of its operations. */
 import { NO_BYTES, u64 } from '../../../base/cell/index.ts';
-import { StoreException } from '../../../io/index.ts';
+import { StoreException, withCallers } from '../../../io/index.ts';
 import { StoreClosedException } from '../../../base/model/index.ts';
 import type { Nonce } from '../../../base/model/index.ts';
 import type { RpcRequest } from '../../wire/client/index.ts';
@@ -99,7 +99,7 @@ export class Session {
     try {
       return await work(op);
     } catch (error) {
-      throw op.isInDoubt ? op.unknown(error) : error;
+      throw op.isInDoubt ? op.unknown(error) : withCallers(error);
     } finally {
       if (--this.#running === 0) this.#whenIdle?.();
     }
