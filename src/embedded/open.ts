@@ -67,6 +67,8 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   readonly leasedPins: LeasedPins = new LeasedPins(this.engine);
   /** @internal Null without the option `backup`. */
   backupSchedule: BackupSchedule | null = null;
+  /** @internal Only in a test fixture: these run when a reset has replaced the engine. */
+  declare readonly onReplaced?: Set<() => Promise<void>>;
 
   /** @internal */
   constructor(engine: RegionServer, transactions: TransactionManager) {

@@ -6,7 +6,7 @@
 export function forwarding<T extends object>(current: () => T): T {
   return new Proxy({} as T, {
     get(own, key) {
-      if (Object.hasOwn(own, key)) return Reflect.get(own, key) as unknown;
+      if (Object.hasOwn(own, key)) return withReceiver(Reflect.get(own, key), current);
       const target = current();
       const value: unknown = Reflect.get(target, key);
       return typeof value === 'function' ? (value.bind(target) as unknown) : value;
@@ -14,4 +14,10 @@ export function forwarding<T extends object>(current: () => T): T {
     has: (_, key) => key in current(),
     getPrototypeOf: () => Reflect.getPrototypeOf(current()),
   });
+}
+
+/** Unlike `bind`, this keeps a function's properties, in which a spy records its calls. */
+function withReceiver(value: unknown, current: () => object): unknown {
+  if (typeof value !== 'function') return value;
+  return new Proxy(value, { apply: (call, _, args): unknown => Reflect.apply(call, current(), args) });
 }

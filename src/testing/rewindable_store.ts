@@ -10,6 +10,7 @@ import { forwarding, interruptible, nextTurn } from '../io/index.ts';
 
 export class RewindableStore extends StoreConnection {
   override readonly service: RegionService = forwarding(() => this.#now.store.service);
+  override readonly onReplaced: Set<() => Promise<void>> = new Set();
   readonly #now: { store: StoreConnection };
   /** The last commit that resets keep. */
   #keptTso = 0n;
@@ -40,6 +41,7 @@ export class RewindableStore extends StoreConnection {
           new StoreConnection(engine, await TransactionManager.open(engine, { knobs })),
       );
       version = this.transactions.version;
+      for (const renew of this.onReplaced) await renew();
       // The close waits for what the last test has left running, which may never end.
       old.close().catch(() => undefined);
     };

@@ -182,7 +182,10 @@ class Server implements KillableServer {
     const { http: httpAddress, rpc: rpcAddress } = this.addresses;
     await announce(this.connection, httpAddress ?? rpcAddress, this.#tls);
     this.#isAnnounced = true;
+    (this.connection as Partial<StoreConnection>).onReplaced?.add(this.#renew);
   }
+
+  readonly #renew = (): Promise<void> => this.renew();
 
   async #startShared(port: number, thrift: ProtocolServer | null): Promise<void> {
     const host = this.#options.host ?? HTTP_HOST;
@@ -339,7 +342,8 @@ class Server implements KillableServer {
         'rpc and zookeeper serve a store that was opened in this process',
       );
     }
-    const served = await (this.#lasting.isReplaceable === true ? serveRenewably : serve)(
+    const isReplaceable = this.#lasting.isReplaceable === true || 'onReplaced' in connection;
+    const served = await (isReplaceable ? serveRenewably : serve)(
       {
         connection,
         engine: connection.service,
@@ -437,6 +441,7 @@ class Server implements KillableServer {
   }
 
   async #close(): Promise<void> {
+    (this.connection as Partial<StoreConnection>).onReplaced?.delete(this.#renew);
     try {
       if (this.#isAnnounced) await announce(this.connection, null, null);
     } finally {

@@ -1,0 +1,197 @@
+/** Handles, time and memory across a fixture's resets. test/model/fixture compares the reads. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { connect, open, realEnv, startServer } from '../../../src/index.ts';
+import { TestClock, storeFixture } from '../../../src/testing/index.ts';
+import { scratchFolder } from '../../support/processes.ts';
+
+const DAY_MS = 86_400_000;
+const V = { 'f:q': 'v' };
+
+async function seeded(db) {
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  await db.table('t').put('seed', V, { ttl: DAY_MS });
+  return db.table('t');
+}
+
+/** Returns a fixture that has run its `setUp`, and the hook that resets it. */
+async function start(options) {
+  const hooks = {};
+  const keep = (name) => (hook) => (hooks[name] = hook);
+  const fixture = storeFixture(
+    { beforeAll: keep('start'), beforeEach: keep('reset'), afterAll: keep('end') },
+    options,
+  );
+  expect(() => fixture.value).toThrow('use it within a test');
+  await hooks.start();
+  onTestFinished(hooks.end);
+  await hooks.reset();
+  return { db: fixture.db, value: fixture.value, reset: hooks.reset };
+}
+
+const rowsOf = async (table) => (await table.scan().toArray()).map((row) => row.rowText);
+
+function fakeDate() {
+  vi.useFakeTimers({ toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+}
+
+describe.each([
+  { after: 'writes', disturb: async () => undefined },
+  { after: 'a flush', disturb: (db) => db.admin.flush() },
+])('a reset after $after', ({ disturb }) => {
+  test('keeps the handles of setUp, which runs once', async () => {
+    const setUp = vi.fn(seeded);
+    const { db, value: table, reset } = await start({ setUp });
+    for (let i = 0; i < 3; i++) {
+      expect((await table.increment('n', { 'f:n': 1 })).result.int64('f:n')).toBe(1n);
+      await disturb(db);
+      await reset();
+      expect(await rowsOf(table)).toEqual(['seed']);
+    }
+    expect(setUp).toHaveBeenCalledOnce();
+  });
+
+  test('does not let a counter remember a TSO that is issued again', async () => {
+    const { db, value: table, reset } = await start({ setUp: seeded, clock: new TestClock() });
+    await table.increment('n', { 'f:n': 1 });
+    await table.increment('n', { 'f:n': 1 });
+    await disturb(db);
+    await reset();
+    await table.put('other', V);
+    await table.put('n', { 'f:n': 40n });
+    expect((await table.increment('n', { 'f:n': 1 })).result.int64('f:n')).toBe(41n);
+  });
+
+  test('follows a faked Date back, even if that is restored after the reset', async () => {
+    fakeDate();
+    const { db, value: table, reset } = await start({ setUp: seeded });
+    const startMs = Date.now();
+    vi.setSystemTime(startMs + DAY_MS + 1000);
+    await table.put('later', V);
+    expect(await rowsOf(table)).toEqual(['later']);
+    await disturb(db);
+    await reset();
+    await table.count();
+    vi.setSystemTime(startMs + DAY_MS - 1000);
+    expect(await rowsOf(table)).toEqual(['seed']);
+  });
+
+  test('leaves a server on the store at work, with its clients', async () => {
+    const { db, reset } = await start({ setUp: seeded });
+    await using server = await startServer({ connection: db });
+    const url = `hbase+rpc://${server.addresses.rpc}`;
+    await using native = await connect(url, { native: true });
+    await using own = await connect(url);
+    for (const client of [native, own, native, own]) {
+      await client.table('t').put('new', V);
+      expect(await rowsOf(client.table('t'))).toEqual(['new', 'seed']);
+      await disturb(db);
+      await reset();
+      expect(await rowsOf(client.table('t'))).toEqual(['seed']);
+      const response = await fetch(`${server.addresses.http}/health`);
+      expect([response.status, (await response.json()).status]).toEqual([200, 'ok']);
+    }
+  });
+
+  test('lets a test spy on the transactions', async () => {
+    const { db, reset } = await start({ setUp: seeded });
+    const spy = vi.spyOn(db.transactions, 'begin');
+    await db.transaction({ label: 'a' }).begin();
+    expect(spy).toHaveBeenCalledOnce();
+    spy.mockRestore();
+    await disturb(db);
+    await reset();
+    expect((await db.transaction({ label: 'a' }).begin()).state).toBe('OPEN');
+  });
+
+  test('gives a reader of the feed a gap, and then the later commits', async () => {
+    const options = { clock: new TestClock(), oracle: { enable_feature_binlog: true } };
+    const { db, value: table, reset } = await start({ setUp: seeded, ...options });
+    const feed = db.changes({ from: await db.tso(), follow: true });
+    const next = async () => {
+      const { value } = await feed.next();
+      return value.kind === 'commit' ? Buffer.from(value.cells[0].row).toString() : value.kind;
+    };
+    await table.put('first', V);
+    expect(await next()).toBe('first');
+    await disturb(db);
+    await reset();
+    await table.put('second', V);
+    expect([await next(), await next()]).toEqual(['gap', 'second']);
+    await feed.return();
+  });
+
+  test('keeps no memstore, file or pin of the test', async () => {
+    const { db, value: table, reset } = await start({ setUp: seeded });
+    const held = () => [
+      db.status().memstoreHeapBytes,
+      db.engine.env.fs.usedBytes,
+      db.engine.pins.oldest(),
+    ];
+    const before = held();
+    expect(before[0]).toBeGreaterThan(0);
+    await table.put('large', { 'f:q': Buffer.alloc(1_000_000) });
+    await db.snapshot();
+    await disturb(db);
+    await reset();
+    expect(held()).toEqual(before);
+  });
+});
+
+test('a reset after reads and commits alone replaces only the memstores that were written', async () => {
+  const setUp = async (db) => [
+    await seeded(db),
+    await db.admin.createTable({ name: 'u', families: ['f'] }),
+  ];
+  const { db, reset } = await start({ setUp, clock: new TestClock() });
+  const versionOf = (name) => db.engine.catalog.get(name).regions[0].current;
+  const [t, u] = [versionOf('t'), versionOf('u')];
+  await db.transact(async (tx) =>
+    tx.table('u').put('a', { 'f:q': (await tx.table('t').get('seed')).text('f:q') }),
+  );
+  await db.snapshot();
+  await reset();
+  expect([versionOf('t') === t, versionOf('u') === u]).toEqual([true, false]);
+});
+
+test('a large seed is flushed once, and not by each test that alters its table', async () => {
+  const setUp = async (db) => (await seeded(db)).put('large', { 'f:q': Buffer.alloc(3_000_000) });
+  const { db, reset } = await start({ setUp });
+  const files = await db.files('t');
+  await db.admin.addFamily('t', 'g');
+  expect([files.length, await db.files('t')]).toEqual([1, files]);
+  await reset();
+  expect(await rowsOf(db.table('t'))).toEqual(['large', 'seed']);
+});
+
+describe('a store without a folder', () => {
+  test('keeps its own files off the real disk that it is given, and exports to that disk', async () => {
+    const [real, folder, touched] = [realEnv(), scratchFolder(), []];
+    for (const call of ['ensureFolder', 'open']) {
+      const original = real.fs[call].bind(real.fs);
+      real.fs[call] = (path, ...rest) =>
+        path.startsWith('/store')
+          ? Promise.reject(new Error(String(touched.push(path))))
+          : original(path, ...rest);
+    }
+    await using db = await open(undefined, { env: { ...real, clock: new TestClock() } });
+    await seeded(db);
+    await db.admin.flush();
+    await db.backups.export(null, `${folder}/export`);
+    await using copy = await open();
+    await copy.backups.import(`${folder}/export`, { create: true });
+    expect([touched, await rowsOf(copy.table('t'))]).toEqual([[], ['seed']]);
+  });
+
+  test('follows a faked Date by years, also for the time-out of a transaction', async () => {
+    fakeDate();
+    await using db = await open();
+    await seeded(db);
+    await db.table('t').put('token', V, { ttl: 365 * DAY_MS });
+    await db.transaction({ label: 'a' }).begin();
+    vi.setSystemTime(Date.now() + 3 * 365 * DAY_MS);
+    expect(await rowsOf(db.table('t'))).toEqual([]);
+    await db.transactions.expiry.tick();
+    expect((await db.transactions.status({ label: 'a' })).state).toBe('ABORTED');
+  });
+});
