@@ -36,10 +36,6 @@ const LATER = [
 // Node's own are getters of the global object, which V8 calls at each use; `performance` even by way of its runtime.
 const GLOBALS = `const { Buffer } = require('node:buffer');
 const { performance } = require('node:perf_hooks');`;
-/** A page's globals, which Jest's `jsdom` gives a test, lack these or have others in their place. */
-const NODE_GLOBALS = `const { URL } = require('node:url');
-const { TextDecoder, TextEncoder } = require('node:util');
-const structuredClone = globalThis.structuredClone ?? require('node:vm').runInThisContext('structuredClone');`;
 
 /** Workers, data and the pool find files by their own module's URL, which in one file would be the same for all. */
 const moduleUrls = (dist) => ({
@@ -186,10 +182,7 @@ async function writeCore(dist) {
     .map((name) => `export * as ${name} from ${JSON.stringify(path.join(dist, ENTRIES[name]))};`)
     .join('\n');
   const entry = virtualModule('core', code);
-  const core = await joined(dist, 'core', LATER, [entry], {
-    dynamicImportInCjs: false,
-    intro: `${GLOBALS}\n${NODE_GLOBALS}`,
-  });
+  const core = await joined(dist, 'core', LATER, [entry], { dynamicImportInCjs: false });
   const body = withBuiltins(escaped(core.code).replaceAll(UNBUNDLED, '__load('));
   const outer = ['__filename', '__builtin', '__load'];
   const main = writeParts(dist, body, {

@@ -18,6 +18,17 @@ export const OPTIONAL_IMPORTS = `import('@node-rs/crc32');\nimport('@aws-sdk/cli
 export const BUILTIN = 'const __builtin = (name) => process.getBuiltinModule(name);';
 
 /**
+ * Jest's `jsdom` lacks these, although browsers and Node have them. They are defined as globals,
+ * because the packages that the library loads need them too.
+ */
+const MISSING_GLOBALS = `for (const [owner, path, names] of [
+  [globalThis, '', ['TextDecoder', 'TextEncoder', 'structuredClone']],
+  [Symbol, 'Symbol.', ['asyncDispose', 'dispose']],
+]) {
+  for (const name of names) if (!(name in owner)) owner[name] = __builtin('vm').runInThisContext(path + name);
+}`;
+
+/**
  * An application may bundle the library as an ES module, which has neither `__filename` nor a
  * `require` for Node's own modules, and Turbopack makes up a `__filename`. A bundled library uses
  * the worker and the console of a package beside it. That is not found by `resolve`, for which Bun
@@ -28,6 +39,7 @@ export const BUILTIN = 'const __builtin = (name) => process.getBuiltinModule(nam
  */
 export const CORE_HEAD = `'use strict';
 ${BUILTIN}
+${MISSING_GLOBALS}
 const __file = (() => {
   const files = __builtin('fs'), paths = __builtin('path');
   const exists = (file) => { try { return files.existsSync(file); } catch { return false; } };

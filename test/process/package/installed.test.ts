@@ -13,6 +13,8 @@ const TOOLS = {
   '@arethetypeswrong/cli': '0.18.5',
   esbuild: '0.28.2',
   jest: '30.5.2',
+  'jest-environment-jsdom': '30.5.2',
+  jsdom: '26.1.0',
   publint: '0.3.25',
   vitest: '4.1.12',
 };
@@ -85,23 +87,26 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
 
   // Jest reports its own last timer as a leak if other runners starve it for a second.
   test.sequential.each([
-    { kind: 'CommonJS', flags: [], match: 'cjs', count: 8 },
-    { kind: 'ES modules', flags: ['--experimental-vm-modules'], match: 'mjs', count: 6 },
-  ])('works in Jest with $kind', async ({ flags, match, count }) => {
+    { kind: 'CommonJS', flags: [], match: 'cjs', env: 'node', count: 11 },
+    { kind: 'ES modules', flags: ['--experimental-vm-modules'], match: 'mjs', env: 'node', count: 6 },
+    { kind: 'CommonJS', flags: [], match: 'cjs', env: 'jsdom', count: 11 },
+  ])('works in Jest with $kind and the environment $env', async ({ flags, match, env, count }) => {
     const options = ['--runInBand', '--testTimeout=60000', `--cacheDirectory=${folder}/${match}`];
     const files = `--testMatch=**/jest*.case.${match}`;
-    const { all } = await node([...flags, tool('jest'), ...options, files]);
+    const { all } = await node([...flags, tool('jest'), ...options, `--env=${env}`, files]);
     expect(all).toContain(`${count} passed, ${count} total`);
     expect(all).not.toContain('did not exit');
   });
 
   test('loads each part of the library at its first use', async () => {
-    const { out } = await node(['parts.cjs']);
+    // With the code cache, the parts would not show in `require.cache`.
+    const { out } = await run('env', ['CELLAR_BUNDLE=off', process.execPath, 'parts.cjs']);
     expect(out).toMatch(/^store:\nfilter:filters\nfixture:filters,memory\nserver:client,.*server/);
   });
 
-  test('works in Vitest', async () => {
-    expect((await node([tool('vitest'), 'run'])).out).toContain('7 passed (7)');
+  test.each(['node', 'jsdom'])('works in Vitest with the environment %s', async (env) => {
+    const { out } = await node([tool('vitest'), 'run', `--environment=${env}`]);
+    expect(out).toContain('10 passed (10)');
   });
 
   test('works in node:test, in a worker thread and after chdir', async () => {

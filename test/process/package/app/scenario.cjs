@@ -1,6 +1,7 @@
 // What an application does with the installed package. Every runner in this folder goes through it.
 'use strict';
 const { mkdtempSync, rmSync } = require('node:fs');
+const { get } = require('node:http');
 const { connect } = require('node:net');
 const { tmpdir } = require('node:os');
 const path = require('node:path');
@@ -70,6 +71,36 @@ function register({ test, expect, timers, cellar, level, testing }) {
   });
 }
 
+/** Registers cases that use a `storeFixture`. `hooks` are the runner's. */
+function registerFixture({ test, expect, hooks, cellar, testing }) {
+  const clock = new testing.TestClock();
+  const store = testing.storeFixture(hooks, {
+    clock,
+    async setUp(db) {
+      const fields = { name: cellar.codecs.text, tags: cellar.codecs.json() };
+      const indexes = { byName: { on: ['name'], unique: true } };
+      const users = await cellar.declareTable(db, { name: 'u', fields, indexes, ttl: 60_000 });
+      await users.put('u1', { name: 'Åsa', tags: ['a'] });
+      return users;
+    },
+  });
+  for (const change of ['a write', 'a flush', 'nothing']) {
+    test(`a fixture before ${change}`, async () => {
+      const users = store.value;
+      const found = await users.index('byName').scan().toArray();
+      // The strict comparison fails for arrays and objects of another realm.
+      expect(found.map(({ row, values }) => [row, values])).toStrictEqual([
+        ['u1', { name: 'Åsa', tags: ['a'] }],
+      ]);
+      await expect(users.put('u2', { name: 'Åsa' })).rejects.toBeInstanceOf(Error);
+      await users.put('u2', { name: 'Bo' });
+      clock.advance(61_000);
+      if (change === 'a flush') await store.db.admin.flush();
+      expect(await users.count()).toEqual(0);
+    });
+  }
+}
+
 /** Writes, flushes, compacts, backs up and reopens. Returns the rows. */
 async function runStore(cellar, dir) {
   let db = await cellar.open(`${dir}/store`);
@@ -110,9 +141,11 @@ async function runServer(cellar) {
     await client.table('t').put('a', { 'f:q': '1' });
     const row = await client.table('t').get('a');
     await client.close();
-    const health = await fetch(`${server.addresses.http}/health`);
-    await health.arrayBuffer();
-    return [row.text('f:q'), health.status];
+    // A page's globals have no `fetch`.
+    const health = await new Promise((resolve, reject) => {
+      get(`${server.addresses.http}/health`, { agent: false }, resolve).on('error', reject);
+    });
+    return [row.text('f:q'), health.resume().statusCode];
   } finally {
     await server.close();
   }
@@ -132,4 +165,4 @@ async function runThrift(cellar) {
   }
 }
 
-module.exports = { inFolder, register, runCodecs, runServer, runStore };
+module.exports = { inFolder, register, registerFixture, runCodecs, runServer, runStore };

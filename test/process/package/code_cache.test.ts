@@ -1,0 +1,89 @@
+/** The library's code cache changes nothing but speed. Needs a build. */
+import { execFile } from 'node:child_process';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import fs from 'fs-extra';
+import { expect, test } from 'vitest';
+import { ROOT } from '../../support/pages.ts';
+import { scratchFolder } from '../../support/processes.ts';
+
+/** Prints a value that it has stored, the line of an error, and whether `require` loaded the bundle. */
+const PROGRAM = `
+const [, bundle, ...entries] = process.argv;
+const { open } = require(bundle + '/library.cjs');
+for (const entry of entries) require(bundle + '/' + entry);
+open().then(async (db) => {
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  await db.table('t').put('r', { 'f:q': 'stored' });
+  const { message, stack } = await db.table('none').get('r').catch((error) => error);
+  const value = (await db.table('t').get('r')).text('f:q');
+  const isRequired = bundle + '/core.cjs' in require.cache;
+  console.log(JSON.stringify({ value, message, line: /core.cjs:\\d+:\\d+/.exec(stack)[0], isRequired }));
+  await db.close();
+});`;
+
+/** Returns a copy of the bundle without a cache, and a function that runs the program on it. */
+function install() {
+  const home = fs.realpathSync(scratchFolder());
+  const bundle = path.join(home, 'dist/bundle');
+  fs.chmodSync(home, 0o755);
+  const filter = (file) => /(bundle|\/(core|loader|library|testing)[.\w]*\.cjs)$/.test(file);
+  fs.copySync(path.join(ROOT, 'dist/bundle'), bundle, { filter });
+  const run = async ({ entries = [], flags = [], ...options } = {}) => {
+    const args = [...flags, '-e', PROGRAM, bundle, ...entries];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: home, ...options });
+    return JSON.parse(stdout);
+  };
+  const runTest = (options = {}) => run({ entries: ['testing.cjs'], ...options });
+  const cache = () => fs.readdirSync(bundle).filter((name) => name.includes('.code'));
+  const mainCode = () => path.join(bundle, cache().find((name) => name.startsWith('core.cjs.')));
+  return { bundle, run, runTest, cache, mainCode };
+}
+
+test('only cellardb/testing writes it, and twenty workers that start at once write it whole', async () => {
+  const { run, runTest, cache, mainCode } = install();
+  const plain = await run();
+  expect([plain, cache()]).toMatchObject([{ value: 'stored', isRequired: true }, []]);
+  const results = await Promise.all(Array.from({ length: 20 }, () => runTest()));
+  for (const result of results) expect({ ...result, isRequired: true }).toEqual(plain);
+  expect(cache().filter((name) => !/^core.*\.code$/.test(name))).toEqual([]);
+  const { ino } = fs.statSync(mainCode());
+  expect([await run(), await runTest()]).toEqual(Array(2).fill({ ...plain, isRequired: false }));
+  expect(fs.statSync(mainCode()).ino).toBe(ino);
+
+  const env = { ...process.env, NODE_V8_COVERAGE: scratchFolder() };
+  for (const tool of [{ env }, { flags: ['--inspect-port=0'] }, { flags: ['--enable-source-maps'] }]) {
+    expect(await runTest(tool)).toEqual(plain);
+  }
+  // V8 refuses code that was made under other flags.
+  expect(await run({ flags: ['--no-opt'] })).toEqual({ ...plain, isRequired: false });
+});
+
+test('a damaged or stale cache is not used, and is written again', async () => {
+  const { bundle, run, runTest, mainCode } = install();
+  const { message } = await runTest();
+  const damaged = fs.readFileSync(mainCode()).fill(0xff, 100_000, 200_000);
+  fs.writeFileSync(mainCode(), damaged);
+  expect((await runTest()).message).toBe(message);
+  expect(fs.readFileSync(mainCode()).equals(damaged)).toBe(false);
+
+  // V8 itself compares only the length of the source.
+  const core = path.join(bundle, 'core.cjs');
+  fs.writeFileSync(core, fs.readFileSync(core, 'utf8').replaceAll('was not found', 'was not FOUND'));
+  expect((await run()).message).toBe("Table 'none' was not FOUND");
+});
+
+test('the lock of a killed process ends, and a read-only package works without a cache', async () => {
+  const { bundle, runTest, cache } = install();
+  fs.chmodSync(bundle, 0o555);
+  const result = await runTest(process.getuid() === 0 ? { uid: 65_534 } : {}).finally(() =>
+    fs.chmodSync(bundle, 0o755),
+  );
+  expect([result.value, cache()]).toEqual(['stored', []]);
+
+  const lock = path.join(bundle, 'compiling.code');
+  fs.mkdirSync(lock);
+  fs.utimesSync(lock, 0, 0);
+  await runTest();
+  expect([fs.existsSync(lock), (await runTest()).isRequired]).toEqual([false, false]);
+});
