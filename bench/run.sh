@@ -14,7 +14,7 @@ case $name in
   peers) exec bash bench/peers/install.sh "$@" ;;
   main) compile --noCheck && exec node $compiled/main.js "$@" ;;
   memory) compile --noCheck && exec node $compiled/main.js --part memory "$@" ;;
-  backup | bucket | check | client | flink | indexes | micro | service | sessions | shared | txn) compile && exec node "$compiled/workloads/$name/main.js" "$@" ;;
+  backup | bucket | check | client | flink | indexes | micro | service | sessions | shared | tests | txn) compile && exec node "$compiled/workloads/$name/main.js" "$@" ;;
   gateway) build && exec sh bench/workloads/gateway/run.sh "$@" ;;
   order) build && exec node bench/workloads/order/main.mjs "$@" ;;
   kit) exec bash bench/workloads/kit/run.sh "$@" ;;

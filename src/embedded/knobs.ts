@@ -52,7 +52,7 @@ const TSO_ROWS: Readonly<Record<keyof TsoKnobs, Row>> = {
   tso_clock_forward_threshold_second: [
     's',
     true,
-    'a larger clock leap is ignored for 10 minutes; 0: off',
+    'a larger clock leap is ignored for 10 minutes; 0: off, which is the default in memory',
   ],
   tso_time_offset_debug_mode: ['ms', true, 'added to the clock; tests only'],
   enable_tso_forward_when_counter_full: [

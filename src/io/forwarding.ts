@@ -19,5 +19,7 @@ export function forwarding<T extends object>(current: () => T): T {
 /** Unlike `bind`, this keeps a function's properties, in which a spy records its calls. */
 function withReceiver(value: unknown, current: () => object): unknown {
   if (typeof value !== 'function') return value;
-  return new Proxy(value, { apply: (call, _, args): unknown => Reflect.apply(call, current(), args) });
+  return new Proxy(value, {
+    apply: (call, _, args): unknown => Reflect.apply(call, current(), args),
+  });
 }

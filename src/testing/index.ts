@@ -1,5 +1,5 @@
 /**
- * `cellardb/testing`: tools for testing a program that uses Cellar. See docs/testing.md.
+ * `cellardb/testing`: tools for testing a program that uses Cellar. See docs/node-tests.md.
  *
  * @module cellardb/testing
  */

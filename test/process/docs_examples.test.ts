@@ -93,6 +93,8 @@ function projectFolder(): string {
   onTestFinished(() => rmSync(dir, { recursive: true, force: true, maxRetries: 10 }));
   mkdirSync(path.join(dir, 'node_modules/.bin'), { recursive: true });
   symlinkSync(ROOT, path.join(dir, 'node_modules/cellardb'));
+  symlinkSync(path.join(ROOT, 'node_modules/vitest'), path.join(dir, 'node_modules/vitest'));
+  symlinkSync('../vitest/vitest.mjs', path.join(dir, 'node_modules/.bin/vitest'));
   for (const name of ['cellar', 'cellardb']) {
     symlinkSync(path.join(ROOT, 'dist/cli/main.cjs'), path.join(dir, 'node_modules/.bin', name));
   }

@@ -36,7 +36,11 @@ function install() {
   };
   const runTest = (options = {}) => run({ entries: ['testing.cjs'], ...options });
   const cache = () => fs.readdirSync(bundle).filter((name) => name.includes('.code'));
-  const mainCode = () => path.join(bundle, cache().find((name) => name.startsWith('core.cjs.')));
+  const mainCode = () =>
+    path.join(
+      bundle,
+      cache().find((name) => name.startsWith('core.cjs.')),
+    );
   return { bundle, run, runTest, cache, mainCode };
 }
 
@@ -52,7 +56,11 @@ test('only cellardb/testing writes it, and twenty workers that start at once wri
   expect(fs.statSync(mainCode()).ino).toBe(ino);
 
   const env = { ...process.env, NODE_V8_COVERAGE: scratchFolder() };
-  for (const tool of [{ env }, { flags: ['--inspect-port=0'] }, { flags: ['--enable-source-maps'] }]) {
+  for (const tool of [
+    { env },
+    { flags: ['--inspect-port=0'] },
+    { flags: ['--enable-source-maps'] },
+  ]) {
     expect(await runTest(tool)).toEqual(plain);
   }
   // V8 refuses code that was made under other flags.
@@ -69,7 +77,10 @@ test('a damaged or stale cache is not used, and is written again', async () => {
 
   // V8 itself compares only the length of the source.
   const core = path.join(bundle, 'core.cjs');
-  fs.writeFileSync(core, fs.readFileSync(core, 'utf8').replaceAll('was not found', 'was not FOUND'));
+  fs.writeFileSync(
+    core,
+    fs.readFileSync(core, 'utf8').replaceAll('was not found', 'was not FOUND'),
+  );
   expect((await run()).message).toBe("Table 'none' was not FOUND");
 });
 

@@ -88,7 +88,13 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
   // Jest reports its own last timer as a leak if other runners starve it for a second.
   test.sequential.each([
     { kind: 'CommonJS', flags: [], match: 'cjs', env: 'node', count: 11 },
-    { kind: 'ES modules', flags: ['--experimental-vm-modules'], match: 'mjs', env: 'node', count: 6 },
+    {
+      kind: 'ES modules',
+      flags: ['--experimental-vm-modules'],
+      match: 'mjs',
+      env: 'node',
+      count: 6,
+    },
     { kind: 'CommonJS', flags: [], match: 'cjs', env: 'jsdom', count: 11 },
   ])('works in Jest with $kind and the environment $env', async ({ flags, match, env, count }) => {
     const options = ['--runInBand', '--testTimeout=60000', `--cacheDirectory=${folder}/${match}`];
@@ -113,9 +119,10 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
     expect((await node(['--test-reporter=tap', 'node.case.mjs'])).out).toContain('# pass 9');
   });
 
-  test.each(['testing', 'level'])('runs the examples of docs/%s.md', async (name) => {
+  test.each(['node-tests', 'level'])('runs the examples of docs/%s.md', async (name) => {
     const page = readFileSync(path.join(app, `node_modules/cellardb/docs/${name}.md`), 'utf8');
-    const examples = [...page.matchAll(/```js\n([\s\S]*?)```/g)];
+    // A block that the reader saves under a name needs its runner (docs_examples.test.ts).
+    const examples = [...page.matchAll(/(?<!\.mjs`:\n\n)```js\n([\s\S]*?)```/g)];
     expect(examples.length).toBeGreaterThan(0);
     for (const [index, [, code]] of examples.entries()) {
       writeFileSync(path.join(app, `${name}${index}.mjs`), code!);

@@ -83,6 +83,7 @@ const INTERNAL = [
   'followRows',
   'touchedRows',
   'commitOf',
+  'returnTo',
 ];
 
 test.each(API_FILES)('every method of %s is on some page', (file) => {

@@ -1,0 +1,98 @@
+/**
+ * The time of a whole test suite with `storeFixture`, beside SQLite in memory, under each runner with
+ * its default settings. The stores take turns, and a ratio is the median of the turns' ratios.
+ *
+ *     npm run bench -- tests [--files 20] [--turns 3]
+ */
+import { execFileSync } from 'node:child_process';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+import fs from 'fs-extra';
+import { load, machine } from '../../harness/common/machine.ts';
+import { ROOT, peerVersion } from '../../harness/common/peers.ts';
+import { formatRatio, spreadOf } from '../../harness/common/stats.ts';
+
+const { values: flags } = parseArgs({
+  options: { files: { type: 'string', default: '20' }, turns: { type: 'string', default: '3' } },
+});
+const [FILES, TURNS] = [Number(flags.files), Number(flags.turns)];
+const PEERS = path.join(ROOT, 'bench/peers/node_modules');
+
+interface Runner {
+  readonly args: readonly string[];
+  readonly extension: string;
+  /** Defines `require` and `runner` in a test file. */
+  readonly head: string;
+}
+
+const RUNNERS: Readonly<Record<string, Runner>> = {
+  Vitest: {
+    args: [path.join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--globals'],
+    extension: 'mjs',
+    head: `import { createRequire } from 'node:module';
+const [require, runner] = [createRequire(import.meta.url), globalThis];`,
+  },
+  Jest: {
+    args: [path.join(PEERS, 'jest/bin/jest.js'), '--cacheDirectory=../jest-cache'],
+    extension: 'js',
+    head: 'const runner = globalThis;',
+  },
+  '`node:test`': {
+    args: ['--test'],
+    extension: 'js',
+    head: `const { after, before, beforeEach, test } = require('node:test');
+const runner = { afterAll: after, beforeAll: before, beforeEach, test };`,
+  },
+};
+
+/** Installs the two stores in `home`, and Cellar without a code cache, as npm does. */
+function install(home: string): void {
+  const modules = path.join(home, 'node_modules');
+  const filter = (file: string): boolean => !file.endsWith('.code');
+  for (const name of ['package.json', 'dist/bundle'])
+    fs.copySync(path.join(ROOT, name), path.join(modules, 'cellardb', name), { filter });
+  fs.symlinkSync(path.join(PEERS, 'better-sqlite3'), path.join(modules, 'better-sqlite3'));
+  fs.copySync(path.join(ROOT, 'bench/workloads/tests/shop.cjs'), path.join(home, 'shop.cjs'));
+}
+
+/** Writes a suite, and returns a function that runs it and returns its seconds. That throws if a test fails. */
+function writeSuite(home: string, runner: Runner, store: string): () => number {
+  const cwd = fs.mkdtempSync(path.join(home, 'suite-'));
+  fs.writeJsonSync(path.join(cwd, 'package.json'), { private: true });
+  const text = `${runner.head}\nrequire('../shop.cjs').declareTests('${store}', runner);\n`;
+  for (let i = 0; i < FILES; i++)
+    fs.writeFileSync(path.join(cwd, `${i}.test.${runner.extension}`), text);
+  // Node 20 would parse these certificates in each process.
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: '' };
+  return () => {
+    const startMs = performance.now();
+    execFileSync(process.execPath, runner.args, { cwd, env, stdio: 'pipe', encoding: 'utf8' });
+    return (performance.now() - startMs) / 1000;
+  };
+}
+
+const { cpu, cores, node } = machine();
+const peers = ['better-sqlite3', 'jest'].map((name) => `${name} ${peerVersion(name)}`);
+console.log(`${cpu}, ${cores} cores, load average ${load()}; Node ${node}, ${peers.join(', ')}\n`);
+console.log('| runner | Cellar (s) | SQLite (s) | ratio | first run (s) | ratio |');
+console.log('|---|--:|--:|--:|--:|--:|');
+for (const [name, runner] of Object.entries(RUNNERS)) {
+  const home = fs.mkdtempSync(path.join(tmpdir(), 'cellar-suite-'));
+  try {
+    install(home);
+    const [cellar, sqlite] = ['cellar', 'sqlite'].map((store) => writeSuite(home, runner, store));
+    const [first, ...turns] = Array.from({ length: 1 + TURNS }, () => ({
+      peer: sqlite!(),
+      own: cellar!(),
+    }));
+    const median = (of: (turn: (typeof turns)[number]) => number): number =>
+      spreadOf(turns.map(of)).median;
+    const times = [median(({ own }) => own), median(({ peer }) => peer)].map((s) => s.toFixed(1));
+    const ratio = formatRatio(median(({ own, peer }) => peer / own));
+    const cold = [first!.own.toFixed(1), formatRatio(first!.peer / first!.own)];
+    console.log(`| ${[name, ...times, ratio, ...cold].join(' | ')} |`);
+  } finally {
+    fs.removeSync(home);
+  }
+}
