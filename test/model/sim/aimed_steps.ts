@@ -12,6 +12,7 @@ import type { Result } from '../../../src/base/model/index.ts';
 import { physicalMs } from './checker.ts';
 import { SimFailure } from './history.ts';
 import { runQueues } from './queues.ts';
+import { takeEveryWayToDisk } from './ways_to_disk.ts';
 
 interface Scene {
   readonly env: SimEnv;
@@ -238,4 +239,5 @@ export async function runAimedSteps(
     }
   }
   await runQueues(random.int(2 ** 30));
+  await takeEveryWayToDisk(random);
 }

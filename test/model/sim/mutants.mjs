@@ -13,6 +13,24 @@ export const MUTANTS = [
     to: '',
   },
   {
+    name: 'way to the disk: a single writer does not sync',
+    file: 'src/storage/wal/writer.ts',
+    from: 'segment.handle.syncSync();',
+    to: '',
+  },
+  {
+    name: 'way to the disk: an overlapped turn does not sync',
+    file: 'src/storage/wal/writer.ts',
+    from: 'await this.#syncWritten(writeStartMs);',
+    to: 'await Promise.resolve();',
+  },
+  {
+    name: 'way to the disk: a turn in the background does not sync',
+    file: 'src/storage/wal/writer.ts',
+    from: 'else if (needsSync) await this.#syncWritten();',
+    to: '',
+  },
+  {
     name: 'synced-to ahead of the sync',
     file: 'src/storage/wal/writer.ts',
     from: 'this.#syncedOffset = to;',
