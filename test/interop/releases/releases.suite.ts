@@ -95,7 +95,10 @@ async function exercise(db) {
     const reads = ['f:n', 'absent:q', 'g'].map((column) => own.get('e', { columns: [column] }));
     return Promise.allSettled([...reads, own.get('g')]);
   });
-  seen.push(later.attempts, later.value.map(({ value, reason }) => reason?.code ?? value.toJSON()));
+  seen.push(
+    later.attempts,
+    later.value.map(({ value, reason }) => reason?.code ?? value.toJSON()),
+  );
   const rows = await table.scan({ reversed: true, start: 'z', maxResultSizeBytes: 1 }).toArray();
   rows.push(...(await table.getMany(['a', 'b'], { timeRange: { max: 7 }, versions: 3 })));
   return [...seen, await table.count({ prefix: 'a' }), ...rows.map((row) => row?.toJSON())];
@@ -148,7 +151,10 @@ test.each(RELEASES)('a transaction finds its server replaced by one of %s', asyn
   const db = closing(await builds.current.connect(`hbase+rpc://${rpc}`));
   const work = async (tx) => {
     const table = tx.table('t');
-    const [a, b] = await Promise.all([table.get('a', { columns: ['f:n'] }), table.increment('b', ONE)]);
+    const [a, b] = await Promise.all([
+      table.get('a', { columns: ['f:n'] }),
+      table.increment('b', ONE),
+    ]);
     table.put('a', { 'f:n': (a?.int64('f:n') ?? 0n) + b['f:n'] });
   };
   await db.transact(work);
