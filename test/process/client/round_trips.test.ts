@@ -160,7 +160,9 @@ describe('work that starts before its begin is answered', () => {
     const table = await declareTable(db, { name: 'u', fields });
     for (const key of 'abz') await table.put(key, { n: 1 });
     await store.admin.split('u', 'm');
-    const scan = (limit) => table.transact('', (tx) => tx.scan({ stop: 'zz', limit }));
+    // With a filter, the client counts the records, and the server does not know the limit.
+    const range = { stop: 'zz', filter: 'PageFilter(9)' };
+    const scan = (limit) => table.transact('', (tx) => tx.scan({ ...range, limit }));
     for (let i = 0; i < 2; i++) expect((await scan(2)).value).toHaveLength(2);
     await expect(scan(3)).rejects.toMatchObject({ code: 'WrongRegionException' });
   });
