@@ -106,17 +106,21 @@ export class History {
     return { tso: tso!, reads, writes: new Map([[to.key, value]]) };
   }
 
-  /** A scan of a prefix counts as a read of all its rows, whichever regions they lie in. */
+  /** A scan counts as a read of all rows between its bounds, whichever regions they lie in. */
   async inPrefix(value: string): Promise<Omit<Done, 'after'> | null> {
     const [{ table, row, key }, other] = [this.place(), this.place()];
-    const [prefix, reversed] = [other.row[0]!, this.random.chance(0.5)];
+    const prefixes = this.random.chance(0.3) ? ['a', 'z'] : [other.row[0]!];
+    const reversed = this.random.chance(0.5);
+    const [start, stop] = reversed ? ['zz', 'a'] : ['a', 'zz'];
+    const range = prefixes.length > 1 ? { start, stop } : { prefix: prefixes[0]! };
     try {
       const { tso, value: reads } = await this.connection.table(table).transact(row, async (tx) => {
         const seen = new Map([[key, (await tx.get(row))?.text('f:q') ?? null]]);
         if (this.random.chance(0.1)) await this.changeRegions(table);
-        for (let i = 0; i < ROWS; i++)
-          if (prefix + i !== row) seen.set(`${table}/${prefix}${i}`, null);
-        for (const found of await tx.scan({ prefix, reversed }))
+        for (const prefix of prefixes)
+          for (let i = 0; i < ROWS; i++)
+            if (prefix + i !== row) seen.set(`${table}/${prefix}${i}`, null);
+        for (const found of await tx.scan({ ...range, reversed }))
           seen.set(`${table}/${found.rowText}`, found.text('f:q'));
         tx.put(row, { 'f:q': value });
         return seen;

@@ -7,10 +7,10 @@ export const TXN_MUTANTS = [
     to: 'readPoint.appliedHigh === high',
   },
   {
-    name: 'transactions: a small set of rows compares only their last bytes',
+    name: 'transactions: a small set of rows compares only their lengths',
     file: 'src/base/front/row_keys.ts',
     from: 'if (at < 0) return true;',
-    to: 'if (at < row.length - 1) return true;',
+    to: 'return true;',
   },
   {
     name: 'transactions: a scan omits the rows after its region',
