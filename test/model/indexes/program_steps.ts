@@ -96,6 +96,8 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
       const expected = next.select(read.name, read.query, shape);
       reads.push([table.index(read.name).scan(read.query).toArray(), expected]);
     }
+    for (const name of indexes.filter((one) => !next.hasDuplicate(one)))
+      reads.push([table.index(name).scan().toArray(), next.select(name, {}, shape)]);
     for (const [found, expected] of reads) assert.deepEqual(plain(await found), expected);
   };
   const running = prefix
@@ -108,6 +110,19 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
   if (outcome !== null && outcome.code !== DUPLICATE) throw outcome;
   assert.equal(outcome?.code ?? null, p.refusalOf(next));
   if (outcome === null) p.model = next;
+}
+
+/** A transaction changes a record, changes it back, and adds to a counter that it had before. */
+export async function revisit(p: Program) {
+  const [{ table, shape }] = p.handles;
+  const rows = [p.r.pick(...ROWS)];
+  const choose = (kind) => {
+    const operation = p.operation(shape, rows);
+    return operation.kind === kind && operation.ttl === undefined ? operation : choose(kind);
+  };
+  const [put, increment] = [choose('put'), choose('increment')];
+  for (const operation of [put, increment]) await p.write(table, operation);
+  await transact(p, [increment, choose('replace'), put]);
 }
 
 /** Each record takes the next one's value. */

@@ -14,7 +14,7 @@ const STEPS = 12;
 const WEIGHTS = {
   write: 10, burst: 12, batch: 10, transact: 10, swap: 3, range: 2, bypass: 4, pin: 4, past: 5,
   watch: 2, expire: 14, toggle: 5, deploy: 8, retime: 8, kill: 1, crash: 1,
-  flush: 5, snapshot: 2, region: 2, copy: 1, rebuild: 3, exports: 3, migrate: 1, modify: 1,
+  revisit: 5, flush: 5, snapshot: 2, region: 2, copy: 1, rebuild: 3, exports: 3, migrate: 1, modify: 1,
 };
 const CHOICES = Object.entries(WEIGHTS).flatMap(([name, weight]) => Array(weight).fill(name));
 /** Opening a store takes longer than a program, so several programs share one. */
