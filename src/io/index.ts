@@ -12,7 +12,7 @@ export { measureSync, type SyncMeasure } from './measure_sync.ts';
 export { forwarding } from './forwarding.ts';
 export { folderlessEnv, memoryEnv, withOwnFiles } from './memory_env.ts';
 export { blockingExchange } from './real/blocking_stdio.ts';
-export { realEnv, type RealEnvOptions } from './real/env.ts';
+export { RealRandom, realEnv, type RealEnvOptions } from './real/env.ts';
 export { MemoryBuckets } from './sim/buckets.ts';
 export { SimClock, type SimClockOptions, type VirtualTime } from './sim/clock.ts';
 export { SimEnv, simEnv, type SimEnvOptions } from './sim/env.ts';

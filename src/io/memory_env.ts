@@ -13,7 +13,8 @@ export function memoryEnv(clock?: Clock): Env {
 
 /** As `memoryEnv`, for a store whose exports, imports and bulk loads mean the machine's files. */
 export function folderlessEnv(clock?: Clock): Env {
-  return { ...memoryEnv(clock), machine: realEnv({ workersMax: 0 }) };
+  const machine = realEnv({ workersMax: 0 });
+  return withOwnFiles({ ...machine, clock: clock ?? machine.clock, machine });
 }
 
 /**

@@ -23,7 +23,8 @@ class RealClock implements Clock {
   }
 }
 
-class RealRandom implements Random {
+/** For code that needs nothing else: a whole `realEnv` reads the control group's files. */
+export class RealRandom implements Random {
   int(below: number): number {
     return randomInt(below);
   }

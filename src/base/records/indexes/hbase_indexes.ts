@@ -9,7 +9,7 @@
  */
 import { LATEST, NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
 import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, equalBytes, mapKeyOf } from '../../cell/index.ts';
-import { overriding, realEnv } from '../../../io/index.ts';
+import { overriding, RealRandom } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith, failed } from '../../model/conveniences.ts';
 import { DoNotRetryIOException, AS_READY, IllegalArgumentException } from '../../model/index.ts';
@@ -258,7 +258,7 @@ class IndexedWrite {
     const { done, mutations } = await work(tx);
     if (done.processed === false) return { done, old: [] };
     const after = await tx.get(key, read);
-    const token = realEnv().random.bytes(TOKEN_BYTES);
+    const token = new RealRandom().bytes(TOKEN_BYTES);
     this.#added = this.#indexes
       .flatMap((index) => entryOf(index, after))
       .map(([index, row]) => [index, row, token]);

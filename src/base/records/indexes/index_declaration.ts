@@ -1,5 +1,5 @@
 /** Checks the indexes of a declaration, and plans the change of a descriptor that they need. */
-import { realEnv } from '../../../io/index.ts';
+import { RealRandom } from '../../../io/index.ts';
 import { INDEXED_TYPES, INDEX_ATTRIBUTE, IllegalArgumentException } from '../../model/index.ts';
 import {
   FIRST_BUILD_ATTRIBUTE,
@@ -127,7 +127,7 @@ export function withIndexes(
         families.push({ name: old.family, TTL });
     }
     if (!isRenewed) continue;
-    const id = Buffer.from(realEnv().random.bytes(4)).toString('hex');
+    const id = Buffer.from(new RealRandom().bytes(4)).toString('hex');
     stored[name] = storedIndex(index, id);
     const METADATA = {
       [INDEX_ATTRIBUTE]: isNew ? 'ready' : 'building',

@@ -34,7 +34,7 @@ export function openInMemory(
   logger: Logger,
 ): Promise<RegionServer> {
   const machine = options.env ?? folderlessEnv();
-  const env: Env = machine.fs instanceof RealFs ? { ...withOwnFiles(machine), machine } : machine;
+  const env: Env = machine.fs instanceof RealFs ? withOwnFiles({ ...machine, machine }) : machine;
   const hasFeed = given.oracle.enable_feature_binlog === true;
   // The guard against a leap of the clock protects stored data, and would defeat a faked `Date`.
   const oracle = { tso_clock_forward_threshold_second: 0, ...given.oracle };
