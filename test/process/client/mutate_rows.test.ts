@@ -1,5 +1,5 @@
 /** `mutateRows` with conditions, increments and appends, on every backend. HBase is the reference. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { codecs, declareTable } from '../../../src/index.ts';
 import type { PortableConnection, PortableTable } from '../../../src/index.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
@@ -56,6 +56,17 @@ describe.each(BACKENDS)('$name', (backend) => {
     });
   });
 
+  test('without conditions it ignores other options, as release 0.6.0 does', async () => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const tso = backend.isNative ? null : expect.any(BigInt);
+    const others = [{ durability: 'SYNC_WAL', [prefix]: 1 }, { condition: undefined }, [], 'x'];
+    for (const [i, options] of others.entries())
+      expect(await table.mutateRows([put(`f${i}`, 'x')], options)).toEqual(tso);
+    expect(await table.count({ prefix: 'f' })).toBe(others.length);
+    const warnings = warn.mock.calls.map(([text]) => text);
+    expect(warnings).toContain(`mutateRows ignores the unknown option '${prefix}'`);
+  });
+
   test('all conditions must hold, also those on rows that are not written', async () => {
     await table.put('c0', { 'f:s': 'open' }, { ts: 10 });
     const isOpen = { row: 'c0', column: 'f:s', value: 'open' };
@@ -85,6 +96,8 @@ describe.each(BACKENDS)('$name', (backend) => {
       [[{ put: 'd1', values: { 'f:n': 1n } }], undefined, 'IllegalArgumentException'],
       [[], { condition: absent }, 'IllegalArgumentException'],
       [[], [absent], 'IllegalArgumentException'],
+      [[], absent, 'IllegalArgumentException'],
+      [[], { conditions: [absent], durability: 'SYNC_WAL' }, 'IllegalArgumentException'],
       [[], { conditions: absent }, 'IllegalArgumentException'],
       [[], { conditions: [null] }, 'IllegalArgumentException'],
       [[], { conditions: [{ column: 'f:s', value: null }] }, 'IllegalArgumentException'],
