@@ -377,8 +377,12 @@ export class ClientSession {
         table === null ? toTransact(work, options) : toRegionTransact(table, target, work, options);
       return caller.transact(request, { id, session: this }, work);
     });
-    const withOutcomes = async (next: TransactStep): Promise<TransactStep> =>
-      next.state === 'work' ? { ...next, outcomes: await transaction.callAll(calls!) } : next;
+    const withOutcomes = async (next: TransactStep): Promise<TransactStep> => {
+      if (next.state !== 'work') return next;
+      const outcomes = await transaction.callAll(calls!);
+      // The client advances the store's time from the response on, and the calls may have taken long.
+      return { ...next, outcomes, nowMs: caller.nowMs };
+    };
     return this.#step(id, calls === undefined ? step : step.then(withOutcomes));
   }
 

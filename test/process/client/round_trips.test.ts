@@ -1,8 +1,10 @@
 /** The calls that a transaction makes over a socket, and the start of its work before its begin. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, orderedKey, required } from '../../../src/index.ts';
 import { Operation } from '../../../src/protocol/client/rpc/session.ts';
 import { ClientSession } from '../../../src/server/extension/session.ts';
+import { DrivenTransaction } from '../../../src/server/extension/transact.ts';
 import { BACKENDS } from '../../support/backends.ts';
 import { proxiedServer } from '../../support/proxy.ts';
 
@@ -165,6 +167,23 @@ describe('work that starts before its begin is answered', () => {
     const scan = (limit) => table.transact('', (tx) => tx.scan({ ...range, limit }));
     for (let i = 0; i < 2; i++) expect((await scan(2)).value).toHaveLength(2);
     await expect(scan(3)).rejects.toMatchObject({ code: 'WrongRegionException' });
+  });
+
+  test("counts a record's ttl from its write, however long the first read took", async () => {
+    const { db } = await warmed();
+    const [fields, ttl] = [{ n: codecs.int }, 60_000];
+    const table = await declareTable(db, { name: 'u', fields, ttl, expiry: 'record' });
+    const put = () => table.transact('a', async (tx) => tx.put('a', { n: 1 }));
+    await put();
+    using slow = vi.spyOn(DrivenTransaction.prototype, 'callAll');
+    slow.mockImplementationOnce(async function (calls) {
+      await sleep(500);
+      return this.callAll(calls);
+    });
+    const startMs = Date.now();
+    await put();
+    const deadline = parseInt((await db.table('u').get('a')).text('d::expiry'));
+    expect(deadline - ttl - startMs).toBeGreaterThan(400);
   });
 
   test('reads the columns that it names, whatever their bytes', async () => {
