@@ -79,6 +79,11 @@ export class OperationList {
     return this.#writes > 0;
   }
 
+  /** Whether an operation has started and not ended. */
+  get isRunning(): boolean {
+    return this.#running > 0;
+  }
+
   /** Whether `work` has been given the promise of an operation. */
   get hasPromised(): boolean {
     return this.#hasPromised;

@@ -91,13 +91,13 @@ export class Admission {
   admit(
     parts: readonly RegionCells[],
     options: AdmitOptions,
-    onClockWait?: () => void,
+    onClockWait?: (wait: Promise<void>) => void,
   ): Promise<void> | null {
     const { clock, memory, log, pacer, rowTimes } = this.#deps;
     const { isThrottledAfter = false, sinceMs, control, timing = NATIVE_TIMING } = options;
     const wait = rowTimes.admit(parts, timing);
     if (wait !== null) {
-      onClockWait?.();
+      onClockWait?.(wait);
       return wait;
     }
     switch (this.#obstacle(parts, isThrottledAfter, control)) {

@@ -10,32 +10,33 @@ import type { Timers } from '../../../io/index.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { StartLine } from './start_line.ts';
+import type { Starter } from './start_line.ts';
 
 export class RowLines {
   readonly #timers: Timers;
   readonly #lines = new Map<string, StartLine>();
   /** The lines that each transaction has entered. */
-  readonly #entered = new Map<object, Map<string, StartLine>>();
+  readonly #entered = new Map<Starter, Map<string, StartLine>>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
   }
 
-  /** Makes readers of the written rows wait until the transaction leaves. */
-  hold(transaction: object, written: TableRows): void {
+  /** Makes readers of the written rows wait for the transaction, at least until `wait` settles. */
+  hold(transaction: Starter, written: TableRows, wait: Promise<void>): void {
     for (const [table, { list }] of written) {
       for (const row of list) {
         const key = keyOf(table, row);
         if (!this.#lines.has(key)) this.#lines.set(key, new StartLine(this.#timers));
         const line = this.#lines.get(key)!;
         if (!line.isBusy) void this.#enter(transaction, key, line);
-        line.hold(transaction);
+        line.hold(transaction, wait);
       }
     }
   }
 
   /** Returns a promise of the transaction's start, or null if the row has no line or it has been there. */
-  join(transaction: object, table: TableState, row: Uint8Array): Promise<void> | null {
+  join(transaction: Starter, table: TableState, row: Uint8Array): Promise<void> | null {
     if (this.#lines.size === 0) return null;
     const key = keyOf(table, row);
     const line = this.#lines.get(key);
@@ -43,14 +44,14 @@ export class RowLines {
     return this.#enter(transaction, key, line);
   }
 
-  #enter(transaction: object, key: string, line: StartLine): Promise<void> | null {
+  #enter(transaction: Starter, key: string, line: StartLine): Promise<void> | null {
     const entered = this.#entered.get(transaction) ?? new Map<string, StartLine>();
     this.#entered.set(transaction, entered.set(key, line));
     return line.enter(transaction);
   }
 
   /** Idempotent. */
-  leave(transaction: object): void {
+  leave(transaction: Starter): void {
     if (this.#entered.size === 0) return;
     for (const [key, line] of this.#entered.get(transaction) ?? []) {
       line.leave(transaction);

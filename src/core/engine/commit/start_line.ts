@@ -12,8 +12,13 @@ import type { Timers } from '../../../io/index.ts';
 /** Work that computes for more time slices than this would delay the others for too long. */
 const PAUSES_MAX = 10;
 
+export interface Starter {
+  /** Whether an operation of its work is running. Otherwise the work waits for something else. */
+  readonly isOperating: boolean;
+}
+
 interface Waiter {
-  readonly transaction: object;
+  readonly transaction: Starter;
   readonly start: () => void;
   next: Waiter | null;
 }
@@ -21,11 +26,12 @@ interface Waiter {
 export class StartLine {
   readonly #timers: Timers;
   /** The transaction that started last, until it leaves or is passed over. */
-  #leader: object | null = null;
+  #leader: Starter | null = null;
   #first: Waiter | null = null;
   #last: Waiter | null = null;
   #isWatching = false;
-  #isHeld = false;
+  /** The wait during which the leader is not passed over. */
+  #hold: Promise<void> | null = null;
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -40,7 +46,7 @@ export class StartLine {
   }
 
   /** Returns null if the transaction may start at once, and otherwise a promise of its start. */
-  enter(transaction: object): Promise<void> | null {
+  enter(transaction: Starter): Promise<void> | null {
     if (this.#leader === null) {
       this.#leader = transaction;
       return null;
@@ -54,22 +60,25 @@ export class StartLine {
     });
   }
 
-  /** Keeps the transaction from being passed over, if it is the leader. */
-  hold(transaction: object): void {
-    this.#isHeld ||= transaction === this.#leader;
+  /** Keeps the transaction from being passed over until `wait` settles, if it is the leader. */
+  hold(transaction: Starter, wait: Promise<void>): void {
+    if (transaction !== this.#leader) return;
+    const end = (): void => {
+      if (this.#hold === hold) this.#hold = null;
+    };
+    const hold = (this.#hold = wait.then(end, end));
   }
 
   /** Starts the next transaction. Does nothing if this one has left, or was passed over. */
-  leave(transaction: object | null): void {
+  leave(transaction: Starter | null): void {
     if (transaction !== this.#leader) return;
-    this.#isHeld = false;
+    this.#hold = null;
     const waiter = this.#first;
     this.#leader = waiter?.transaction ?? null;
     if (waiter === null) return;
     this.#first = waiter.next;
     waiter.next = null;
     if (this.#first === null) this.#last = null;
-    else if (!this.#isWatching) void this.#watch();
     waiter.start();
   }
 
@@ -81,15 +90,17 @@ export class StartLine {
     this.#isWatching = true;
     // Outside a microtask, `afterMicrotasks` would resolve before any has run.
     await Promise.resolve();
-    while (this.#first !== null && !this.#isHeld) {
+    while (this.#first !== null) {
       const leader = this.#leader;
       for (let pauses = 0; leader === this.#leader; pauses++) {
         // One round for the work, and one for the commit.
         await afterMicrotasks();
         if (leader === this.#leader) await afterMicrotasks();
-        if (leader !== this.#leader || this.#isHeld) break;
+        if (leader !== this.#leader) break;
         // A read pauses when the time slice is over. That is no I/O, so the leader stays.
-        const pause = pauses < PAUSES_MAX ? (this.#timers.overdueTurn?.() ?? null) : null;
+        // In a busy process the slice is always over, so a leader that waits for I/O gets only one.
+        const mayPause = pauses < (leader!.isOperating ? PAUSES_MAX : 1);
+        const pause = this.#hold ?? (mayPause ? (this.#timers.overdueTurn?.() ?? null) : null);
         if (pause === null) this.leave(leader);
         else await pause;
       }

@@ -99,6 +99,10 @@ export class Attempt {
     });
   }
 
+  get isOperating(): boolean {
+    return this.#operations.isRunning;
+  }
+
   /** Lets the next transactions start, in a later microtask. Idempotent. */
   leaveLines(): void {
     const { starts, rowLines } = this.#engine.turns;
@@ -233,7 +237,8 @@ export class Attempt {
       if (outcome !== null) return outcome;
     }
     const test = early ?? this.#conflictTest(this.tested);
-    const onClockWait = (): void => this.#engine.turns.rowLines.hold(this, this.written);
+    const onClockWait = (until: Promise<void>): void =>
+      this.#engine.turns.rowLines.hold(this, this.written, until);
     return rows
       .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit), onClockWait)
       .catch(async (error: unknown) => {

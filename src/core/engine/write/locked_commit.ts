@@ -108,7 +108,7 @@ export interface WritePlan<T> extends Omit<AdmitOptions, 'control'> {
 interface Waiter {
   /** `RecentPuts#ms` when the write was called. The puts of a later millisecond are concurrent. */
   readonly recentMs: number;
-  readonly onClockWait?: () => void;
+  readonly onClockWait?: (wait: Promise<void>) => void;
   readonly onIntentWait?: () => void;
 }
 
@@ -157,7 +157,7 @@ export async function lockedCommit<T>(
       if (recentPuts.ms === recentMs && plan.tables.every(hasSameVersion)) {
         const wait = recentPuts.waitFor(parts, plan.timing ?? NATIVE_TIMING);
         if (wait !== null) {
-          onClockWait?.();
+          onClockWait?.(wait);
           await wait;
         }
       }

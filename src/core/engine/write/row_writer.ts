@@ -358,7 +358,7 @@ export class RowWriter {
     written: TableRows,
     wait: Promise<void> | null,
     makePlan: () => WritePlan<T>,
-    onClockWait: () => void,
+    onClockWait: (wait: Promise<void>) => void,
   ): Promise<T> {
     const waits = [wait];
     for (const [table, { list }] of written) {
@@ -387,16 +387,16 @@ export class RowWriter {
   #commitAfter<T>(
     keys: readonly string[],
     makePlan: () => WritePlan<T>,
-    onClockWait?: () => void,
+    onClockWait?: (wait: Promise<void>) => void,
   ): Promise<T> {
     const queues = this.#queues;
     const recentMs = this.#queue.recentPuts.ms;
     return queues.run(keys, 0, (place) => {
       const waiter = {
         recentMs,
-        onClockWait: () => {
+        onClockWait: (wait: Promise<void>) => {
           queues.park(place);
-          onClockWait?.();
+          onClockWait?.(wait);
         },
         onIntentWait: () => queues.stepAside(place),
       };

@@ -94,3 +94,39 @@ test('commits that wait for the clock delay only the readers of their rows', () 
       results.reduce((sum, { value }) => sum + value, 1n),
     );
   }));
+
+test('work that waits for a timer keeps its place through only one pause of a busy process', () =>
+  onStore(4, async (db, { timers }) => {
+    let pauses = 0;
+    timers.overdueTurn = () => (pauses++, new Promise((resolve) => timers.soon(resolve)));
+    const waiting = db.transact(() => timers.sleep(1000));
+    const next = db.transact(async (tx) => {
+      await tx.table('t').get('a');
+      return pauses;
+    });
+    pauses = 0;
+    // The other pause is that of the get.
+    expect((await next).value).toBe(2);
+    await waiting;
+  }));
+
+test('a commit that waits for the clock and then for a fence delays no reader of its row', () =>
+  onStore(5, async (db, { timers, clock }) => {
+    const fields = { balance: required(codecs.long) };
+    const table = await declareTable(db, { name: 'a', fields, ...TABLES["expiry: 'record'"] });
+    await table.put('hot', { balance: 0n });
+    const writes = Array.from({ length: 2 * COUNT }, () =>
+      table.transact('hot', (tx) => tx.increment('hot', { balance: 1n })),
+    );
+    await timers.sleep(5);
+    // The lease of a backup schedule stops all writes in this way.
+    const { admission } = db.engine.queue;
+    const lifted = timers.sleep(5000).then(() => void (admission.fence = null));
+    admission.fence = { tryPass: () => false, wait: () => lifted };
+    const startMs = clock.monotonicMs();
+    const { value } = await table.transact('hot', (tx) => tx.get('hot'));
+    expect(clock.monotonicMs() - startMs).toBeLessThan(1000);
+    expect(value.balance).toBeLessThan(2 * COUNT);
+    await Promise.all(writes);
+    expect((await table.get('hot')).balance).toBe(BigInt(2 * COUNT));
+  }));
