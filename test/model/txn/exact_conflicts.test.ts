@@ -72,6 +72,6 @@ test('a write that is flushed while the test reads files is found, with no furth
     await db.admin.flush('t');
     await reading;
     expect(conflicts.update()).toBeNull();
-    expect([...conflicts.found.get(state).rows.keys()]).toEqual(['b']);
+    expect([...conflicts.found.get(state).byKey.keys()]).toEqual(['b']);
   });
 });
