@@ -2,7 +2,7 @@
  * Fuzz targets for the readers of files. Checksums are recomputed over each input: otherwise no
  * mutation would get past them to the parser.
  */
-import { readResult, MessageFault } from '../../../src/tools/transfer/formats/result_message.ts';
+import { MessageFault, ResultReader } from '../../../src/tools/transfer/formats/result_message.ts';
 import { readSequenceFile } from '../../../src/tools/transfer/formats/sequence_file.ts';
 import assert from 'node:assert';
 import { readTextCells } from '../../../src/tools/transfer/formats/text_source.ts';
@@ -75,7 +75,7 @@ export const sequencefile: FuzzTarget = {
     await unlessRefused(async () => {
       for await (const records of readSequenceFile(env, '/f')) {
         try {
-          for (const { value } of records) readResult(value, () => undefined);
+          for (const { value } of records) new ResultReader().add(value);
         } catch (error) {
           if (!(error instanceof MessageFault)) throw error;
         }

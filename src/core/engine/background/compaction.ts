@@ -50,7 +50,7 @@ export interface CompactionOrder {
   readonly isMajor: boolean;
   /**
    * The delete markers that survive a compaction of all files. `none` is HBase's rule. A table that
-   * is being exported keeps recent ones too, except in a major compaction that was requested.
+   * is being exported keeps recent ones too, except in a compaction that was requested.
    */
   readonly keptMarkers: 'none' | 'recent' | 'all';
   /** The time by which markers age and leases end. Default: the confirmed time. */
@@ -282,8 +282,10 @@ export class Compaction {
     const { table, family } = this.place;
     if (settings.keepsMarkers && (cause === 'writes' || cause === 'chore')) return 0;
     const nowMs = this.#confirmedMs;
+    // A program may request a compaction so that markers hide no later put. A split's is minor.
+    const isRequested = cause === 'client' || cause === 'request' || (cause === 'user' && isMajor);
     const isForExports =
-      (!isMajor || cause === 'chore') &&
+      !isRequested &&
       !table.holdsEntries(family.settings.name) &&
       isExported(manifest, table, nowMs);
     const keptMs = isForExports ? EXPORTED_MARKERS_KEPT_MS : MARKERS_KEPT_MS;

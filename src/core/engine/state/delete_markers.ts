@@ -18,6 +18,7 @@ export const EXPORTED_MARKERS_KEPT_MS: number = 8 * 24 * 3_600_000;
 
 /** @internal Tells an incremental export whether the table still has all its deletes. */
 export interface DeleteHistory {
+  readonly storeId: string;
   readonly createdTso: bigint;
   /** Every delete after this TSO has its marker. */
   readonly purgedTso: bigint;
@@ -35,8 +36,11 @@ export async function recordExport(
   tables: readonly (TableState | undefined)[],
   nowMs: number,
 ): Promise<(DeleteHistory | null)[]> {
+  const { storeId } = manifest.store;
   const histories = tables.map((table) =>
-    table ? { createdTso: table.createdTso, purgedTso: findPurgedTso(manifest, table) } : null,
+    table
+      ? { storeId, createdTso: table.createdTso, purgedTso: findPurgedTso(manifest, table) }
+      : null,
   );
   const edits = tables.flatMap((table) =>
     table ? [put('setting', { name: EXPORTED + table.id, value: `${nowMs}` })] : [],

@@ -79,7 +79,7 @@ export interface ServerConnection
   /** @internal See `EmbeddedConnection#recordExport`. */
   recordExport(
     tables: readonly string[],
-  ): Promise<(Record<'createdTso' | 'purgedTso', bigint> | null)[]>;
+  ): Promise<({ storeId: string; createdTso: bigint; purgedTso: bigint } | null)[]>;
   /**
    * Returns the change feed: durable commits in TSO order. Throws ConnectionException if the socket
    * is lost: continue from the last commit's TSO + 1.

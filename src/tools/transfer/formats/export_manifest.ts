@@ -4,13 +4,16 @@
  *     format "cellar-export", version 1; 2 if a folder has an encoded name (disk_names.ts);
  *                    3 if CSV has an escaped family name (text_cells.ts)
  *     id             16 hex digits
+ *     storeId        of the source, if it tells
  *     tso, time      the moment that was exported
  *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
  *     options        what was asked for; the range is startTime, sinceTso, endTime (export_chain.ts)
- *     tables         name, dir, schema, rows, cells, puts, deletes, isIncremental,
+ *     tables         name, dir, schema, rows, cells, puts, deletes, isIncremental, isNew,
  *                    files: path, sizeBytes, crc32, rows, cells
  *     notes          remarks for the reader
- *     warnings       what the export lacks. Releases up to 0.6.0 ignore it, sinceTso and isIncremental.
+ *     warnings       what the export lacks
+ *
+ * Releases up to 0.6.0 ignore storeId, sinceTso, isIncremental, isNew and warnings.
  */
 import type { Env } from '../../../io/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
@@ -47,6 +50,8 @@ export interface ExportedTable {
   readonly deletes: number;
   /** Set if the table's export has only the changes since an earlier one. */
   readonly isIncremental?: true;
+  /** Set if the table is exported whole, because the earlier export lacks it. */
+  readonly isNew?: true;
   readonly files: readonly ExportedFile[];
 }
 
@@ -55,6 +60,8 @@ export interface ExportManifest {
   readonly format: string;
   readonly version: number;
   readonly id: string;
+  /** The id of the exported store. Apache HBase and servers up to 0.6.0 give none. */
+  readonly storeId?: string;
   readonly createdMs: number;
   readonly tso: string;
   readonly time: string;

@@ -17,7 +17,7 @@ import {
   readCell,
   varintSize,
 } from '../../../protocol/wire/index.ts';
-import { BlockBuilder, CELL_OVERHEAD, cellsIn } from './cell_block.ts';
+import { BlockBuilder, CELL_OVERHEAD } from './cell_block.ts';
 
 const FIELD_CELL = 1;
 const FIELD_STALE = 4;
@@ -47,13 +47,6 @@ export class ResultWriter {
 /** The message is not a valid Result. The file's reader adds the path and offset. */
 export class MessageFault extends Error {
   override readonly name = 'MessageFault';
-}
-
-/** Passes each cell of a delimited Result to `take`, as a KeyValue. Throws MessageFault. */
-export function readResult(buf: Uint8Array, take: (keyValue: Uint8Array) => void): void {
-  const reader = new ResultReader();
-  reader.add(buf);
-  for (const cell of cellsIn(reader.block.take())) take(cell);
 }
 
 /** The tags of a Cell's fields: the number, and the wire type. */

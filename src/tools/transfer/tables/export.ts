@@ -313,8 +313,10 @@ async function exportAll(
     ])
     .filter((warning) => warning !== null)
     .concat(run.warnings);
+  const storeId = run.scans.find((scan) => scan.storeId !== undefined)?.storeId;
   return writeExportManifest(env, out, {
     id,
+    ...(storeId !== undefined && { storeId }),
     createdMs: env.clock.nowMs(),
     tso: String(moment.tso),
     time: new Date(moment.ms).toISOString(),
@@ -452,6 +454,7 @@ function tableOf(table: TableDescription, all: readonly Part[]): ExportedTable {
     puts,
     deletes: cells - puts,
     ...(parts[0]!.source.isIncremental && { isIncremental: true }),
+    ...(parts[0]!.source.isNew && { isNew: true }),
     files: parts.flatMap((part) => part.files),
   };
 }

@@ -42,7 +42,7 @@ import { SKIP_WAL } from '../../../base/mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { DeferredRows } from './deferred_rows.ts';
 import { chooseTables, createTable, describeGaps, isSameImport } from './import_targets.ts';
-import { missingTables, specOf } from './import_targets.ts';
+import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen, TargetOptions } from './import_targets.ts';
 import { LeftOutMarkers } from './markers.ts';
 import { commitPlainPuts, isSameRow } from './plain_puts.ts';
@@ -146,7 +146,7 @@ export async function importTables(
       .filter((one) => isSameImport(one, entry))
       .flatMap((one, i) => [
         ...warnings.get(one.source)!,
-        ...describeGaps(one, i === 0, missing.has(one.target)),
+        ...describeGaps(one, sources.at(-1)!, i === 0, missing.has(one.target)),
       ]);
     return {
       table: entry.target,
@@ -228,6 +228,7 @@ class TableImport {
   readonly #work: Work;
   readonly #source: ImportSource;
   readonly #from: SourceTable;
+  readonly #exported: ExportedTable | undefined;
   readonly #target: string;
   readonly #options: ImportOptions;
   readonly #written: ImportContext['written'];
@@ -256,6 +257,7 @@ class TableImport {
     this.#work = work;
     this.#source = source;
     this.#from = table;
+    this.#exported = exportedOf(chosen);
     this.#target = target;
     this.#options = options;
     this.#deferred = deferred.get(target) ?? null;
@@ -284,7 +286,7 @@ class TableImport {
       throw new TableNotEnabledException(`cannot import into ${this.#target}: it is disabled`);
     }
     const has = (family: string): boolean => families.some(({ name }) => name === family);
-    const exported = this.#exported();
+    const exported = this.#exported;
     const isSettled =
       exported === undefined
         ? this.#options.skipVerify === true || this.#loadingStore() !== null
@@ -337,21 +339,16 @@ class TableImport {
     // A table without rows has no folder.
     if (this.#from.files.length === 0) return;
     const { cells } = await admin.bulkLoad(this.#target, this.#from.dir);
-    const counted = this.#exported();
+    const counted = this.#exported;
     this.#writer.puts = counted?.puts ?? cells;
     this.#writer.deletes = counted?.deletes ?? 0;
-  }
-
-  /** Returns the table's entry in the export's manifest. */
-  #exported(): ExportedTable | undefined {
-    return this.#source.manifest?.tables.find(({ name }) => name === this.#from.name);
   }
 
   async #writeAll(): Promise<void> {
     const began = this.#progress();
     for (const [index, file] of this.#from.files.entries()) {
       if (index < began.file) {
-        this.#resumed += this.#exported()?.files[index]?.cells ?? 0;
+        this.#resumed += this.#exported?.files[index]?.cells ?? 0;
         continue;
       }
       await this.#writeFile(index, file, index === began.file ? began.cells : 0);

@@ -9,6 +9,7 @@ import {
 } from '../../../base/model/index.ts';
 import type { PortableConnection, TableSchema, TableSpec } from '../../../base/model/index.ts';
 import { checkChain } from '../formats/export_chain.ts';
+import type { ExportedTable } from '../formats/export_manifest.ts';
 import type { ImportSource, SourceTable } from '../formats/import_source.ts';
 
 /** The options of an import that choose its tables. */
@@ -82,28 +83,49 @@ export function chooseTables(sources: readonly ImportSource[], options: TargetOp
       chain.map(({ source }) => source),
     );
   }
-  return chosen;
+  // A whole table replaces its earlier exports: it may lack the deletes of their rows.
+  return chosen.filter(
+    (one, i) =>
+      !chosen
+        .slice(i + 1)
+        .some((later) => isSameImport(one, later) && exportedOf(later)?.isNew === true),
+  );
 }
+
+/** Returns the table's entry in the manifest of its export. */
+export const exportedOf = ({
+  source,
+  table,
+}: Pick<Chosen, 'source' | 'table'>): ExportedTable | undefined =>
+  source.manifest?.tables.find(({ name }) => name === table.name);
 
 /**
  * Returns the warnings that the export has recorded, and those about what else a copy lacks.
  * `isFirst`: no earlier export of the table is imported. `isCreated`: the import makes the table.
+ * `last` is the last source of the import.
  */
 export function describeGaps(
-  { source, table }: Chosen,
+  one: Chosen,
+  last: ImportSource,
   isFirst: boolean,
   isCreated: boolean,
 ): string[] {
-  const { dir, manifest } = source;
-  const exported = manifest?.tables.find(({ name }) => name === table.name);
+  const { dir, manifest } = one.source;
+  const exported = exportedOf(one);
   if (manifest === null || exported === undefined) return [];
-  const others = manifest.tables.filter((one) => one !== exported);
+  const others = manifest.tables.filter((other) => other !== exported);
   // A warning names its table. One about a table that was dropped applies to the whole export.
   const recorded = (manifest.warnings ?? []).filter(
     (text) => !others.some(({ name }) => text.includes(`table ${name} `)),
   );
   if (isFirst && isCreated && exported.isIncremental === true) {
     recorded.push(`it has only changes of table ${exported.name}: import the full export with it`);
+  }
+  // An export reports only the drop of a table that its earlier export has.
+  if (exported.isNew === true && exportedOf({ ...one, source: last }) === undefined) {
+    recorded.push(
+      `table ${exported.name} is missing from ${last.dir}: if it was dropped, drop its copy too`,
+    );
   }
   if (!isFirst && manifest.options['raw'] !== true) {
     recorded.push(`it has no deletes of table ${exported.name}: export with --since`);

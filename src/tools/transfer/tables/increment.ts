@@ -25,6 +25,9 @@ export interface TableScan {
   readonly changes: ChangeBounds | null;
   /** A copy needs an earlier export of the table. */
   readonly isIncremental: boolean;
+  /** The earlier export lacks the table. */
+  readonly isNew: boolean;
+  readonly storeId: string | undefined;
   readonly warning: string | null;
   /** Applies if the scan finds no cell. */
   readonly warningIfEmpty: string | null;
@@ -49,10 +52,9 @@ export async function planScans(
       endMs < createdMs
         ? `the range ends at ${timeText(endMs)}, before table ${table.name} existed: give dates, or milliseconds and not seconds`
         : null;
-    return {
-      ...planScan({ isHBase: isOnHBase(store), table, history, earlier }, scan),
-      warningIfEmpty,
-    };
+    const isNew = earlier?.tables.every(({ name }) => name !== table.name) === true;
+    const source = { isHBase: isOnHBase(store), table, history, earlier, isNew };
+    return { ...planScan(source, scan), isNew, storeId: history?.storeId, warningIfEmpty };
   });
 }
 
@@ -75,13 +77,16 @@ interface Source {
   readonly table: TableSchema;
   readonly history: DeleteHistory | null;
   readonly earlier: ExportManifest | null;
+  readonly isNew: boolean;
 }
 
-function planScan(source: Source, scan: RangedScan): Omit<TableScan, 'warningIfEmpty'> {
-  const { isHBase, table, history, earlier } = source;
+function planScan(
+  source: Source,
+  scan: RangedScan,
+): Omit<TableScan, 'isNew' | 'storeId' | 'warningIfEmpty'> {
+  const { isHBase, table, history, earlier, isNew } = source;
   const { min, max } = scan.timeRange ?? { min: 0n, max: LATEST };
   const unbounded = { ...scan, timeRange: { min: 0n, max } };
-  const isNew = earlier?.tables.every(({ name }) => name !== table.name) === true;
   if (min === 0n || isNew) {
     return { scan: isNew ? unbounded : scan, changes: null, isIncremental: false, warning: null };
   }
@@ -121,6 +126,9 @@ function describeLostDeletes(
     if (isKept) return null;
     const server = isHBase ? 'Apache HBase' : 'this release of the server';
     return `${lacks}, because ${server} does not report purged markers: set KEEP_DELETED_CELLS => true on its families`;
+  }
+  if ((earlier?.storeId ?? history.storeId) !== history.storeId) {
+    return `${lacks} and rows, because the earlier export is of another store: ${REMEDY}`;
   }
   const tso =
     earlier !== null && history.createdTso > history.purgedTso

@@ -1,6 +1,6 @@
 /** A chain of exports gives a copy that equals its source, or says why it does not. */
 import { describe, expect, test } from 'vitest';
-import { codecs, declareTable } from '../../../../src/index.ts';
+import { codecs, declareTable, open } from '../../../../src/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
@@ -125,6 +125,29 @@ describe('since', () => {
       expect(warnings).toEqual([expect.stringMatching(/table t was dropped/)]);
     }));
 
+  test('warns if the earlier export is of another store', () =>
+    onTable(async ({ store, env, save }) => {
+      await store.backups.fork('/fork');
+      await store.table('t').put('c', { 'f:q': 'c' });
+      await save('/0');
+      await using fork = await open('/fork', { env });
+      const { warnings } = await exportTables(fork, env, ['t'], '/1', { since: '/0' });
+      expect(warnings).toEqual([expect.stringMatching(/another store.*take a full export/)]);
+    }));
+
+  test('succeeds on a full disk, and leaves the store writable', () =>
+    onTable(async ({ store, env, save }) => {
+      await save('/0');
+      await store.table('t').delete('a');
+      let refused = 0;
+      env.fs.failWhen = ({ kind, path }) =>
+        kind === 'write' && /^\/data\/.*manifest/i.test(path) && ++refused > 0 ? 'full' : null;
+      expect((await save('/1', { since: '/0' })).tables[0]!.deletes).toBe(2);
+      expect(refused).toBeGreaterThan(0);
+      env.fs.failWhen = null;
+      await store.admin.flush('t');
+    }));
+
   test('refuses what cannot continue the earlier export', () =>
     onTable(async ({ env, save }) => {
       await save('/part', { prefix: 'a' });
@@ -163,6 +186,24 @@ describe('delete markers', () => {
       await keepBusy(scene);
       expect(await markersOf(scene.store)).toBe(0);
       expect((await scene.save('/1', { since: '/0' })).warnings?.[0]).toMatch(LACKS);
+    }));
+
+  test('are purged by a minor compaction on request, so that they hide no later put', () =>
+    onTable(async ({ store, save }) => {
+      const table = store.table('t');
+      await store.admin.modifyFamily('t', {
+        name: 'f',
+        CONFIGURATION: { 'hbase.hstore.compaction.min': '2' },
+      });
+      store.engine.background.turnCompactions(false);
+      await save('/0');
+      await store.admin.flush('t');
+      await table.delete('a', { families: ['f'] });
+      await store.admin.flush('t');
+      await store.admin.compact('t');
+      await table.put('a', { 'f:q': 'late' }, { ts: 5n });
+      expect(await table.get('a', { columns: ['f'] })).not.toBeNull();
+      expect((await save('/1', { since: '/0' })).warnings?.[0]).toMatch(LACKS);
     }));
 
   const losses: Record<string, (store: StoreConnection) => Promise<unknown>> = {
@@ -249,6 +290,23 @@ describe('an import of several exports', () => {
       await save('/2', { since: '/0' });
       await load(['/0', '/1', '/2']);
       await expectEqual(store);
+    }));
+
+  test('takes only the last export of a table that their full export lacks', () =>
+    onTable(async ({ store, env, save, load }) => {
+      await store.admin.createTable({ name: 'u', families: ['f'] });
+      await exportTables(store, env, ['u'], '/0');
+      await save('/1', { since: '/0' });
+      await store.admin.truncateTable('t');
+      await store.table('t').put('c', { 'f:q': 'c' });
+      await save('/2', { since: '/0' });
+      const options = { ...COPY, tables: ['t'] };
+      expect((await load(['/0', '/1', '/2'], options))[0]!.warnings).toBeUndefined();
+      await expectEqual(store);
+
+      await exportTables(store, env, ['u'], '/3', { since: '/0' });
+      const [done] = await load(['/0', '/1', '/2', '/3'], options);
+      expect(done!.warnings).toEqual([expect.stringMatching(/table t is missing from \/3/)]);
     }));
 
   test('warns if a new table gets only changes', () =>

@@ -5,8 +5,9 @@ import { describe, expect, test } from 'vitest';
 import {
   ResultWriter,
   keyValueOf,
-  readResult,
+  ResultReader,
 } from '../../../../src/tools/transfer/formats/result_message.ts';
+import { cellsIn } from '../../../../src/tools/transfer/formats/cell_block.ts';
 import {
   SequenceFileWriter,
   readSequenceFile,
@@ -26,6 +27,12 @@ async function put(env: Env, bytes: Uint8Array): Promise<void> {
   const handle = await env.fs.open('file', 'create');
   await handle.write(bytes, 0);
   await handle.close();
+}
+
+function readResult(message: Uint8Array, take: (cell: Uint8Array) => void): void {
+  const reader = new ResultReader();
+  reader.add(message);
+  for (const cell of cellsIn(reader.block.take())) take(cell);
 }
 
 async function recordsOf(env: Env) {
