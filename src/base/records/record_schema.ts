@@ -149,7 +149,11 @@ export class RecordSchema {
     if (key === undefined || (Array.isArray(parts) && parts.length === key.parts.length)) {
       return this.row(parts);
     }
-    return boundOfParts(key.prefix(parts), bound, sides);
+    const row = boundOfParts(key.prefix(parts), bound, sides);
+    // A split cuts a text before its final zero. No key lies between the two, so an upper bound
+    // omits the zero, and is then the end of a region and not a row of the next.
+    const isUpper = (bound === 'stop') !== (sides.reversed === true);
+    return isUpper && row.at(-1) === 0 ? row.subarray(0, -1) : row;
   }
 
   /** Returns the options with their bounds as row keys. */

@@ -112,6 +112,23 @@ test.each(WAYS)('typed scans, counts and pages name bounds too, on %s', async (w
   ]).toEqual([3, REFUSED, 2, REFUSED, 3]);
 });
 
+test('a typed scan may stop before the first part with which the next region begins', async () => {
+  const db = await reach('open');
+  const key = orderedKey('text', 'int');
+  const table = await declareTable(db, { name: 'bank', key, fields: { name: codecs.text } });
+  for (const prefix of ['b', 'c']) await table.put([prefix, 1], { name: prefix });
+  // DelimitedKeyPrefixRegionSplitPolicy cuts a key before its delimiter.
+  await db.admin.split('bank', key.prefix(['c']).subarray(0, -1));
+  const { value } = await table.transact(['b'], (tx) =>
+    Promise.all([
+      tx.count({ start: ['b'], stop: ['c'] }),
+      tx.count({ start: ['c'], startInclusive: false, reversed: true }),
+      tx.count({ stop: ['c'], stopInclusive: true }).catch((error) => error.code),
+    ]),
+  );
+  expect(value).toEqual([1, 1, REFUSED]);
+});
+
 test('a transaction that names its region is bound to it too', async () => {
   const db = await splitTable('open');
   const [{ encodedName: region }] = await db.regions('t');
