@@ -16,6 +16,7 @@ const LOADER = 'loader.cjs';
 const MAIN = 'core.cjs';
 const BUNDLE_FILE = /^core(\.\w+)?\.cjs$/;
 const TOOL_FLAG = /--(inspect|enable-source-maps|experimental-test-coverage)/;
+const PRELOAD = /(?<!\S)(-r|--require|--import|--(experimental-)?loader)[= ]+("[^"]*"|\S+)/g;
 /** The compilation is killed after this time, so an older lock is that of a killed process. */
 const COMPILE_MS_MAX = 60_000;
 
@@ -62,7 +63,10 @@ export function keepLibraryCode(loader: Loader): void {
     mkdirSync(lock);
     const program = 'require(process.argv[1]).compileLibrary(process.argv[2])';
     const args = ['-e', program, path.join(folder, LOADER), folder];
-    const options = { stdio: 'ignore', timeout: COMPILE_MS_MAX, windowsHide: true } as const;
+    // The child needs V8's flags, which the code records, but must not run preloaded modules.
+    const NODE_OPTIONS = process.env['NODE_OPTIONS']?.replaceAll(PRELOAD, '');
+    const env = { ...process.env, NODE_OPTIONS };
+    const options = { env, stdio: 'ignore', timeout: COMPILE_MS_MAX, windowsHide: true } as const;
     process.getBuiltinModule('node:child_process').execFileSync(process.execPath, args, options);
     rmSync(lock, { recursive: true });
   } catch {

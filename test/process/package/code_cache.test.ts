@@ -67,6 +67,16 @@ test('only cellardb/testing writes it, and twenty workers that start at once wri
   expect(await run({ flags: ['--no-opt'] })).toEqual({ ...plain, isRequired: false });
 });
 
+test('the process that writes it does not run what NODE_OPTIONS preloads', async () => {
+  const { runTest, mainCode } = install();
+  const preload = path.join(scratchFolder(), 'preload.cjs');
+  fs.writeFileSync(preload, `require('fs').appendFileSync(__filename + '.runs', 'run ');`);
+  const NODE_OPTIONS = `--require "${preload}" --max-old-space-size=999`;
+  await runTest({ env: { ...process.env, NODE_OPTIONS } });
+  expect(fs.readFileSync(`${preload}.runs`, 'utf8')).toBe('run ');
+  expect(fs.existsSync(mainCode())).toBe(true);
+});
+
 test('a damaged or stale cache is not used, and is written again', async () => {
   const { bundle, run, runTest, mainCode } = install();
   const { message } = await runTest();
