@@ -32,9 +32,13 @@ export class RewindableStore extends StoreConnection {
     this.#keptTso = image.tso;
     const { knobs } = this.transactions;
     let { version } = this.transactions;
+    let isFirst = true;
     return async () => {
       await this.#settled();
       const old = this.#now.store;
+      // No test has run yet, so these are the pins and TSOs of a later `beforeAll`.
+      if (isFirst) image.keepReads(old.engine);
+      isFirst = false;
       if (version === old.transactions.version && image.rewind(old.engine)) return;
       this.#now.store = await image.open(
         async (engine) =>

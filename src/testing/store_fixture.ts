@@ -23,6 +23,9 @@ export interface StoreFixture<T = unknown> {
   readonly value: T;
 }
 
+/** For each open fixture whose tests have begun, a function that sets its clock back. */
+const RUNNING = new Map<() => void, TestClock | undefined>();
+
 /**
  * Opens a store in memory before all tests, returns it to what `setUp` left before each, and closes
  * it after all. The handles that `setUp` made stay valid. Not for concurrent tests.
@@ -33,20 +36,28 @@ export function storeFixture<T = undefined>(
 ): StoreFixture<T> {
   const { setUp, clock, ...store } = options;
   let db: RewindableStore | null = null;
-  let ready: { readonly value: T; reset(): Promise<void> } | null = null;
+  let ready: { readonly value: T; rewind(): Promise<void> } | null = null;
+  let startMs = 0;
+  const setClockBack = (): void => {
+    if (clock instanceof TestClock) clock.returnTo(startMs);
+  };
   hooks.beforeAll(async () => {
+    // In a nested `describe`, the clock is where the last test of an outer fixture left it.
+    for (const [setBack, other] of RUNNING) if (other === clock) setBack();
     db = new RewindableStore(await open(undefined, { ...store, env: folderlessEnv(clock) }));
     const value = (await setUp?.(db)) as T;
-    const rewind = await db.mark();
-    const nowMs = clock?.nowMs() ?? 0;
-    const reset = (): Promise<void> => {
-      if (clock instanceof TestClock) clock.returnTo(nowMs);
-      return rewind();
-    };
-    ready = { value, reset };
+    ready = { value, rewind: await db.mark() };
+    startMs = clock?.nowMs() ?? 0;
   });
-  hooks.beforeEach(async () => ready?.reset());
-  hooks.afterAll(async () => db?.close());
+  hooks.beforeEach(async () => {
+    if (ready === null) return;
+    RUNNING.set(setClockBack, clock);
+    setClockBack();
+    await ready.rewind();
+  });
+  hooks.afterAll(async () => {
+    await db?.close().finally(() => RUNNING.delete(setClockBack) && setClockBack());
+  });
   return {
     get db(): StoreConnection {
       return db ?? refuseEarlyUse();

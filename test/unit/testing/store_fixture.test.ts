@@ -13,8 +13,8 @@ async function seeded(db) {
   return db.table('t');
 }
 
-/** Returns a fixture that has run its `setUp`, and the hook that resets it. */
-async function start(options) {
+/** Returns a fixture that has run its `setUp`, a later `beforeAll` and one reset, and its hooks. */
+async function start(options, beforeAll) {
   const hooks = {};
   const keep = (name) => (hook) => (hooks[name] = hook);
   const fixture = storeFixture(
@@ -24,8 +24,9 @@ async function start(options) {
   expect(() => fixture.value).toThrow('use it within a test');
   await hooks.start();
   onTestFinished(hooks.end);
+  await beforeAll?.(fixture.db);
   await hooks.reset();
-  return { db: fixture.db, value: fixture.value, reset: hooks.reset };
+  return { db: fixture.db, value: fixture.value, reset: hooks.reset, end: hooks.end };
 }
 
 const rowsOf = async (table) => (await table.scan().toArray()).map((row) => row.rowText);
@@ -49,6 +50,35 @@ describe.each([
       expect(await rowsOf(table)).toEqual(['seed']);
     }
     expect(setUp).toHaveBeenCalledOnce();
+  });
+
+  test('keeps a pin and a TSO of a later beforeAll before the writes of every test', async () => {
+    let pin, asOf;
+    const options = { setUp: seeded, clock: new TestClock(), historyRetentionMs: 1000 };
+    const { db, value, reset } = await start(options, async (opened) => {
+      [asOf, pin] = [await opened.tso(), await opened.snapshot()];
+    });
+    for (let i = 0; i < 2; i++) {
+      await value.put('new', V);
+      expect([await rowsOf(pin.table('t')), await value.count({ asOf })]).toEqual([['seed'], 1]);
+      options.clock.advance(2000);
+      expect(await rowsOf(pin.table('t'))).toEqual(['seed']);
+      await disturb(db);
+      await reset();
+    }
+  });
+
+  test.each(['TestClock', 'Date'])('keeps no time of a later beforeAll: %s', async (kind) => {
+    fakeDate();
+    const clock = kind === 'Date' ? undefined : new TestClock();
+    const { value } = await start({ setUp: seeded, clock }, async (db) => {
+      if (clock) clock.advance(2 * DAY_MS);
+      else vi.setSystemTime(Date.now() + 2 * DAY_MS);
+      await db.tso();
+      await disturb(db);
+    });
+    vi.useRealTimers();
+    expect(await rowsOf(value)).toEqual(['seed']);
   });
 
   test('does not let a counter remember a TSO that is issued again', async () => {
@@ -152,6 +182,19 @@ test('a reset after reads and commits alone replaces only the memstores that wer
   await db.snapshot();
   await reset();
   expect([versionOf('t') === t, versionOf('u') === u]).toEqual([true, false]);
+});
+
+test('a fixture takes over no time from the tests of another one on its clock', async () => {
+  const clock = new TestClock(1e12);
+  const outer = await start({ setUp: seeded, clock });
+  clock.advance(2 * DAY_MS);
+  const inner = await start({ setUp: seeded, clock });
+  expect([clock.nowMs(), await rowsOf(outer.value)]).toEqual([1e12, ['seed']]);
+  clock.advance(DAY_MS);
+  await inner.end();
+  await outer.end();
+  await start({ clock });
+  expect(clock.nowMs()).toBe(1e12);
 });
 
 test('a large seed is flushed once, and not by each test that alters its table', async () => {

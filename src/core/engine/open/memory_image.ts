@@ -11,6 +11,7 @@ import type { Clock } from '../../../io/index.ts';
 import { Manifest } from '../../../storage/manifest/index.ts';
 import type { NoncesRecord } from '../../../storage/manifest/index.ts';
 import type { Region } from '../../../storage/region/index.ts';
+import { physicalMsOf } from '../../../storage/tso/index.ts';
 import type { TsoKnobs } from '../../../storage/tso/index.ts';
 import type { SavedRowTimes } from '../commit/row_times.ts';
 import type { FrozenMemstores } from '../install/region_edits.ts';
@@ -21,6 +22,8 @@ import type { MemoryStore } from './in_memory.ts';
 
 /** A table with more memstore than this is flushed once, or each test's alter would flush it again. */
 const UNFLUSHED_BYTES_MAX = 2 * 1024 * 1024;
+/** A wall clock that gains more than this on the monotonic one is faked. */
+const DRIFT_MS_MAX = 100;
 
 interface RegionImage extends Pick<Region, 'newestHigh' | 'newestLow'> {
   readonly frozen: FrozenMemstores;
@@ -33,10 +36,11 @@ export class MemoryImage {
   readonly #fs: SimFs;
   readonly #records: ReturnType<Manifest['capture']>;
   readonly #regions = new Map<number, RegionImage>();
-  readonly #cursor: bigint;
+  #cursor: bigint;
   readonly #nowMs: number;
+  readonly #monotonicMs: number;
   readonly #rowTimes: SavedRowTimes;
-  readonly #holds: ReadonlyMap<PastHold, number>;
+  #holds: ReadonlyMap<PastHold, number>;
   readonly #nonces: readonly NoncesRecord[];
   /** The engine that last equalled the image, and what `rewind` could not undo in it. */
   #last: { readonly knobs: TsoKnobs; readonly nonceCount: number };
@@ -57,6 +61,7 @@ export class MemoryImage {
     this.tso = engine.readPoint.appliedTso;
     this.#cursor = oracle.cursor();
     this.#nowMs = oracle.nowMs() - oracle.knobs.tso_time_offset_debug_mode;
+    this.#monotonicMs = env.clock.monotonicMs();
     this.#rowTimes = engine.queue.rowTimes.save();
     this.#holds = engine.pins.save();
     const nonces = engine.nonces.checkpoint([], this.tso);
@@ -76,6 +81,18 @@ export class MemoryImage {
     await engine.installer.whenRecorded();
     await engine.sync();
     return new MemoryImage(engine);
+  }
+
+  /**
+   * Adds the TSOs and unnamed pins that the imaged engine has issued since, unless it has committed
+   * or a test's clock has moved its time.
+   */
+  keepReads({ env, readPoint, oracle, pins }: RegionServer): void {
+    const steadyMs = this.#nowMs + env.clock.monotonicMs() - this.#monotonicMs + DRIFT_MS_MAX;
+    const latestMs = Math.max(physicalMsOf(this.#cursor), Math.min(oracle.nowMs(), steadyMs));
+    if (readPoint.appliedTso !== this.tso || oracle.physicalMs > latestMs) return;
+    this.#cursor = oracle.cursor();
+    this.#holds = pins.save();
   }
 
   /**
