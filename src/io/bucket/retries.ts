@@ -20,9 +20,30 @@ const PATIENCE_MS = 10_000;
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 1000;
 
+/** `busy`: the server asks for patience. `broken`: no whole reply came. `final`: no retry helps. */
+export type FailureKind = 'busy' | 'broken' | 'final';
+
+/** Broken connections in a row. Requests share its patience, or each would wait for as long again. */
+export class Outage {
+  #startMs = 0;
+  #lastMs = -Infinity;
+
+  /** Records a broken connection, and returns the time at which its outage began. */
+  extend(nowMs: number): number {
+    if (nowMs - this.#lastMs > PATIENCE_MS) this.#startMs = nowMs;
+    this.#lastMs = nowMs;
+    return this.#startMs;
+  }
+
+  end(): void {
+    this.#lastMs = -Infinity;
+  }
+}
+
 export interface RetryOptions {
-  /** Returns whether a retry can help after this error. */
-  readonly isTransient: (error: unknown) => boolean;
+  readonly classify: (error: unknown) => FailureKind;
+  /** Is shared by the requests to one server. */
+  readonly outage?: Outage;
   /** Ends the request at once, with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** The silence that ends an attempt. */
@@ -47,20 +68,31 @@ export class StalledError extends Error {
 /** Returns the first result of `send`. Throws its last error, StalledError, or the signal's reason. */
 export async function sendWithRetries<T>(
   { timers, clock, random }: Pick<Env, 'timers' | 'clock' | 'random'>,
-  { isTransient, signal, stallMs = STALL_MS, attempts = ATTEMPTS }: RetryOptions,
+  {
+    classify,
+    outage = new Outage(),
+    signal,
+    stallMs = STALL_MS,
+    attempts = ATTEMPTS,
+  }: RetryOptions,
   send: Send<T>,
 ): Promise<T> {
-  let patientUntilMs: number | undefined;
+  let failedMs: number | undefined;
   for (let count = 1; ; count++) {
     const attempt = new Attempt(timers, stallMs, send);
     try {
-      return await untilAborted(signal, () => attempt.run());
+      const result = await untilAborted(signal, () => attempt.run());
+      outage.end();
+      return result;
     } catch (error) {
       signal?.throwIfAborted();
-      if (!(error instanceof StalledError || isTransient(error))) throw error;
+      const kind = error instanceof StalledError ? 'broken' : classify(error);
+      if (kind !== 'broken') outage.end();
+      if (kind === 'final') throw error;
       const nowMs = clock.monotonicMs();
-      patientUntilMs ??= nowMs + PATIENCE_MS;
-      if (count >= attempts && nowMs >= patientUntilMs) throw error;
+      failedMs ??= nowMs;
+      const sinceMs = kind === 'broken' ? Math.min(failedMs, outage.extend(nowMs)) : failedMs;
+      if (count >= attempts && nowMs - sinceMs >= PATIENCE_MS) throw error;
     } finally {
       attempt.end();
     }

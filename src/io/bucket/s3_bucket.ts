@@ -12,10 +12,10 @@ import type {
   StoredObject,
   Versioned,
 } from './bucket.ts';
-import { ATTEMPTS, STALL_MS, StalledError, sendWithRetries } from './retries.ts';
+import { ATTEMPTS, Outage, STALL_MS, StalledError, sendWithRetries } from './retries.ts';
 import {
+  classifyFailure,
   createClient,
-  isTransient,
   md5Of,
   quoteServer,
   requestFailure,
@@ -40,11 +40,20 @@ interface Session {
   /** The results of the probes, by URL. */
   readonly probed: Map<string, Conditions>;
   readonly spare: SpareBuffers;
+  readonly outage: Outage;
 }
 
 /** Returns the `buckets` of an `Env`. An attempt fails after `stallMs` without a byte. */
 export function s3Buckets(env: Env, given?: S3Options, stallMs: number = STALL_MS): OpenBucket {
-  const session: Session = { env, stallMs, given, client: null, probed: new Map(), spare: [] };
+  const session: Session = {
+    env,
+    stallMs,
+    given,
+    client: null,
+    probed: new Map(),
+    spare: [],
+    outage: new Outage(),
+  };
   return (url, signal) => new S3Bucket(session, url, signal);
 }
 
@@ -220,7 +229,8 @@ class S3Bucket implements Bucket {
         () => (session.client ??= createClient(this.#url, session.given)),
       );
       const attempts = (await s3.config?.maxAttempts?.()) ?? ATTEMPTS;
-      const rule = { isTransient, signal, stallMs: session.stallMs, attempts };
+      const { stallMs, outage } = session;
+      const rule = { classify: classifyFailure, outage, signal, stallMs, attempts };
       return await sendWithRetries(session.env, rule, ({ controller, onProgress }) =>
         call(s3!, object, { abortSignal: controller.signal, onProgress }, controller),
       );

@@ -5,7 +5,7 @@ import type * as Sdk from '@aws-sdk/client-s3';
 import { toError } from '../realms.ts';
 import { BucketException, UnusableBucketException } from './bucket.ts';
 import type { S3Options } from './bucket.ts';
-import type { Transmission } from './retries.ts';
+import type { FailureKind, Transmission } from './retries.ts';
 
 /** An optional peer dependency: a variable keeps the bundler from resolving it. */
 const PACKAGE_NAME: string = '@aws-sdk/client-s3';
@@ -123,17 +123,17 @@ export const statusOf = (error: unknown): number | undefined =>
   (error as Partial<Sdk.S3ServiceException>).$metadata?.httpStatusCode;
 
 /** Returns whether a retry can help after an error of the SDK. */
-export function isTransient(error: unknown): boolean {
+export function classifyFailure(error: unknown): FailureKind {
   const { name, code, $metadata } = error as NodeJS.ErrnoException & {
     $metadata?: { clockSkewCorrected?: boolean };
   };
-  if (error instanceof BucketException || name === 'CredentialsProviderError') return false;
+  if (error instanceof BucketException || name === 'CredentialsProviderError') return 'final';
   const status = statusOf(error) ?? 0;
-  if (BUSY_STATUSES.includes(status) || /SlowDown|Throttl/.test(name)) return true;
+  if (BUSY_STATUSES.includes(status) || /SlowDown|Throttl/.test(name)) return 'busy';
   // A reply can break off after its status, and the SDK signs the next request with the right time.
   const isBroken =
     status < 300 || code === 'ECONNRESET' || status === 408 || name === 'RequestTimeout';
-  return isBroken || $metadata?.clockSkewCorrected === true;
+  return isBroken || $metadata?.clockSkewCorrected === true ? 'broken' : 'final';
 }
 
 /** Returns the value of Content-MD5, without which a bucket with Object Lock takes no upload. */

@@ -7,7 +7,7 @@ import * as sdk from '@aws-sdk/client-s3';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { s3Buckets } from '../../../src/io/bucket/s3_bucket.ts';
 import { open as openStore } from '../../../src/index.ts';
-import { isUnreadable, realEnv } from '../../../src/io/index.ts';
+import { isUnreadable, overriding, realEnv } from '../../../src/io/index.ts';
 import { useEndpoint } from '../../interop/buckets/minio.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
@@ -118,6 +118,31 @@ describe.each([false, true])("with the program's own client: %s", (isOwn) => {
     await site.bucket.download('key', async (chunk) => void chunks.push(Buffer.from(chunk)));
     expect(Buffer.concat(chunks)).toEqual(body);
   });
+});
+
+test('the requests of one outage share its ten seconds, and the next outage has its own', async () => {
+  const site = await startBucket();
+  const env = realEnv();
+  let skippedMs = 0;
+  const clock = overriding(env.clock, { monotonicMs: () => env.clock.monotonicMs() + skippedMs });
+  const open = s3Buckets({ ...env, clock }, { sdk });
+  /** Returns the attempts of a request, of which so many fail. Each failure takes three seconds. */
+  const countAttempts = async (failures, spoil = (response) => response.destroy()) => {
+    const before = site.requests;
+    site.intercept = (_, response) => {
+      if (site.requests - before > failures) return false;
+      skippedMs += 3000;
+      return spoil(response);
+    };
+    await Promise.allSettled([open('s3://acme/shop').get('key')]);
+    return site.requests - before;
+  };
+  expect(await countAttempts(Infinity)).toBeGreaterThan(3);
+  expect(await countAttempts(Infinity)).toBe(3);
+  skippedMs += 60_000;
+  expect(await countAttempts(Infinity)).toBeGreaterThan(3);
+  expect(await countAttempts(3, (response) => refuse(response, 503, 'SlowDown'))).toBe(4);
+  expect(await countAttempts(3)).toBe(4);
 });
 
 test('an archived object is unreadable, whereas a denied request says nothing of its object', async () => {

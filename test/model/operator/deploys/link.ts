@@ -53,9 +53,9 @@ export class Link {
 
   /** Returns `bucket` as a process with this `env` sees it through the link. */
   connect(env: Env, bucket: Bucket, signal?: AbortSignal): Bucket {
-    const isTransient = (error: unknown) => error instanceof SlowDown;
+    const classify = (error: unknown) => (error instanceof SlowDown ? 'busy' : 'final');
     const send = <T>(call: () => Promise<T>, writtenKey: string | null = null, bytes = 0) =>
-      sendWithRetries(env, { isTransient, signal }, async (transmission) => {
+      sendWithRetries(env, { classify, signal }, async (transmission) => {
         await this.#upload(env, bytes, transmission);
         return this.#deliver(call, writtenKey);
       });

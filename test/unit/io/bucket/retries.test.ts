@@ -15,8 +15,8 @@ async function request(serve, { abortAtMs = Infinity, ...options } = {}) {
   const caller = new AbortController();
   if (abortAtMs < Infinity) env.timers.after(abortAtMs, () => caller.abort(new Error('closed')));
   const copies = [];
-  const isTransient = (error) => error.message !== 'final';
-  const rule = { isTransient, signal: caller.signal, ...options };
+  const classify = (error) => error.message;
+  const rule = { classify, signal: caller.signal, ...options };
   const sent = sendWithRetries(env, rule, ({ controller, onProgress }) =>
     serve(copies.push(controller.signal), { now, sleep, onProgress, copies }),
   );
@@ -26,11 +26,11 @@ async function request(serve, { abortAtMs = Infinity, ...options } = {}) {
   return { outcome, ms, aborted: copies.map(({ aborted }) => aborted) };
 }
 
-test('a request outlasts nine seconds of failures, but not a minute', async () => {
-  const busyFor = (ms) => request(async (_, { now }) => (now() < ms ? fail('busy') : 'ok'));
-  expect(await busyFor(9000)).toMatchObject({ outcome: 'ok' });
-  const { outcome, ms, aborted } = await busyFor(60_000);
-  expect([outcome, ms < 12_000, aborted.length < 20]).toEqual(['busy', true, true]);
+test.each(['busy', 'broken'])('a request outlasts nine %s seconds, but no minute', async (kind) => {
+  const failFor = (ms) => request(async (_, { now }) => (now() < ms ? fail(kind) : 'ok'));
+  expect(await failFor(9000)).toMatchObject({ outcome: 'ok' });
+  const { outcome, ms, aborted } = await failFor(60_000);
+  expect([outcome, ms < 12_000, aborted.length < 20]).toEqual([kind, true, true]);
 });
 
 test.each([
