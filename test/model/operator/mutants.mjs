@@ -348,7 +348,7 @@ export const OPERATOR_MUTANTS = [
     name: 'a sync waits for the rate limit of a backup by hand',
     theme: 'cron',
     file: 'src/tools/backup/schedule/chain_keeper.ts',
-    from: 'this.syncCount > 0',
+    from: 'this.waiterCount > 0',
     to: 'false',
   },
   {

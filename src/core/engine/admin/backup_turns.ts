@@ -16,6 +16,8 @@ export interface TurnRequest {
   readonly isStopped?: (() => boolean) | undefined;
   /** Returns whether a caller is blocked until this backup has been taken. */
   readonly isUrgent?: () => boolean;
+  /** Is called repeatedly while the request waits. */
+  readonly onWait?: () => void;
 }
 
 export class BackupTurns {
@@ -41,6 +43,7 @@ export class BackupTurns {
     try {
       while (!(await within(this.#timers, STOP_POLL_MS, granted, false))) {
         if (request.isStopped?.() === true) throw new InterruptedIOException('interrupted');
+        request.onWait?.();
       }
       return await backUp();
     } finally {

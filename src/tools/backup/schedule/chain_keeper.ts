@@ -49,8 +49,8 @@ const asBackup = ({ engine, isStopped }: JobContext): JobContext => ({
 
 export class ChainKeeper {
   readonly merger: Merger;
-  /** The number of syncs that are waiting. A backup by hand that delays them has no rate limit. */
-  syncCount = 0;
+  /** The syncs and the stop that are waiting. A backup by hand that delays them has no rate limit. */
+  waiterCount = 0;
   readonly #engine: RegionServer;
   readonly #target: Target;
   readonly #settings: ScheduleSettings;
@@ -164,10 +164,10 @@ export class ChainKeeper {
   /** Runs `backUp` while no incremental backup by hand is being taken. */
   async #inTurn<T>({ engine, isStopped }: JobContext, backUp: () => Promise<T>): Promise<T> {
     const target = await resolveDest(engine.env.fs, this.#target.path);
-    return engine.backupTurns.run(
-      { target, isStopped, isUrgent: () => this.syncCount > 0 },
-      backUp,
-    );
+    const isUrgent = (): boolean => this.waiterCount > 0;
+    // The backup by hand may be waiting for the lock of a merge or prune.
+    const onWait = (): void => this.#precedence.endPause();
+    return engine.backupTurns.run({ target, isStopped, isUrgent, onWait }, backUp);
   }
 
   /**

@@ -30,6 +30,11 @@ export class Precedence {
     }
   }
 
+  /** Lets paused housekeeping go on, as if the backup had ended. */
+  endPause(): void {
+    this.#resume();
+  }
+
   /** Resolves when housekeeping may take its next step. */
   async giveWay(): Promise<void> {
     if (this.#backupCount === 0) return;

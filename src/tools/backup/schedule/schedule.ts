@@ -188,6 +188,7 @@ export class BackupSchedule {
     const { clock, timers } = this.#engine.env;
     if (this.#stopMs !== null) return;
     this.#stopMs = clock.monotonicMs();
+    this.#keeper.waiterCount++;
     if (this.settings.restoreIfMissing !== true) return;
     const backUp = async (): Promise<void> => {
       await this.#jobs.backup.settled();
@@ -202,14 +203,14 @@ export class BackupSchedule {
     this.#engine.checkOpen();
     const [tso, count] = [this.#lastTso(), this.#backupCount];
     const keepAlive = env.timers.after(Infinity, () => undefined, true);
-    this.#keeper.syncCount++;
+    this.#keeper.waiterCount++;
     // A backup that is under way may end before `tso`. All who wait for it share the next.
     while (!this.#has(tso) && this.#closing === null) {
       const isLast = !this.#jobs.backup.isRunning || this.#backupCount > count;
       await this.#run('backup', true);
       if (isLast) break;
     }
-    this.#keeper.syncCount--;
+    this.#keeper.waiterCount--;
     if (!this.#has(tso)) await Promise.allSettled([this.#closing]);
     keepAlive.cancel();
     // A replaced holder's successor has restored what the lease had confirmed.

@@ -8,6 +8,7 @@ import {
   restoreBackup,
   verifyBackups,
 } from '../../../../src/tools/backup/index.ts';
+import { MERGE_TAG } from '../../../../src/tools/backup/manage/removal.ts';
 import { loadChecksums } from '../../../../src/storage/hfile/checksums.ts';
 import { INCREMENTAL } from '../../../support/races.ts';
 import { BUCKET } from '../../../support/scheduled.ts';
@@ -19,14 +20,14 @@ const SLOW = { incremental: true, bytesPerSecondMax: 100 };
 
 /** Runs `body` on a store that has a chain in `to`, and a large commit since. */
 async function onChain(
-  { to, isScheduled }: { to: string; isScheduled: boolean },
+  { to, isScheduled, ...more }: { to: string; isScheduled: boolean; restoreIfMissing?: boolean },
   body: (db: StoreConnection, env: SimEnv) => Promise<void>,
 ) {
   await loadChecksums();
   const env = simEnv({ seed: 1 });
   env.buckets = new MemoryBuckets(env.clock).open;
   const run = async () => {
-    const backup = isScheduled ? { to, every: '10s' } : undefined;
+    const backup = isScheduled ? { to, every: '10s', ...more } : undefined;
     await using db = await open('/data', { ...SMALL, env, backup });
     await db.admin.createTable({ name: 't', families: ['f'] });
     await (isScheduled ? db.backups.sync() : db.backups.create(to));
@@ -110,4 +111,40 @@ test('a backup that waits can be stopped, and one to another target does not wai
     await db.backups.create('/other', INCREMENTAL);
     expect(env.clock.monotonicMs() - startMs).toBeLessThan(MINUTE);
     expect((await db.backups.create('/backups', INCREMENTAL)).parentId).toBe((await slow).id);
+  }));
+
+test('a container that is asked to stop lifts the rate limit for its early backup', () =>
+  onChain({ to: '/backups', isScheduled: true, restoreIfMissing: true }, async (db, env) => {
+    const slow = db.backups.create('/backups', SLOW);
+    await env.timers.sleep(1000);
+    await db.table('t').put('next', { 'f:q': '1' });
+    db.backupSchedule!.expectClose();
+    await env.timers.sleep(3000);
+    await expectOneChain(env, '/backups', 2);
+    await slow;
+  }));
+
+test('a sync does not pause the merge for which a backup by hand is waiting', () =>
+  onChain({ to: '/backups', isScheduled: true }, async (db, env) => {
+    const { fs, timers, clock } = env;
+    const ensureFolder = fs.ensureFolder.bind(fs);
+    const merge = { isHeld: false };
+    fs.ensureFolder = async (path) => {
+      if (path.includes(MERGE_TAG) && !merge.isHeld) {
+        merge.isHeld = true;
+        await timers.sleep(11_000);
+      }
+      await ensureFolder(path);
+    };
+    while (!merge.isHeld) {
+      await db.table('t').put('next', { 'f:q': '1' });
+      await db.backups.sync();
+    }
+    const byHand = db.backups.create('/backups', INCREMENTAL);
+    await timers.sleep(10_500);
+    await db.table('t').put('last', { 'f:q': '1' });
+    const startMs = clock.monotonicMs();
+    await db.backups.sync();
+    expect(clock.monotonicMs() - startMs).toBeLessThan(3000);
+    await byHand;
   }));
