@@ -19,9 +19,9 @@ export async function createBackup(
   dest: string,
   options: BackupOptions = {},
 ): Promise<Backup & { readonly whyFull?: string }> {
-  const { env, manifest, backupTurns } = engine;
+  const { env, backupTurns } = engine;
   const { incremental = false, isStopped } = options;
-  const known = findKnownKeys(manifest, absoluteDest(env.fs, dest));
+  const known = await findKnownKeys(engine, absoluteDest(env.fs, dest));
   const keys = (): string[] => known;
   // The turn may come during a close, which waits for this backup but refuses new calls.
   const sync = (): Promise<void> => (engine.isClosed ? engine.syncCommits() : engine.sync());

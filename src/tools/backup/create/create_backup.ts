@@ -267,7 +267,7 @@ async function publish(
     const whole = { ...placed, ...timeline };
     await draft.publish(encodeBackup(whole));
     const complete = put('backup', recordAt(location, whole, options));
-    const edits = [...(survey?.edits ?? []), ...rememberFolder(manifest, location, 'backup')];
+    const edits = [...(survey?.edits ?? []), ...rememberFolder(manifest, location)];
     return { backup: sealedOf(whole), record: () => manifest.commit([...edits, complete]) };
   } catch (error) {
     if (knownKey === null) await undo(engine, [() => removeKey(env, dest)]);

@@ -3,43 +3,53 @@
  * backups, which a repair removes and a restored store lacks.
  *
  *     setting                   value
- *     backup.folder.PATH#KEY    `backup` if the store wrote there, `restore` if it came from there
+ *     backup.folder.PATH#KEY    `backup` if the store wrote there, `restore INODE` if it came from there
  */
 import { posix } from 'node:path';
-import { backupFolder, locationKey } from '../../../core/engine/index.ts';
+import { type BackupHost, backupFolder, locationKey } from '../../../core/engine/index.ts';
 import { put, settingsUnder } from '../../../storage/manifest/index.ts';
 import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
 
 const PREFIX = 'backup.folder.';
+const WRITTEN = 'backup';
 
-/** Returns the edits that make the store remember a location, unless it does. */
-export function rememberFolder(
-  manifest: Manifest,
-  location: string,
-  by: 'backup' | 'restore',
-): Edit[] {
+/** Returns the edits that make the store remember that it wrote to a location, unless it does. */
+export function rememberFolder(manifest: Manifest, location: string): Edit[] {
   const name = PREFIX + location;
-  return manifest.get('setting', name) === undefined ? [put('setting', { name, value: by })] : [];
+  const isKnown = manifest.get('setting', name)?.value === WRITTEN;
+  return isKnown ? [] : [put('setting', { name, value: WRITTEN })];
+}
+
+/** Makes a new store remember the location from which it is restored. */
+export async function rememberSource(engine: BackupHost, location: string): Promise<void> {
+  await engine.manifest.saveSetting(PREFIX + location, await describeRestored(engine));
 }
 
 /** Returns the keys of the folders at this absolute path that have held the store's backups. */
-export function findKnownKeys(manifest: Manifest, path: string): string[] {
+export async function findKnownKeys(engine: BackupHost, path: string): Promise<string[]> {
+  const { manifest } = engine;
   // Release 0.6.0 and earlier ones left only the records.
   const recorded = [...manifest.all('backup')].filter(({ state }) => state === 'complete');
-  const remembered = settingsUnder(manifest, PREFIX).keys();
-  return keysAt(path, [...remembered, ...recorded.map(({ location }) => location)]);
+  const written = [...settingsUnder(manifest, PREFIX)].filter(([, value]) => value === WRITTEN);
+  const locations = [...written.map(([one]) => one), ...recorded.map((one) => one.location)];
+  const inherited = await findInheritedKey(engine, path);
+  return [...keysAt(path, locations), ...(inherited === null ? [] : [inherited])];
 }
 
-/** Returns the key of the folder at this absolute path from which the store was restored, or null. */
-export function findInheritedKey(manifest: Manifest, path: string): string | null {
-  const restored = [...settingsUnder(manifest, PREFIX)].filter(([, by]) => by === 'restore');
-  return (
-    keysAt(
-      path,
-      restored.map(([location]) => location),
-    )[0] ?? null
-  );
+/**
+ * Returns the key of the folder at this absolute path from which the store was restored, or null.
+ * A copy of the store inherits none, because on another machine that path has never held backups.
+ */
+export async function findInheritedKey(engine: BackupHost, path: string): Promise<string | null> {
+  for (const [location, value] of settingsUnder(engine.manifest, PREFIX)) {
+    const [key] = value === WRITTEN ? [] : keysAt(path, [location]);
+    if (key !== undefined && value === (await describeRestored(engine))) return key;
+  }
+  return null;
 }
+
+const describeRestored = async ({ env, layout }: BackupHost): Promise<string> =>
+  `restore ${(await env.fs.inodeOf?.(layout.manifest)) ?? 0}`;
 
 const keysAt = (path: string, locations: readonly string[]): string[] =>
   [...new Set(locations)]

@@ -26,7 +26,7 @@ import { storageOf } from '../storage/index.ts';
 import { withTempInStore } from '../common/temp_folders.ts';
 import { ChainFiles } from './chain_files.ts';
 import { inheritClaim } from '../create/claim.ts';
-import { rememberFolder } from '../create/known_folders.ts';
+import { rememberSource } from '../create/known_folders.ts';
 import { locationOf } from '../create/own_backups.ts';
 
 /**
@@ -152,7 +152,5 @@ async function inheritKey(engine: BackupHost, dest: string): Promise<void> {
     if (error instanceof IoException) return null;
     throw error;
   });
-  if (key === null) return;
-  const { manifest } = engine;
-  await manifest.commit(rememberFolder(manifest, locationOf(engine, dest, key), 'restore'));
+  if (key !== null) await rememberSource(engine, locationOf(engine, dest, key));
 }

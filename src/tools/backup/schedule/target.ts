@@ -132,7 +132,7 @@ export class Target {
     const earlier = records.findLast((record) => backupFolder(record) === this.path);
     const known =
       this.#remembered?.key ??
-      (earlier === undefined ? findInheritedKey(this.#manifest, this.path) : locationKey(earlier));
+      (earlier === undefined ? await findInheritedKey(engine, this.path) : locationKey(earlier));
     const keys = (): string[] => [known!, ...records.map(locationKey)];
     const key =
       known === null

@@ -4,7 +4,7 @@ import { open } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { remove } from '../../../../src/storage/manifest/index.ts';
 import { deleteBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
-import { treeOf } from '../../../support/copy_tree.ts';
+import { copyTree, treeOf } from '../../../support/copy_tree.ts';
 import { INCREMENTAL } from '../../../support/races.ts';
 import { SMALL, onStore } from '../../../support/transactions.ts';
 
@@ -123,6 +123,24 @@ describe('an absent disk', () => {
       await mount(env);
       await db.backups.sync();
     }));
+
+  test.each(['automatic', 'by hand'])(
+    'is not assumed for the first backup of a restored store on another machine: %s',
+    (kind) =>
+      onStore(1, async (store, env) => {
+        env.fs.inodeOf = async (path) => (path.startsWith('/shipped/') ? '2' : '1');
+        await store.backups.create(TO);
+        await restoreBackup(env, TO, '/new');
+        await copyTree(env, '/new', '/shipped');
+        await env.fs.remove('/mnt');
+        const backup = kind === 'automatic' ? { to: TO } : undefined;
+        await using db = await open('/shipped', { ...SMALL, env, backup });
+        await (backup ? db.backups.sync() : db.backups.create(TO, OR_FULL));
+        await restoreBackup(env, TO, '/again');
+        await using original = await open('/new', { ...SMALL, env });
+        await expect(original.backups.create(TO, OR_FULL)).rejects.toThrow('mount its disk');
+      }),
+  );
 
   test('is not assumed by a new schedule after the backups by hand were deleted', () =>
     onStore(1, async (store, env) => {
