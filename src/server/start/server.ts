@@ -78,7 +78,6 @@ export async function startServerWithin(
   const env = options.env ?? realEnv();
   checkSlowRequestMs(options.slowRequestMs);
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
-  // Do not pass the real `env`, with which a store in memory would put its files on the disk.
   const own = options.env === undefined ? {} : { env };
   const connection = options.connection ?? (await open(undefined, own));
   const server = new Server(connection, env, memory, options, lasting);

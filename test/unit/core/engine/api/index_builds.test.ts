@@ -28,7 +28,9 @@ const MEETINGS = {
   },
   async "has its locks at the step's commit"({ queue }, step, write) {
     let stepped = Promise.resolve();
-    const admission: { admit(): Promise<void> } = queue.admission;
+    const admission: { admit(): Promise<void>; tryAdmitIndexed(): boolean } = queue.admission;
+    // A write that is admitted at once takes no locks.
+    vi.spyOn(admission, 'tryAdmitIndexed').mockReturnValue(false);
     const admit = vi.spyOn(admission, 'admit').mockImplementationOnce(async () => {
       stepped = step();
       // It may fail before the write has ended, and is awaited then.
@@ -36,6 +38,7 @@ const MEETINGS = {
       while (admit.mock.calls.length < 2) await turn();
     });
     await write();
+    expect(admit).toHaveBeenCalled();
     await stepped;
   },
 };
