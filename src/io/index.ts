@@ -10,7 +10,7 @@ export { InlineExecutor } from './inline_executor.ts';
 export { interruptible, onAbort } from './interruptible.ts';
 export { measureSync, type SyncMeasure } from './measure_sync.ts';
 export { forwarding } from './forwarding.ts';
-export { folderlessEnv, memoryEnv, withOwnFiles } from './memory_env.ts';
+export { folderlessEnv, memoryEnv, withOwnFiles, withOwnFolder } from './memory_env.ts';
 export { blockingExchange } from './real/blocking_stdio.ts';
 export { RealRandom, realEnv, type RealEnvOptions } from './real/env.ts';
 export { MemoryBuckets } from './sim/buckets.ts';

@@ -1,6 +1,7 @@
 /** The environment of a store without a folder: real time and randomness, files in memory. */
-import type { Clock, Env } from './env.ts';
+import type { Clock, Env, FileSystem } from './env.ts';
 import { InlineExecutor } from './inline_executor.ts';
+import { mountedFs } from './mounted_fs.ts';
 import { realEnv } from './real/env.ts';
 import { SimFs } from './sim/fs.ts';
 import { SeededRandom } from './sim/random.ts';
@@ -21,12 +22,16 @@ export function folderlessEnv(clock?: Clock): Env {
  * Returns `given` with a file system in memory, by default an empty one. Jobs run on the calling
  * thread, because a worker could not see those files.
  */
-export function withOwnFiles(
-  given: Env,
-  fs: SimFs = new SimFs({ random: new SeededRandom(0), clock: given.clock, isVolatile: true }),
-): Env {
+export function withOwnFiles(given: Env, fs: FileSystem = emptyFs(given)): Env {
   const executor = new InlineExecutor(() => env);
   // Such a store is small and short-lived, so native checksums would not repay their loading.
   const env: Env = { ...given, fs, executor, loadsNativeCode: false };
   return env;
 }
+
+/** As `withOwnFiles`, but only the paths that `isOwn` accepts are in memory. */
+export const withOwnFolder = (given: Env, isOwn: (path: string) => boolean): Env =>
+  withOwnFiles(given, mountedFs(given.fs, emptyFs(given), isOwn));
+
+const emptyFs = ({ clock }: Env): SimFs =>
+  new SimFs({ random: new SeededRandom(0), clock, isVolatile: true });

@@ -1,4 +1,5 @@
 /** Handles, time and memory across a fixture's resets. test/model/fixture compares the reads. */
+import { existsSync } from 'node:fs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open, realEnv, startServer } from '../../../src/index.ts';
 import { TestClock, storeFixture } from '../../../src/testing/index.ts';
@@ -224,6 +225,22 @@ describe('a store without a folder', () => {
     await using copy = await open();
     await copy.backups.import(`${folder}/export`, { create: true });
     expect([touched, await rowsOf(copy.table('t'))]).toEqual([[], ['seed']]);
+  });
+
+  test('restores from the real disk that it is given, and forks to it, as 0.6.0 did', async () => {
+    const folder = scratchFolder();
+    await using source = await open(`${folder}/source`);
+    await seeded(source);
+    await source.backups.create(`${folder}/backups`);
+    await source.table('t').put('later', V);
+    await source.backups.create(`${folder}/backups`, { incremental: true });
+    await using db = await open(undefined, { env: realEnv() });
+    await db.backups.restore(`${folder}/backups`);
+    await db.table('t').put('own', V);
+    await db.backups.fork(`${folder}/fork`);
+    await using fork = await open(`${folder}/fork`);
+    expect(await rowsOf(fork.table('t'))).toEqual(['later', 'own', 'seed']);
+    expect(existsSync(db.engine.layout.dir)).toBe(false);
   });
 
   test('follows a faked Date by years, also for the time-out of a transaction', async () => {

@@ -1,6 +1,6 @@
 /** Opens a store without a folder. It has a WAL, also in memory, only for its change feed. */
 import { highOf, lowOf } from '../../../base/cell/index.ts';
-import { RealFs, folderlessEnv, withOwnFiles } from '../../../io/index.ts';
+import { RealFs, folderlessEnv, withOwnFolder } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { DataLayout, Manifest, logBoundsOf } from '../../../storage/manifest/index.ts';
 import { LogWriter, recoverLog } from '../../../storage/wal/index.ts';
@@ -34,15 +34,16 @@ export function openInMemory(
   logger: Logger,
 ): Promise<RegionServer> {
   const machine = options.env ?? folderlessEnv();
-  const env: Env = machine.fs instanceof RealFs ? withOwnFiles({ ...machine, machine }) : machine;
+  const isReal = machine.fs instanceof RealFs;
+  const env: Env = isReal ? withOwnFolder(machine, (path) => path.startsWith(layout.dir)) : machine;
   const hasFeed = given.oracle.enable_feature_binlog === true;
   // The guard against a leap of the clock protects stored data, and would defeat a faked `Date`.
   const oracle = { tso_clock_forward_threshold_second: 0, ...given.oracle };
   const settings = hasFeed ? withBoundedLog({ ...given, oracle }, options) : { ...given, oracle };
   const manifest = Manifest.inMemory(env);
-  // Stores that share an `env` must not share a WAL.
-  const layout = new DataLayout(
-    hasFeed ? `${MEMORY_FOLDER}-${manifest.store.storeId}` : MEMORY_FOLDER,
+  // Stores that share an `env` must not share a WAL, and the folder must not hide a real one.
+  const layout: DataLayout = new DataLayout(
+    hasFeed || isReal ? `${MEMORY_FOLDER}-${manifest.store.storeId}` : MEMORY_FOLDER,
   );
   return startInMemory({ env, layout, manifest, settings, logger, hasFeed });
 }
