@@ -30,15 +30,17 @@ export class RewindableStore extends StoreConnection {
     await this.#settled();
     const image = await MemoryImage.of(this.#now.store.engine);
     this.#keptTso = image.tso;
-    const { knobs } = this.transactions;
-    let { version } = this.transactions;
+    let { knobs, version } = this.transactions;
     let isFirst = true;
     return async () => {
       await this.#settled();
       const old = this.#now.store;
-      // No test has run yet, so these are the pins and TSOs of a later `beforeAll`.
-      if (isFirst) image.keepReads(old.engine);
-      isFirst = false;
+      if (isFirst) {
+        // No test has run yet, so these are the knobs, pins and TSOs of a later `beforeAll`.
+        image.keepSetup(old.engine);
+        ({ knobs } = old.transactions);
+        isFirst = false;
+      }
       if (version === old.transactions.version && image.rewind(old.engine)) return;
       this.#now.store = await image.open(
         async (engine) =>

@@ -69,6 +69,23 @@ describe.each([
     }
   });
 
+  test('keeps the knobs of a later beforeAll, and none of a test', async () => {
+    const set = async (db, value) => {
+      await db.setKnob('tso_max_get_retry_count', value);
+      await db.setKnob('label_num_threshold', value);
+      return db.knobs();
+    };
+    let knobs;
+    const { db, reset } = await start({ setUp: seeded }, async (opened) => {
+      knobs = await set(opened, 77);
+    });
+    expect(db.knobs()).toEqual(knobs);
+    expect(await set(db, 88)).not.toEqual(knobs);
+    await disturb(db);
+    await reset();
+    expect(db.knobs()).toEqual(knobs);
+  });
+
   test.each(['TestClock', 'Date'])('keeps no time of a later beforeAll: %s', async (kind) => {
     fakeDate();
     const clock = kind === 'Date' ? undefined : new TestClock();

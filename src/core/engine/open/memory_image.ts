@@ -32,7 +32,7 @@ interface RegionImage extends Pick<Region, 'newestHigh' | 'newestLow'> {
 export class MemoryImage {
   /** The last commit. */
   readonly tso: bigint;
-  readonly #store: Omit<MemoryStore, 'manifest'>;
+  #store: Omit<MemoryStore, 'manifest'>;
   readonly #fs: SimFs;
   readonly #records: ReturnType<Manifest['capture']>;
   readonly #regions = new Map<number, RegionImage>();
@@ -84,10 +84,11 @@ export class MemoryImage {
   }
 
   /**
-   * Adds the TSOs and unnamed pins that the imaged engine has issued since, unless it has committed
-   * or a test's clock has moved its time.
+   * Takes over the imaged engine's present knobs. Also adds the TSOs and unnamed pins that it has
+   * issued since, unless it has committed or a test's clock has moved its time.
    */
-  keepReads({ env, readPoint, oracle, pins }: RegionServer): void {
+  keepSetup({ env, readPoint, oracle, pins }: RegionServer): void {
+    this.#store = { ...this.#store, settings: { ...this.#store.settings, oracle: oracle.knobs } };
     const steadyMs = this.#nowMs + env.clock.monotonicMs() - this.#monotonicMs + DRIFT_MS_MAX;
     const latestMs = Math.max(physicalMsOf(this.#cursor), Math.min(oracle.nowMs(), steadyMs));
     if (readPoint.appliedTso !== this.tso || oracle.physicalMs > latestMs) return;
