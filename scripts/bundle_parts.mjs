@@ -23,6 +23,7 @@ export const PROGRAM_PARTS = {
   shell: under('dist/cli/shell/(?!ruby)\\w+'),
   load: under('dist/cli/load'),
   cluster: under('dist/protocol/client/cluster'),
+  rest: under('dist/protocol/gateway/rest', 'dist/server/gateway/rest'),
   schedule: under('dist/tools/backup/schedule/(?!settings)\\w+'),
   // A server's health check asks whether replication is stalled.
   tools: under(
