@@ -102,8 +102,12 @@ test.each(['listBackups', 'verifyBackups', 'verifyExport', 'openReadOnly'])(
 );
 
 test('the code of backups loads at the first call, and the program ends by itself', () => {
-  const program = `const { restoreBackup } = require(process.argv[1]);
-    const isLoaded = () => Object.keys(require.cache).some((file) => file.endsWith('.tools.cjs'));
+  // A part that runs from the code cache does not show in `require.cache`.
+  const program = `const [fs, read] = [require('node:fs'), []];
+    const { readFileSync } = fs;
+    fs.readFileSync = (file, ...rest) => (read.push(String(file)), readFileSync(file, ...rest));
+    const { restoreBackup } = require(process.argv[1]);
+    const isLoaded = () => read.some((file) => file.endsWith('.tools.cjs'));
     const before = isLoaded();
     restoreBackup('backups', 'child').then(() => console.log([before, isLoaded()].join()));`;
   const options = { cwd: root, encoding: 'utf8', timeout: 30_000 } as const;
