@@ -1,9 +1,9 @@
 /** The environment of a store without a folder: real time and randomness, files in memory. */
 import type { Clock, Env, FileSystem } from './env.ts';
 import { InlineExecutor } from './inline_executor.ts';
-import { mountedFs } from './mounted_fs.ts';
 import { realEnv } from './real/env.ts';
 import { SimFs } from './sim/fs.ts';
+import { mountedFs } from './sim/mounted_fs.ts';
 import { SeededRandom } from './sim/random.ts';
 
 /** Returns a new environment with an empty file system in memory. */

@@ -1,6 +1,6 @@
 /** A file system that shows another one at one folder, as a mounted disk does. */
-import type { FileSystem } from './env.ts';
-import { CrossDeviceException } from './errors.ts';
+import type { FileSystem } from '../env.ts';
+import { CrossDeviceException } from '../errors.ts';
 
 /** Returns `outer`, with `inner` for the paths that `isInside` accepts. */
 export function mountedFs(
