@@ -8,7 +8,7 @@ import type { Release } from '../../release/fixture.ts';
 export const NOT_PROGRAMS: readonly RegExp[] = [
   // They test the repository, its tools, or how its package is built.
   /\/(bench|sim|scripts|programs)\//,
-  /\/(layers|ci|dockerfile|cases_doc|manual|startup|installed)\./,
+  /\/(layers|ci|dockerfile|cases_doc|guarantees|manual|startup|installed)\./,
   // This tree's test/release has the same fixtures.
   /^test\/release\//,
   // They inspect the engine's files and memory.
@@ -90,6 +90,17 @@ export const CORRECTIONS: readonly Correction[] = [
         file: '/client/cellar_server.test.ts',
         was: /proxy\.loseNextResponse\(\);\s*await tx\.get\('a'\);/,
         now: "await tx.get('b'); $&",
+      },
+    ],
+  },
+  {
+    result: 'A part of the library that runs from the code cache is not in `require.cache`.',
+    edits: [
+      {
+        releases: ['0.3.0', '0.4.0', '0.5.0', '0.6.0'],
+        file: '/optional_env.test.ts',
+        was: 'const options = { cwd: root,',
+        now: "$& env: { ...process.env, CELLAR_BUNDLE: 'off' },",
       },
     ],
   },
