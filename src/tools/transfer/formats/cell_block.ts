@@ -1,5 +1,14 @@
 /** Cell blocks, in which an import passes its cells on: KeyValues, each after its u32 length. */
-import { KEY_AT, ROW_AT, TIMESTAMP_SIZE, putU16, putU32, u32 } from '../../../base/cell/index.ts';
+import {
+  KEY_AT,
+  ROW_AT,
+  TIMESTAMP_SIZE,
+  compareRanges,
+  putU16,
+  putU32,
+  rowLengthAt,
+  u32,
+} from '../../../base/cell/index.ts';
 
 /** The bytes of a block's cell beside its row, family, qualifier, value and tags. */
 export const CELL_OVERHEAD: number = 4 + ROW_AT + 1 + TIMESTAMP_SIZE + 1;
@@ -71,4 +80,14 @@ export function cellsIn(block: Uint8Array): Uint8Array[] {
     cells.push(block.subarray(at + 4, end));
   }
   return cells;
+}
+
+/** Returns a view of the row of the block's cell at this offset. */
+export const rowAt = (block: Uint8Array, at: number): Uint8Array =>
+  block.subarray(at + 4 + ROW_AT, at + 4 + ROW_AT + rowLengthAt(block, at + 4));
+
+/** Returns whether the cells at these offsets of blocks have the same row. */
+export function isSameRow(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number): boolean {
+  const [aLength, bLength] = [rowLengthAt(a, aAt + 4), rowLengthAt(b, bAt + 4)];
+  return compareRanges(a, aAt + 4 + ROW_AT, aLength, b, bAt + 4 + ROW_AT, bLength) === 0;
 }

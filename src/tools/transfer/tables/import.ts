@@ -45,12 +45,12 @@ import { chooseTables, createTable, describeGaps, isSameImport } from './import_
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen, TargetOptions } from './import_targets.ts';
 import { LeftOutMarkers } from './markers.ts';
-import { commitPlainPuts, isSameRow } from './plain_puts.ts';
+import { commitPlainPuts } from './plain_puts.ts';
 import { entryFault } from '../../backup/common/checked_file.ts';
 import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import { checkExportPart } from '../formats/export_part.ts';
-import { cellsIn } from '../formats/cell_block.ts';
+import { cellsIn, isSameRow } from '../formats/cell_block.ts';
 import { openSource, readBlocks, readCells } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { WorkOptions } from '../../work/index.ts';

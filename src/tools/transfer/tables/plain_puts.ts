@@ -2,12 +2,12 @@
  * The fast path of an import into a store in this process. Rows of puts without tags are committed
  * in byte form, many in one commit, as a region server commits the puts of one request.
  */
-import { ROW_AT, TIMESTAMP_SIZE, TYPE_PUT, compareRanges } from '../../../base/cell/index.ts';
-import { rowLengthAt, timestampAt, u32 } from '../../../base/cell/index.ts';
+import { TIMESTAMP_SIZE, TYPE_PUT, timestampAt, u32 } from '../../../base/cell/index.ts';
 import type { Durability } from '../../../base/model/index.ts';
 import { limitedSizeAt, mutationOfBlock, toDurability } from '../../../base/mutation/index.ts';
 import { NATIVE_TIMING } from '../../../core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../core/engine/index.ts';
+import { isSameRow, rowAt } from '../formats/cell_block.ts';
 
 /**
  * Commits the leading rows of a cell block, up to one that is not plain or would have to wait.
@@ -44,9 +44,6 @@ export async function commitPlainPuts(
   return committed;
 }
 
-const rowAt = (block: Uint8Array, at: number): Uint8Array =>
-  block.subarray(at + 4 + ROW_AT, at + 4 + ROW_AT + rowLengthAt(block, at + 4));
-
 /** Returns the end of the row that begins at `from`; `from` if it has a marker or a tag. */
 function findPlainRowEnd(block: Uint8Array, from: number): number {
   let at = from;
@@ -56,10 +53,4 @@ function findPlainRowEnd(block: Uint8Array, from: number): number {
     if (!isPut || u32(block, at) !== limitedSizeAt(block, at + 4)) return from;
   }
   return at;
-}
-
-/** Returns whether the cells at these offsets of blocks have the same row. */
-export function isSameRow(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number): boolean {
-  const [aLength, bLength] = [rowLengthAt(a, aAt + 4), rowLengthAt(b, bAt + 4)];
-  return compareRanges(a, aAt + 4 + ROW_AT, aLength, b, bAt + 4 + ROW_AT, bLength) === 0;
 }
