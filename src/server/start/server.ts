@@ -78,6 +78,7 @@ export async function startServerWithin(
   const env = options.env ?? realEnv();
   checkSlowRequestMs(options.slowRequestMs);
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
+  // Without an `env`, the store gets a file system of its own, and refuses backups and forks.
   const own = options.env === undefined ? {} : { env };
   const connection = options.connection ?? (await open(undefined, own));
   const server = new Server(connection, env, memory, options, lasting);
