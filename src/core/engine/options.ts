@@ -99,8 +99,9 @@ export interface OpenOptions {
   /** Skips damaged parts of the WAL instead of refusing to open. The logger gets what was lost. */
   readonly salvage?: boolean;
   /**
-   * Repairs an oracle state that is lost or far ahead of the clock. New TSOs start above this one
-   * and above all in the store. A TSO that was issued but never committed may be issued again.
+   * New TSOs start above this one and above all in the store. A healthy store refuses a floor more
+   * than 30 minutes ahead of the clock. An oracle state that is lost or far ahead is repaired, after
+   * which a TSO that was issued but never committed may be issued again.
    */
   readonly tsoFloor?: bigint;
   /** Makes the open fail if the folder holds no store, instead of creating one. */

@@ -144,7 +144,8 @@ export class Oracle {
   static async open(options: OracleOptions): Promise<Oracle> {
     const knobs = checkKnobs(options.knobs ?? {});
     const nowMs = options.env.clock.nowMs() + knobs.tso_time_offset_debug_mode;
-    const oracle = new Oracle(options, await loadState(options, horizonMs(options, knobs, nowMs)));
+    const record = await loadState(options, nowMs, horizonMs(options, knobs, nowMs));
+    const oracle = new Oracle(options, record);
     await oracle.#calibrate();
     oracle.#schedule();
     return oracle;

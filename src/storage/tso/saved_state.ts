@@ -1,10 +1,13 @@
 /** Loads the oracle's saved state at open and, on request, repairs it. */
 import { type ManifestReader, ONLY, type OracleRecord } from '../manifest/index.ts';
-import { TsoStateLost } from '../../base/model/index.ts';
+import { IllegalArgumentException, TsoStateLost } from '../../base/model/index.ts';
 import { checkRecord, lastUsedMs, repairedRecord, stateLost } from './calibration.ts';
 import { TSO_KNOB_DEFAULTS } from './knobs.ts';
 import { composeTso, physicalMsOf } from './layout.ts';
 import { LEAD_SETTING, type OraclePersistence } from './persistence.ts';
+
+/** How far a floor may move the store's time ahead. TTLs go by that time. */
+const FLOOR_LEAD_MS: number = 30 * 60 * 1000;
 
 export interface SavedStateOptions {
   readonly persistence: OraclePersistence;
@@ -12,17 +15,18 @@ export interface SavedStateOptions {
   readonly largestTso: bigint;
   /** Whether the store holds anything: then a missing state is an error. */
   readonly dataExists: boolean;
-  /** If set, a state that is lost or far ahead of the clock is repaired to start above this TSO. */
+  /** If set, new TSOs start above this one, and a state that is lost or far ahead is repaired. */
   readonly repairFloor?: bigint;
   readonly warn?: (text: string) => void;
 }
 
 /**
  * Returns the state to start from. A last TSO after `horizonMs` counts as too far ahead of the
- * clock. Throws TsoStateLost, or the error of saving a repair.
+ * clock. Throws TsoStateLost, IllegalArgumentException for a floor far ahead, and the error of a save.
  */
 export async function loadState(
   options: SavedStateOptions,
+  nowMs: number,
   horizonMs: number,
 ): Promise<OracleRecord> {
   const { persistence, dataExists, largestTso, repairFloor } = options;
@@ -34,12 +38,26 @@ export async function loadState(
     return reset(options, repairFloor, 'was lost');
   }
   const lastMs = lastUsedMs(record, largestTso);
-  if (repairFloor === undefined || lastMs <= horizonMs) return record;
-  if (physicalMsOf(largestTso) <= horizonMs && physicalMsOf(repairFloor) <= horizonMs) {
+  if (repairFloor === undefined) return record;
+  const [floorMs, isAhead] = [physicalMsOf(repairFloor), lastMs > horizonMs];
+  if (isAhead && physicalMsOf(largestTso) <= horizonMs && floorMs <= horizonMs) {
     return reset(options, repairFloor, 'was ahead of the clock and of every commit');
   }
-  await acceptLead(options, lastMs, repairFloor);
+  if (floorMs > lastMs) {
+    const maxMs = isAhead ? lastMs + FLOOR_LEAD_MS : Math.min(horizonMs, nowMs + FLOOR_LEAD_MS);
+    if (floorMs > maxMs) throw floorTooHigh(repairFloor, maxMs);
+    record = { ...record, committedTso: repairFloor };
+    await persistence.save(record);
+  }
+  if (isAhead) await acceptLead(options, Math.max(lastMs, floorMs), repairFloor);
   return record;
+}
+
+function floorTooHigh(floor: bigint, maxMs: number): IllegalArgumentException {
+  return new IllegalArgumentException(
+    `the TSO floor ${floor} has the time ${new Date(physicalMsOf(floor)).toISOString()}, and would expire cells early: ` +
+      `check it for a typo, or wait, since the latest time allowed now is ${new Date(maxMs).toISOString()}`,
+  );
 }
 
 async function reset(

@@ -89,11 +89,33 @@ test('a lost state of the oracle is repaired above every TSO found, or above a f
   const repaired = await cli.run(words(`check --repair --tso-floor ${floor} --json`));
   expect(repaired.status).toBe(0);
   expect(await put()).toBeGreaterThan(floor);
-  // What is whole is left alone, and what was done is remembered.
-  const later = await cli.run(words(`check --repair --tso-floor ${floor + (900_000n << 18n)}`));
+  // What was done is remembered.
+  const later = await cli.run(words('check --repair'));
   expect(later.stdout).toMatch(/oracle +ok +at \d+; it was repaired: TSOs allocated earlier/);
-  expect(await put()).toBeLessThan(floor + (900_000n << 18n));
   await expect(open('store', { env: cli.env, tsoFloor: -1n })).rejects.toThrow('tsoFloor');
+});
+
+test('a floor raises the TSOs of a healthy store, by at most 30 minutes', async () => {
+  const cli = new Machine();
+  await filled(cli);
+  const inMinutes = (minutes: number) => BigInt(cli.env.clock.nowMs() + minutes * 60_000) << 18n;
+  const next = async (options = {}): Promise<bigint> => {
+    await using store = await open('store', { env: cli.env, ...options });
+    return await store.table('t').put('r', { 'f:q': '2' });
+  };
+  for (const typo of [inMinutes(31), inMinutes(0) * 10n]) {
+    const refused = await cli.run(words(`check --repair --tso-floor ${typo}`));
+    expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('typo') });
+    await expect(next({ tsoFloor: typo })).rejects.toThrow('would expire cells');
+  }
+  expect(await next()).toBeLessThan(inMinutes(1));
+  const [low, high] = [inMinutes(10), inMinutes(29)];
+  const raised = await cli.run(words(`check --repair --tso-floor ${low}`));
+  expect([raised.status, raised.stdout.includes('was repaired')]).toEqual([0, false]);
+  expect(await next()).toBeGreaterThan(low);
+  const last = await next({ tsoFloor: high });
+  expect(last).toBeGreaterThan(high);
+  expect(await next({ tsoFloor: low })).toBeGreaterThan(last);
 });
 
 test('a store ahead of the clock: check names the remedy', async () => {
