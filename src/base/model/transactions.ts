@@ -202,7 +202,10 @@ export interface TransactionFilter {
   readonly prefix?: string;
   /** Default 100. */
   readonly limit?: number;
-  /** Returns only transactions with a greater id, for paging. */
+  /**
+   * Returns only transactions with a greater id, for paging. They include the last commits of jobs
+   * whose labels are forgotten.
+   */
   readonly after?: bigint;
 }
 

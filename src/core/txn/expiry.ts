@@ -8,6 +8,7 @@ import { StoreException } from '../../io/index.ts';
 import type { Timer } from '../../io/index.ts';
 import type { AbortReason } from '../../base/model/index.ts';
 import type { Decider } from './decider.ts';
+import { findLastCommits } from './jobs/last_commits.ts';
 import type { Runs } from './jobs/runs.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import type { Ledger, LedgerRecord } from './ledger.ts';
@@ -142,12 +143,19 @@ export class Expiry {
     const { ledger, registry, metrics, stager, runs } = this.#deps;
     await stager.sweep();
     await runs.expire(nowMs);
+    let kept = new Set<LedgerRecord>();
     for (let after = 0n; ;) {
-      const due = await this.#dueRecords(after, nowMs);
+      const { due, expired } = await this.#dueRecords(after, nowMs);
       const last = due.at(-1);
       if (last === undefined) return;
       after = BigInt(last.id);
-      await ledger.forget(due);
+      const earlier = [...kept, ...expired.filter(({ id }) => BigInt(id) < after)];
+      kept = findLastCommits([...earlier, ...due]);
+      const replaced = earlier.filter((record) => !kept.has(record));
+      await ledger.forget(
+        [...due, ...replaced.map((one) => ({ ...one, isExpired: true as const }))],
+        kept,
+      );
       registry.forgottenTo = await ledger.forgottenTo();
       metrics.labelsForgotten += due.length;
       if (due.length < SWEEP_RECORDS || this.#isStopped) return;
@@ -155,10 +163,13 @@ export class Expiry {
   }
 
   /**
-   * Returns the next records to forget, by id. The first call also counts all decided records, so
-   * it selects only by age.
+   * Returns the next records to forget, by id, and the expired ones that it has passed. The first
+   * call also counts all decided records, so it selects only by age.
    */
-  async #dueRecords(after: bigint, nowMs: number): Promise<LedgerRecord[]> {
+  async #dueRecords(
+    after: bigint,
+    nowMs: number,
+  ): Promise<Record<'due' | 'expired', LedgerRecord[]>> {
     const { ledger, knobs } = this.#deps;
     const { label_keep_max_second: keep, label_num_threshold: most } = knobs();
     const before = nowMs - keep * 1000;
@@ -166,9 +177,14 @@ export class Expiry {
     let surplus = this.#keptAtFirst === null ? 0 : this.#keptAtFirst + this.#keptSince() - most;
     const keptSince = this.#keptSince();
     const due: LedgerRecord[] = [];
+    const expired: LedgerRecord[] = [];
     let seen = 0;
-    for await (const record of ledger.records(after)) {
+    for await (const record of ledger.records(after, true)) {
       if (record.state !== 'COMMITTED' && record.state !== 'ABORTED') continue;
+      if (record.isExpired === true) {
+        expired.push(record);
+        continue;
+      }
       seen++;
       if (due.length >= SWEEP_RECORDS || record.heuristic === true) continue;
       const isOld = record.finishedMs !== null && record.finishedMs <= before;
@@ -179,7 +195,7 @@ export class Expiry {
       } else if (!isCount && record.createdMs > before) break;
     }
     if (isCount) this.#keptAtFirst = seen - keptSince;
-    return due;
+    return { due, expired };
   }
 
   /** Returns the records decided since the open, minus those forgotten since. */

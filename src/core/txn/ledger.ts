@@ -28,6 +28,7 @@ import { LEDGER_FAMILIES, LEDGER_REMEDY, LEDGER_TABLE } from '../../storage/mani
 import { TableExistsException, TransactionException } from '../../base/model/index.ts';
 import type {
   AbortReason,
+  Operation,
   ReadOptions,
   Result,
   ScanOptions,
@@ -71,6 +72,8 @@ export interface LedgerRecord {
   readonly isStaged: boolean;
   /** Marks a heuristically completed XA branch. Such a record stays until XA's `forget`. */
   readonly heuristic?: true;
+  /** Its label is forgotten. It stays because a job's checkpoint may name its id. */
+  readonly isExpired?: true;
   readonly job?: string;
   /** Absent if it is empty, and in the records of release 0.1. */
   readonly tables?: readonly string[];
@@ -178,7 +181,8 @@ export class Ledger {
     if (this.state === null) return null;
     const result = await this.#get(labelRow(namespace, label), { columns: ['r:i'] });
     const id = result?.value('r:i') ?? null;
-    return id === null || id.length !== 8 ? null : this.byId(u64(id, 0));
+    const record = id === null || id.length !== 8 ? null : await this.byId(u64(id, 0));
+    return record?.isExpired === true ? null : record;
   }
 
   /** Returns the producer's epoch; 0 if it was never fenced. */
@@ -218,16 +222,14 @@ export class Ledger {
     names: readonly string[],
     producers: readonly string[],
   ): Promise<void> {
-    await this.#deleteAll([
-      ...names.map((name) => toBytes(`o${name}`)),
-      ...producers.map(fenceRow),
-    ]);
+    const rows = [...names.map((name) => toBytes(`o${name}`)), ...producers.map(fenceRow)];
+    await this.#writeAll(rows.map((row) => ({ delete: row })));
     await this.#table.delete(`r${id}`);
   }
 
   /** One sync serves all rows. */
-  async #deleteAll(rows: readonly Uint8Array[]): Promise<void> {
-    const outcomes = await this.#table.batch(rows.map((row) => ({ delete: row })));
+  async #writeAll(operations: readonly Operation[]): Promise<void> {
+    const outcomes = await this.#table.batch(operations);
     for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
   }
 
@@ -288,20 +290,30 @@ export class Ledger {
     return new TransactionException('TXN_LEDGER_CORRUPT', message, at, { cause: error });
   }
 
-  /** Deletes these records, and their labels unless a later transaction has reused them. */
-  async forget(records: readonly LedgerRecord[]): Promise<void> {
+  /**
+   * Deletes these records, and their labels unless a later transaction has reused them. Those that
+   * are also in `kept` are only marked as expired.
+   */
+  async forget(records: readonly LedgerRecord[], kept?: ReadonlySet<LedgerRecord>): Promise<void> {
     let last = 0n;
     const rows: Uint8Array[] = [];
-    for (const { id, namespace, label, heuristic } of records) {
+    const marks: Operation[] = [];
+    for (const record of records) {
+      const { id, namespace, label, heuristic } = record;
+      if (BigInt(id) > last) last = BigInt(id);
+      if (kept?.has(record) === true) {
+        const values = { 'r:s': recordBytes({ ...record, isExpired: true }) };
+        marks.push({ put: idRow(BigInt(id)), values });
+        continue;
+      }
       const newest = await this.#get(labelRow(namespace, label), { columns: ['r:i'] });
       const value = newest?.value('r:i') ?? null;
       rows.push(idRow(BigInt(id)));
       if (heuristic === true) rows.push(heuristicRow(BigInt(id)));
       if (value !== null && u64(value, 0) === BigInt(id)) rows.push(labelRow(namespace, label));
-      if (BigInt(id) > last) last = BigInt(id);
     }
-    await this.#deleteAll(rows);
-    this.#forgotten += records.length;
+    await this.#writeAll([...marks, ...rows.map((row) => ({ delete: row }))]);
+    this.#forgotten += records.filter(({ isExpired }) => isExpired !== true).length;
     const before = await this.forgottenTo();
     if (last > before) await this.#table.put(STATE_ROW, { 'r:f': last });
   }
@@ -325,7 +337,7 @@ export class Ledger {
   }
 
   /** Yields the records with ids above `after`, in ascending order. */
-  async *records(after: bigint): AsyncGenerator<LedgerRecord> {
+  async *records(after: bigint, withExpired: boolean): AsyncGenerator<LedgerRecord> {
     if (this.state === null) return;
     const options: ScanOptions = {
       start: idRow(after),
@@ -335,7 +347,7 @@ export class Ledger {
     };
     for await (const result of this.#scan(options)) {
       const record = fullRecordOf(result);
-      if (record !== null) yield record;
+      if (record !== null && (withExpired || record.isExpired !== true)) yield record;
     }
   }
 

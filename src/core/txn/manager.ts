@@ -610,9 +610,13 @@ export class TransactionManager implements Transactions {
     const namespace = name.namespace ?? 'default';
     const active = this.registry.active(namespace, label);
     const found = active ?? statusOf(await this.ledger.byLabel(namespace, label));
+    const id = found instanceof Txn ? found.facts.id : found?.txnId;
+    if (found !== null && (txnId === undefined || txnId === id)) return found;
+    const kept = typeof txnId === 'bigint' ? await this.ledger.byId(txnId) : null;
+    if (kept?.isExpired === true && kept.namespace === namespace && kept.label === label) {
+      return statusOfRecord(kept);
+    }
     if (found === null) throw await this.#notFound(name);
-    const id = found instanceof Txn ? found.facts.id : found.txnId;
-    if (txnId === undefined || txnId === id) return found;
     throw new TransactionException(
       'TXN_ID_MISMATCH',
       `label ${label} names transaction ${id}, not ${txnId}`,

@@ -202,7 +202,7 @@ export class Registry {
     active.sort((a, b) => (a.txnId < b.txnId ? -1 : 1));
     if (filter.state === 'OPEN' || filter.state === 'PREPARED') return active.slice(0, limit);
     const terminal: TransactionStatus[] = [];
-    for await (const record of this.#ledger.records(after)) {
+    for await (const record of this.#ledger.records(after, after > 0n)) {
       const status = statusOfRecord(record);
       // A transaction in memory may be in a later state than its record.
       if (this.#byId.has(status.txnId) || !wanted(status)) continue;

@@ -111,7 +111,7 @@ export class BufferedWriter implements AsyncDisposable {
     if (this.#isClosed) throw new StoreClosedException('the buffered writer is closed');
     this.#throwFailures();
     const copy = copyArgument(mutation);
-    this.#bytes += sizeOf(copy, 0);
+    this.#bytes += sizeOf(copy);
     this.#buffer.push(copy);
     while (this.#bytes >= this.#bufferBytes) {
       if (this.#sending === null) this.#send();
@@ -182,7 +182,7 @@ export class BufferedWriter implements AsyncDisposable {
 }
 
 /** Estimates the memory of a mutation. Anything deeper than its columns is invalid anyway. */
-function sizeOf(value: unknown, depth: number): number {
+export function sizeOf(value: unknown, depth: number = 0): number {
   if (typeof value === 'string' || isBytes(value)) return VALUE_OVERHEAD + value.length;
   if (typeof value !== 'object' || value === null || depth > 4) return 8;
   let size = VALUE_OVERHEAD;

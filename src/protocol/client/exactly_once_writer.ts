@@ -15,6 +15,7 @@ import type { Env } from '../../io/index.ts';
 import { Mutex, StoreException, realEnv } from '../../io/index.ts';
 import { IllegalArgumentException, TransactionException } from '../../base/model/index.ts';
 import type { LoadOperation, TransactionName, Transactions } from '../../base/model/index.ts';
+import { sizeOf } from './buffered_writer.ts';
 import { retrying } from './txn/retry.ts';
 
 /**
@@ -65,7 +66,7 @@ export interface ExactlyOnceOptions {
   readonly writeMode?: WriteMode;
   readonly timeoutMs?: number;
   readonly preparedTimeoutMs?: number;
-  /** Operations of one request. Default 1000. */
+  /** The most operations in one request. Default 1000; large rows are sent sooner. */
   readonly batchRows?: number;
   /** How long an operation before `prepare` is retried without a response. Default 30000. */
   readonly retryForMs?: number;
@@ -87,6 +88,7 @@ export class ExactlyOnceException extends StoreException {
 }
 
 const BATCH_ROWS = 1000;
+const BATCH_BYTES: number = 4 * 1024 * 1024;
 const RETRY_MS = 30_000;
 const COMMIT_MS: number = 24 * 60 * 60 * 1000;
 const LIST_LIMIT = 1000;
@@ -122,7 +124,8 @@ export class ExactlyOnceWriter {
   readonly #ready = new Map<string, Pinned>();
   #checkpointId: number;
   #current: Current | null = null;
-  #buffer: LoadOperation[] = [];
+  readonly #buffer: LoadOperation[] = [];
+  #bufferBytes = 0;
   #unsent: (readonly LoadOperation[])[] = [];
   #begun = 0;
   readonly #mutex = new Mutex();
@@ -209,8 +212,15 @@ export class ExactlyOnceWriter {
   async #cleanUp(transactions: Transactions): Promise<void> {
     const restoredId = this.#options.restored?.checkpointId ?? 0;
     const mine = new Set((this.#options.restored?.committables ?? []).map(({ label }) => label));
-    for (const state of ['PREPARED', 'COMMITTED'] as const) {
-      for await (const { label, txnId } of this.#listed(transactions, state)) {
+    const own = this.#oldestId((one) => one.serverId === transactions.serverId);
+    // Only a list with a start has the commits whose labels are forgotten.
+    const starts = new Set([own, own === 0n ? this.#oldestId(() => true) : own]);
+    const lists = [
+      ['PREPARED', 0n] as const,
+      ...[...starts].map((id) => ['COMMITTED', id] as const),
+    ];
+    for (const [state, start] of lists) {
+      for await (const { label, txnId } of this.#listed(transactions, state, start)) {
         const parts = partsOf(label, this.#options.prefix);
         if (parts === null || mine.has(label)) continue;
         if (parts.subtask % this.#parallelism !== this.#subtask) continue;
@@ -229,9 +239,9 @@ export class ExactlyOnceWriter {
   async *#listed(
     transactions: Transactions,
     state: 'PREPARED' | 'COMMITTED',
+    start: bigint,
   ): AsyncGenerator<{ label: string; txnId: bigint }> {
-    let after = state === 'PREPARED' ? 0n : this.#oldestOfInterest(transactions.serverId);
-    for (;;) {
+    for (let after = start; ;) {
       const from = after;
       const page = await this.#retry(() =>
         transactions.list({
@@ -249,10 +259,10 @@ export class ExactlyOnceWriter {
     }
   }
 
-  /** Transactions behind the checkpoint have greater ids than its own of the same server: each has its clock. */
-  #oldestOfInterest(serverId: string): bigint {
+  /** Returns the least id in the checkpoint, or 0. Later ids of the same server are greater. */
+  #oldestId(counts: (committable: Committable) => boolean): bigint {
     const ids = (this.#options.restored?.committables ?? [])
-      .filter((committable) => committable.serverId === serverId)
+      .filter(counts)
       .map(({ txnId }) => BigInt(txnId));
     return ids.reduce((least, id) => (id < least ? id : least), ids[0] ?? 0n);
   }
@@ -270,13 +280,22 @@ export class ExactlyOnceWriter {
    * TransactionException, and the other writes stay.
    */
   async write(operation: LoadOperation): Promise<void> {
-    this.#buffer.push(toLoadOperation(operation));
-    if (this.#buffer.length >= (this.#options.batchRows ?? BATCH_ROWS)) await this.flush();
+    const copy = toLoadOperation(operation);
+    this.#bufferBytes += sizeOf(copy);
+    const rows = this.#buffer.push(copy);
+    if (rows >= (this.#options.batchRows ?? BATCH_ROWS) || this.#bufferBytes >= BATCH_BYTES) {
+      await this.flush();
+    }
+  }
+
+  #takeBuffer(): LoadOperation[] {
+    this.#bufferBytes = 0;
+    return this.#buffer.splice(0);
   }
 
   /** Sends the buffered writes. If it rejects, restart from the last checkpoint. */
   flush(): Promise<void> {
-    const operations = this.#buffer.splice(0);
+    const operations = this.#takeBuffer();
     return this.#mutex.run(() => this.#send(operations));
   }
 
@@ -287,7 +306,16 @@ export class ExactlyOnceWriter {
       const batch = this.#unsent[0]!;
       const current = (this.#current ??= await this.#begin());
       const { epoch, transactions } = current.server;
-      await this.#retry(() => transactions.load(current.name, current.seq, batch, { epoch }));
+      try {
+        await this.#retry(() => transactions.load(current.name, current.seq, batch, { epoch }));
+      } catch (error) {
+        // Only the store knows its limits, and it keeps nothing of a load that exceeds them.
+        const isTooLarge = error instanceof StoreException && error.code === 'REQUEST_TOO_LARGE';
+        const parts = isTooLarge ? splitBatch(batch) : [];
+        if (parts.length < 2) throw error;
+        this.#unsent.splice(0, 1, ...parts);
+        continue;
+      }
       current.seq++;
       current.rows += batch.length;
       this.#unsent.shift();
@@ -349,7 +377,7 @@ export class ExactlyOnceWriter {
    */
   prepareCommit(checkpointId: number): Promise<Committable[]> {
     // What is written from this call on is of the next checkpoint.
-    const operations = this.#buffer.splice(0);
+    const operations = this.#takeBuffer();
     return this.#mutex.run(async () => {
       await this.#send(operations);
       if (!Number.isSafeInteger(checkpointId) || checkpointId <= this.#checkpointId) {
@@ -450,7 +478,7 @@ export class ExactlyOnceWriter {
     await this.#mutex.settled();
     const current = this.#current;
     this.#current = null;
-    this.#buffer = [];
+    this.#takeBuffer();
     this.#unsent = [];
     if (current === null) return;
     try {
@@ -479,6 +507,21 @@ class ServerAway extends StoreException {
   constructor(serverId: string) {
     super(`no server that can be reached has the id ${serverId}`);
   }
+}
+
+/** Returns the halves of a batch, or of the cells of its only put. One cell has no halves. */
+function splitBatch(batch: readonly LoadOperation[]): LoadOperation[][] {
+  const only = batch[0]!;
+  if (batch.length > 1 || !('put' in only)) return halvesOf(batch);
+  const halves = Array.isArray(only.values)
+    ? halvesOf(only.values)
+    : halvesOf(Object.entries(only.values)).map((half) => Object.fromEntries(half));
+  return halves.map((values) => [{ ...only, values }]);
+}
+
+function halvesOf<T>(items: readonly T[]): T[][] {
+  const half = items.length >> 1;
+  return half === 0 ? [] : [items.slice(0, half), items.slice(half)];
 }
 
 /** Subtask, checkpoint id and epoch of a label; null: not of this job. */

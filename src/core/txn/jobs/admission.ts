@@ -1,6 +1,6 @@
 /** Admits the subtasks of a starting job to its runs. It may refuse, and touches no other job. */
 import { legacyProducerOf } from './connector_0_1.ts';
-import { Predecessors, replay } from './predecessors.ts';
+import { Predecessors, replay, seesExpired } from './predecessors.ts';
 import { epochCounterOf, jobOf, parseWriter, producerOf } from './run.ts';
 import type { Origin, RunRecord } from './run.ts';
 import { runKey } from './run_table.ts';
@@ -145,7 +145,8 @@ export class Admission {
     covers: (subtask: number) => boolean,
   ): Promise<void> {
     if (run.allowReplay) return;
-    for await (const record of this.#dependencies.ledger.records(after)) {
+    const { ledger } = this.#dependencies;
+    for await (const record of ledger.records(after, seesExpired({ checkpoint, after }))) {
       const writer = record.state === 'COMMITTED' ? parseWriter(record) : null;
       if (writer?.run !== run.id || writer.checkpoint <= checkpoint) continue;
       if (covers(writer.subtask)) throw replay(record, checkpoint);

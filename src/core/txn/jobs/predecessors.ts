@@ -56,7 +56,8 @@ export class Predecessors {
 
   /** Yields, by id, their later transactions that the origin holds or that are committed. */
   async *#since(origin: Origin): AsyncGenerator<{ record: LedgerRecord; isHeld: boolean }> {
-    for await (const record of this.#ledger.records(origin.after)) {
+    const withExpired = origin.run !== null && seesExpired(origin);
+    for await (const record of this.#ledger.records(origin.after, withExpired)) {
       const writer = record.state === 'ABORTED' ? null : await this.#match(record);
       if (writer === null) continue;
       const isHeld =
@@ -80,6 +81,11 @@ export class Predecessors {
     if (!this.#runs.has(id)) this.#runs.set(id, await this.#ledger.run<RunRecord>(id));
     return this.#runs.get(id) ?? null;
   }
+}
+
+/** Returns whether expired commits count against a start: only against one from an older state. */
+export function seesExpired({ checkpoint, after }: Pick<Origin, 'checkpoint' | 'after'>): boolean {
+  return checkpoint > 0 && after > 0n;
 }
 
 export function replay(committed: LedgerRecord, checkpoint: number): TransactionException {

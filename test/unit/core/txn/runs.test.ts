@@ -255,6 +255,25 @@ test('the records of a run expire unless it is used, and its job can join again'
     expect(await sweptAfter(db, env, 0)).toEqual(all);
   }));
 
+test.each([8, 60])('after %i days a job starts from its last state, or from none', (days) =>
+  onStore(22, async (db, env) => {
+    const first = await join(db, { job: 'a' });
+    await first.takeOver();
+    await first.commit(1);
+    const old = first.state(1);
+    const { label, txnId } = await first.commit(2);
+    await sweptAfter(db, env, days);
+    expect(await db.transactions.list()).toEqual([]);
+    expect(await db.transactions.status({ label, txnId })).toMatchObject({ state: 'COMMITTED' });
+    for (const job of ['a', 'b']) {
+      expect(await codeOf(join(db, { job, from: old }))).toBe('REPLAY');
+      await join(db, { job, from: first.state(2) });
+    }
+    await join(db, { job: 'a' });
+    await (await join(db, { job: 'c' })).takeOver();
+  }),
+);
+
 test('a job that was superseded stays so after its run has expired', () =>
   onStore(21, async (db, env) => {
     const first = await join(db, { job: 'a' });

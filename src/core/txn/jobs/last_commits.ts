@@ -1,0 +1,35 @@
+/** Selects the commits that a job's last checkpoint may name, which outlive their labels. */
+import type { LedgerRecord } from '../ledger.ts';
+import { parseWriter } from './run.ts';
+
+/** Bounds the status table if each job has a new prefix. */
+const KEPT_MAX = 100_000;
+
+/**
+ * Returns each subtask's last two commits, and those that were still undecided when the earlier of
+ * the two was prepared. A checkpoint names every transaction whose commit its job has not seen.
+ */
+export function findLastCommits(records: readonly LedgerRecord[]): Set<LedgerRecord> {
+  const newestFirst = records.toSorted((a, b) => (BigInt(a.id) < BigInt(b.id) ? 1 : -1));
+  const lastTwo = new Map<string, LedgerRecord[]>();
+  const kept = new Set<LedgerRecord>();
+  for (const record of newestFirst) {
+    const subtask = subtaskOf(record);
+    if (subtask === null || kept.size === KEPT_MAX) continue;
+    const later = lastTwo.get(subtask) ?? [];
+    if (later.length < 2) lastTwo.set(subtask, [...later, record]);
+    if (later.length < 2 || record.finishedMs! > later[1]!.preparedMs!) kept.add(record);
+  }
+  return kept;
+}
+
+/** Returns a name that a subtask keeps when its job is submitted again; null for other records. */
+function subtaskOf(record: LedgerRecord): string | null {
+  const { state, namespace, producer, preparedMs, tables } = record;
+  if (state !== 'COMMITTED' || producer === null || preparedMs === null) return null;
+  // ExactlyOnceWriter has the labels of a sink, in any namespace.
+  const writer = parseWriter({ ...record, namespace: 'default' });
+  if (writer === null) return null;
+  const sink = writer.run?.split(':')[1];
+  return JSON.stringify([namespace, tables, writer.prefix, sink, writer.subtask]);
+}
