@@ -99,7 +99,8 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
     if (chosen === null && as === 'binary' && old !== undefined && DECIMAL.test(text.trim())) {
       throw new Error(`The cell is binary, and ${text} would be text. Choose how to store it.`);
     }
-    await writeCell(view, key, column, text === offered(as) ? stored! : encodeInput(text, as), old);
+    const value = text === offered(as) ? stored! : encodeInput(text, as);
+    await writeCell(view, { row: key, cells: { [column]: value }, edit: row === editedRow }, old);
     onDone();
     view.change({ row: row === editedRow ? edit.row! : key, column: name });
   };
@@ -163,12 +164,9 @@ function noteOn(view: View, column: string, cell: CellJson | undefined, type: Va
 /** Puts a cell. Throws ApiError, and an Error if reads will not return the cell. */
 async function writeCell(
   view: View,
-  row: string,
-  column: string,
-  value: string,
+  body: { row: string; cells: Record<string, string>; edit: boolean },
   old: CellJson | undefined,
 ): Promise<void> {
-  const body = { row, cells: { [column]: value } };
   const path = tablePath(view.table, '/put');
   const { hidden, tso } = await call<{ hidden: string[]; tso: string }>(path, body);
   const isOlder = old !== undefined && Number(old.ts) > tsoMs(tso);

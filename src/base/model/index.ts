@@ -41,6 +41,7 @@ export type { BoundSides, KeyPart } from './column_types/key_parts.ts';
 export * from './column_types/key_text.ts';
 export * from './column_types/save.ts';
 export * from './column_types/typed_text.ts';
+export * from './column_types/deadline_cell.ts';
 export * from './column_types/values.ts';
 export { isOnHBase } from './conveniences.ts';
 export * from './indexes/definition.ts';

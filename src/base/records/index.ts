@@ -3,7 +3,8 @@
  * on the interfaces `Table` and `Admin`, so that every kind of connection has them.
  */
 export * from './declare_table.ts';
-export { parseDeadline } from './expiry/rewrite.ts';
+export { readExpiryRule, type ExpiryRule } from './expiry/expiry_rule.ts';
+export { findRecord } from './expiry/rewrite.ts';
 export { maintaining } from './indexes/hbase_indexes.ts';
 export * from './indexes/index_admin.ts';
 export * from './indexes/index_verify.ts';

@@ -1,10 +1,12 @@
 /** The read methods of a typed table, on a connection, on a pin and in a transaction. */
 import { toError } from '../../io/index.ts';
+import { IllegalArgumentException } from '../model/index.ts';
 import type { Bytes, GroupTransaction, HistoryOptions, ReadOptions } from '../model/index.ts';
 import type { Result, ScanOptions, Scanner, Table } from '../model/index.ts';
 import { RECORD_READERS } from '../model/records/in_place.ts';
 import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
 import { shortcutOf } from '../front/transaction_table.ts';
+import { findRecord } from './expiry/rewrite.ts';
 import { IndexView } from './indexes/index_view.ts';
 import { countKept, readKept, scanKept, withoutValues } from './kept_results.ts';
 import { readPage } from './pages.ts';
@@ -123,7 +125,7 @@ const rejecting =
 
 const throwing: typeof rejecting = (read) => read;
 
-function readMethods({ schema, reads, indexes }: Records, source: RowSource): object {
+function readMethods({ schema, reads, indexes, expiry }: Records, source: RowSource): object {
   const { raw, rows, getUse, scanUse, throwsAtCall } = source;
   const checked = throwsAtCall ? throwing : rejecting;
   const methods: Record<string, unknown> = {
@@ -149,6 +151,17 @@ function readMethods({ schema, reads, indexes }: Records, source: RowSource): ob
       const { keeps } = decoder;
       if (keeps === null) return rows.exists(key, options);
       return rows.get(key, options).then((result) => result !== null && keeps(result));
+    }),
+    deadline: checked((row: unknown) => {
+      if (expiry === null)
+        throw new IllegalArgumentException("deadline needs a table with expiry: 'record'");
+      return raw
+        .get(schema.row(row))
+        .then((found) =>
+          found && schema.presence.isRecord(found)
+            ? findRecord(expiry, found.cells).deadlineMs
+            : null,
+        );
     }),
     history: checked((row: unknown, name: string, given?: HistoryOptions) => {
       const [options, decode, check] = reads.history(name, given);

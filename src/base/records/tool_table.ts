@@ -11,13 +11,13 @@ import { noteToolWrite } from './lapsed_fields.ts';
 /**
  * Returns a table whose writes keep the indexes and the expiry of records. If `puts` is 'records',
  * a put with all required fields renews the deadline. Any other put keeps it, unless it has a
- * `ttl`.
+ * `ttl`. If `puts` is 'edits', a write of a record that has expired is not processed.
  */
 export async function openToolTable(
   db: PortableConnection,
   name: string,
   described: IndexHolder | null,
-  puts: 'records' | 'cells',
+  puts: 'records' | 'cells' | 'edits',
 ): Promise<PortableTable> {
   if (described?.attributes[TYPES_ATTRIBUTE] === undefined) return db.table(name);
   const table = maintaining(db, name, described);
@@ -31,5 +31,11 @@ export async function openToolTable(
     return puts === 'records' && rule.required.every((one) => given.includes(one));
   };
   const indexes = KnownIndexes.of(db, name, described);
-  return withRecordExpiry(table, { rule, indexes, renews, isRecord: () => true });
+  return withRecordExpiry(table, {
+    rule,
+    indexes,
+    renews,
+    isRecord: () => true,
+    creates: puts !== 'edits',
+  });
 }

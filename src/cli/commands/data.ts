@@ -210,6 +210,7 @@ async function printRead(
     const types = await TableTypes.read(context, target, table, flags.prefix);
     const { typed = false } = flags;
     style.useTypes(typed ? types.require('--typed') : types.saved, flags.format, typed);
+    style.expiry = types.expiry;
     return buildTask(types);
   };
   const done = await runOrAsk(

@@ -258,6 +258,8 @@ async function load(
       },
       isStopped: () => isAsked,
     });
+    if (figures.expiredLines > 0)
+      warn(`${linesText(figures.expiredLines, 'line')} left out, because the deadline has passed`);
     if (figures.lines > 0 && plan.types !== undefined && flags.typed !== true) {
       (await recordTypes(target, plan.types(), hadRows)).forEach(warn);
     }

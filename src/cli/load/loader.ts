@@ -30,6 +30,8 @@ export interface LoadFigures {
   lines: number;
   cells: number;
   badLines: number;
+  /** Lines that were left out because their record's deadline has passed. */
+  expiredLines: number;
   /** Every good line up to this number is in the table. */
   lastLine: number;
   /** Stopped before the end. */
@@ -62,6 +64,7 @@ class Loader {
     lines: 0,
     cells: 0,
     badLines: 0,
+    expiredLines: 0,
     lastLine: 0,
     isStopped: false,
   };
@@ -98,7 +101,9 @@ class Loader {
       const outcomes = await this.#table.batch(pending.map((item) => item.put));
       for (const [index, outcome] of outcomes.entries()) {
         const { line, put } = pending[index]!;
-        if (outcome.ok) {
+        if (outcome.ok && outcome.processed === false) {
+          this.figures.expiredLines += 1;
+        } else if (outcome.ok) {
           this.figures.lines += 1;
           this.figures.cells += put.values.length;
         } else if (isOfOneLine(outcome.error)) {

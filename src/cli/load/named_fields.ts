@@ -8,6 +8,7 @@ import {
 } from '../../base/model/index.ts';
 import {
   ROW_KEY_NAME,
+  TYPED_DEADLINE,
   columnName,
   encodeValue,
   familyOfName,
@@ -17,6 +18,7 @@ import type { CellInput, FieldType, ValueType } from '../../base/model/index.ts'
 import { UnreadableFileException } from '../../base/text/index.ts';
 import { wouldMisread } from '../options/record_check.ts';
 import { parseTimestamp } from './columns.ts';
+import { Deadlines } from './deadlines.ts';
 import type { FileFlags, LinePut, LoadContext } from './plan.ts';
 import { TypedFields, type Encoder, type TypedSource } from './typed_fields.ts';
 import type { LoadedTypes } from './types.ts';
@@ -64,6 +66,8 @@ export class NamedRows {
   readonly #flags: FileFlags;
   readonly #context: LoadContext;
   readonly #typed: TypedFields | null;
+  /** Null if a deadline is a column like any other. */
+  readonly #deadlines: Deadlines | null;
   /** The fields that make no cell. */
   readonly #notCells: readonly (string | undefined)[];
   readonly #rowOf: (line: NamedLine) => Uint8Array | string;
@@ -99,7 +103,16 @@ export class NamedRows {
         : find('--ts-column', tsColumn);
     this.#flags = flags;
     this.#context = context;
-    this.#notCells = [...this.key, this.#tsName].filter(
+    const { expiry } = context.saved;
+    const toDate = this.#converter(
+      TYPED_DEADLINE,
+      this.#typed ? undefined : 'date',
+      this.#typed ? 'date' : undefined,
+    );
+    this.#deadlines =
+      (expiry ?? this.#typed) && new Deadlines(expiry?.family, (text) => toDate(text, undefined));
+    const deadline = this.#deadlines ? [TYPED_DEADLINE] : [];
+    this.#notCells = [...this.key, this.#tsName, ...deadline].filter(
       (one) => one === undefined || this.#typed?.isField(one) !== true,
     );
     const parts = this.key.map((one) => this.#typeOf(one));
@@ -153,6 +166,10 @@ export class NamedRows {
       values.push({ family, qualifier, value: column.convert(text, literals) });
     }
     if (values.length === 0) throw new IllegalArgumentException('No value beside the row key');
+    if (this.#deadlines !== null) {
+      values.push(...this.#deadlines.cellsOf(texts[named.names.indexOf(TYPED_DEADLINE)] ?? ''));
+      if (named.column !== undefined) values.push(...this.#deadlines.carriedTo(row, values[0]!));
+    }
     if (this.#flags.duplicates !== true)
       this.#requireNew(row, `${ts ?? ''}${named.column ?? ''}`, line);
     return { put: row, values, options: ts === undefined ? {} : { ts } };

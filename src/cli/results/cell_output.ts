@@ -17,6 +17,7 @@ import type {
   TypedValue,
   ValueType,
 } from '../../base/model/index.ts';
+import type { ExpiryRule } from '../../base/records/index.ts';
 import { JsonInteger, cellJson, twoColumns, type Printer } from '../runtime/output.ts';
 
 export const FORMATS = ['cells', 'table', 'csv', 'jsonl', 'value'] as const;
@@ -30,6 +31,8 @@ export class CellStyle {
   readonly emptyFields: Set<string> = new Set();
   /** Set for --typed, once the types are read. */
   typedText: TypedText | null = null;
+  /** Set once the types are read, if the table's records expire as a whole. */
+  expiry: ExpiryRule | null = null;
   #fields: SavedTypes['fields'] = new Map();
   #key: KeyText | null = null;
   readonly #printer: Printer;

@@ -2,6 +2,7 @@
 import { exactText, reversibleText } from '../../base/cell/index.ts';
 import { TYPED_KEY, canonicalName, typedJsonLine } from '../../base/model/index.ts';
 import type { Cell, Result, ShownRow } from '../../base/model/index.ts';
+import { findRecord } from '../../base/records/index.ts';
 import { csvLine } from '../../base/text/index.ts';
 import { jsonValue, type CellPrinter, type CellStyle } from './cell_output.ts';
 import { UsageError } from '../runtime/context.ts';
@@ -73,7 +74,10 @@ export function typedPrinter(
 ): CellPrinter {
   const show = ({ key, cells }: Row): ShownRow => {
     const values = Array.from(cells, ([name, { value }]) => [canonicalName(name), value] as const);
-    return style.typedText!.row(key, new Map(values), columns === null);
+    const isWhole = columns === null;
+    const record = isWhole && style.expiry ? findRecord(style.expiry, [...cells.values()]) : null;
+    const deadlineMs = record?.cells.length ? record.deadlineMs : null;
+    return style.typedText!.row(key, new Map(values), isWhole, deadlineMs);
   };
   if (format === 'jsonl') {
     return pages(1, (rows) => {

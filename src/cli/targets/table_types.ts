@@ -1,8 +1,8 @@
 /** The types that a command's table has saved, and the rows and values that are given in them. */
-import type { CopiedIndexes } from '../../base/records/index.ts';
+import type { CopiedIndexes, ExpiryRule } from '../../base/records/index.ts';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import type { RemoteConnection } from '../../protocol/client/index.ts';
-import { openToolTable } from '../../base/records/index.ts';
+import { openToolTable, readExpiryRule } from '../../base/records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   canonicalName,
@@ -162,6 +162,10 @@ export class TableTypes {
   writable(store: TargetConnection, name: string): Promise<PortableTable> {
     for (const text of unbuiltWarnings(name, unreadyIndexesOf(this.#table))) this.#warn(text);
     return openToolTable(store, name, this.#table, 'records');
+  }
+
+  get expiry(): ExpiryRule | null {
+    return this.#table && readExpiryRule(this.#table);
   }
 
   ofRecords(scan: ScanOptions): ScanOptions {

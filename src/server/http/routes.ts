@@ -139,7 +139,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   'POST /api/tables/:table/changes': user('Follow the rows as cell blocks', BYTES,
     body(`after_tso after ignore_ttl progress ${BLOCK}`), required('after_tso'), UNCOUNTED),
   'POST /api/tables/:table/put': admin('Put cells', 'Commit',
-    body('row cells ts encoding'), required('row cells'), WRITE),
+    body('row cells ts edit encoding'), required('row cells'), WRITE),
   'POST /api/tables/:table/delete': admin('Delete a row, families or columns', 'Commit',
     body('row columns ts encoding'), required('row'), WRITE),
 

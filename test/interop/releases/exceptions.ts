@@ -42,6 +42,17 @@ interface Correction {
 
 export const CORRECTIONS: readonly Correction[] = [
   {
+    result: "scan --typed writes a record's deadline.",
+    edits: [
+      {
+        releases: ['0.6.0'],
+        file: '/client/record_expiry.test.ts',
+        was: "expect(file).not.toContain('expiry')",
+        now: "expect(file).toContain(':expiry')",
+      },
+    ],
+  },
+  {
     result: 'Messages are reworded; error codes are unchanged.',
     edits: [
       { file: '/odd_descriptors.test.ts', was: 'is no number', now: 'is not a number' },

@@ -180,10 +180,11 @@ test.for(TARGETS)('the commands follow the rule on $name', TIMEOUT, async ({ sta
   await target.ok('put @ a d:user bo');
   expect(await deadline('a')).toBeGreaterThanOrEqual(first + 3_000_000);
   const file = await target.ok('scan @ --typed --format csv');
-  expect(file).not.toContain('expiry');
+  const renewed = await table.deadline('a');
+  expect(file).toContain(new Date(renewed).toISOString());
   await target.ok('delete @ a');
   await target.cli.writeFile('/a.csv', file);
   await target.ok('load @ /a.csv --typed');
   expect(await table.get('a')).toEqual({ ...WHOLE, user: 'bo', role: 'user', hits: 2n });
-  expect(await deadline('a')).toBeGreaterThanOrEqual(first + 3_000_000);
+  expect(await deadline('a')).toBe(renewed);
 });

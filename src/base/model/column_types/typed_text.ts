@@ -17,11 +17,16 @@ import {
   typeOfColumn,
 } from './attribute.ts';
 import type { FieldType, SavedTypes } from './attribute.ts';
+import { NEVER, parseDeadline } from './deadline_cell.ts';
 import { decodeValue, fitsType, isJson, jsonText, sizeOfType, valueText } from './values.ts';
 
 /** In users' files: these never change. The name of the key, and an empty value in CSV. */
 export const TYPED_KEY = '_row';
 export const EMPTY_TEXT = '""';
+/** The name of a record's deadline. No field or column has it, because a family's name is not empty. */
+export const TYPED_DEADLINE = ':expiry';
+/** A later deadline is shown as none, because its year would have more than four digits. */
+const DEADLINE_MS_MAX = Date.UTC(10_000, 0) - 1;
 
 const PLAIN_NAME = /^(?!HBASE_|_row$)[\p{L}\p{N}_](?:[\p{L}\p{N}_ .-]*[\p{L}\p{N}_])?$/u;
 
@@ -41,12 +46,15 @@ export class TypedText {
   readonly #unpack: (bytes: Uint8Array) => string | null;
   /** By the canonical name of a field, or the family of a map. */
   readonly #plainNames = new Map<string, string>();
+  readonly #deadlineColumn: string | null;
 
   /** `unpack` returns the JSON that stands for a value of MessagePack, or null if there is none. */
   constructor(saved: SavedTypes, unpack: (bytes: Uint8Array) => string | null = () => null) {
     this.#saved = saved;
     this.#unpack = unpack;
-    const { fields, maps, columns } = saved;
+    const { fields, maps, columns, expiry } = saved;
+    this.#deadlineColumn = expiry && `${expiry.family}:${EXPIRY_QUALIFIER}`;
+    if (this.#deadlineColumn !== null) this.#plainNames.set(this.#deadlineColumn, TYPED_DEADLINE);
     const plainOf = (name: string): string => (name.includes(':') ? qualifierOf(name) : name);
     const others = [...columns.keys()].filter((name) => name.includes(':'));
     const plain = [...new Set([...fields.keys(), ...maps.keys(), ...others])].map(plainOf);
@@ -60,7 +68,8 @@ export class TypedText {
   /** Returns the names that a read of these columns and families may have; without any, of all. */
   namesOf(selected: readonly string[]): string[] {
     const { fields, maps } = this.#saved;
-    const saved = [...fields.keys(), ...maps.keys()].filter(
+    const deadline = this.#deadlineColumn === null ? [] : [this.#deadlineColumn];
+    const saved = [...fields.keys(), ...maps.keys(), ...deadline].filter(
       (name) => selected.length === 0 || selected.includes(familyOfName(name)),
     );
     return [...selected, ...saved].flatMap(
@@ -90,21 +99,26 @@ export class TypedText {
     return this.#show(bytes, type ?? hint, type !== undefined);
   }
 
-  /** Returns a row from the newest value of each column. `isWhole`: absent fields get their defaults. */
-  row(key: Uint8Array, cells: ReadonlyMap<string, Uint8Array>, isWhole: boolean): ShownRow {
+  /**
+   * Returns a row from the newest value of each column. `isWhole`: absent fields get their defaults.
+   * `deadlineMs` is that of a record that has no deadline cell.
+   */
+  row(
+    key: Uint8Array,
+    cells: ReadonlyMap<string, Uint8Array>,
+    isWhole: boolean,
+    deadlineMs: number | null = null,
+  ): ShownRow {
     const hasField = [...cells.keys()].some((one) => fieldTypeIn(this.#saved, one) !== undefined);
     const defaults = isWhole && hasField ? this.#saved.defaults : [];
     const row = new Map([[TYPED_KEY, this.key(key)]]);
     const maps = new Map<string, string[]>();
     for (const [column, bytes] of new Map([...cells, ...defaults, ...cells])) {
       const family = familyOfName(column);
-      // The deadline is no field, and a load sets a new one.
-      if (
-        isWhole &&
-        family === this.#saved.expiry?.family &&
-        column === `${family}:${EXPIRY_QUALIFIER}`
-      )
+      if (column === this.#deadlineColumn) {
+        deadlineMs = parseDeadline(asText(bytes) ?? '').deadlineMs ?? deadlineMs;
         continue;
+      }
       const value = this.value(column, bytes);
       if (!this.#plainNames.has(family)) row.set(this.#nameOf(column), value);
       else {
@@ -113,7 +127,9 @@ export class TypedText {
       }
     }
     for (const [name, entries] of maps) row.set(name, asDocument(`{${entries.join(',')}}`));
-    return row;
+    if (deadlineMs === null) return row;
+    const deadline = deadlineMs > DEADLINE_MS_MAX ? NEVER : new Date(deadlineMs).toISOString();
+    return row.set(TYPED_DEADLINE, asString(deadline));
   }
 
   /** No write checks a type for display, so unless `isField`, a value must also look like one. */

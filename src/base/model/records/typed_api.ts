@@ -209,6 +209,11 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
   ): Promise<(Read<C, R, S, Q> | null)[]>;
   /** Returns whether `get` with these options would return a record. */
   exists(row: K, options?: ReadOptions): Promise<boolean>;
+  /**
+   * Returns when the record expires, in Unix milliseconds: Infinity if never, and null if there is no
+   * such record. Throws IllegalArgumentException unless the table has `expiry: 'record'`.
+   */
+  deadline(row: K): Promise<number | null>;
   /** Returns the stored versions of a field, or of one key of a map, newest first. */
   history<N extends ValueName<C>>(
     row: K,

@@ -35,6 +35,8 @@ export interface RecordWriter {
   readonly isRecord: IsRecord;
   /** Returns whether a put without a `ttl` renews the deadline. If omitted, every put does. */
   readonly renews?: (put: CallerMutation) => boolean;
+  /** If false, every write needs an existing record, as a `checkAndMutate` does. */
+  readonly creates?: boolean;
 }
 
 /**
@@ -94,13 +96,13 @@ function prepare(
   writer: RecordWriter,
   operation: Operation,
 ): { row: Uint8Array; send: () => Promise<Done> } {
-  const { rule, isRecord, renews } = writer;
+  const { rule, isRecord, renews, creates = true } = writer;
   const { row, mutations } = parse(operation);
   if (!mutations.some((one) => needsRewrite(rule, one))) {
     const own = copyArgument(operation);
     return { row, send: async () => (await table.batch([own], { throwOnError: true }))[0] as Done };
   }
-  const isGuarded = 'checkAndMutate' in operation;
+  const isGuarded = !creates || 'checkAndMutate' in operation;
   const isPut =
     !isGuarded && mutations[0]!.type === MUTATE_PUT && renews?.(mutations[0]!) !== false;
   const change = toChange(rule, mutations, isPut, isGuarded ? isRecord : null);

@@ -2,19 +2,13 @@
  * One write of a record that expires as a whole. It reads the record and replaces it, so that all
  * cells have one timestamp and one TTL, and no older version lies beneath them. Reads, indexes and
  * compactions therefore need to know nothing of it.
- *
- * Apache HBase returns no TTL to its clients, so a further cell in the fields' family has the
- * deadline in Unix milliseconds, or `never`. The names of the non-empty maps follow, so that a
- * writer also rewrites maps that were added after its declaration. The separator is a slash, which
- * no family's name can contain.
- *
- *     d::expiry = 1798761600000/cart
  */
 import {
   LATEST,
   TIMESTAMP_SIZE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
+  equalBytes,
   timestampAt,
   toUtf8,
   u32,
@@ -24,6 +18,8 @@ import {
   IllegalArgumentException,
   READ_DEFAULT,
   columnName,
+  deadlineText,
+  parseDeadline,
 } from '../../model/index.ts';
 import type { Cell, Result } from '../../model/index.ts';
 import {
@@ -101,18 +97,22 @@ export function toChange(
     );
   }
   const ownMs = Math.max(...mutations.map(({ ttlMs }) => ttlMs));
-  if (ownMs > rule.ttlMsMax) {
-    throw new IllegalArgumentException(
-      `Cannot give a record a ttl of ${ownMs} ms: the TTL of its column families would end it after ${rule.ttlMsMax} ms. To raise that limit, declare the table once with a longer ttl`,
-    );
-  }
+  checkTtl(rule, ownMs);
   const ttlMs = ownMs > 0 ? ownMs : renews ? rule.ttlMs : null;
   return { row: mutations[0]!.row, mutations, ttlMs, isRecord };
 }
 
+function checkTtl({ ttlMsMax }: ExpiryRule, ttlMs: number): void {
+  if (ttlMs <= ttlMsMax) return;
+  throw new IllegalArgumentException(
+    `Cannot give a record a ttl of ${ttlMs} ms: the TTL of its column families would end it after ${ttlMsMax} ms. To raise that limit, declare the table once with a longer ttl`,
+  );
+}
+
 /**
- * Adds a change to a transaction. Returns null if the change needs an existing record and there is
- * none. Throws as `backend` does.
+ * Adds a change to a transaction. A change that has a deadline cell, as the line of a dump does, sets
+ * that deadline. Returns null if it has passed, or if the change needs an existing record and there
+ * is none. Throws as `backend` and `toChange` do.
  */
 export async function rewrite(
   backend: TransactionBackend,
@@ -146,11 +146,18 @@ export async function rewrite(
     if (applyTo(values, rule, mutation, sums)) continue;
     backend.write(withoutCells(mutation, ({ family }) => isOfRecord(rule, family)));
   }
+  const givenMs = parseCell(values.get(columnKey(rule.family, QUALIFIER))).deadlineMs;
   values.delete(columnKey(rule.family, QUALIFIER));
-  const leftMs = ttlMs ?? (isNew ? rule.ttlMs : deadlineMs - nowMs);
+  let leftMs = ttlMs ?? (isNew ? rule.ttlMs : deadlineMs - nowMs);
+  if (givenMs !== null) checkTtl(rule, (leftMs = givenMs - nowMs));
+  if (givenMs !== null && leftMs < 0) {
+    if (mutations.flatMap(cellKeysOf).length > 1) return null;
+    // A file with a cell a line has written a part of the record before its deadline.
+    values.clear();
+  }
   const cells = [...values.values()];
   const maps = new Set(cells.map(({ family }) => family).filter((one) => one !== rule.family));
-  const text = [leftMs === Infinity ? 'never' : nowMs + leftMs, ...maps].join('/');
+  const text = deadlineText(nowMs + leftMs, maps);
   if (cells.length > 0)
     cells.push({ family: rule.family, qualifier: QUALIFIER, value: toUtf8(text) });
   const columns = [...new Set([rule.family, ...families, ...maps])];
@@ -162,21 +169,23 @@ export async function rewrite(
   return { mutations: [replacement], sums };
 }
 
-/** Parses a deadline cell. `deadlineMs` is null for text of another form. */
-export function parseDeadline(text: string): { deadlineMs: number | null; maps: string[] } {
-  const [time = '', ...maps] = text.split('/');
-  if (time === 'never') return { deadlineMs: Infinity, maps };
-  return /^\d{1,16}$/.test(time)
-    ? { deadlineMs: Number(time), maps }
-    : { deadlineMs: null, maps: [] };
+/** Returns the cells of a whole row that belong to its record, and the record's deadline. */
+export function findRecord(
+  rule: ExpiryRule,
+  row: readonly Cell[],
+): { cells: Cell[]; deadlineMs: number } {
+  const { deadlineMs, maps } = parseCell(
+    row.find(({ family, qualifier }) => family === rule.family && equalBytes(qualifier, QUALIFIER)),
+  );
+  const cells = row.filter(({ family }) => isOfRecord(rule, family) || maps.includes(family));
+  return { cells, deadlineMs: deadlineMs ?? deadlineOfValues(rule, cells) };
 }
 
+const parseCell = (cell: Value | undefined): ReturnType<typeof parseDeadline> =>
+  parseDeadline(cell === undefined ? '' : Buffer.from(cell.value).toString());
+
 function readRecord(rule: ExpiryRule, found: Result | null, nowMs: number): StoredRecord {
-  const { deadlineMs: savedMs, maps } = parseDeadline(found?.text([rule.family, QUALIFIER]) ?? '');
-  const cells = (found?.cells ?? []).filter(
-    ({ family }) => isOfRecord(rule, family) || maps.includes(family),
-  );
-  const deadlineMs = savedMs ?? deadlineOfValues(rule, cells);
+  const { cells, deadlineMs } = findRecord(rule, found?.cells ?? []);
   const values = new Map<string, Value>();
   for (const { family, qualifier, value } of deadlineMs < nowMs ? [] : cells)
     values.set(columnKey(family, qualifier), { family, qualifier, value });

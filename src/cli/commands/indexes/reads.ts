@@ -44,6 +44,7 @@ export function printIndexed(
     const types = await TableTypes.read(context, store, table);
     const style = new CellStyle(printer, flags.as);
     style.useTypes(types.saved, flags.format, flags.typed ?? false);
+    style.expiry = types.expiry;
     const results = resultPrinter(printer, 'scan', style, flags);
     const scanner = await openScan(store, table, types, flags);
     let rows = 0;

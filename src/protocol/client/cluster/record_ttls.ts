@@ -4,7 +4,7 @@
  */
 import { equalBytes, toUtf8 } from '../../../base/cell/index.ts';
 import { PagedScanner } from '../../../base/front/index.ts';
-import { parseDeadline } from '../../../base/records/index.ts';
+import { parseDeadline } from '../../../base/model/index.ts';
 import { EXPIRY_QUALIFIER, normalizeScan, readSavedTypes } from '../../../base/model/index.ts';
 import type {
   Cell,

@@ -5,29 +5,32 @@
  *     POST /api/tables/NAME/delete    {"row":"r","columns":["f","g:q"],"ts":…}
  */
 import { openToolTable } from '../../../base/records/index.ts';
+import { RecordNotFoundException } from '../../../base/model/index.ts';
 import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../base/model/index.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { badRequest, bigintOf, tableNameOf } from './request.ts';
+import { badRequest, bigintOf, flagOf, tableNameOf } from './request.ts';
 import type { Parameters } from './request.ts';
 import type { Router } from '../router.ts';
 
 export function addRowWriteRoutes(router: Router, { connection }: ApiDependencies): void {
-  const open = async (name: string): Promise<Table> =>
+  const open = async (name: string, isEdit = false): Promise<Table> =>
     // The write reports a table that does not exist.
     openToolTable(
       connection,
       name,
       await connection.admin.describeTable(name).catch(() => null),
-      'cells',
+      isEdit ? 'edits' : 'cells',
     ) as Promise<Table>;
   router.addJson('POST /api/tables/:table/put', async (body, request) => {
     const hidden: string[] = [];
     const onHidden = ({ family, qualifier }: HiddenPut): void => {
       hidden.push(`${family}:${byteTextOf(body).write(qualifier)}`);
     };
-    const table = await open(tableNameOf(request));
+    const table = await open(tableNameOf(request), flagOf(body, 'edit'));
     const tso = await table.put(rowOf(body), cellsOf(body), { ...timestampOf(body), onHidden });
+    if (tso === null)
+      throw new RecordNotFoundException('Cannot edit the record: it has expired, or was deleted');
     return { tso: String(tso), hidden };
   });
   router.addJson('POST /api/tables/:table/delete', async (body, request) => {

@@ -59,6 +59,33 @@ describe.each(['open', 'connect'])('on %s', (way) => {
     await table.put('b', { ...WHOLE, ...changes });
   });
 
+  test('deadline returns the end of a record, also in a transaction and on a pin', async () => {
+    const { machine, db, declare, pass } = await start(way);
+    const old = await declare({ expiry: 'value', ttl: Infinity });
+    await expect(old.deadline('a')).rejects.toThrow("expiry: 'record'");
+    const inMinutes = (count) => expect.closeTo(machine.clock.nowMs() + count * MINUTE, -3);
+    await old.put('older', WHOLE, { ttl: 3 * MINUTE });
+    const table = await declare({ ttl: Infinity });
+    await table.put('a', WHOLE, { ttl: 5 * MINUTE });
+    await table.put('eternal', WHOLE);
+    await table.raw.put('partial', { 'd:role': 'x' });
+    pass(1);
+    const rows = ['a', 'older', 'eternal', 'partial', 'absent'];
+    const readAll = (view) => Promise.all(rows.map((row) => view.deadline(row)));
+    const expected = [inMinutes(4), inMinutes(2), Infinity, null, null];
+    expect(await readAll(table)).toEqual(expected);
+    await using pin = await db.snapshot();
+    const { value } = await db.transact(async (tx) => {
+      await table.within(tx).update('a', {}, { ttl: 9 * MINUTE });
+      return readAll(table.within(tx));
+    });
+    expect(value).toEqual(expected.with(0, inMinutes(9)));
+    expect(await readAll(table.within(pin))).toEqual(expected);
+    await pin.release();
+    pass(10);
+    expect(await table.deadline('a')).toBe(null);
+  });
+
   test('writes keep the order of their calls, and close waits for them', async () => {
     const { machine, store, db, declare } = await start(way);
     const table = await declare();
@@ -131,18 +158,25 @@ test('a batch takes unique values in its order', async () => {
   ]);
 });
 
-test("the console's edit keeps the deadline", async () => {
+test("the console's edit keeps the deadline, and is refused after it", async () => {
   const { store, declare, pass, expectLife } = await start();
   const table = await declare();
   await using server = await startServer({ connection: store, http: { port: 0 } });
+  const put = (edit) =>
+    fetch(`${server.addresses.http}/api/tables/t/put`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ row: 'a', cells: { 'd:user': 'bo' }, edit }),
+    });
   await table.put('a', WHOLE);
   pass(4);
-  await fetch(`${server.addresses.http}/api/tables/t/put`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ row: 'a', cells: { 'd:user': 'bo' } }),
-  });
+  expect((await put(true)).status).toBe(200);
   await expectLife(table, 6, { ...WHOLE, user: 'bo' });
+  const refused = await put(true);
+  expect([refused.status, await refused.text()]).toEqual([400, expect.stringContaining('expired')]);
+  expect(await table.raw.get('a')).toBe(null);
+  await put(undefined);
+  await expectLife(table, 10, { user: 'bo', cart: {} });
 });
 
 test.each(['open', 'connect'])(
