@@ -26,7 +26,6 @@ const LATER = [
   /^@node-rs\//,
   'fastify',
   'prom-client',
-  /^csv-parse/,
   'iconv-lite',
   '@rgrove/parse-xml',
   'negotiator',

@@ -23,8 +23,8 @@ export interface Sampled {
 }
 
 /** Parses a sample in one dialect. */
-export async function sampleAs(sample: Buffer, dialect: Dialect): Promise<Sampled> {
-  const all = await parseRecords(sample, dialect);
+export function sampleAs(sample: Buffer, dialect: Dialect): Sampled {
+  const all = parseRecords(sample, dialect);
   const records = announcedSeparator(sample) === null ? all : all.slice(1);
   const counts = new Map<number, number>();
   for (const record of records) {
@@ -39,11 +39,7 @@ export async function sampleAs(sample: Buffer, dialect: Dialect): Promise<Sample
  * Returns the dialect in which most lines have the same number of fields. `given` settles parts of
  * it. Throws UnreadableFileException if two separators fit equally well.
  */
-export async function detectDialect(
-  sample: Buffer,
-  name: string,
-  given: Partial<Dialect> = {},
-): Promise<Sampled> {
+export function detectDialect(sample: Buffer, name: string, given: Partial<Dialect> = {}): Sampled {
   const known = given.separator ?? announcedSeparator(sample);
   const candidates: Sampled[] = [];
   for (const separator of known === null ? SEPARATORS : [known]) {
@@ -54,11 +50,11 @@ export async function detectDialect(
       crEndsLine: true,
       charset: 'utf8',
     } as const;
-    let sampled = await sampleAs(sample, { ...base, ...given });
+    let sampled = sampleAs(sample, { ...base, ...given });
     // Many programs write TSV without quoting, so that a quote at the start of a field is text.
     const hasStrayQuote = sampled.records.some(({ fault }) => fault?.includes('follows') === true);
     if (separator === '\t' && hasStrayQuote && given.quotes === undefined) {
-      sampled = await sampleAs(sample, { ...sampled.dialect, quotes: false });
+      sampled = sampleAs(sample, { ...sampled.dialect, quotes: false });
     }
     candidates.push(sampled);
   }

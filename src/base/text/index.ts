@@ -1,9 +1,8 @@
 /**
  * Reads users' text files: detects the encoding and the CSV dialect, and splits records.
  *
- * `load`, `import`, the config file and HTTP loads share this code. It uses csv-parse wherever
- * there are quotes. Without `--columns`, `load` reads the file twice, so that a refusal comes
- * before the first write.
+ * `load`, `import`, the config file and HTTP loads share this code. Without `--columns`, `load`
+ * reads the file twice, so that a refusal comes before the first write.
  */
 export { csvLine, escapeFormulas } from './csv_line.ts';
 export {

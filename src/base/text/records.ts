@@ -1,8 +1,8 @@
 /**
- * Splits delimited text into records. Quotes follow RFC 4180, and are parsed by csv-parse. A record
- * that breaks its rules is reported as a fault, and reading continues at the line after its first.
+ * Splits delimited text into records. Quotes follow RFC 4180. A record that breaks its rules is
+ * reported as a fault, and reading continues at the line after its first. csv-parse cannot continue
+ * there without a restart, which is too slow for a file with an inch mark in each line.
  */
-import type { Options } from 'csv-parse/sync';
 import { countLineEnds, lineEnd } from './reader.ts';
 
 export interface Dialect {
@@ -28,7 +28,7 @@ export interface TextRecord {
 /** An open quote is given up after this many bytes. */
 export const RECORD_LENGTH_MAX: number = 16 * 1024 * 1024;
 
-const QUOTE = 0x22;
+const NOT_CLOSED = 'quote is not closed';
 
 /** Yields the records of blocks of whole lines. Empty lines have none. */
 export async function* readRecords(
@@ -46,122 +46,111 @@ export async function* readRecords(
     if (!dialect.crEndsLine && block.at(-1) !== 0x0a) continue;
     // An open record is parsed from its start each time, so wait until it has doubled.
     if (length < Math.min(2 * openLength, recordLengthMax)) continue;
-    const { records, rest } = await parser.parse(Buffer.concat(pending), false);
+    const { records, rest } = parser.parse(Buffer.concat(pending), false);
     pending = [rest];
     length = openLength = rest.length;
     yield records;
   }
-  if (length > 0) yield (await parser.parse(Buffer.concat(pending), true)).records;
+  if (length > 0) yield parser.parse(Buffer.concat(pending), true).records;
 }
 
 /** Returns all records of a text. */
-export async function parseRecords(text: Buffer, dialect: Dialect): Promise<TextRecord[]> {
-  return (await new RecordParser(dialect, Infinity).parse(text, true)).records;
+export function parseRecords(text: Buffer, dialect: Dialect): TextRecord[] {
+  return new RecordParser(dialect, Infinity).parse(text, true).records;
 }
 
 class RecordParser {
   readonly #dialect: Dialect;
   readonly #lengthMax: number;
+  readonly #lineEnds: RegExp;
   #line = 1;
-  #records: TextRecord[] = [];
-  #rest: Buffer = Buffer.alloc(0);
+  #text = '';
+  /** Where the current line ends, and where the next one begins. */
+  #end = 0;
+  #next = 0;
 
   constructor(dialect: Dialect, lengthMax: number) {
     this.#dialect = dialect;
     this.#lengthMax = lengthMax;
+    this.#lineEnds = lineEnd(dialect.crEndsLine);
   }
 
   /** Returns the complete records, and the bytes of a last one whose quote is still open. */
-  async parse(text: Buffer, isEnd: boolean): Promise<{ records: TextRecord[]; rest: Buffer }> {
-    this.#records = [];
-    this.#rest = isEnd && text.at(-1) === 0x0d ? text.subarray(0, -1) : text;
-    // Locating each record halves csv-parse's speed, so that is done only after a failure.
-    let isLocated = false;
-    while (this.#rest.length > 0) {
-      if (!this.#dialect.quotes || !this.#rest.includes(QUOTE)) {
-        this.#split();
-        break;
-      }
-      let code = await this.#parseQuoted({}, isLocated);
-      if (!isLocated) {
-        isLocated = true;
+  parse(bytes: Buffer, isEnd: boolean): { records: TextRecord[]; rest: Buffer } {
+    const { separator, quotes, trim, crEndsLine, charset } = this.#dialect;
+    const text = (isEnd && bytes.at(-1) === 0x0d ? bytes.subarray(0, -1) : bytes).toString(charset);
+    const records: TextRecord[] = [];
+    this.#text = text;
+    for (this.#next = 0; this.#next < text.length; this.#line++) {
+      const start = this.#next;
+      const line = this.#line;
+      const first = this.#lineFrom(start);
+      if (first === '') continue;
+      if (!quotes || !first.includes('"')) {
+        const fields = first.split(separator);
+        records.push({
+          line,
+          fields: trim ? fields.map((one) => one.trim()) : fields,
+          fault: null,
+        });
         continue;
       }
-      // A quote inside a field that does not begin with one, as in 5'11", is plain text.
-      if (code === 'INVALID_OPENING_QUOTE') {
-        code = await this.#parseQuoted({ relax_quotes: true, to: 1 }, true);
+      const second = this.#next;
+      let found = this.#readQuoted(first);
+      if (found === NOT_CLOSED && !isEnd) {
+        const rest = Buffer.from(text.slice(start), charset);
+        if (rest.length <= this.#lengthMax) return { records, rest };
+        found = `record is longer than ${this.#lengthMax} bytes`;
       }
-      if (code === null) continue;
-      if (code !== 'CSV_QUOTE_NOT_CLOSED') this.#fault('text follows a closing quote');
-      else if (isEnd) this.#fault('quote is not closed');
-      else if (this.#rest.length <= this.#lengthMax) break;
-      else this.#fault(`record is longer than ${this.#lengthMax} bytes`);
+      if (typeof found === 'string') {
+        records.push({ line, fields: [], fault: found });
+        this.#next = second;
+        continue;
+      }
+      if (found.length > 1 || found[0] !== '') records.push({ line, fields: found, fault: null });
+      if (this.#next > second)
+        this.#line += countLineEnds(text.slice(start, this.#end), crEndsLine);
     }
-    return { records: this.#records, rest: this.#rest };
+    return { records, rest: Buffer.alloc(0) };
   }
 
-  /** Fast path for text without quotes. */
-  #split(): void {
-    const { separator, trim, crEndsLine, charset } = this.#dialect;
-    const lines = this.#rest.toString(charset).split(lineEnd(crEndsLine));
-    for (const [index, text] of lines.entries()) {
-      if (text === '') continue;
-      const fields = trim ? text.split(separator).map((one) => one.trim()) : text.split(separator);
-      this.#records.push({ line: this.#line + index, fields, fault: null });
-    }
-    this.#line += lines.length - 1;
-    this.#rest = Buffer.alloc(0);
+  /** Returns the text from `at` to the end of its line, which becomes the current one. */
+  #lineFrom(at: number): string {
+    this.#lineEnds.lastIndex = at;
+    this.#end = this.#lineEnds.exec(this.#text)?.index ?? this.#text.length;
+    this.#next = this.#lineEnds.lastIndex || this.#text.length;
+    return this.#text.slice(at, this.#end);
   }
 
-  /** Consumes records up to the first that is malformed. Returns csv-parse's code for it, or null. */
-  async #parseQuoted(options: Options, isLocated: boolean): Promise<string | null> {
-    const { CsvError, parse } = await import('csv-parse/sync');
-    const { separator, trim, crEndsLine, charset } = this.#dialect;
-    const text = this.#rest;
-    let at = 0;
-    const locate: Options['on_record'] = (fields: string[], { bytes }) => {
-      this.#add(fields);
-      at = bytes;
-      return null;
-    };
-    try {
-      const records = parse(text, {
-        ...options,
-        delimiter: Buffer.from(separator, charset),
-        record_delimiter: crEndsLine ? ['\r\n', '\n', '\r'] : ['\r\n', '\n'],
-        encoding: charset,
-        trim,
-        relax_column_count: true,
-        ...(isLocated ? { on_record: locate } : {}),
-      });
-      for (const fields of records) this.#add(fields);
-      if (options.to === undefined || at === 0) at = text.length;
-      return null;
-    } catch (error) {
-      if (!(error instanceof CsvError)) throw error;
-      return error.code;
-    } finally {
-      this.#rest = text.subarray(at);
+  /** Returns the fields of the record that begins with the current line, or its fault. */
+  #readQuoted(line: string): string[] | string {
+    const { separator, trim } = this.#dialect;
+    const text = this.#text;
+    const fields: string[] = [];
+    // A quote inside a field, as in 5'11", is text. Unless fields are trimmed, so is a later pair
+    // of quotes that text follows.
+    let hasInchMark = false;
+    for (let at = 0; ;) {
+      let stop = line.indexOf(separator, at);
+      let field = stop < 0 ? line.slice(at) : line.slice(at, stop);
+      if (trim) field = field.trim();
+      if (field.startsWith('"')) {
+        const open = this.#end - line.length + line.indexOf('"', at) + 1;
+        let close = text.indexOf('"', open);
+        while (close >= 0 && text[close + 1] === '"') close = text.indexOf('"', close + 2);
+        if (close < 0) return NOT_CLOSED;
+        if (close > this.#end) line = this.#lineFrom(close);
+        at = close + 1 - (this.#end - line.length);
+        stop = line.indexOf(separator, at);
+        const after = stop < 0 ? line.slice(at) : line.slice(at, stop);
+        field = text.slice(open, close).replaceAll('""', '"');
+        if (!trim && hasInchMark && after !== '') field = `"${field}"${after}`;
+        else if ((trim ? after.trim() : after) !== '') return 'text follows a closing quote';
+      } else hasInchMark ||= field.includes('"');
+      fields.push(field);
+      if (stop < 0) return fields;
+      at = stop + 1;
     }
-  }
-
-  #add(fields: string[]): void {
-    if (fields.length > 1 || fields[0] !== '') {
-      this.#records.push({ line: this.#line, fields, fault: null });
-    }
-    this.#line += 1;
-    for (const field of fields) this.#line += countLineEnds(field, this.#dialect.crEndsLine);
-  }
-
-  #fault(fault: string): void {
-    this.#records.push({ line: this.#line++, fields: [], fault });
-    const rest = this.#rest;
-    const lf = rest.indexOf(0x0a);
-    const cr = this.#dialect.crEndsLine
-      ? rest.subarray(0, lf < 0 ? undefined : lf).indexOf(0x0d)
-      : -1;
-    const end = cr >= 0 && cr + 1 !== lf ? cr : lf;
-    this.#rest = rest.subarray(end < 0 ? rest.length : end + 1);
   }
 }
 

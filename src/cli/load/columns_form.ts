@@ -29,7 +29,7 @@ export async function planColumns(
   if (flags.encoding === undefined && reader.encoding !== 'UTF-8') {
     warn(`read as ${reader.encoding}, and stored as UTF-8`);
   }
-  const { dialect, records } = await chooseDialect(sample, reader.name, roles.length, flags, warn);
+  const { dialect, records } = chooseDialect(sample, reader.name, roles.length, flags, warn);
   const start = announcedSeparator(sample) === null ? 1 : 2;
   const hasHeader = flags.header === true || flags.skipHeader === true;
   const headerLine = flags.headerLine ?? findHeader(records, roles, hasHeader ? start : null, warn);
@@ -67,23 +67,23 @@ function withoutPadding(fields: readonly string[], width: number): readonly stri
   return isPadded ? fields.slice(0, width) : fields;
 }
 
-async function chooseDialect(
+function chooseDialect(
   sample: Buffer,
   name: string,
   width: number,
   flags: FileFlags,
   warn: Warn,
-): Promise<Sampled> {
+): Sampled {
   const text = sample.toString('latin1');
   const count = (pattern: RegExp): number => text.match(pattern)?.length ?? 0;
   const crEndsLine = count(/\r(?!\n)/g) > count(/\n/g) || text.includes('\r\r\n');
   const given = givenDialect(flags);
   const charset = given.trim === true ? 'utf8' : 'latin1';
-  const sampleWith = (separator: string, quotes: boolean): Promise<Sampled> =>
+  const sampleWith = (separator: string, quotes: boolean): Sampled =>
     sampleAs(sample, { separator, quotes, trim: false, crEndsLine, charset, ...given });
   const announced = announcedSeparator(sample);
   const usual = given.separator ?? announced ?? (/\.csv(\.gz)?$/i.test(name) ? ',' : '\t');
-  const standard = await sampleWith(usual, usual === ',' || announced !== null);
+  const standard = sampleWith(usual, usual === ',' || announced !== null);
   if (given.separator !== undefined || announced !== null) return standard;
   const widths = ({ records }: Sampled): number[] =>
     records
@@ -93,7 +93,7 @@ async function chooseDialect(
   // ImportTsv allows short lines, so tabs that are there may be meant.
   const isImpossible = usual === '\t' ? !text.includes('\t') : fitting(standard) === 0;
   for (const separator of SEPARATORS.filter((one) => one !== usual)) {
-    const other = await sampleWith(separator, true);
+    const other = sampleWith(separator, true);
     if (fitting(other) === 0 || fitting(other) < fitting(standard)) continue;
     const [was, is] = [usual, separator].map(separatorName);
     const splitsFirstLine = widths(standard)[0] === 1 && widths(other)[0] === width;

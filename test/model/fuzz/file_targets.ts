@@ -5,6 +5,8 @@
 import { MessageFault, ResultReader } from '../../../src/tools/transfer/formats/result_message.ts';
 import { readSequenceFile } from '../../../src/tools/transfer/formats/sequence_file.ts';
 import assert from 'node:assert';
+import { parse } from 'csv-parse/sync';
+import { TextReader, readRecords } from '../../../src/base/text/index.ts';
 import { readTextCells } from '../../../src/tools/transfer/formats/text_source.ts';
 import { crc32c } from '../../../src/base/cell/index.ts';
 import { Codecs } from '../../../src/base/codec/index.ts';
@@ -101,6 +103,43 @@ export const exportedCsv: FuzzTarget = {
     const slow = await read('/slow', header.toUpperCase());
     const fast = await read('/fast', header);
     if (slow !== null) assert.deepStrictEqual(fast, slow);
+  },
+};
+
+/** Delimited text. The first byte chooses the dialect; csv-parse says what a valid text holds. */
+export const delimitedText: FuzzTarget = {
+  seeds: async () => [0, 3].map((kind) => Buffer.from(`${kind}a,"b,""c""\r\nd", e \n5'11",""\r"f`)),
+  async run(input) {
+    const [trim, crEndsLine] = [(input[0] & 1) !== 0, (input[0] & 2) !== 0];
+    const dialect = { separator: ',', quotes: true, trim, crEndsLine, charset: 'utf8' } as const;
+    // csv-parse takes a NUL for the end of the text, and trims other characters than JavaScript.
+    const text = input.toString('latin1', 1).replaceAll(/[^ -~\t\r\n]/g, 'é');
+    const bytes = Buffer.from(`${text}\n`);
+    const read = async (chunks: Buffer[]) => {
+      const records = [];
+      const blocks = new TextReader(chunks, { name: 'f', encoding: 'UTF-8' }).blocks();
+      for await (const batch of readRecords(blocks, dialect)) records.push(...batch);
+      return records;
+    };
+    const records = await read([bytes]);
+    const cut = input[0] % bytes.length;
+    assert.deepStrictEqual(await read([bytes.subarray(0, cut), bytes.subarray(cut)]), records);
+    let expected: string[][];
+    try {
+      const ends = crEndsLine ? ['\r\n', '\n', '\r'] : ['\r\n', '\n'];
+      expected = parse(bytes, { trim, record_delimiter: ends, relax_column_count: true });
+    } catch {
+      return;
+    }
+    // It also reads `"" "a"` as one field.
+    if (trim && /""\s+"/.test(text)) return;
+    const hasText = (fields: readonly string[]): boolean => fields.join() !== '';
+    assert.deepStrictEqual(
+      records
+        .map(({ fields, fault }) => fault ?? fields)
+        .filter((one) => typeof one === 'string' || hasText(one)),
+      expected.filter(hasText),
+    );
   },
 };
 

@@ -90,7 +90,7 @@ async function* parseCsv(
   // Values may be full of other separators, so the header of an export settles it.
   const separator = /^"?row"?([,;\t|])/i.exec(sample.toString('latin1', 0, 10))?.[1];
   const given = { trim, quotes: true, ...(separator === undefined ? {} : { separator }) };
-  const { dialect, records } = await detectDialect(sample, reader.name, given);
+  const { dialect, records } = detectDialect(sample, reader.name, given);
   const { columns, firstLine } = findColumns(
     reader,
     records.filter((one) => !isBlank(one)),
