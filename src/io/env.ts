@@ -77,6 +77,8 @@ export interface FileSystem {
   stat(path: string): Promise<FileStat | null>;
   /** Returns the inode number in decimal. A rename keeps it, and a copy gets another. */
   inodeOf?(path: string): Promise<string>;
+  /** Waits for the writer of a named pipe, and returns its bytes. Returns null for any other path. */
+  openPipe?(path: string): Promise<AsyncIterable<Uint8Array> | null>;
   /** Returns the bytes that this user can still write to the disk of `path`. */
   freeBytes?(path: string): Promise<number>;
   /** The path of something that is there, without symbolic links, `.` and a slash at its end. */

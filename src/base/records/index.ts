@@ -4,7 +4,7 @@
  */
 export * from './declare_table.ts';
 export { readExpiryRule, type ExpiryRule } from './expiry/expiry_rule.ts';
-export { findRecord } from './expiry/rewrite.ts';
+export { findRecord, needsRewrite, toChange } from './expiry/rewrite.ts';
 export { maintaining } from './indexes/hbase_indexes.ts';
 export * from './indexes/index_admin.ts';
 export * from './indexes/index_verify.ts';

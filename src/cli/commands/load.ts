@@ -9,6 +9,7 @@ import {
   TableNotFoundException,
   VALUE_TYPES,
   hasCodecs,
+  isOnHBase,
   readSavedTypes,
   recordFamiliesOf,
   saveColumnTypes,
@@ -27,6 +28,7 @@ import { givenDialect, type Detected, type FileFlags, type LoadContext } from '.
 import { loadProgress } from '../load/progress.ts';
 import { Conventions } from '../load/spellings.ts';
 import { planTypes, type LoadedTypes } from '../load/types.ts';
+import { WriteCheck } from '../load/write_check.ts';
 import { errorText, escapeControls, toJson, type Printer } from '../runtime/output.ts';
 import { parseTypes } from '../options/value_types.ts';
 import { unbuiltWarnings } from '../targets/table_types.ts';
@@ -37,7 +39,7 @@ const LOAD_HELP = `
   cellar load people people.csv --create
 The header names the columns, and the first is the row key. Separator, quotes, encoding, line ends
 and title rows are detected. The whole file is checked first: one bad line refuses it, unless
---max-errors allows more. FILE may be gzip or JSON lines; - is standard input.
+--max-errors allows more. FILE may be gzip or JSON lines, or a pipe; - is standard input.
 
   cellar load budgets budgets.csv --typed --key team,purpose
 --typed converts keys and values to the types that the table has saved. It reads what scan wrote as
@@ -167,14 +169,21 @@ async function run(
   const reading = { defaultFamily, saved, conventions: new Conventions() };
   const newIndexCheck = (): IndexCheck | null =>
     schema && new IndexCheck(store.table(table), schema);
-  const checked = isChecked ? await checkLines(file, reading, errorsMax, newIndexCheck) : null;
-  const indexes = checked?.indexes;
+  const writes = new WriteCheck(
+    table,
+    schema,
+    isOnHBase(store),
+    target.context.io.env.clock.nowMs(),
+  );
+  const indexes = isChecked
+    ? await checkLines(file, reading, errorsMax, writes, newIndexCheck)
+    : null;
   if (flags.strict === true && indexes?.isIncomplete === true) {
     throw new DoNotRetryIOException(
       `nothing was loaded: --strict cannot check over a million records against a unique index. Split ${file.name}`,
     );
   }
-  const families = roles === null ? checked!.families : familiesOf(roles);
+  const families = roles === null ? [...writes.families] : familiesOf(roles);
   if (known === null) {
     const some = families.length > 0 ? families : [flags.family ?? DEFAULT_FAMILY];
     await store.admin.createTable({ name: table, families: some });
@@ -189,7 +198,7 @@ async function run(
   let isRefused = true;
   try {
     const options = { batch: flags.batch, errorsMax, batchStarts: indexes?.batchStarts };
-    await load(target, schema, reading, options);
+    await load(target, schema, reading, options, indexes?.isIncomplete === true);
     isRefused = target.context.exitStatus === EXIT_FAILED;
   } finally {
     // The load's own error is the one to report.
@@ -226,6 +235,7 @@ async function load(
   schema: TableSchema | null,
   reading: LoadContext,
   options: LoadOptions,
+  isPartlyChecked: boolean,
 ): Promise<void> {
   const { context, store, printer, table, flags } = target;
   const { env, stderr, progressStream } = context.io;
@@ -238,6 +248,7 @@ async function load(
   };
   const warn = (warning: string): void => report({ warning, file }, `warning: ${file}: ${warning}`);
   unbuiltWarnings(table, unreadyIndexesOf(schema)).forEach(warn);
+  if (isPartlyChecked) warn('only a million records were checked against the unique indexes');
   // A user of HBase may be allowed to write a table, but not to read it.
   const hadRows = flags.types === undefined || (await hasRows(store, table).catch(() => true));
   const { input, plan } = await target.file.read(reading, warn);

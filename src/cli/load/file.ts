@@ -17,17 +17,20 @@ import {
   type LoadPlan,
 } from './plan.ts';
 import { keepStream, openInput, streamInput, type Input } from './source.ts';
+import type { WriteCheck } from './write_check.ts';
 
 export interface LoadFileOptions {
   readonly flags: FileFlags & { readonly batch: number };
   /** The words of --columns; null to go by the header. */
   readonly roles: readonly FieldRole[] | null;
-  /** True keeps standard input in memory, for a check before the load. */
+  /** True keeps standard input or a pipe in memory, for a check before the load. */
   readonly isReadTwice: boolean;
 }
 
 /** Bad lines that a refusal quotes. */
 const QUOTED_MAX = 3;
+
+const nameOf = (path: string): string => (path === '-' ? 'standard input' : path);
 
 export class LoadFile {
   /** As given; `-` is standard input. */
@@ -38,19 +41,21 @@ export class LoadFile {
 
   private constructor(path: string, options: LoadFileOptions, open: () => Promise<Input>) {
     this.path = path;
-    this.name = path === '-' ? 'standard input' : path;
+    this.name = nameOf(path);
     this.#options = options;
     this.#open = open;
   }
 
   /** Throws FileNotFoundException. */
   static async open(io: CliIo, path: string, options: LoadFileOptions): Promise<LoadFile> {
-    if (path !== '-') {
-      await openInput(io.env.fs, path);
-      return new LoadFile(path, options, () => openInput(io.env.fs, path));
+    const { fs } = io.env;
+    const stream = path === '-' ? io.stdin : ((await fs.openPipe?.(path)) ?? null);
+    if (stream === null) {
+      await openInput(fs, path);
+      return new LoadFile(path, options, () => openInput(fs, path));
     }
-    const chunks = options.isReadTwice ? await keepStream(io.stdin) : io.stdin;
-    return new LoadFile(path, options, async () => streamInput(chunks));
+    const chunks = options.isReadTwice ? await keepStream(stream, nameOf(path)) : stream;
+    return new LoadFile(path, options, async () => streamInput(chunks, nameOf(path)));
   }
 
   /** Begins a pass over the file. Throws UnreadableFileException. */
@@ -70,8 +75,8 @@ export class LoadFile {
       if (roles === null) {
         const sample = await reader.sample();
         plan = isJsonLines(sample, this.name)
-          ? planJson(reader, flags, context)
-          : await planHeader(reader, sample, flags, context, warn);
+          ? planJson(reader, flags, context, warn)
+          : planHeader(reader, sample, flags, context, warn);
       } else plan = await planColumns(reader, roles, flags, warn);
       if (!hasCodecs(context.saved)) return { input, plan };
       return { input, plan: { ...plan, lines: checkRecords(plan, context, flags) } };
@@ -110,33 +115,36 @@ async function* checkRecords(
 }
 
 /**
- * Reads the whole file without writing, and returns the families that it fills and its check of the
- * indexes. Throws UnreadableFileException if it has more than `errorsMax` bad lines.
+ * Reads the whole file without writing, and returns its check of the indexes. Throws
+ * UnreadableFileException if it has more than `errorsMax` bad lines.
  */
 export async function checkLines(
   file: LoadFile,
   context: LoadContext,
   errorsMax: number,
+  writes: WriteCheck,
   newIndexCheck: () => IndexCheck | null,
-): Promise<{ families: string[]; indexes: IndexCheck | null }> {
+): Promise<IndexCheck | null> {
   const { conventions } = context;
   let indexes = newIndexCheck();
   const { plan } = await file.read(context, () => undefined);
-  const families = new Set<string>();
   const quoted: string[] = [];
   let badCount = 0;
-  for await (const lines of plan.lines) {
+  for await (const read of plan.lines) {
     if (conventions.hasGuessed) indexes = null;
+    const lines = read.map((one) =>
+      'put' in one ? loadLine(one.line, () => writes.check(one.put)) : one,
+    );
     for (const line of (await indexes?.check(lines)) ?? lines) {
-      if ('put' in line) for (const { family } of line.put.values) families.add(family);
-      else if (badCount++ < QUOTED_MAX) quoted.push(`${file.name}:${line.line}: ${line.fault}`);
+      if ('fault' in line && badCount++ < QUOTED_MAX)
+        quoted.push(`${file.name}:${line.line}: ${line.fault}`);
     }
   }
   // A value in the last line may have shown how one in the first is spelled.
   const { hasGuessed } = conventions;
   conventions.endSurvey();
-  if (hasGuessed) return checkLines(file, context, errorsMax, newIndexCheck);
-  if (badCount <= errorsMax) return { families: [...families], indexes };
+  if (hasGuessed) return checkLines(file, context, errorsMax, writes, newIndexCheck);
+  if (badCount <= errorsMax) return indexes;
   const summary = `nothing was loaded: ${file.name} has ${badCount} bad line(s), which --max-errors ${badCount} leaves out`;
   throw new UnreadableFileException([summary, ...quoted].map(escapeControls).join('\n'));
 }

@@ -7,7 +7,7 @@ import {
   readRecords,
 } from '../../base/text/index.ts';
 import type { TextReader, TextRecord } from '../../base/text/index.ts';
-import { TOTAL, findHeaderRow } from './header_row.ts';
+import { TOTAL, findHeaderRow, warnOfLinesAbove } from './header_row.ts';
 import { NamedRows, type NamedLine } from './named_fields.ts';
 import {
   givenDialect,
@@ -24,13 +24,13 @@ const hasScanEscape = (field: string): boolean =>
   field === '""' || (field.startsWith('\\') && /^\\x(?:2B|2D|3D|40)/.test(field));
 
 /** Detects the dialect and the header, and returns a pass. Throws UnreadableFileException. */
-export async function planHeader(
+export function planHeader(
   reader: TextReader,
   sample: Buffer,
   given: FileFlags,
   context: LoadContext,
   warn: (message: string) => void,
-): Promise<LoadPlan> {
+): LoadPlan {
   // The stored bytes in a file of `scan` could mislead the detection.
   const first = sample
     .toString()
@@ -38,19 +38,21 @@ export async function planHeader(
     .split(',');
   const isScanned = given.typed === true && (isTypedKey(first[0]) || isScanHeader(first));
   const flags = isScanned ? { separator: ',', headerLine: 1, ...given } : given;
-  const sampled = await detectDialect(sample, reader.name, givenDialect(flags));
+  const sampled = detectDialect(sample, reader.name, givenDialect(flags));
   const header = findHeaderRow(sampled, reader.name, flags);
+  if (flags.headerLine === undefined) warnOfLinesAbove(sampled, header, warn);
   const names = columnNames(header, reader.name);
   const { dialect } = sampled;
   const source = { name: reader.name, names, separator: dialect.separator };
-  const rows = new NamedRows(source, flags, context);
+  const rows = new NamedRows(source, flags, context, warn);
   const positions = names.map((name) => name || null);
   let isLiteral = flags.typed === true && !isScanHeader(names) && !isTypedKey(rows.key.join());
   const isData = (record: TextRecord): boolean =>
     record.line > header.line &&
     !isBlank(record) &&
     // Files that were joined repeat their header.
-    !header.fields.every((name, i) => name === record.fields[i]);
+    (header.fields.some((name, i) => name !== record.fields[i]) ||
+      record.fields.slice(header.fields.length).some((field) => field !== ''));
   const convert = (record: TextRecord, isLast = false): LoadLine => {
     const { line, fields, fault } = record;
     if (fault !== null) return { line, fault: `${fault}; if quotes are text, give --no-quotes` };

@@ -38,7 +38,8 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
       flags.separator === undefined
         ? 'comma, tab, semicolon or bar'
         : separatorName(sampled.dialect.separator);
-    refuse(`no line has two fields separated by ${separator}`, 'give --separator');
+    const cause = `no line has two fields separated by ${separator}, so it has keys but no values`;
+    refuse(cause, 'give --separator, or add a column');
   }
   const top = records.slice(0, PREAMBLE_MAX);
   const byKey = findByKey(top, flags);
@@ -49,6 +50,9 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
   if (above?.line === header.line - 1 && !isLabel(above)) {
     refuse(`the header may be line ${above.line} or line ${header.line}`);
   }
+  // A remark beside a row makes that row the first with text in every column.
+  const rows = linesAbove(sampled, header).filter((one) => isLikeRows(one, header, records));
+  if (rows.length > 1) refuse(`the header may be line ${rows[0]!.line} or line ${header.line}`);
   // The years of a table such as `country,2023,2024` are names.
   const hasYears = header.fields.filter((field) => YEAR.test(field)).length > 1;
   const data = header.fields.find(
@@ -57,6 +61,32 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
   if (data !== undefined)
     refuse(`line ${header.line} has '${data}', so it looks like data, not a header`);
   return header;
+}
+
+/** Warns of the lines with values that are left out because they are above the header. */
+export function warnOfLinesAbove(
+  sampled: Sampled,
+  header: TextRecord,
+  warn: (message: string) => void,
+): void {
+  const above = linesAbove(sampled, header);
+  if (above.length === 0) return;
+  warn(
+    `${above.length} line(s) with values are left out, from line ${above[0]!.line} on, ` +
+      `because the header is taken to be line ${header.line}; --header-line settles it`,
+  );
+}
+
+const linesAbove = ({ records }: Sampled, header: TextRecord): TextRecord[] =>
+  records.filter((record) => record.line < header.line && !isLabel(record));
+
+/** Returns whether a record fills the same fields as most of those below the header, at least three. */
+function isLikeRows(record: TextRecord, header: TextRecord, all: readonly TextRecord[]): boolean {
+  const shapeOf = ({ fields }: TextRecord): string =>
+    fields.flatMap((field, at) => (field.trim() === '' ? [] : at)).join();
+  const below = all.filter((one) => one.line > header.line && !isBlank(one));
+  const alike = below.filter((one) => shapeOf(one) === shapeOf(record));
+  return filledCount(record) > 2 && alike.length > below.length / 2;
 }
 
 /** A title, a comment or a line such as `Exported by:,Ann` cannot be the header. */

@@ -137,9 +137,9 @@ export class IndexCheck {
   #lastBatchStart = 0;
 
   constructor(table: PortableTable, schema: TableSchema) {
-    const ready = readIndexes(schema).filter(({ state }) => state === 'ready');
+    const maintained = readIndexes(schema).filter(({ state }) => state !== 'unbuilt');
     this.#schema = schema;
-    this.#indexes = ready.map((index) => new IndexEntries(index));
+    this.#indexes = maintained.map((index) => new IndexEntries(index));
     this.#unique = this.#indexes
       .filter(({ index }) => index.isUnique)
       .map((entries) => new UniqueIndex(entries, steadyReadsOf(table, undefined)));

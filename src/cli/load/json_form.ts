@@ -23,7 +23,12 @@ export function isJsonLines(sample: Buffer, name: string): boolean {
 }
 
 /** Returns a pass over the file. The first member of the first object is the default row key. */
-export function planJson(reader: TextReader, flags: FileFlags, context: LoadContext): LoadPlan {
+export function planJson(
+  reader: TextReader,
+  flags: FileFlags,
+  context: LoadContext,
+  warn: (message: string) => void,
+): LoadPlan {
   let rows: NamedRows | null = null;
   let hasCellLines = true;
   async function* lines(): AsyncGenerator<LoadLine[]> {
@@ -38,6 +43,7 @@ export function planJson(reader: TextReader, flags: FileFlags, context: LoadCont
             { name: reader.name, names: named.names, separator: null },
             flags,
             context,
+            warn,
           );
           return rows.toPut(named, line);
         }),

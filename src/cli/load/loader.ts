@@ -1,11 +1,7 @@
 /** Writes the lines of a file to a table in batches. Bad lines are reported and left out. */
-import {
-  DoNotRetryIOException,
-  DuplicateValueException,
-  IllegalArgumentException,
-} from '../../base/model/index.ts';
+import { DoNotRetryIOException } from '../../base/model/index.ts';
 import type { PortableTable } from '../../base/model/index.ts';
-import type { LinePut, LoadLine } from './plan.ts';
+import { isOfOneLine, type LinePut, type LoadLine } from './plan.ts';
 
 export interface LoadOptions {
   /** Lines a batch. */
@@ -134,13 +130,4 @@ class Loader {
       `${badLines} bad lines, the last is ${this.#lastBad}${lines > 0 ? kept : ''}`,
     );
   }
-}
-
-/** A cell over its limit and the like; not a missing table, a full disk or a closed store. */
-function isOfOneLine(error: Error): boolean {
-  return (
-    error instanceof IllegalArgumentException ||
-    error instanceof DuplicateValueException ||
-    (error instanceof DoNotRetryIOException && error.code === 'DoNotRetryIOException')
-  );
 }

@@ -65,6 +65,8 @@ export class NamedRows {
   readonly #tsName: string | undefined;
   readonly #flags: FileFlags;
   readonly #context: LoadContext;
+  /** Null after its one warning. */
+  #warn: ((message: string) => void) | null;
   readonly #typed: TypedFields | null;
   /** Null if a deadline is a column like any other. */
   readonly #deadlines: Deadlines | null;
@@ -79,7 +81,12 @@ export class NamedRows {
   readonly #lineOfKey = new Map<string, number>();
 
   /** Throws UnreadableFileException if a flag names a field that the source lacks. */
-  constructor(source: TypedSource, flags: FileFlags, context: LoadContext) {
+  constructor(
+    source: TypedSource,
+    flags: FileFlags,
+    context: LoadContext,
+    warn: (message: string) => void,
+  ) {
     const { names, name: file } = source;
     const find = (flag: string, wanted: string): string => {
       const found =
@@ -103,6 +110,7 @@ export class NamedRows {
         : find('--ts-column', tsColumn);
     this.#flags = flags;
     this.#context = context;
+    this.#warn = warn;
     const { expiry } = context.saved;
     const toDate = this.#converter(
       TYPED_DEADLINE,
@@ -242,6 +250,12 @@ export class NamedRows {
       );
     }
     if (this.#lineOfKey.size < KEYS_MAX) this.#lineOfKey.set(identity, line);
+    else {
+      this.#warn?.(
+        `repeated row keys are not looked for among the lines from ${line} on, where the later line wins`,
+      );
+      this.#warn = null;
+    }
   }
 
   #typeOf(...names: string[]): ValueType | undefined {

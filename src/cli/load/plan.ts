@@ -1,5 +1,6 @@
 /** What the forms of `cellar load` have in common: their flags, and the lines that they yield. */
 import { fromStringBinary } from '../../base/cell/index.ts';
+import { DoNotRetryIOException, DuplicateValueException } from '../../base/model/index.ts';
 import { IllegalArgumentException, type CellInput } from '../../base/model/index.ts';
 import type { MutationOptions, SavedTypes, ValueType } from '../../base/model/index.ts';
 import type { Dialect } from '../../base/text/index.ts';
@@ -71,14 +72,23 @@ export interface LoadPlan {
   hasCellLines?(): boolean;
 }
 
-/** Returns the put that `build` makes, or the reason of its IllegalArgumentException. */
+/** Returns the put that `build` makes, or the reason why it is refused. */
 export function loadLine(line: number, build: () => LinePut): LoadLine {
   try {
     return { line, put: build() };
   } catch (error) {
-    if (!(error instanceof IllegalArgumentException)) throw error;
+    if (!(error instanceof Error) || !isOfOneLine(error)) throw error;
     return { line, fault: error.message };
   }
+}
+
+/** A cell over its limit and the like; not a missing table, a full disk or a closed store. */
+export function isOfOneLine(error: Error): boolean {
+  return (
+    error instanceof IllegalArgumentException ||
+    error instanceof DuplicateValueException ||
+    (error instanceof DoNotRetryIOException && error.code === 'DoNotRetryIOException')
+  );
 }
 
 /** Returns the parts of the dialect that flags settle. Throws UsageError. */

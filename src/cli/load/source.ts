@@ -35,11 +35,14 @@ export async function openInput(fs: FileSystem, path: string): Promise<Input> {
   return { chunks: unpacked(read(), path), sizeBytes: stat.sizeBytes, readBytes: () => at };
 }
 
-/** Standard input is kept in memory up to this size, so that it can be checked before it is loaded. */
+/** Standard input or a pipe is kept in memory up to this size, so that it can be checked before it is loaded. */
 const KEPT_BYTES_MAX = 512 * 1024 * 1024;
 
 /** Reads a stream to its end, and returns its chunks. Throws IoException if it is too large. */
-export async function keepStream(stream: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+export async function keepStream(
+  stream: AsyncIterable<Uint8Array>,
+  name: string,
+): Promise<Uint8Array[]> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of stream) {
@@ -47,15 +50,18 @@ export async function keepStream(stream: AsyncIterable<Uint8Array>): Promise<Uin
     bytes += chunk.length;
     if (bytes <= KEPT_BYTES_MAX) continue;
     throw new IoException(
-      `standard input has over ${KEPT_BYTES_MAX} bytes, too many to check in memory: save it to a file`,
-      'standard input',
+      `${name} has over ${KEPT_BYTES_MAX} bytes, too many to check in memory: save it to a file`,
+      name,
     );
   }
   return chunks;
 }
 
-/** Standard input. */
-export function streamInput(stream: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Input {
+/** Returns the input of standard input or a pipe. */
+export function streamInput(
+  stream: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  name: string,
+): Input {
   let bytes = 0;
   async function* counted(): AsyncGenerator<Uint8Array> {
     for await (const chunk of stream) {
@@ -64,7 +70,7 @@ export function streamInput(stream: AsyncIterable<Uint8Array> | Iterable<Uint8Ar
     }
   }
   return {
-    chunks: unpacked(counted(), 'standard input'),
+    chunks: unpacked(counted(), name),
     sizeBytes: null,
     readBytes: () => bytes,
   };

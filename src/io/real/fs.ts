@@ -277,6 +277,17 @@ export class RealFs implements FileSystem {
     return guard('lock', path, () => lockRealFolderToRead(path));
   }
 
+  openPipe(path: string): Promise<AsyncIterable<Uint8Array> | null> {
+    return guard('open', path, async () => {
+      if ((await this.calls.stat(path))?.isFIFO() !== true) return null;
+      const { Socket } = await import('node:net');
+      const fd = openSync(path, 'r');
+      // A read in the thread pool would keep the process from exiting while the writer is silent.
+      const open = (): AsyncIterable<Uint8Array> => new Socket({ fd, writable: false });
+      return { [Symbol.asyncIterator]: () => open()[Symbol.asyncIterator]() };
+    });
+  }
+
   inodeOf(path: string): Promise<string> {
     return guard('stat', path, async () =>
       String((await promises.stat(path, { bigint: true })).ino),

@@ -101,3 +101,12 @@ test('a table without the option refuses deadlines, and takes records that have 
   expect(taken).toMatchObject({ status: 0, stderr: '' });
   expect(await on('t', {}, (table) => table.get('eternal'))).toEqual(RECORD);
 });
+
+test('a deadline that the table cannot keep refuses the whole file', async () => {
+  const { on, read, dump, load } = await store({ ttl: 10 * MINUTE });
+  await on('t', { expiry: 'record', ttl: 10 * MINUTE }, () => {});
+  const [header, ...lines] = (await dump('--format csv --typed')).trimEnd().split('\n');
+  const ran = await load([header, ...lines.reverse()].join('\n'), '--typed --batch 1');
+  expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining('Cannot give a record') });
+  expect(await read('t')).toEqual({});
+});
