@@ -20,7 +20,7 @@ import {
   transact,
 } from '../core/engine/index.ts';
 import type { OpenOptions, RegionServer } from '../core/engine/index.ts';
-import { toTransact } from '../base/front/index.ts';
+import { CONNECTION_LOGGERS, toTransact } from '../base/front/index.ts';
 import type { WatchedRows } from '../base/records/index.ts';
 import { FolderLockedException, RealFs, overriding, realEnv } from '../io/index.ts';
 import { settingsUnder } from '../storage/manifest/index.ts';
@@ -74,6 +74,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   constructor(engine: RegionServer, transactions: TransactionManager) {
     super(engine);
     this.transactions = transactions;
+    if (engine.logger !== SILENT) CONNECTION_LOGGERS.set(this, engine.logger);
     engine.env.dueWork?.add(this.#runDue);
   }
 

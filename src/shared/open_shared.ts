@@ -6,6 +6,7 @@ import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../core/engine/index.ts';
 import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, requireObject, shown } from '../base/model/index.ts';
+import { CONNECTION_LOGGERS } from '../base/front/index.ts';
 import { checkTransactionKnobs } from '../core/txn/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
@@ -48,6 +49,7 @@ export async function openShared(
   await refuseStoreInBucket(env.fs, folder);
   const serverId = await membership.join(timeoutMs);
   const connection = new FolderConnection(membership, serverId, timeoutMs, storeOptions.durability);
+  if (storeOptions.logger) CONNECTION_LOGGERS.set(connection, storeOptions.logger);
   try {
     if (to !== null) await checkHolderBackup(connection, folder, to);
   } catch (error) {

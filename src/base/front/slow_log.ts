@@ -41,3 +41,6 @@ export class SlowLog {
     this.#logger?.warn({ ...request, durationMs, ...skipped }, 'slow request');
   }
 }
+
+/** The option `logger` of each connection that has one, for the warnings of the layers above it. */
+export const CONNECTION_LOGGERS: WeakMap<object, Warner> = new WeakMap();

@@ -17,7 +17,9 @@ import {
   typeOfColumn,
 } from '../model/index.ts';
 import type { Column, FieldType, KeyPart, PortableTable, RecordTypes } from '../model/index.ts';
-import type { Result, SavedTypes, TableSchema, ValueType } from '../model/index.ts';
+import type { PortableConnection, Result, SavedTypes } from '../model/index.ts';
+import type { TableSchema, ValueType } from '../model/index.ts';
+import { CONNECTION_LOGGERS } from '../front/slow_log.ts';
 import { RecordReads } from './record_reads.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
 import { allOf, presenceFilter } from './value_filters.ts';
@@ -27,6 +29,14 @@ const SAMPLE_SIZE = 100;
 
 type Reader = Pick<PortableTable, 'name' | 'scan' | 'getMany'>;
 
+interface CheckedDeclaration {
+  readonly family: string;
+  readonly schema: RecordSchema;
+  /** The result of `alwaysRequired` once the declaration is saved. */
+  readonly always: readonly string[];
+  readonly signal: AbortSignal | undefined;
+}
+
 const refusal = (table: string, reason: string, cause?: unknown): Error =>
   new IllegalArgumentException(`Cannot declare table ${table}: ${reason}`, cause ? { cause } : {});
 
@@ -35,12 +45,12 @@ const refusal = (table: string, reason: string, cause?: unknown): Error =>
  * IllegalArgumentException and NoSuchColumnFamilyException as `declareTable` does.
  */
 export async function checkDeclaration(
-  source: PortableTable,
+  db: PortableConnection,
   described: TableSchema,
-  family: string,
-  schema: RecordSchema,
-  signal?: AbortSignal,
+  declaration: CheckedDeclaration,
 ): Promise<RecordTypes> {
+  const { family, schema, signal } = declaration;
+  const source = db.table(described.name);
   const table: Reader = {
     name: source.name,
     scan: (options) => source.scan({ ...options, signal }),
@@ -58,10 +68,13 @@ export async function checkDeclaration(
   for (const field of added.filter(hasFamily)) await checkShownType(table, saved, field);
   const maps = schema.maps.filter(hasFamily).map(({ column }) => column);
   if (!saved.isDeclared || added.length > 0) await checkRows(table, schema, family, maps);
-  await checkRequired(table, saved, schema, [
-    family,
-    ...new Set([...maps, ...mapsOfFamily(saved, family)]),
-  ]);
+  const own = [...new Set([family, ...maps, ...mapsOfFamily(saved, family)])];
+  const warning = await checkRequired(table, saved, declaration, own);
+  if (warning !== null) {
+    const logger = CONNECTION_LOGGERS.get(db);
+    if (logger === undefined) process.emitWarning(warning, 'CellarWarning');
+    else logger.warn({ table: table.name }, warning);
+  }
   const names = new Set(added.map(savedNameOf));
   const onlyAdded = (all: RecordTypes['fields']): RecordTypes['fields'] =>
     new Map([...all].filter(([name]) => names.has(name)));
@@ -153,62 +166,64 @@ async function checkRows(
 }
 
 /**
- * Throws if a required field would hide a record. It only warns of an omitted field: its writer's
- * records have the same cells as the leftovers of expired ones, which must not fail a start.
+ * Throws if a record lacks a newly required field, or if a lapsed one would hide a record.
+ *
+ * The records of a writer that requires nothing have the same cells as the leftovers of expired ones,
+ * which must not fail a start. For such a row it returns a warning, and otherwise null.
  */
 async function checkRequired(
   table: Reader,
   saved: SavedTypes,
-  schema: RecordSchema,
+  { family, schema, always }: CheckedDeclaration,
   families: readonly string[],
-): Promise<void> {
-  const omitted = schema.required
-    .map(savedNameOf)
-    .filter((name) => saved.omitted.has(name) && saved.lapsed.has(name));
-  const required = new Set([...saved.required, ...omitted]);
-  const lack = await describeLack(table, { ...saved, required }, schema, families);
+): Promise<string | null> {
+  const isLate = (name: string): boolean => always.length > 0 && !always.includes(name);
+  const known = [...saved.required, ...saved.lapsed.keys()];
+  // A read reports the record that lacks a late field, so such a field is checked only once.
+  const sinceMsOf = (name: string): number =>
+    !known.includes(name) ? 0 : isLate(name) ? Infinity : (saved.lapsed.get(name) ?? Infinity);
+  const own = schema.required.map(savedNameOf);
+  const due = schema.required
+    .map((field, i) => ({ ...field, saved: own[i]!, sinceMs: sinceMsOf(own[i]!) }))
+    .filter(({ sinceMs }) => sinceMs < Infinity)
+    .sort((a, b) => b.sinceMs - a.sinceMs);
+  const sure = known.filter((one) => familyOfName(one) === family && sinceMsOf(one) === Infinity);
+  const marks = sure.every(isLate) ? sure : sure.filter((name) => !isLate(name));
+  const omitted = own.filter((name) => saved.omitted.has(name) && saved.lapsed.has(name));
+  const checked = due.filter((field) => !omitted.includes(field.saved));
+  const lack = await describeLack(table, families, checked, [...marks, ...omitted]);
   if (lack !== null)
     throw refusal(
       table.name,
       `record ${lack}. Declare it with withDefault, or as optional until every record has it`,
     );
-  if (omitted.length === 0) return;
-  const doubt = await describeLack(table, saved, schema, families);
-  if (doubt === null) return;
-  process.emitWarning(
-    `In table ${table.name}, row ${doubt}, so reads omit it and any others like it. Unless it is the leftover of an expired record, declare the field as optional in a script, and fill it in`,
-    'CellarWarning',
-  );
+  // Such a writer notes no lapse of `always`, and its rows may be records of this declaration.
+  const needsNoMark = own.every(isLate);
+  if (omitted.length === 0 && !needsNoMark) return null;
+  const doubt = await describeLack(table, families, due, needsNoMark ? [] : marks);
+  if (doubt === null) return null;
+  return `In table ${table.name}, row ${doubt}, so reads omit it and any others like it. Unless it is the leftover of an expired record, declare the field as optional in a script, and fill it in`;
 }
 
 /**
- * Returns the first row and the required field that it lacks, in words; null if none does. For a new
- * field it reads the whole table, and for one that has lapsed the rows that were written since.
+ * Returns the first row and the field that it lacks, in words; null if none does. It reads the rows
+ * that were written since the field's time. A row that lacks one of `marks` is no record.
  */
 async function describeLack(
   table: Reader,
-  saved: SavedTypes,
-  { required }: RecordSchema,
   families: readonly string[],
+  fields: readonly (Field & { readonly sinceMs: number })[],
+  marks: readonly string[],
 ): Promise<string | null> {
   const family = families[0]!;
-  const sinceMsOf = (name: string): number =>
-    saved.required.has(name) ? Infinity : (saved.lapsed.get(name) ?? 0);
-  // A row that lacks one of these columns is the leftover of an expired record, and is not checked.
-  const everywhere = [...saved.required, ...saved.lapsed.keys()]
-    .filter((name) => familyOfName(name) === family && sinceMsOf(name) === Infinity)
-    .map((name): Column => [family, fromStringBinary(name.slice(family.length + 1))]);
-  const due = required.filter((field) => sinceMsOf(savedNameOf(field)) < Infinity);
-  for (const field of due.sort((a, b) => sinceMsOf(savedNameOf(b)) - sinceMsOf(savedNameOf(a)))) {
-    const { name, column } = field;
-    const row = await findLacking(table, {
-      families,
-      column,
-      everywhere,
-      sinceMs: sinceMsOf(savedNameOf(field)),
-    });
-    everywhere.push(column);
+  const everywhere = [...new Set(marks)].map((name): Column => [
+    family,
+    fromStringBinary(name.slice(family.length + 1)),
+  ]);
+  for (const { name, column, sinceMs } of fields) {
+    const row = await findLacking(table, { families, column, everywhere, sinceMs });
     if (row !== null) return `'${toStringBinary(row)}' lacks the required field ${name}`;
+    everywhere.push(column);
   }
   return null;
 }

@@ -48,7 +48,8 @@ import {
 } from './indexes/index_admin.ts';
 import { parseIndexes, refuseUnique, withIndexes } from './indexes/index_declaration.ts';
 import { KnownIndexes } from './indexes/known_indexes.ts';
-import { LapsedFields } from './lapsed_fields.ts';
+import { LapsedFields, planPresence } from './lapsed_fields.ts';
+import { alwaysRequired } from './record_presence.ts';
 import { RecordSchema } from './record_schema.ts';
 import { watchRecords } from './record_watch.ts';
 import { recordsOf } from './records.ts';
@@ -179,14 +180,12 @@ export async function declareTable(
     if (hasOwnTypes && familiesFor(table, types).length === 0) created = table;
   }
   const indexNames = declared.map((index) => index.name);
-  const planChange = async (table: TableSchema): Promise<TypesChange> => {
-    const types = await checkDeclaration(db.table(name), table, family, schema, signal);
+  const planChange = async (found: TableSchema): Promise<TypesChange> => {
+    const { table, always } = planPresence(found, schema, request);
+    const types = await checkDeclaration(db, table, { family, schema, always, signal });
     signal?.throwIfAborted();
-    const { METADATA, families } = plan(table, {
-      ...types,
-      expiry: await planExpiry(db, table, request),
-    });
-    return planIndexes(db, table, { METADATA, families }, declared);
+    const change = plan(table, { ...types, expiry: await planExpiry(db, table, request) });
+    return planIndexes(db, table, change, declared);
   };
   const saved =
     created === null
@@ -195,7 +194,8 @@ export async function declareTable(
   const described = created ?? (await db.admin.describeTable(name));
   if (ttl !== undefined) await expireEntries(db, described, onProgress);
   const rule = readExpiryRule(described);
-  const records = recordsOf(schema, {
+  const always = alwaysRequired(described, family);
+  const records = recordsOf(new RecordSchema(fields, key, family, always), {
     isOnHBase: isHBase,
     indexes: new KnownIndexes(db, name, saved, indexNames),
     expiry: rule?.family === family ? rule : null,

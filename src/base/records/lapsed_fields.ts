@@ -3,6 +3,10 @@
  * The saved types then say since when records may lack it, and the next declaration that requires
  * it checks those.
  *
+ * Only a field whose absence hides a record needs that. So where `alwaysRequired` has fields, no
+ * other field lapses, and those lapse only through a writer that requires a field itself. Such a
+ * writer may be an older version of the program, while one that requires nothing is a script.
+ *
  * The lapse is saved by the write, and not by `declareTable`, so that a read-only script causes no
  * check. A needless check could fail, because the leftover values of an expired record look like a
  * record that lacks the field.
@@ -11,9 +15,11 @@ import { StoreException, realEnv, type Clock } from '../../io/index.ts';
 import { TYPES_ATTRIBUTE, alterTypes, familyOfName, isOnHBase } from '../model/index.ts';
 import { lapsedTypesText, readSavedTypes } from '../model/index.ts';
 import type { Connection, IndexHolder, PortableConnection, TypesHolder } from '../model/index.ts';
+import type { TableSchema } from '../model/index.ts';
 import { TSO_LOGICAL_BITS } from '../model/read_spec.ts';
-import { familyTtlMs } from './expiry/expiry_rule.ts';
+import { familyTtlMs, type ExpiryRequest } from './expiry/expiry_rule.ts';
 import { writeQueueOf } from '../front/write_queue.ts';
+import { alwaysRequired } from './record_presence.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
 
 /** The allowed skew between the client's clock and Apache HBase's, as for `replace`. */
@@ -74,7 +80,9 @@ export class LapsedFields {
     // fields. The check would take them for an incomplete record, so undeclared fields do not
     // lapse.
     const leavesValues = resemblesLeftovers && familyTtlMs(table, family) < Infinity;
-    const names = [...required, ...lapsed.keys()]
+    const always = alwaysRequired(table, family);
+    if (always.length > 0 && own.length === 0) return null;
+    const names = (always.length > 0 ? always : [...required, ...lapsed.keys()])
       .filter((one) => familyOfName(one) === family && !own.includes(one))
       .filter((one) => !leavesValues || declared.has(one));
     if (names.length === 0) return null;
@@ -141,13 +149,40 @@ export class LapsedFields {
   }
 }
 
+/**
+ * Returns the result of `alwaysRequired` once a declaration is saved, and the table to check it
+ * against. If the declaration leaves no such field, the others hide records from now on. No write has
+ * noted their lapses, so in the returned table they have all lapsed.
+ */
+export function planPresence(
+  table: TableSchema,
+  schema: RecordSchema,
+  request: ExpiryRequest,
+): { table: TableSchema; always: string[] } {
+  const [{ family }, declared] = [request, schema.types().required];
+  const before = alwaysRequired(table, family);
+  const always = alwaysRequired(table, family, request).filter(
+    (one) => declared.get(one) !== false,
+  );
+  if (before.length === 0 || always.length > 0) return { table, always };
+  const { required, lapsed } = readSavedTypes(table);
+  const late = [...required, ...lapsed.keys()].filter(
+    (name) => familyOfName(name) === family && !before.includes(name),
+  );
+  const attributes = { ...table.attributes, [TYPES_ATTRIBUTE]: lapsedTypesText(table, late, 0)! };
+  return { table: { ...table, attributes }, always };
+}
+
 /** Notes a tool's write, which may leave out or remove the fields that were made optional. */
 export async function noteToolWrite(
   db: PortableConnection,
   name: string,
-  table: TypesHolder,
+  table: IndexHolder,
 ): Promise<void> {
-  const names = [...readSavedTypes(table).lapsed].filter(([, ms]) => ms > 0).map(([one]) => one);
+  const { required, lapsed } = readSavedTypes(table);
+  const names = [...lapsed.keys()]
+    .filter((one) => lapsed.get(one)! > 0 && !required.has(one))
+    .filter((one) => alwaysRequired(table, familyOfName(one)).length === 0);
   if (names.length === 0) return;
   const fields = new LapsedFields(db, name, names, 0);
   fields.noteCreation();

@@ -1,13 +1,33 @@
 /**
- * Decides whether a row is a record: it has all required fields or, in a table without any, at least
- * one field. Each kind of read and write needs that rule in another form.
+ * Decides whether a row is a record: it has those required fields of its declaration that the table
+ * has always required. If there are none, it needs all required fields or, in a declaration without
+ * any, at least one field. Each kind of read and write needs that rule in another form.
  */
 import { familyFilter, firstKeyOnlyFilter, mustPassOne, qualifierFilter } from '../filter/index.ts';
 import type { RecordTest } from '../front/index.ts';
-import { normalizeRead, splitColumn } from '../model/index.ts';
-import type { Condition, FilterSpec, ReadOptions, Result, RowShape } from '../model/index.ts';
+import { TTL_FOREVER, familyOfName, normalizeRead, readSavedTypes } from '../model/index.ts';
+import { splitColumn } from '../model/index.ts';
+import type { Condition, FilterSpec, IndexHolder, ReadOptions } from '../model/index.ts';
+import type { Result, RowShape } from '../model/index.ts';
 import { prepareCondition } from '../mutation/index.ts';
+import { familyTtlMs } from './expiry/expiry_rule.ts';
 import { allOf, presenceFilter } from './value_filters.ts';
+
+/**
+ * Returns the saved names of the fields that a family has always required. Returns none if its TTL
+ * expires each value alone, because a record then ends with the first of all its required fields.
+ * `ttl` and `expiry` are those of a declaration that is about to be saved.
+ */
+export function alwaysRequired(
+  table: IndexHolder,
+  family: string,
+  { ttl, expiry }: { ttl?: number | undefined; expiry?: unknown } = {},
+): string[] {
+  const saved = readSavedTypes(table);
+  const isWhole = expiry === 'record' || saved.expiry?.family === family;
+  if (!isWhole && (ttl ?? familyTtlMs(table, family)) < TTL_FOREVER * 1000) return [];
+  return [...saved.always].filter((name) => familyOfName(name) === family);
+}
 
 export class RecordPresence {
   /** Tests a result that was read with the required columns. Null if every result is a record. */
@@ -16,7 +36,7 @@ export class RecordPresence {
   readonly #columns: readonly string[];
   #condition: Condition | null = null;
 
-  /** `columns` has the columns of all fields, with a family for each map. */
+  /** `required` has the columns that a record needs. `columns` has the columns of all fields, with a family for each map. */
   constructor(required: readonly string[], columns: readonly string[]) {
     this.#required = required;
     this.#columns = columns;

@@ -1,4 +1,5 @@
 /** Plans the reads of a typed table: what the table beneath reads, and how rows become records. */
+import { toStringBinary } from '../cell/index.ts';
 import {
   columnRangeFilter,
   familyFilter,
@@ -64,6 +65,8 @@ export type FilterUse = 'needed' | 'exact' | 'none';
 /** Methods throw IllegalArgumentException for an argument. */
 export class RecordReads {
   readonly #schema: RecordSchema;
+  /** The required fields that a record may lack. */
+  readonly #late: readonly Field[];
   readonly #decodeAll: Decode;
   readonly #all: ReadPlan;
 
@@ -71,8 +74,10 @@ export class RecordReads {
     this.#schema = schema;
     const { codec, presence, defaults, maps, columns } = schema;
     const mapParts = maps.map((field) => partOf(field));
+    const late = (this.#late = schema.required.filter((field) => !schema.marks.includes(field)));
     this.#decodeAll = (result, reader) => {
       const record = codec.decode(result, reader);
+      if (late.length > 0) requireFields(record, late, result);
       for (const field of defaults) {
         if (!Object.hasOwn(record, field.name)) record[field.name] = defaultOf(field, result);
       }
@@ -137,7 +142,7 @@ export class RecordReads {
     if (parts !== null && !isFound && given.filter === undefined && use !== 'none')
       filters.push(...this.#mapFilters(used));
     const columns = [
-      ...(isNarrow ? [...used, ...schema.required].map(({ column }) => column) : schema.columns),
+      ...(isNarrow ? [...used, ...schema.marks].map(({ column }) => column) : schema.columns),
       ...(given.filter === undefined ? [] : testedColumns(given.filter)),
     ];
     const decode = parts === null ? this.#decodeAll : this.#decodeSome(parts, true);
@@ -147,19 +152,24 @@ export class RecordReads {
     };
   }
 
-  /** Returns the decoder of these parts, in their order. It ignores a result's other columns. */
-  #decodeSome(parts: readonly FieldPart[], hasDefaults: boolean): Decode {
+  /**
+   * Returns the decoder of these parts, in their order. It ignores a result's other columns. With
+   * `isRecord`, it fills in defaults, and throws for a missing required field.
+   */
+  #decodeSome(parts: readonly FieldPart[], isRecord: boolean): Decode {
     const fields = parts.map(({ field }) => field);
     // Built on first use, because `count` and `exists` decode nothing.
     let codec: RowCodec | undefined;
     const maps = parts.filter(({ field }) => field.kind === 'map');
-    const isFilled = ({ kind }: Field): boolean => hasDefaults && kind === 'default';
+    const isFilled = ({ kind }: Field): boolean => isRecord && kind === 'default';
     const isAsStored = maps.length === 0 && !fields.some(isFilled);
+    const late = isRecord ? this.#late.filter((field) => fields.includes(field)) : [];
     const sharesText = 2 * fields.length > this.#schema.fields.size;
     return (result, reader = new InPlaceReader(result)) => {
       reader.sharesText = sharesText;
       codec ??= this.#schema.codecOf(fields.filter(({ kind }) => kind !== 'map'));
       const stored = codec.decode(result, reader);
+      if (late.length > 0) requireFields(stored, late, result);
       if (isAsStored) return stored;
       addMaps(stored, maps, result);
       const record: Values = {};
@@ -262,9 +272,9 @@ export class RecordReads {
     if (isWholeMap(part))
       throw new IllegalArgumentException(`A map has a history for each key: name ${column}:KEY`);
     const options = withOption<ReadOptions, 'versions'>(given, 'versions', Infinity);
-    const { required, presence } = this.#schema;
-    const isApart = required.length > 0 && given.timeRange !== undefined;
-    const columns = [column, ...required.map((one) => one.column)];
+    const { marks, presence } = this.#schema;
+    const isApart = marks.length > 0 && given.timeRange !== undefined;
+    const columns = [column, ...marks.map((one) => one.column)];
     const { families } = normalizeRead({ columns: [column] });
     const cellsOf = (result: Result | null): readonly Cell[] =>
       result === null || (!isApart && presence.keeps?.(result) === false) ? [] : result.cells;
@@ -288,6 +298,15 @@ export class RecordReads {
  */
 const defaultOf = ({ codec, defaultBytes, name }: Field, result: Result): unknown =>
   decodeCell(codec, Buffer.from(defaultBytes!), name, result);
+
+function requireFields(record: Values, fields: readonly Field[], result: Result): void {
+  for (const { name } of fields) {
+    if (Object.hasOwn(record, name)) continue;
+    throw new RangeError(
+      `Record '${toStringBinary(result.row)}' lacks the required field ${name}: fill it in with update. To find all such records, scan with { select: [], where: { ${name}: { exists: false } } }`,
+    );
+  }
+}
 
 /** Decodes maps, or single keys of maps, into the record, and returns it. */
 function addMaps(record: Values, parts: readonly FieldPart[], result: Result): Values {

@@ -49,6 +49,8 @@ export class RecordSchema {
   /** In the order of the declaration. */
   readonly fields: ReadonlyMap<string, Field>;
   readonly required: readonly Field[];
+  /** The required fields that make a row a record. A read throws if it lacks one of the others. */
+  readonly marks: readonly Field[];
   readonly defaults: readonly Field[];
   readonly maps: readonly Field[];
   /** The `columns` of a read of all fields. */
@@ -62,8 +64,16 @@ export class RecordSchema {
   readonly #prefix: string;
   readonly #selections = new Map<string, RowCodec>();
 
-  /** With `family`, the properties are its qualifiers. Otherwise they are `family:qualifier`. */
-  constructor(declared: Fields, key: OrderedKey<unknown> | undefined, family?: string) {
+  /**
+   * With `family`, the properties are its qualifiers. Otherwise they are `family:qualifier`. `always`
+   * is the result of `alwaysRequired`.
+   */
+  constructor(
+    declared: Fields,
+    key: OrderedKey<unknown> | undefined,
+    family?: string,
+    always: readonly string[] = [],
+  ) {
     const prefix = (this.#prefix = family === undefined ? '' : `${family}:`);
     requireObject(declared, 'The columns of a typed table');
     const all = Object.entries(declared).map(([name, given]) => toField(name, given, prefix));
@@ -81,7 +91,9 @@ export class RecordSchema {
     this.encoder = new RecordEncoder(codecOf, prefix);
     this.columns =
       this.maps.length === 0 ? this.codec.names : prepareColumns(all.map(({ column }) => column));
-    const needed = this.required.map(({ column }) => column);
+    const marks = this.required.filter((field) => always.includes(savedNameOf(field)));
+    this.marks = marks.length > 0 ? marks : this.required;
+    const needed = this.marks.map(({ column }) => column);
     this.presence = new RecordPresence(needed, this.columns);
   }
 

@@ -88,7 +88,7 @@ export class RecordCheck {
 
 export const lacksField = (column: string): Error =>
   new IllegalArgumentException(
-    `the required field ${column} is missing, so the table's program would not see the row`,
+    `the required field ${column} is missing, so the table's program could not read the row`,
   );
 
 /** Throws IllegalArgumentException if the table has a key of parts, and the row is not one. */

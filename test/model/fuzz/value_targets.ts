@@ -55,7 +55,7 @@ export const values: FuzzTarget = {
 export const savedTypes: FuzzTarget = {
   seeds: async () =>
     [
-      '{"version":4,"columns":{},"required":{"d:a":true},"lapsed":{"d:b":false},"omitted":{"d:b":true},"owners":{"m":"d"},"expiry":{"d":1000}}',
+      '{"version":4,"columns":{},"required":{"d:a":true},"lapsed":{"d:b":false},"omitted":{"d:b":true},"always":{"d:a":true,"d:b":false},"owners":{"m":"d"},"expiry":{"d":1000}}',
       '1798761600000/m',
     ].map((text) => Buffer.from(text)),
   async run(input) {
@@ -63,14 +63,16 @@ export const savedTypes: FuzzTarget = {
     assert.ok((parseDeadline(text).deadlineMs ?? 0) >= 0);
     const families = [{ name: 'd' }, { name: 'm' }];
     const table = { attributes: { CELLAR_TYPES: text }, families };
-    const { expiry } = readSavedTypes(table);
+    const { expiry, required, always } = readSavedTypes(table);
     assert.ok(expiry === null || expiry.ttlMs > 0);
     const attributes = { CELLAR_TYPES: lapsedTypesText(table, ['d:a', 'd:b'], 5)! };
     const after = readSavedTypes({
       attributes: withCurrentTypes({ attributes, families }),
       families,
     });
-    assert.deepEqual([after.expiry?.family, after.required.has('d:a')], [expiry?.family, false]);
+    assert.deepEqual([after.expiry?.family, after.required], [expiry?.family, required]);
+    assert.deepEqual(after.always, always);
+    assert.ok(!required.has('d:a') || after.lapsed.get('d:a')! <= 5);
   },
 };
 

@@ -15,9 +15,7 @@
  *
  *     "required":{"d:owner":true},"defaults":{"d:firmware":"unknown"},"maps":{"metrics":"double"}
  *
- * `lapsed` has the fields that were once required, each with the time since which records may lack
- * it, or with false if none does. `omitted` marks those that have lapsed only through declarations
- * that leave them out and require no other; the mark stays when the field is required again.
+ * `always`, `lapsed` and `omitted` have the history of the required fields: see required_fields.ts.
  * `owners` has the family of a map's declaration, where `fields` might not show it.
  *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
@@ -26,8 +24,7 @@
  * likewise while it has `expiry`: the family whose records expire as a whole, with their TTL in
  * milliseconds, or 0 for none.
  *
- *     "lapsed":{"d:plan":1798761600000},"owners":{"cart":"d"},"expiry":{"d":3600000}
- *     "omitted":{"d:plan":true}
+ *     "owners":{"cart":"d"},"expiry":{"d":3600000}
  *
  * A name is the row key, a family (the default of its columns) or `family:qualifier`, with the
  * qualifier as `toStringBinary`. Unknown members and unknown types are ignored, and survive a change.
@@ -44,9 +41,9 @@ export const TYPES_ATTRIBUTE = 'CELLAR_TYPES';
 export const ROW_KEY_NAME = 'HBASE_ROW_KEY';
 /** The column of a record's deadline. No field's name has a colon. */
 export const EXPIRY_QUALIFIER = ':expiry';
-const DATE_VERSION = 2;
-const INDEX_VERSION = 3;
-const VERSION = 4;
+export const DATE_VERSION = 2;
+export const INDEX_VERSION = 3;
+export const EXPIRY_VERSION = 4;
 
 /**
  * A member of `alterTable`'s spec: the change fails with ConstraintException unless the attribute
@@ -90,11 +87,13 @@ export interface SavedTypes {
   readonly fields: RecordTypes['fields'];
   /** The codecs of declared maps, by family. */
   readonly maps: ReadonlyMap<string, FieldType>;
-  /** The fields that their latest declaration requires. */
-  readonly required: ReadonlySet<string>;
   /** The encoded defaults of fields, from their latest declaration. */
   readonly defaults: ReadonlyMap<string, Uint8Array>;
-  /** The fields that were required, with the time since which records may lack them, or Infinity. */
+  /** The fields that their latest declaration requires. */
+  readonly required: ReadonlySet<string>;
+  /** Those of `required` that the table has always required. */
+  readonly always: ReadonlySet<string>;
+  /** The fields that have lapsed or become optional, with the time since which records may lack them, or Infinity. */
   readonly lapsed: ReadonlyMap<string, number>;
   /** The fields that have lapsed only through declarations that leave them out and require no other. */
   readonly omitted: ReadonlySet<string>;
@@ -115,10 +114,11 @@ export interface TypesHolder {
 }
 
 /** The members that have an entry for some columns or families. */
-const MEMBERS_BY_NAME = [
+export const MEMBERS_BY_NAME = [
   'columns',
   'fields',
   'required',
+  'always',
   'defaults',
   'maps',
   'lapsed',
@@ -127,7 +127,9 @@ const MEMBERS_BY_NAME = [
   'expiry',
 ] as const;
 
-interface Stored extends Partial<Readonly<Record<(typeof MEMBERS_BY_NAME)[number], unknown>>> {
+export interface StoredTypes extends Partial<
+  Readonly<Record<(typeof MEMBERS_BY_NAME)[number], unknown>>
+> {
   readonly version: number;
   readonly columns: Readonly<Record<string, unknown>>;
   readonly key?: unknown;
@@ -173,34 +175,28 @@ export const hasCodecs = ({ fields, maps }: SavedTypes): boolean => fields.size 
 
 /** Returns the table's types, in the order of their names. Never throws. */
 export function readColumnTypes(table: TypesHolder): ColumnTypes {
-  const stored = parse(table);
+  const stored = parseTypes(table);
   const isKnown = (type: unknown): boolean =>
     isValueType(type) && (type !== 'date' || stored!.version >= DATE_VERSION);
   const entries = entriesOf(stored?.columns, table);
   return new Map(entries.filter((entry): entry is [string, ValueType] => isKnown(entry[1])));
 }
 
-/**
- * The latest text that was parsed, and the types that it gives in a table of these families. One
- * declaration, or the refusals of one batch, ask for the same many times.
- */
-let latest: {
-  readonly text: string;
-  readonly stored: Stored | null;
-  families?: string;
-  types?: SavedTypes;
-} = { text: '', stored: null };
+/** The latest result of `readSavedTypes`, with the attribute and the families that gave it. */
+let latestTypes: { text: string | undefined; names: string; types: SavedTypes } | null = null;
 
 /** Returns the table's types, codecs and key; none for null. Never throws. */
 export function readSavedTypes(given: TypesHolder | null): SavedTypes {
   const table = given ?? { attributes: {}, families: [] };
-  const [parsed, families] = [parseOnce(table), table.families.map(({ name }) => name).join(':')];
-  if (parsed.families !== families) Object.assign(parsed, { families, types: toSavedTypes(table) });
-  return parsed.types!;
+  const names = table.families.map(({ name }) => name).join(':');
+  const text = table.attributes[TYPES_ATTRIBUTE];
+  if (latestTypes === null || latestTypes.text !== text || latestTypes.names !== names)
+    latestTypes = { text, names, types: toSavedTypes(table) };
+  return latestTypes.types;
 }
 
 function toSavedTypes(table: TypesHolder): SavedTypes {
-  const { fields, key, declared, ...stored }: Partial<Stored> = parse(table) ?? {};
+  const { fields, key, declared, ...stored }: Partial<StoredTypes> = parseTypes(table) ?? {};
   const isKey =
     Array.isArray(key) && key.length > 0 && key.every((one) => partFormOf(one) !== null);
   const known = (type: unknown): FieldType =>
@@ -216,20 +212,13 @@ function toSavedTypes(table: TypesHolder): SavedTypes {
   const current = saved.filter(
     ([name, type]) => isDeclared || type === 'custom' || columns.get(name) === shownTypeOf(type),
   );
-  const namesOf = (member: unknown): Set<string> =>
-    new Set(entriesOf(member, table).map(([name]) => name));
-  const required = namesOf(stored.required);
-  // An earlier release checks all records when it requires a field again, but leaves this member.
-  const lapsed = entriesOf(stored.lapsed, table).filter(([name]) => !required.has(name));
-  const [expiry] = stored.version === VERSION ? entriesOf(stored.expiry, table) : [];
+  const [expiry] = stored.version === EXPIRY_VERSION ? entriesOf(stored.expiry, table) : [];
   return {
     columns,
     isDeclared,
     fields: new Map(current),
     maps: new Map(maps),
-    required,
-    lapsed: new Map(lapsed.map(([name, ms]) => [name, typeof ms === 'number' ? ms : Infinity])),
-    omitted: namesOf(stored.omitted),
+    ...readRequiredFields(table),
     owners: new Map(
       entriesOf(stored.owners, table).filter(
         (one): one is [string, string] => typeof one[1] === 'string',
@@ -249,6 +238,30 @@ function toSavedTypes(table: TypesHolder): SavedTypes {
   };
 }
 
+function readRequiredFields(
+  table: TypesHolder,
+): Pick<SavedTypes, 'required' | 'always' | 'lapsed' | 'omitted'> {
+  const stored = parseTypes(table);
+  const read = (member: unknown): Map<string, unknown> => new Map(entriesOf(member, table));
+  const [held, times, always] = [
+    read(stored?.required),
+    read(stored?.lapsed),
+    read(stored?.always),
+  ];
+  const kept = [...always.keys()].filter((name) => typeof times.get(name) === 'number');
+  const required = new Set([...held.keys(), ...kept]);
+  const isAlways = (name: string): boolean =>
+    stored?.always === undefined ? !times.has(name) : always.get(name) === true;
+  // Release 0.5.0 checks all records when it requires a field again, but leaves its lapse.
+  const lapsed = [...times].filter(([name]) => !held.has(name));
+  return {
+    required,
+    always: new Set([...required].filter(isAlways)),
+    lapsed: new Map(lapsed.map(([name, ms]) => [name, typeof ms === 'number' ? ms : Infinity])),
+    omitted: new Set(read(stored?.omitted).keys()),
+  };
+}
+
 /** Returns the type in which a field is shown. */
 export const shownTypeOf = (type: FieldType): ValueType =>
   type === 'msgpack' || type === 'custom' ? 'binary' : type;
@@ -256,208 +269,68 @@ export const shownTypeOf = (type: FieldType): ValueType =>
 /** Returns whether the table has the attribute in a form that this release cannot read. */
 export const hasUnreadableTypes = (table: TypesHolder): boolean =>
   table.attributes[TYPES_ATTRIBUTE] !== undefined &&
-  (parse(table) === null || hasLaterTypes(table));
+  (parseTypes(table) === null || hasLaterTypes(table));
 
 /** Returns whether a later release wrote the attribute, so that a change would lose its content. */
 export const hasLaterTypes = (table: TypesHolder): boolean =>
-  (parse(table)?.version ?? VERSION) > VERSION;
-
-/**
- * Returns the attribute's text after the changes, in which null removes a type; null if nothing
- * remains. `record` adds a typed table's types; only a declaration changes the codecs and key of a
- * declared table. Names of families that the table lacks are dropped.
- */
-export function changedTypesText(
-  table: TypesHolder,
-  changes: Iterable<readonly [name: string, type: ValueType | null]>,
-  record?: RecordTypes,
-): string | null {
-  if (hasLaterTypes(table)) return table.attributes[TYPES_ATTRIBUTE]!;
-  const old: Stored = parse(table) ?? { version: 1, columns: {} };
-  const merge = (stored: unknown, added: Iterable<readonly [string, unknown]>): object => {
-    const all = new Map(entriesOf(stored, table));
-    for (const [name, type] of added) all.set(canonicalName(name), type);
-    return Object.fromEntries(entriesOf(Object.fromEntries(all), table));
-  };
-  const typed = [...(record?.fields ?? []), ...(record?.maps ?? [])].filter(
-    ([, type]) => type !== 'custom',
-  );
-  const shown = [
-    ...typed.map(([name, type]) => [name, type === 'date' ? 'long' : shownTypeOf(type)] as const),
-    ...changes,
-  ];
-  const columns = merge(old.columns, shown);
-  if (record?.isDeclared === true) {
-    const fields = merge(
-      old.declared === true ? old.fields : Object.fromEntries(readSavedTypes(table).fields),
-      record.fields,
-    );
-    const mergeSome = (...given: Parameters<typeof merge>): object | undefined => {
-      const member = merge(...given);
-      return Object.keys(member).length > 0 ? member : undefined;
-    };
-    const { required = [], defaults = [], maps = [], owners = [], expiry } = record;
-    const { required: before, omitted } = readSavedTypes(table);
-    const lapses = [...required].filter(([name, is]) => is || before.has(name));
-    return JSON.stringify({
-      ...{ ...old, columns, fields, key: record.key, declared: true },
-      required: mergeSome(
-        old.required,
-        Array.from(required, ([name, is]) => [name, is || null]),
-      ),
-      defaults: mergeSome(
-        old.defaults,
-        Array.from(defaults, ([name, bytes]) => [name, bytes && toStringBinary(bytes)]),
-      ),
-      maps: mergeSome(old.maps, maps),
-      lapsed: mergeSome(
-        old.lapsed,
-        // A start may only have warned of records without an omitted field, so all are checked again.
-        lapses.map(([name, is]) => [name, is ? null : omitted.has(name) ? 0 : false]),
-      ),
-      omitted: mergeSome(
-        old.omitted,
-        [...required].filter(([, is]) => !is).map(([name]) => [name, null]),
-      ),
-      owners: mergeSome(old.owners, owners),
-      ...(expiry && {
-        version: VERSION,
-        expiry: { [expiry.family]: expiry.ttlMs === Infinity ? 0 : expiry.ttlMs },
-      }),
-    });
-  }
-  if (record !== undefined && old.declared !== true) {
-    // Typed tables with different keys may share a table, whose rows then have no one form.
-    const isSameKey = JSON.stringify(old.key ?? record.key) === JSON.stringify(record.key);
-    const fields = merge(old.fields, record.fields);
-    return JSON.stringify({ ...old, columns, fields, key: isSameKey ? record.key : [] });
-  }
-  if (Object.keys(columns).length === 0 && Object.keys(old).length === 2) return null;
-  const version = shown.some(([, type]) => type === 'date') ? DATE_VERSION : 1;
-  return JSON.stringify({ ...old, version: Math.max(version, old.version), columns });
-}
-
-/**
- * Returns the attribute's text once records may lack these fields, from `sinceMs` on at the latest.
- * `omits` returns whether their writer leaves a field out and requires no other.
- */
-export function lapsedTypesText(
-  table: TypesHolder,
-  names: readonly string[],
-  sinceMs: number,
-  omits: (name: string) => boolean = () => false,
-): string | null {
-  const { required, lapsed, omitted } = readSavedTypes(table);
-  const due = names.filter((name) => required.has(name) || (lapsed.get(name) ?? 0) > sinceMs);
-  const marked = [...omitted].filter((name) => !names.includes(name) || omits(name));
-  if (due.length === 0 && marked.length === omitted.size)
-    return table.attributes[TYPES_ATTRIBUTE] ?? null;
-  marked.push(...names.filter((name) => required.has(name) && omits(name)));
-  const old = parse(table)!;
-  const left = entriesOf(old.required, table).filter(([name]) => !due.includes(name));
-  const times = Object.fromEntries([
-    ...entriesOf(old.lapsed, table),
-    ...due.map((name) => [name, sinceMs] as const),
-  ]);
-  return JSON.stringify({
-    ...old,
-    required: left.length === 0 ? undefined : Object.fromEntries(left),
-    lapsed: Object.fromEntries(entriesOf(times, table)),
-    omitted:
-      marked.length === 0
-        ? undefined
-        : Object.fromEntries(marked.sort().map((name) => [name, true])),
-  });
-}
+  (parseTypes(table)?.version ?? EXPIRY_VERSION) > EXPIRY_VERSION;
 
 /** Returns the stored indexes by name. Never throws. */
 export function readIndexMember(table: TypesHolder): Readonly<Record<string, unknown>> {
-  const stored = parse(table);
-  return isRecord(stored?.indexes) && stored.version >= INDEX_VERSION ? stored.indexes : {};
+  const stored = parseTypes(table);
+  return isJsonObject(stored?.indexes) && stored.version >= INDEX_VERSION ? stored.indexes : {};
 }
 
-/** Returns the text of readable types with these stored indexes in place of their own. */
-export function withIndexMember(text: string, indexes: Readonly<Record<string, unknown>>): string {
-  const { indexes: _, ...old } = JSON.parse(text) as Stored;
-  const hasExpiry = old.version === VERSION && Object.keys(old.expiry ?? {}).length > 0;
-  if (Object.keys(indexes).length > 0)
-    return JSON.stringify({ ...old, version: hasExpiry ? VERSION : INDEX_VERSION, indexes });
-  if (hasExpiry) return JSON.stringify(old);
-  if (old.version < INDEX_VERSION) return text;
-  const version = Object.values(old.columns).includes('date') ? DATE_VERSION : 1;
-  return JSON.stringify({ ...old, version });
-}
-
-/**
- * Returns the table's attributes with the types of `renamed` families under their new names, and
- * without those of families that it no longer has.
- */
-export function withCurrentTypes(
-  table: TypesHolder,
-  renamed: ReadonlyMap<string, string> = new Map(),
-): Readonly<Record<string, string>> {
-  const stored = parse(table);
-  if (stored === null || stored.version > VERSION) return table.attributes;
-  const rename = (name: string): string => {
-    const family = familyOfName(name);
-    return (renamed.get(family) ?? family) + name.slice(family.length);
-  };
-  const move = (types: Stored['columns'], hasFamilies: boolean): object => {
-    const moved = Object.entries(types).map(
-      ([name, type]) =>
-        [rename(name), hasFamilies && typeof type === 'string' ? rename(type) : type] as const,
-    );
-    return Object.fromEntries(moved.filter(([name]) => isNameOf(table, name)));
-  };
-  const members = MEMBERS_BY_NAME.map((name): [string, unknown] => {
-    const member = stored[name];
-    return [name, isRecord(member) ? move(member, name === 'owners') : member];
-  });
-  const text = JSON.stringify({ ...stored, ...Object.fromEntries(members) });
-  const indexes = Object.entries(readIndexMember(table)).flatMap(([name, index]) => {
-    if (!isRecord(index) || !Array.isArray(index['on'])) return [];
-    const on = index['on'].map(
-      (part: unknown[]) => [rename(String(part?.[0])), part?.[1]] as const,
-    );
-    return on.every(([column]) => isNameOf(table, column))
-      ? [[name, { ...index, on }] as const]
-      : [];
-  });
-  const kept = withIndexMember(text, Object.fromEntries(indexes));
-  return { ...table.attributes, [TYPES_ATTRIBUTE]: kept };
-}
+/** The latest text that was parsed. One declaration, or one batch, asks for the same many times. */
+let latest: { readonly text: string; readonly stored: StoredTypes | null } = {
+  text: '',
+  stored: null,
+};
 
 /** Returns null if the attribute is absent or damaged. */
-const parse = (table: TypesHolder): Stored | null => parseOnce(table).stored;
-
-function parseOnce({ attributes }: TypesHolder): typeof latest {
+export function parseTypes({ attributes }: TypesHolder): StoredTypes | null {
   const text = attributes[TYPES_ATTRIBUTE] ?? 'null';
   if (text !== latest.text) latest = { text, stored: parseText(text) };
-  return latest;
+  return latest.stored;
 }
 
-function parseText(text: string): Stored | null {
+function parseText(text: string): StoredTypes | null {
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
     return null;
   }
-  if (!isRecord(value) || typeof value['version'] !== 'number') return null;
+  if (!isJsonObject(value) || typeof value['version'] !== 'number') return null;
   const { version, columns } = value;
-  if (version > VERSION) return { version, columns: {} };
-  return [1, DATE_VERSION, INDEX_VERSION, VERSION].includes(version) && isRecord(columns)
+  if (version > EXPIRY_VERSION) return { version, columns: {} };
+  return [1, DATE_VERSION, INDEX_VERSION, EXPIRY_VERSION].includes(version) && isJsonObject(columns)
     ? { ...value, version, columns }
     : null;
 }
 
-const isRecord = (value: unknown): value is Record<string, unknown> =>
+export const isJsonObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** HBase's own clients drop a family without updating the attribute, so names are checked here. */
-function entriesOf(types: unknown, table: TypesHolder): [string, unknown][] {
-  return Object.entries(isRecord(types) ? types : {})
+/**
+ * Returns a member's entries in the order of their names, without those that are null. HBase's own
+ * clients drop a family without updating the attribute, so names are checked here.
+ */
+export function entriesOf(types: unknown, table: TypesHolder): [string, unknown][] {
+  return Object.entries(isJsonObject(types) ? types : {})
     .filter(([name, type]) => type !== null && isNameOf(table, name))
     .map(([name, type]): [string, unknown] => [canonicalName(name), type])
     .sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+/** Returns a member with these entries added, or removed for null; undefined if none remains. */
+export function mergeEntries(
+  member: unknown,
+  added: Iterable<readonly [string, unknown]>,
+  table: TypesHolder,
+): StoredTypes['columns'] | undefined {
+  const all = new Map(entriesOf(member, table));
+  for (const [name, value] of added) all.set(canonicalName(name), value);
+  const entries = entriesOf(Object.fromEntries(all), table);
+  return entries.length > 0 ? Object.fromEntries(entries) : undefined;
 }

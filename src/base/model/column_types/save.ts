@@ -7,7 +7,6 @@ import { closest, shown } from '../values.ts';
 import {
   IF_TYPES,
   TYPES_ATTRIBUTE,
-  changedTypesText,
   familyOfName,
   hasLaterTypes,
   isNameOf,
@@ -15,6 +14,7 @@ import {
   type ColumnTypes,
   type RecordTypes,
 } from './attribute.ts';
+import { changedTypesText } from './changes.ts';
 import { VALUE_TYPES, isValueType, type ValueType } from './values.ts';
 
 /** The methods of an admin that `saveTypes` calls. */

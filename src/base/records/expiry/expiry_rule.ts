@@ -17,6 +17,8 @@ export interface ExpiryRule extends SavedExpiry {
   readonly ttlMsMax: number;
   /** The saved names of the required fields. */
   readonly required: readonly string[];
+  /** Those of them that every record has. */
+  readonly marks: readonly string[];
 }
 
 /** Tells whether a whole row is a record. */
@@ -38,12 +40,15 @@ export function readExpiryRule(table: IndexHolder): ExpiryRule | null {
   const { family, ttlMs } = saved.expiry;
   const maps = mapsOfFamily(saved, family);
   const ttlMsMax = Math.min(...[family, ...maps].map((one) => familyTtlMs(table, one)));
+  const required = [...saved.required].filter((name) => name.startsWith(`${family}:`));
+  const always = required.filter((name) => saved.always.has(name));
   return {
     family,
     maps,
     ttlMs: Math.min(ttlMs, ttlMsMax),
     ttlMsMax,
-    required: [...saved.required].filter((name) => name.startsWith(`${family}:`)),
+    required,
+    marks: (always.length > 0 ? always : required).filter((name) => !saved.lapsed.has(name)),
   };
 }
 

@@ -197,14 +197,14 @@ function readRecord(rule: ExpiryRule, found: Result | null, nowMs: number): Stor
  * Returns the deadline of a record that has no deadline cell: the earliest expiry among its
  * required fields or, if the table has none, the latest among its values.
  */
-function deadlineOfValues({ required, ttlMsMax }: ExpiryRule, cells: readonly Cell[]): number {
+function deadlineOfValues({ marks, ttlMsMax }: ExpiryRule, cells: readonly Cell[]): number {
   const endOf = ({ ts, tags }: Cell): number =>
     Number(ts) + Math.min(ttlMsMax, ttlOfTags(tags, 0, tags.length) || Infinity);
-  if (required.length === 0) return cells.reduce((ms, cell) => Math.max(ms, endOf(cell)), 0);
+  if (marks.length === 0) return cells.reduce((ms, cell) => Math.max(ms, endOf(cell)), 0);
   const needed = cells.filter(({ family, qualifier }) =>
-    required.includes(columnName(family, qualifier)),
+    marks.includes(columnName(family, qualifier)),
   );
-  return needed.length < required.length ? 0 : Math.min(...needed.map(endOf));
+  return needed.length < marks.length ? 0 : Math.min(...needed.map(endOf));
 }
 
 /** Changes a record's values. Returns false if the mutation also has cells of other families. */

@@ -62,7 +62,10 @@ function parsePart(
   const field = fields.get(name) ?? fields.get(name.replace(/ desc$/, ''));
   if (field === undefined) return refuse(`${shown(given)} is not a field`);
   if (field.kind === 'map') refuse(`${field.name} is a map`);
-  if (field.kind === 'default') refuse(`${field.name} has a default, so make it required instead`);
+  if (field.kind === 'default')
+    refuse(
+      `${field.name} has a default, which is not stored. To index it, write it in every put and replace, fill it in through a declaration in which it is optional, and then make it required`,
+    );
   const type = INDEXED_TYPES.find((one) => one === builtInTypeOf(field.codec));
   if (type === undefined) return refuse(`the codec of ${field.name} has no order`);
   return { column: savedNameOf(field), type, isDescending: field.name !== name };

@@ -19,7 +19,9 @@ async function start() {
     await table.update('expired', { note: 'stays' });
     machine.clock.advance(10_000);
   }
-  return { machine, db, declare, leaveValueBehind };
+  /** After this, `plan` is required, but the table has not always required it. */
+  const declareLate = (more = {}) => declare({ note: text }, more).then(() => declare(FULL));
+  return { machine, db, declare, declareLate, leaveValueBehind };
 }
 
 const CREATIONS = [
@@ -45,8 +47,8 @@ test.each(CREATIONS)(
   'a start warns after %s by a writer that requires nothing',
   async (write, fields) => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const { declare, leaveValueBehind } = await start();
-    await leaveValueBehind(await declare(FULL));
+    const { declare, declareLate, leaveValueBehind } = await start();
+    await leaveValueBehind(await declareLate());
     await write(await declare(fields));
     const table = await declare(FULL);
     expect(warn.mock.lastCall[0]).toContain("'new' lacks the required field plan");
@@ -71,8 +73,8 @@ test.each([false, true])(
   'a leftover fails no start after a narrower script, with a tool: %s',
   async (hasTool) => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const { db, declare, leaveValueBehind } = await start();
-    const table = await declare(FULL);
+    const { db, declare, declareLate, leaveValueBehind } = await start();
+    const table = await declareLate();
     await table.put('lasting', { plan: 'free' });
     await (await declare({ note: text })).put('lasting', { note: 'n' });
     if (hasTool) await openToolTable(db, 't', await db.admin.describeTable('t'), 'cells');
@@ -94,8 +96,8 @@ test.each([
 
 test('a new field, and the repair after a warning, are checked in full', async () => {
   using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const { declare } = await start();
-  await declare(FULL);
+  const { declare, declareLate } = await start();
+  await declareLate();
   const script = await declare({ note: text });
   for (const row of ['a', 'b']) await script.put(row, { note: 'n' });
   await expect(declare({ note: text, zip: required(text) })).rejects.toThrow("'a' lacks");
@@ -166,8 +168,8 @@ test.each([
   [{ note: required(text) }, 'value'],
   [{ note: text }, 'record'],
 ])('rollback %# is checked in a table with a ttl', async (fields, expiry) => {
-  const { declare } = await start();
-  await declare(FULL, { ttl: 10_000, expiry });
+  const { declare, declareLate } = await start();
+  await declareLate({ ttl: 10_000, expiry });
   await (await declare(fields)).put('new', { note: 'n' });
   await expect(declare(FULL)).rejects.toThrow("'new' lacks");
 });
