@@ -33,6 +33,10 @@ export const COUNTERS = ['n', 'tags:x'];
 export interface Shape {
   readonly columns: string[];
   readonly required: string[];
+  /** The required fields that make a row a record. A read of any other throws if it is missing. */
+  marks: string[];
+  /** It was declared while `zip` was late, so its writes must not alter the table. */
+  isQuiet?: boolean;
   /** The next declaration that requires `zip` must check this one's records. */
   isChecked?: boolean;
   /** That does not hold in the first second after such a start, or after a restore. */
@@ -44,7 +48,8 @@ export function shapeOf(version: number, required: string[], hasMaps: boolean): 
   const columns = Object.keys(VALUES)
     .filter((column) => version > 1 || !/^(zip|links)/.test(column))
     .filter((column) => hasMaps || !column.includes(':'));
-  return { columns, required: version === 3 ? [...required, 'zip'] : required };
+  const all = version === 3 ? [...required, 'zip'] : required;
+  return { columns, required: all, marks: all };
 }
 
 /** Returns the option `fields`. */

@@ -58,9 +58,9 @@ export class Model {
     return Object.assign(new Model(), structuredClone({ ...(this as object) }));
   }
 
-  isRecord(row: string, { columns, required }: Shape) {
+  isRecord(row: string, { columns, marks }: Shape) {
     const has = (column) => this.rows.get(row)?.values[column] !== undefined;
-    return required.every(has) && columns.some(has);
+    return marks.every(has) && columns.some(has);
   }
 
   records(shape: Shape) {

@@ -109,6 +109,42 @@ export const INDEX_MUTANTS = [
     to: '|| !(how.readsOwnWrites || runsAtOnce(writer.checkClaims()))',
   },
   {
+    name: 'indexes: a field that was required later hides its record',
+    file: 'src/base/records/record_schema.ts',
+    from: 'marks.length > 0 ? marks : this.required',
+    to: 'this.required',
+  },
+  {
+    name: 'indexes: a record is returned without its required field',
+    file: 'src/base/records/record_reads.ts',
+    from: 'requireFields(record, late, result);',
+    to: ';',
+  },
+  {
+    name: 'indexes: a field that is required later counts as always required',
+    file: 'src/base/model/column_types/required_fields.ts',
+    from: 'always.has(name) || isNewFamily(familyOfName(name))',
+    to: 'true',
+  },
+  {
+    name: 'indexes: a field that expires by the ttl of its table leaves a record',
+    file: 'src/base/records/record_presence.ts',
+    from: '< TTL_FOREVER * 1000',
+    to: '< 0',
+  },
+  {
+    name: 'indexes: a write notes the lapse of a field that was required later',
+    file: 'src/base/records/lapsed_fields.ts',
+    from: 'always.length > 0 ? always :',
+    to: 'false ? always :',
+  },
+  {
+    name: 'indexes: a first ttl hides the records that lack a field',
+    file: 'src/base/records/lapsed_fields.ts',
+    from: 'lapsedTypesText(table, late, 0)',
+    to: 'lapsedTypesText(table, [], 0)',
+  },
+  {
     name: 'builds: a step ignores the writes since its scan',
     file: 'src/core/engine/api/index_build_step.ts',
     from: 'written.has(mapKeyOf(row)) ||',

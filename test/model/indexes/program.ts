@@ -55,6 +55,14 @@ export class Program {
   readonly #options;
   readonly #required: string[];
   readonly #hasMaps: boolean;
+  /** The second process runs version 1 from the beginning, and is never deployed again. */
+  readonly hasLastingOlder: boolean;
+  /** The fields that the table has always required; null until it exists. */
+  #always: string[] | null = null;
+  /** `zip` was required later than other fields, and values do not expire by the table's ttl. */
+  #isZipLate = false;
+  /** The table has got such a ttl since version 3 last started. */
+  #isZipDue = false;
   #wasRequired = false;
   /** Version 2 has been in use since version 3 last started. */
   #wasOptional = false;
@@ -70,10 +78,12 @@ export class Program {
     this.model.ttl = r.pick(Infinity, Infinity, ...TTLS);
     if (!this.model.isWhole) this.model.versions = versions;
     this.#options = this.model.isWhole ? { expiry: 'record' } : { versions };
-    this.#required = r.pick([], [], ['a'], ['note', 'b']);
+    this.#required = r.pick([], [], ['a'], ['a'], ['note', 'b']);
     this.#hasMaps = !r.oneIn(3);
     this.versions = [r.pick(1, 1, 2, 3), r.pick(1, 1, 3)];
     this.indexes = Object.keys(INDEXES).filter(() => r.oneIn(2));
+    this.hasLastingOlder = r.oneIn(2);
+    if (this.hasLastingOlder) this.versions.splice(0, 2, r.pick(2, 3, 3), 1);
     this.log.push(this.model.isWhole ? 'expiry by record' : 'expiry by value');
   }
 
@@ -100,9 +110,20 @@ export class Program {
       ...(process === 0 && { ...this.#options, ttl: this.model.ttl }),
       ...more,
     });
-    this.#wasOptional ||= version === 2 && !('name' in more);
     this.#zipHadTtl ||= this.model.ttl < Infinity;
+    if ('name' in more) return { table, shape };
+    this.#wasOptional ||= version === 2;
+    this.#always = version === 2 ? this.#required : (this.#always ?? shape.required);
+    const marks = shape.required.filter((field) => this.#always.includes(field));
+    const isLate = !this.#valuesExpire && marks.length > 0 && !this.#always.includes('zip');
+    this.#isZipDue = !isLate && this.#wasRequired && (this.#isZipDue || this.#isZipLate);
+    this.#isZipLate = shape.isQuiet = isLate;
+    if (isLate) shape.marks = marks;
     return { table, shape };
+  }
+
+  get #valuesExpire() {
+    return !this.model.isWhole && this.model.ttl < Infinity;
   }
 
   /** Starts a process. If version 3 is refused, as it must be if it would hide a record, fills `zip` in. */
@@ -117,15 +138,18 @@ export class Program {
     // Otherwise it must warn.
     WARNINGS.length = 0;
     const isAmbiguous = !this.model.isWhole && this.#wasRequired && this.#required.length === 0;
+    const mustRefuse = (!this.#wasRequired || this.#isZipDue) && lacking.length > 0;
     const handle = await this.declare(process).catch((error) => {
-      const mayRefuse = lacking.some(
-        ([, { byOlder, values }]) =>
-          byOlder !== undefined ||
-          // An older version's record comes back when the put that overwrote it expires.
-          this.#required.some((one) => values[one].isByOlder) ||
-          (isAmbiguous && this.#zipHadTtl && this.#wasOptional),
-      );
-      assert.ok(mayRefuse && /required field zip/.test(error.message), error.stack);
+      const mayRefuse =
+        !this.#isZipLate &&
+        lacking.some(
+          ([, { byOlder, values }]) =>
+            byOlder !== undefined ||
+            // An older version's record comes back when the put that overwrote it expires.
+            this.#required.some((one) => values[one].isByOlder) ||
+            (isAmbiguous && this.#zipHadTtl && this.#wasOptional),
+        );
+      assert.ok((mustRefuse || mayRefuse) && /required field zip/.test(error.message), error.stack);
       return null;
     });
     if (handle === null) {
@@ -134,9 +158,13 @@ export class Program {
         await this.write(table, { kind: 'update', row, shape, values: { zip: '1' } });
       return this.start(process);
     }
+    assert.ok(!mustRefuse, `version 3 starts, though record ${lacking[0]?.[0]} lacks zip`);
+    // Where `zip` is late, the comparisons that follow find every record.
     const hidden = lacking.filter(
       ([, { byOlder, isOmitted }]) =>
-        byOlder === 'created' && !(isAmbiguous && isOmitted && WARNINGS.length > 0),
+        !this.#isZipLate &&
+        byOlder === 'created' &&
+        !(isAmbiguous && isOmitted && WARNINGS.length > 0),
     );
     assert.ok(hidden.length === 0, `version 3 starts, and hides record ${hidden[0]?.[0]}`);
     for (const { shape } of version === 3 ? this.handles : []) {
@@ -145,16 +173,23 @@ export class Program {
       shape.isChecked &&= this.#wasRequired;
     }
     this.#wasRequired ||= version === 3;
-    if (version === 3) this.#wasOptional = this.versions.includes(2);
+    if (version === 3) [this.#wasOptional, this.#isZipDue] = [this.versions.includes(2), false];
     for (const stored of version === 3 ? this.model.rows.values() : [])
       stored.byOlder &&= 'changed';
-    // Nothing tells the records of such a version from what expired ones have left behind.
-    const valuesExpire = !this.model.isWhole && this.model.ttl < Infinity;
-    handle.shape.isChecked = !(valuesExpire && version === 1 && this.#required.length === 0);
+    // Nothing tells the records of such a version from what expired ones have left behind. And if
+    // the table has always required `zip`, its rows are no records.
+    const isScript = version === 1 && this.#required.length === 0;
+    const isUnseen = isScript && (this.#valuesExpire || this.#always.includes('zip'));
+    handle.shape.isChecked = !isUnseen && !this.#isZipLate;
     this.handles[process] = handle;
   }
 
   async attach() {
+    if (this.hasLastingOlder && this.#always === null) {
+      this.handles[0] = await this.declare(0, { version: 1 });
+      await this.start(1);
+      return this.start(0);
+    }
     await this.start(0);
     await this.start(1);
   }

@@ -5,14 +5,17 @@ import { frozenMs, setFrozenMs } from '../programs/clock.ts';
 import { INDEXES, LEAP_MS, TTLS, VALUES, nested } from './declarations.ts';
 import { ALL_ROWS } from './model.ts';
 import { DUPLICATE, NOT_FOUND, ROWS, codeOf, send, sendBatch, type Program } from './program.ts';
-import { chooseQuery, compareAll, compareQuery, plain } from './reads.ts';
+import { chooseQuery, compareAll, compareQuery, compareRecords, withoutZip } from './reads.ts';
 
 /** Ends the wait for a watch that has missed a change. */
 const WATCH_TIMEOUT_MS = 20_000;
 
-export function write(p: Program) {
+export async function write(p: Program) {
   const { table, shape } = p.r.pick(...p.handles);
-  return p.write(table, p.operation(shape));
+  const typesNow = async () => (await p.db.admin.describeTable(p.name)).attributes.CELLAR_TYPES;
+  const before = shape.isQuiet && (await typesNow());
+  await p.write(table, p.operation(shape));
+  if (shape.isQuiet) assert.equal(await typesNow(), before);
 }
 
 /** Each process has rows of its own, so only the winner of a unique value is left open. */
@@ -78,9 +81,27 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
   const work = async (table) => {
     next = p.model.copy();
     const reads = [];
-    const compareRecord = async (row) => {
-      const expected = next.records(shape).find((one) => one.row === row)?.values ?? null;
-      assert.deepEqual(await table.get(row), expected);
+    const compareRecord = (row) => {
+      const get = async (own) => {
+        const values = await table.get(row, own.select && own);
+        return values === null ? [] : [{ row, values }];
+      };
+      return compareRecords(
+        get,
+        next.records(shape).filter((one) => one.row === row),
+        shape,
+      );
+    };
+    const compareIndex = (name, query) => {
+      const scan = (own) =>
+        table
+          .index(name)
+          .scan({ ...query, ...own })
+          .toArray();
+      const done = compareRecords(scan, next.select(name, query, shape), shape, query);
+      // The work awaits its reads only at its end.
+      done.catch(() => null);
+      reads.push(done);
     };
     // A client's transaction begins with its first read, and each attempt finds its region anew.
     const isInRegion =
@@ -93,12 +114,10 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
       else if (isAwaited) await done;
       // A duplicate is refused at the commit. Until then, its order in the index is open.
       if (read === null || next.hasDuplicate(read.name)) continue;
-      const expected = next.select(read.name, read.query, shape);
-      reads.push([table.index(read.name).scan(read.query).toArray(), expected]);
+      compareIndex(read.name, read.query);
     }
-    for (const name of indexes.filter((one) => !next.hasDuplicate(one)))
-      reads.push([table.index(name).scan().toArray(), next.select(name, {}, shape)]);
-    for (const [found, expected] of reads) assert.deepEqual(plain(await found), expected);
+    for (const name of indexes.filter((one) => !next.hasDuplicate(one))) compareIndex(name, {});
+    for (const done of reads) await done;
   };
   const running = prefix
     ? outside.transact(prefix, work)
@@ -189,11 +208,15 @@ export async function watch(p: Program) {
   const { table, shape } = p.r.pick(...p.handles);
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), WATCH_TIMEOUT_MS);
-  const expected = () => new Map(p.model.records(shape).map(({ row, values }) => [row, values]));
+  // A record that lacks a required field would end the watch.
+  const { options = {}, narrow = (values) => values } =
+    shape.marks.length < shape.required.length ? withoutZip(shape) : {};
+  const expected = () =>
+    new Map(p.model.records(shape).map(({ row, values }) => [row, narrow(values)]));
   const seen = new Map();
   let hasWritten = false;
   try {
-    for await (const { kind, row, values } of table.watch({ signal: stop.signal })) {
+    for await (const { kind, row, values } of table.watch({ ...options, signal: stop.signal })) {
       if (kind === 'put') seen.set(row, values);
       else if (kind === 'delete') seen.delete(row);
       else if (kind === 'reset') seen.clear();
@@ -259,7 +282,7 @@ export async function toggle(p: Program) {
 
 /** Upgrades one process or rolls it back, while the other keeps its version. */
 export function deploy(p: Program) {
-  const process = p.r.int(2);
+  const process = p.hasLastingOlder ? 0 : p.r.int(2);
   p.versions[process] = p.r.pick(1, 1, 2, 3, 3);
   p.log.push(`(${p.versions.join(' beside ')})`);
   return p.start(process);

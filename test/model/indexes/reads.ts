@@ -1,10 +1,37 @@
 /** Reads a program's table, and compares the results with its model. */
 import assert from 'node:assert/strict';
 import type { Choices } from '../programs/choices.ts';
-import { VALUES, fieldsOf } from './declarations.ts';
+import { VALUES, fieldsOf, type Shape } from './declarations.ts';
 import type { Program } from './program.ts';
 
 export const plain = (records) => records.map(({ row, values }) => ({ row, values }));
+
+/** Returns the options of a read of all fields but `zip`, and what it makes of a record. */
+export function withoutZip({ columns }: Shape) {
+  const select = [...new Set(columns.map((one) => one.split(':')[0]))].filter(
+    (one) => one !== 'zip',
+  );
+  return { options: { select }, narrow: ({ zip: _, ...values }) => values };
+}
+
+/**
+ * Compares the records of `read`, which takes further options. If one of them lacks a required `zip`,
+ * the read must name it, and a read without that field must work. Both begin at the call.
+ */
+export async function compareRecords(read, expected, shape: Shape, { select } = {}) {
+  const needsZip = shape.required.includes('zip') && select === undefined;
+  const lacking = expected.find(({ values }) => needsZip && !('zip' in values));
+  if (lacking === undefined) return assert.deepEqual(plain(await read({})), expected);
+  const { options, narrow } = withoutZip(shape);
+  const name = encodeURI(lacking.row).replaceAll('%', '\\x');
+  const isLack = (error) =>
+    error instanceof RangeError && error.message.includes(`'${name}' lacks the required field zip`);
+  const [found] = await Promise.all([read(options), assert.rejects(read({}), isLack)]);
+  assert.deepEqual(
+    plain(found),
+    expected.map(({ row, values }) => ({ row, values: narrow(values) })),
+  );
+}
 
 /** By default, the first handle reads the present. `more` has options for each read. */
 const viewOf = ({ handles, model, indexes }: Program, view: object) => ({
@@ -47,41 +74,50 @@ export async function compareQuery(p: Program, view = {}) {
   const index = table.index(name);
   const { limit, select, ...range } = query;
   const how = r.pick('scan', 'scan', 'count', 'get', 'page');
-  if (how === 'scan')
-    return assert.deepEqual(
-      plain(await index.scan({ ...query, ...more }).toArray()),
-      model.select(name, query, shape),
-    );
+  if (how === 'scan') {
+    const scan = (own) => index.scan({ ...query, ...more, ...own }).toArray();
+    return compareRecords(scan, model.select(name, query, shape), shape, query);
+  }
   const all = model.select(name, range, shape);
   if (how === 'count') return assert.equal(await index.count({ ...range, ...more }), all.length);
   if (how === 'get') {
     const some = r.pick(undefined, ...model.sorted(name, shape))?.values;
     const prefix = fieldsOf(name).map((field) => some?.[field] ?? r.pick(...VALUES[field]));
-    const found = await index.get(prefix, { select, ...more });
-    return assert.deepEqual(
-      plain(found ? [found] : []),
+    const get = async (own) =>
+      [await index.get(prefix, { select, ...more, ...own })].filter(Boolean);
+    return compareRecords(
+      get,
       model.select(name, { prefix, select, limit: 1 }, shape),
+      shape,
+      query,
     );
   }
   const options = { ...range, ...more, limit: 1 + r.int(3) };
+  await compareRecords((own) => readPages(index, { ...options, ...own }), all, shape);
+}
+
+/** Returns the records of all pages, and checks the way back from the last one. */
+async function readPages(index, options) {
   const pages = [await index.page(options)];
   while (pages.at(-1).next !== null)
     pages.push(await index.page({ ...options, cursor: pages.at(-1).next }));
-  assert.deepEqual(plain(pages.flatMap(({ records }) => records)), all);
-  if (pages.length < 2) return;
-  const back = await index.page({ ...options, cursor: pages.at(-1).previous });
-  assert.deepEqual(back.records, pages.at(-2).records);
+  if (pages.length > 1) {
+    const back = await index.page({ ...options, cursor: pages.at(-1).previous });
+    assert.deepEqual(back.records, pages.at(-2).records);
+  }
+  return pages.flatMap(({ records }) => records);
 }
 
 /** Compares all records, and the whole of each index. */
 export async function compareAll(p: Program, view = {}) {
   const { table, shape, model, indexes, more } = viewOf(p, view);
-  assert.deepEqual(plain(await table.scan(more).toArray()), model.records(shape));
+  const scanOf = (source) => (own) => source.scan({ ...more, ...own }).toArray();
+  const records = model.records(shape);
+  await compareRecords(scanOf(table), records, shape);
+  if (shape.marks.length < shape.required.length)
+    assert.equal(await table.count(more), records.length);
   for (const name of indexes) {
     assert.equal(model.hasDuplicate(name), false);
-    assert.deepEqual(
-      plain(await table.index(name).scan(more).toArray()),
-      model.select(name, {}, shape),
-    );
+    await compareRecords(scanOf(table.index(name)), model.select(name, {}, shape), shape);
   }
 }
