@@ -141,6 +141,7 @@ test.each([
 test.each([{ note: text }, OPTIONAL])(
   'script %# only reads, and fails no start',
   async (fields) => {
+    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const { declare, leaveValueBehind } = await start();
     const table = await declare(FULL);
     await (await declare(fields)).count();
