@@ -69,6 +69,21 @@ describe.each([
     }
   });
 
+  test("ends a test's pins, whose TSOs the next test repeats", async () => {
+    const setUp = async (db) => [await seeded(db), await db.snapshot({ name: 'kept' })];
+    const { db, value, reset } = await start({ setUp, clock: new TestClock() });
+    const [table, kept] = value;
+    for (const options of [{}, { name: 'mine' }]) {
+      await table.put('first', V);
+      const pinned = (await db.snapshot(options)).table('t');
+      await disturb(db);
+      await reset();
+      await table.put('second', V);
+      await expect(pinned.exists('second')).rejects.toThrow('has ended with a reset');
+      expect(await rowsOf(kept.table('t'))).toEqual(['seed']);
+    }
+  });
+
   test('keeps the knobs of a later beforeAll, and none of a test', async () => {
     const set = async (db, value) => {
       await db.setKnob('tso_max_get_retry_count', value);

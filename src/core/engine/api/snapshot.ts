@@ -96,6 +96,7 @@ class EmbeddedSnapshot implements PinnedSnapshot {
   readonly name: string | null;
   readonly #engine: RegionServer;
   readonly #hold: PastHold | null;
+  readonly #holdsAtStart: ReadonlySet<PastHold>;
   #isReleased = false;
 
   constructor(engine: RegionServer, tso: bigint, name: string | null, hold: PastHold | null) {
@@ -103,6 +104,7 @@ class EmbeddedSnapshot implements PinnedSnapshot {
     this.tso = tso;
     this.name = name;
     this.#hold = hold;
+    this.#holdsAtStart = engine.pins.holds;
   }
 
   table(name: string): SnapshotTable {
@@ -110,17 +112,23 @@ class EmbeddedSnapshot implements PinnedSnapshot {
   }
 
   #check(): void {
-    if (!this.#isReleased) return;
-    throw new DoNotRetryIOException(`the snapshot at ${this.tso} was released`);
+    if (this.#isReleased) throw new DoNotRetryIOException(`the snapshot at ${this.tso} was released`);
+    // TSOs repeat after a fixture's reset, so the snapshot would show the next test's writes.
+    const { holds } = this.#engine.pins;
+    if (holds === this.#holdsAtStart) return;
+    if (this.#hold === null ? this.#isNamedPin() : holds.has(this.#hold)) return;
+    throw new DoNotRetryIOException(`the snapshot at ${this.tso} has ended with a reset`);
+  }
+
+  #isNamedPin(): boolean {
+    return this.#engine.pins.list().some(({ name, tso }) => name === this.name && tso === this.tso);
   }
 
   async release(): Promise<void> {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#hold?.release();
-    const { pins } = this.#engine;
-    const isPinned = pins.list().some(({ name, tso }) => name === this.name && tso === this.tso);
-    if (this.name !== null && isPinned) await pins.release(this.name);
+    if (this.name !== null && this.#isNamedPin()) await this.#engine.pins.release(this.name);
   }
 
   /** Releases an unnamed snapshot. A named one stays pinned. */

@@ -86,7 +86,7 @@ export interface HistoryNeed extends OldestNeed {
 export class Pins {
   readonly #manifest: Manifest;
   readonly #nowMs: () => number;
-  readonly #holds = new Set<PastHold>();
+  #holds = new Set<PastHold>();
 
   constructor(deps: { readonly manifest: Manifest; readonly nowMs: () => number }) {
     this.#manifest = deps.manifest;
@@ -117,7 +117,13 @@ export class Pins {
   /** Replaces all holds in memory by the result of `save`. */
   restore(saved: ReadonlyMap<PastHold, number>): void {
     this.#holds.clear();
+    this.#holds = new Set();
     for (const [hold, untilMs] of saved) hold.rejoin(this.#holds, untilMs);
+  }
+
+  /** The holds in memory. Each `restore` makes another set. */
+  get holds(): ReadonlySet<PastHold> {
+    return this.#holds;
   }
 
   isLive(hold: PastHold): boolean {
