@@ -37,6 +37,7 @@ import { TsoMetrics } from './metrics.ts';
 import { AWAITED_LEAD_MS_MAX, Pace } from './pace.ts';
 import type { OraclePersistence } from './persistence.ts';
 import { loadState, type SavedStateOptions } from './saved_state.ts';
+import { ClockWatch } from './clock_watch.ts';
 import { SteadyClock } from './steady_clock.ts';
 
 export interface OracleOptions extends SavedStateOptions {
@@ -110,12 +111,7 @@ export class Oracle {
   /** An advance by reads alone stays, up to this size, when the clock is set back. */
   #keptAdvanceMs: number = FAR_MS;
   #tickedAtMs = 0;
-  #clockMaxMs = 0;
-  #clockIsBehind = false;
-  /**
-   * Wall clock minus monotonic clock: the baseline for drift warnings. Null before the first tick.
-   */
-  #clockOffsetMs: number | null = null;
+  readonly #watch: ClockWatch;
   #savedAtMs = 0;
   #saving: Promise<void> | null = null;
   #calibrating: Promise<void> | null = null;
@@ -130,7 +126,9 @@ export class Oracle {
     this.#record = record;
     this.#lastMs = lastUsedMs(record, options.largestTso);
     this.#promisedMs = this.#lastMs;
-    this.#clock = new SteadyClock(options.env.clock, (text) => options.warn?.(text));
+    const warn = (text: string): void => options.warn?.(text);
+    this.#clock = new SteadyClock(options.env.clock, warn);
+    this.#watch = new ClockWatch(options.env.clock, this.metrics, warn);
     this.#physicalMs = physicalMsOf(options.largestTso);
     this.#logical = logicalOf(options.largestTso);
     this.#refusal = new TsoNotCalibrated('the timestamp oracle is starting');
@@ -301,8 +299,7 @@ export class Oracle {
     this.#logical = logicalOf(cursor);
     this.#keptAdvanceMs = 0;
     this.#allocated = false;
-    this.#clockMaxMs = 0;
-    this.#clockOffsetMs = null;
+    this.#watch.reset();
   }
 
   #leapLimitMs(): number {
@@ -553,7 +550,7 @@ export class Oracle {
   async #calibrate(): Promise<void> {
     const now = this.nowMs();
     const threshold = this.#knobs.tso_clock_backward_startup_threshold_ms;
-    this.#clockMaxMs = Math.max(this.#clockMaxMs, now);
+    this.#watch.see(now);
     if (this.#lastMs > horizonMs(this.#options, this.#knobs, now)) {
       this.#refuseAs('CLOCK_BACKWARD', clockBackward(this.#lastMs, now, threshold));
       return;
@@ -629,7 +626,9 @@ export class Oracle {
     const lag = now - this.#physicalMs;
     this.#tickedAtMs = now;
     this.#allocated = false;
-    this.#watchClock(now, lag);
+    const late = DRIFT_INTERVALS * this.#knobs.tso_service_update_interval_ms;
+    if (lag >= late && !this.#idle) this.metrics.tso_clock_drift_detected++;
+    this.#watch.check(now, this.#physicalMs, this.#knobs.tso_service_window_duration_ms);
     this.#idle = false;
     let next = this.#physicalMs;
     if (lag > 1) next = now;
@@ -660,37 +659,6 @@ export class Oracle {
       age >= this.#knobs.tso_service_window_duration_ms &&
       this.#durableTso() > this.#record.committedTso
     );
-  }
-
-  #watchClock(now: number, lag: number): void {
-    const late = DRIFT_INTERVALS * this.#knobs.tso_service_update_interval_ms;
-    if (lag >= late && !this.#idle) this.metrics.tso_clock_drift_detected++;
-    const isBehind = now < this.#clockMaxMs;
-    this.#clockMaxMs = Math.max(this.#clockMaxMs, now);
-    if (isBehind && !this.#clockIsBehind) {
-      this.metrics.tso_clock_backward_detected++;
-      this.#options.warn?.(
-        `the clock went back to ${now}, ${this.#clockMaxMs - now} ms below what it showed; TSOs continue from ${this.#physicalMs}`,
-      );
-    }
-    this.#clockIsBehind = isBehind;
-    this.#warnOfDrift(now);
-  }
-
-  /**
-   * Warns if the wall clock has gained on the monotonic clock. A late tick alone could just mean a
-   * busy thread.
-   */
-  #warnOfDrift(now: number): void {
-    const offsetMs = now - this.#env.clock.monotonicMs();
-    const aheadMs = this.#clockOffsetMs === null ? 0 : offsetMs - this.#clockOffsetMs;
-    const isAhead = aheadMs >= this.#knobs.tso_service_window_duration_ms;
-    if (isAhead) {
-      this.#options.warn?.(
-        `the clock drifts: at ${now} it has run ahead by ${Math.round(aheadMs)} ms; TSOs follow it`,
-      );
-    }
-    if (isAhead || aheadMs < 0 || this.#clockOffsetMs === null) this.#clockOffsetMs = offsetMs;
   }
 
   // ---- Settings, status and shutdown ------------------------------------------------------------

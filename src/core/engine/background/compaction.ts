@@ -1,10 +1,4 @@
-/**
- * One compaction: a worker rewrites the chosen files of a store, and an install replaces them.
- *
- * If disk space is low, a compaction may write no history file. It is then installed only if
- * nothing pins the history at that instant, and raises the table's GC horizon in the same commit.
- * Otherwise it is repeated with history, or fails if that does not fit.
- */
+/** One compaction: a worker rewrites the chosen files of a store, and an install replaces them. */
 import { NEWEST, greater, highOf, isLess, joinHalves } from '../../../base/cell/index.ts';
 import { DiskFullException, within } from '../../../io/index.ts';
 import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
@@ -24,12 +18,11 @@ import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import { EXPORTED_MARKERS_KEPT_MS, isExported, raisePurgedTso } from '../state/delete_markers.ts';
 import { DUE_FLAG, PLANNED_FLAG } from '../state/store_files.ts';
 import type { FilePlace } from '../state/store_files.ts';
-import type { TableState } from '../state/table_state.ts';
 import type { CompactionRests, Rest } from './compaction_rests.ts';
 import { MAJOR_PERIOD, configuredNumber } from './compaction_rules.ts';
 import { estimateWorkMs, measureWork, sumBytes } from './compaction_work.ts';
-import { createWaiver, measureFreeBytes, spaceToRewrite, spareOf } from './disk_space.ts';
-import type { SpaceDependencies } from './disk_space.ts';
+import { compactInSpace } from './disk_space.ts';
+import type { CompactionSpace } from './disk_space.ts';
 
 const POLL_MS = 100;
 const MARKERS_KEPT_MS: number = 7 * 24 * 3_600_000;
@@ -61,17 +54,13 @@ export interface CompactionOrder {
   readonly isStopped?: () => boolean;
 }
 
-export interface CompactionDependencies extends FileSwitchDependencies, SpaceDependencies {
+export interface CompactionDependencies extends FileSwitchDependencies, CompactionSpace {
   readonly manifest: Manifest;
   readonly settings: Settings;
   readonly confirmedClock: ConfirmedClock;
   readonly oracle: { nowMs(): number };
   readonly clock: { followedMs(): number };
   readonly rests: CompactionRests;
-  /** The tables that a vacuum is working on while the disk is short of space. */
-  readonly waivers: ReadonlyMap<TableState, HistoryWaiver>;
-  /** Deletes the table's history files, as far as no reader needs them. */
-  readonly giveUpHistory: (table: TableState) => Promise<void>;
 }
 
 type OutputPaths = Readonly<Record<'path' | 'historyPath', string>>;
@@ -85,8 +74,7 @@ export class Compaction {
   readonly #startMs: number;
   #workMs: number;
   #restsIfCancelled = true;
-  /** The disk had space for the history too, and the rewrite has yet to end. */
-  #hadSpace = false;
+  #hasRewritten = false;
 
   constructor(
     deps: CompactionDependencies,
@@ -173,37 +161,14 @@ export class Compaction {
         paths.historyPath,
       ]);
     }
-    return this.#compactInSpace(paths, false).catch((error: unknown) => {
-      // Writers may have taken the space that the history was to get.
-      if (!(error instanceof DiskFullException) || !this.#hadSpace) throw error;
-      return this.#compactInSpace(paths, true);
+    return compactInSpace(this.#deps, {
+      table: place.table,
+      bytes: sumBytes(this.#chosen),
+      confirmedMs: () => this.#confirmedMs,
+      isCancelled: () => this.#control.isCancelled,
+      hasRewritten: () => this.#hasRewritten,
+      compact: (spareBytes, waiver) => this.#compact(paths, spareBytes, waiver),
     });
-  }
-
-  async #compactInSpace(paths: OutputPaths, wasShort: boolean): Promise<boolean> {
-    const { settings, waivers, layout, giveUpHistory } = this.#deps;
-    const { table } = this.place;
-    const bytes = sumBytes(this.#chosen);
-    const freeBytes = await measureFreeBytes(this.#deps);
-    const ofVacuum = waivers.get(table);
-    // A vacuum is the way out of a full disk, so it may use all that is left.
-    const spareBytes = ofVacuum === undefined ? spareOf(freeBytes, settings.logSegmentBytes) : 0;
-    const isShort = wasShort || freeBytes - spareBytes < spaceToRewrite(bytes);
-    this.#hadSpace = !isShort;
-    const waiver =
-      ofVacuum ?? (isShort ? createWaiver(this.#deps, table, this.#confirmedMs) : undefined);
-    await waiver?.settle();
-    if (waiver?.holds() === true) {
-      if (ofVacuum === undefined) await giveUpHistory(table);
-      if (await this.#compact(paths, spareBytes, waiver)) return true;
-      // Otherwise a reader that came meanwhile needs the history after all.
-      if (this.#control.isCancelled || waiver.holds()) return false;
-    }
-    if (ofVacuum === undefined && freeBytes - spareBytes < bytes) {
-      const message = `a compaction of table ${table.name} needs ${bytes} bytes of spare disk space, because a pin, a reader or a backup needs its history`;
-      throw new DiskFullException(message, layout.dir);
-    }
-    return this.#compact(paths, spareBytes);
   }
 
   async #compact(
@@ -221,7 +186,7 @@ export class Compaction {
     const input = { ...this.#inputOf(store, path, offered ? null : historyPath), spareBytes };
     const flags = isMajor && chosen.length === store.files.length ? ['major'] : [];
     const output = await this.#rewrite(input);
-    this.#hadSpace = false;
+    this.#hasRewritten = true;
     if (output === null) return false;
     if (cause === 'chore' && isMajor) flags.push(DUE_FLAG + findDueMs(input, output));
     const historyFlags = cause === 'chore' ? [PLANNED_FLAG] : [];

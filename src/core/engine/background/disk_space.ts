@@ -1,4 +1,5 @@
 /** Decides when a rewrite gives up history for lack of disk space, and how much space it leaves. */
+import { DiskFullException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { DataLayout } from '../../../storage/manifest/index.ts';
 import type { HistoryWaiver } from '../install/file_switch.ts';
@@ -18,6 +19,62 @@ export interface SpaceDependencies {
   readonly pins: Pins;
   readonly past: PastTables;
   readonly log: { readonly lastSkippedTso: bigint } | null;
+}
+
+export interface CompactionSpace extends SpaceDependencies {
+  readonly settings: { readonly logSegmentBytes: number };
+  /** The tables that a vacuum is working on while the disk is short of space. */
+  readonly waivers: ReadonlyMap<TableState, HistoryWaiver>;
+  /** Deletes the table's history files, as far as no reader needs them. */
+  readonly giveUpHistory: (table: TableState) => Promise<void>;
+}
+
+interface CompactionJob {
+  readonly table: TableState;
+  /** The size of its input files. */
+  readonly bytes: number;
+  confirmedMs(): number;
+  isCancelled(): boolean;
+  hasRewritten(): boolean;
+  /** Writes no history if it gets a waiver. Returns whether its output was installed. */
+  compact(spareBytes: number, waiver?: HistoryWaiver): Promise<boolean>;
+}
+
+/**
+ * Runs a compaction, without a history file if the disk is short. That output is installed only if
+ * nothing pins the history at that instant. Otherwise the compaction is repeated with history, and
+ * throws DiskFullException if that does not fit.
+ */
+export async function compactInSpace(
+  deps: CompactionSpace,
+  job: CompactionJob,
+  wasShort: boolean = false,
+): Promise<boolean> {
+  const { table, bytes } = job;
+  const freeBytes = await measureFreeBytes(deps);
+  const ofVacuum = deps.waivers.get(table);
+  // A vacuum is the way out of a full disk, so it may use all that is left.
+  const spareBytes = ofVacuum === undefined ? spareOf(freeBytes, deps.settings.logSegmentBytes) : 0;
+  const isShort = wasShort || freeBytes - spareBytes < spaceToRewrite(bytes);
+  const waiver = ofVacuum ?? (isShort ? createWaiver(deps, table, job.confirmedMs()) : undefined);
+  try {
+    await waiver?.settle();
+    if (waiver?.holds() === true) {
+      if (ofVacuum === undefined) await deps.giveUpHistory(table);
+      if (await job.compact(spareBytes, waiver)) return true;
+      // Otherwise a reader that came meanwhile needs the history after all.
+      if (job.isCancelled() || waiver.holds()) return false;
+    }
+    if (ofVacuum === undefined && freeBytes - spareBytes < bytes) {
+      const message = `a compaction of table ${table.name} needs ${bytes} bytes of spare disk space, because a pin, a reader or a backup needs its history`;
+      throw new DiskFullException(message, deps.layout.dir);
+    }
+    return await job.compact(spareBytes);
+  } catch (error) {
+    // Writers may have taken the space that the history was to get.
+    if (!(error instanceof DiskFullException) || isShort || job.hasRewritten()) throw error;
+    return compactInSpace(deps, job, true);
+  }
 }
 
 /** Returns the space that a rewrite of `bytes` needs if it keeps the dropped cells as history. */
