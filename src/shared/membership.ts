@@ -47,7 +47,7 @@ export class Membership implements SharedFolder {
   #held: Held | null = null;
   /** The last attempt to become the holder. */
   #opening: Promise<void> = Promise.resolve();
-  /** The last release of the store, which the next search must not overtake. */
+  /** Settles when this process has closed the store. The next search for a holder waits for it. */
   #released: Promise<void> = Promise.resolve();
   /** The latest socket to a holder. It is spare until `dial` hands it out. */
   #socket: LocalSocket | null = null;

@@ -100,7 +100,7 @@ function toAttempts(given: unknown): number {
 export function tooManyConflicts({ region, attemptsMax }: TransactRequest): Error {
   const where = region === null ? '' : ` on table ${region.table}`;
   return new TransactionConflictException(
-    `a transaction${where} conflicted with other commits ${attemptsMax} times`,
+    `a transaction${where} conflicted with other commits ${attemptsMax} times: shorten its work, or raise attemptsMax`,
   );
 }
 

@@ -25,7 +25,10 @@ export function addBackupFlags(serve: Command): void {
     .option('--restore-if-missing', 'if DIR holds no store, start from the newest backup');
 }
 
-/** Returns the option, if it is asked for. Throws UsageError for its settings without a folder. */
+/**
+ * Returns the option `backup` if `--backup` is given. Throws UsageError for another backup flag
+ * without it.
+ */
 export function backupOptionOf(flags: BackupFlags): Pick<StoreOptions, 'backup'> {
   const settings = {
     every: flags.backupEvery,

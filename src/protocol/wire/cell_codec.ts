@@ -29,7 +29,7 @@ export interface CellCodec {
   readonly hasTags: boolean;
   /** The block as KeyValues behind their lengths; perhaps the block itself. Throws MalformedMessageException. */
   decode(block: Uint8Array): Uint8Array;
-  /** The reverse, for cells of our own. */
+  /** Encodes KeyValues that this process has built as a cell block. */
   encode(pieces: readonly Uint8Array[]): readonly Uint8Array[];
 }
 

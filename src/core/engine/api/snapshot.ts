@@ -112,7 +112,8 @@ class EmbeddedSnapshot implements PinnedSnapshot {
   }
 
   #check(): void {
-    if (this.#isReleased) throw new DoNotRetryIOException(`the snapshot at ${this.tso} was released`);
+    if (this.#isReleased)
+      throw new DoNotRetryIOException(`the snapshot at ${this.tso} was released`);
     // TSOs repeat after a fixture's reset, so the snapshot would show the next test's writes.
     const { holds } = this.#engine.pins;
     if (holds === this.#holdsAtStart) return;

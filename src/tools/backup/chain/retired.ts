@@ -67,7 +67,7 @@ export async function readContents(env: Env, dest: string): Promise<Contents | n
 }
 
 /** Makes a schedule see the removals of other processes, which replace or delete the note. */
-export const noticeRemovals = (env: Env, dest: string): Promise<void> =>
+export const revalidateListing = (env: Env, dest: string): Promise<void> =>
   storageOf(env, dest).revalidate(PREFIX);
 
 /** Replaces the notes among `names` by one with these batches. The caller holds the lock. */

@@ -3,7 +3,7 @@ import { DiskFullException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { BACKUP_ID } from '../../../storage/manifest/index.ts';
 import { Work } from '../../work/index.ts';
-import { noticeRemovals, readContents, saveRetired } from '../chain/retired.ts';
+import { revalidateListing, readContents, saveRetired } from '../chain/retired.ts';
 import type { RetiredBatch } from '../chain/retired.ts';
 import { storageOf } from '../storage/index.ts';
 import { listReaders, sweepLeases } from './readers.ts';
@@ -48,7 +48,7 @@ export function removingBackups<T>(
     await storage.removeDrafts(({ label, isStale }) => isStale || label.startsWith(MERGE_TAG));
   };
   return storage.exclusive(work, graceMs === undefined ? 'remove' : 'tidy', async (confirm) => {
-    if (graceMs !== undefined) await noticeRemovals(env, dest);
+    if (graceMs !== undefined) await revalidateListing(env, dest);
     const remove = async (ids: readonly string[]): Promise<void> => {
       await sweep();
       confirm();

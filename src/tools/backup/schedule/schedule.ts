@@ -49,7 +49,7 @@ export class BackupSchedule {
   readonly #lease: Lease;
   /** A restored store has no commit of its own up to this TSO. */
   readonly #resumed: ReturnType<typeof resumedOf>;
-  /** Whether earlier processes of this run may have left commits behind. */
+  /** True if an earlier holder of the shared folder may have commits that no backup has. */
   #isInherited = false;
   #backupCount = 0;
   /** The monotonic time of the first `expectClose`. */

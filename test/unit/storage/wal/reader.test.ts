@@ -89,7 +89,7 @@ test('with two buffers the bytes of a batch stay while the next is read', async 
   await env.drive(reader.close());
 });
 
-test('a checksum of the caller finds what ours finds', async () => {
+test('a checksum function that the caller supplies detects the same damage', async () => {
   const env = machine();
   await withLog(env, async (log) => {
     for (const length of [1, 383, 384, 5000]) await log.commit({ value: 'v'.repeat(length) });
