@@ -52,7 +52,10 @@ export interface TransactionHost extends Host {
   readonly queue: CommitQueue;
   readonly watches: Pick<Watches, 'of'>;
   readonly rows: Pick<RowWriter, 'commitAfterQueued'>;
-  readonly reads: Pick<Reads, 'clock' | 'renewHold' | 'readers' | 'retirementListeners'>;
+  readonly reads: Pick<
+    Reads,
+    'clock' | 'renewHold' | 'readers' | 'retirementListeners' | 'appliedRow'
+  >;
   readonly files: Pick<StoreFiles, 'place' | 'syncFolderOf' | 'hold'>;
   readonly installer: Pick<Installer, 'install' | 'installVisible'>;
   readonly archive: Pick<LogArchive, 'copiesOf'>;

@@ -37,14 +37,17 @@ export async function* stagedChanges(
   const { tso } = commit;
   await engine.installer.whenRecorded();
   const record = await recordedFiles(engine, commit.txnId);
-  const files = filesOf(engine, tso);
-  const found = new Set(files.map(({ path }) => path));
+  const all = filesOf(engine, tso);
+  const found = new Set(all.map(({ path }) => path));
   if (record === null || record.some((path) => !found.has(path))) {
     const names = record === null ? null : tablesOfFiles(engine.manifest, record);
     const gap = gapFor({ kind: 'gap', first: tso, last: tso, tables: names }, wanted);
     if (gap !== null) yield gap;
     return;
   }
+  const files = all.filter(
+    ({ tableId, familyId }) => !names.table(tableId, familyId).entries.has(familyId),
+  );
   const release = engine.files.hold(files.map(({ path }) => path));
   const hold = engine.pins.hold(tso - 1n, 'change feed');
   const pieces = new Pieces(commit);

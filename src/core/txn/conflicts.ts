@@ -74,7 +74,7 @@ export class ConflictCheck {
     for (const other of this.#registry.all()) {
       if (other.state !== 'PREPARED' || (txn.isBlind && other.isBlind)) continue;
       if (other.corrupt !== null || this.#disjoint.has(other)) continue;
-      const overlap = findOverlap(txn, other);
+      const overlap = findOverlap(this.#engine, txn, other);
       if (overlap === null) {
         this.#disjoint.add(other);
         continue;

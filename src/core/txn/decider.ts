@@ -15,11 +15,11 @@ import { commitTransaction } from './commit_step.ts';
 import { Conflict, ConflictCheck, LookAgain, rowsOfGroup } from './conflicts.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { preparedPuts, recordBytes, recordPuts, slotRow } from './ledger.ts';
-import { refuseIndexed } from './load.ts';
 import type { Ledger, LedgerPut, LedgerRecord, LedgerSlot } from './ledger.ts';
 import type { TransactionMetrics } from './metrics.ts';
 import { placedGroups } from './origins.ts';
 import type { Registry } from './registry.ts';
+import { IndexesChanged } from './staging/loaded_indexes.ts';
 import type { SharedMemory } from './staging/staging.ts';
 import { CorruptData } from './staging/stager.ts';
 import type { Stager } from './staging/stager.ts';
@@ -119,10 +119,9 @@ export class Decider {
       const table = this.#deps.engine.catalog.byId(tableId);
       if (table === undefined) throw new TableGone(txn);
       if (table.gate !== null) throw new LookAgain(table.gate);
+      if (txn.indexes?.areCurrent === false) throw new IndexesChanged();
       const known = new Set(table.families.map(({ id }) => id));
       for (const id of familyIds) if (!known.has(id)) throw new TableGone(txn);
-      // The index may be younger than the load.
-      for (const id of familyIds) refuseIndexed(table, id);
     }
   }
 

@@ -55,7 +55,10 @@ export interface LedgerRecord {
   readonly tso: string | null;
   readonly digest: string | null;
   readonly rows: number;
+  /** All cells that it commits. A check of its files compares this count. */
   readonly cells: number;
+  /** How many of those the prepare has added for indexes; absent for none. */
+  readonly indexCells?: number;
   readonly bytes: number;
   readonly isolation: TransactionIsolation;
   readonly timestamps: TransactionTimestamps;

@@ -138,7 +138,9 @@ function encodeOperations(
       tableName = name;
       builder.enter(table.id, familyIdsOf(table));
     }
+    const from = mutation.count;
     encodeOne(encoder, mutation, table, rows, operation);
+    refuseEntries(table, mutation, from);
     if (limits.bytesBefore + mutation.size > limits.bytesMax) throw tooLarge(limits);
   }
   builder.operations = operations.length;
@@ -146,10 +148,10 @@ function encodeOperations(
   return builder;
 }
 
-/** Throws DoNotRetryIOException for an indexed family: a prepared transaction must not fail. */
-export function refuseIndexed({ current }: TableState, familyId: number): void {
-  const at = current.families.findIndex(({ id }) => id === familyId);
-  current.indexes?.refuseBypass(at, 'A two-phase transaction');
+/** Throws DoNotRetryIOException if an edit from `from` on writes the entries of an index. */
+function refuseEntries({ current }: TableState, mutation: MutationBuffer, from: number): void {
+  for (let edit = from; edit < mutation.count; edit++)
+    current.indexes?.refuseEntries(mutation, edit);
 }
 
 const familyIdsOf = (table: TableState): number[] => table.families.map(({ id }) => id);
@@ -182,7 +184,10 @@ function encodeOne(
         error.message += `, in row ${toStringBinary(row)}`;
       throw error;
     }
-  } else encoder.delete(mutation, table, rows.of(operation.delete), operation.spec);
+  } else {
+    // A marker in the family of an index would fail the transaction when that index is dropped.
+    encoder.delete(mutation, table, rows.of(operation.delete), operation.spec, true);
+  }
 }
 
 /** Refuses the timestamp 2^63-2, which stands for the millisecond before the commit's. */
@@ -222,6 +227,7 @@ function encodeCells(
     }
   }
   checkTimestamps(mutation);
+  refuseEntries(table, mutation, 0);
   if (limits.bytesBefore + mutation.size > limits.bytesMax) throw tooLarge(limits);
   builder.operations = mutation.count;
   builder.isBinary = true;

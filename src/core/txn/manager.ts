@@ -56,6 +56,7 @@ import { runOf } from './jobs/run.ts';
 import { Runs } from './jobs/runs.ts';
 import { readSnapshot } from './snapshot_reads.ts';
 import type { SnapshotRead } from './snapshot_reads.ts';
+import { IndexesChanged, LoadedIndexes } from './staging/loaded_indexes.ts';
 import { SharedMemory } from './staging/staging.ts';
 import { Stager } from './staging/stager.ts';
 import { Txn, statusOfRecord } from './txn.ts';
@@ -102,7 +103,7 @@ export class TransactionManager implements Transactions {
       stager: this.#stager,
       knobs: () => this.#knobs,
     };
-    this.#loading = { ...deps, buffers: new LoadBuffers() };
+    this.#loading = { ...deps, buffers: new LoadBuffers(), warned: new WeakSet() };
     this.#damage = new LedgerDamage(deps);
     this.decider = new Decider(deps);
     this.#fences = new Fences(engine, this.ledger);
@@ -375,8 +376,7 @@ export class TransactionManager implements Transactions {
       }
       const timeoutMs = toPreparedTimeout(options.preparedTimeoutMs ?? txn.facts.preparedTimeoutMs);
       this.#checkPrepared();
-      await this.#seal(txn);
-      await this.decider.prepare(txn, timeoutMs);
+      await this.#sealThen(txn, () => this.decider.prepare(txn, timeoutMs));
       await this.#stager.prepared(txn);
       this.metrics.prepareLatency.observe(this.engine.env.clock.monotonicMs() - startedMs);
       return answerOf(txn.status());
@@ -406,11 +406,31 @@ export class TransactionManager implements Transactions {
     }
   }
 
+  /** Seals the transaction and runs `next`. Repeats both if an index was added or dropped meanwhile. */
+  async #sealThen(txn: Txn, next: () => Promise<void>): Promise<void> {
+    for (;;) {
+      const stores = [...txn.batches.flatMap((one) => one.stores), ...(txn.staged?.spills ?? [])];
+      const indexes = (txn.indexes = new LoadedIndexes(this.engine, stores));
+      try {
+        await this.#seal(txn, indexes);
+        return await next();
+      } catch (error) {
+        // A read or a file may have failed on the dropped index, before the commit step noticed it.
+        if (txn.state !== 'OPEN' || (indexes.areCurrent && !(error instanceof IndexesChanged)))
+          throw error;
+        txn.touched.clear();
+      } finally {
+        txn.indexes = null;
+      }
+    }
+  }
+
   /** Folds the loaded cells into those that will be committed, in memory or in files. */
-  async #seal(txn: Txn): Promise<void> {
+  async #seal(txn: Txn, indexes: LoadedIndexes): Promise<void> {
     txn.readable = null;
-    if (txn.staged !== null || this.#stager.isLarge(txn)) {
-      await this.#stager.seal(txn);
+    // Entries are derived from files only, so that there is one path.
+    if (txn.staged !== null || !indexes.isEmpty || this.#stager.isLarge(txn)) {
+      await this.#stager.seal(txn, indexes);
       return;
     }
     const { block, groups, cells, isFresh } = foldBatches(txn.batches, txn.facts.timestamps);
@@ -449,13 +469,14 @@ export class TransactionManager implements Transactions {
           await this.decider.abort(txn, 'EMPTY');
           return answerOf(txn.status());
         }
-        await this.#seal(txn);
-        if (txn.staged !== null) {
-          await this.decider.prepare(txn, txn.facts.preparedTimeoutMs);
-          await this.#stager.prepared(txn);
-        }
-      }
-      await this.decider.commit(txn, by);
+        await this.#sealThen(txn, async () => {
+          if (txn.staged !== null) {
+            await this.decider.prepare(txn, txn.facts.preparedTimeoutMs);
+            await this.#stager.prepared(txn);
+          }
+          await this.decider.commit(txn, by);
+        });
+      } else await this.decider.commit(txn, by);
       this.metrics.commitLatency.observe(this.engine.env.clock.monotonicMs() - startedMs);
       return answerOf(txn.status());
     });

@@ -12,6 +12,7 @@ import type { Memstore } from '../../storage/region/index.ts';
 import type { CellGroup } from './cells.ts';
 import type { LedgerRecord } from './ledger.ts';
 import type { FamilyOrigin } from './origins.ts';
+import type { LoadedIndexes } from './staging/loaded_indexes.ts';
 import type { LoadBatch, LoadedRequest } from './staging/staging.ts';
 import type { StagedFiles } from './staging/staged_files.ts';
 
@@ -51,6 +52,8 @@ export class Txn {
   /** OPEN: puts and deletes, and the cells of binary loads. */
   operations = 0;
   cells = 0;
+  /** The cells that its seal has added for indexes. No status counts them. */
+  indexCells = 0;
   bytes = 0;
   preparedMs: number | null = null;
   finishedMs: number | null = null;
@@ -80,6 +83,8 @@ export class Txn {
   slot: number | null = null;
   /** Family ids by table id, from the start of the prepare on. A drop checks them. */
   readonly touched: Map<number, Set<number>> = new Map();
+  /** From the start of a seal until the prepare ends: the indexes that it maintains. */
+  indexes: LoadedIndexes | null = null;
   intents: readonly IntentRows[] = [];
   /** Why its cells cannot be trusted. */
   corrupt: string | null = null;
@@ -164,7 +169,8 @@ export function recordOfTxn(txn: Txn, change: Partial<LedgerRecord> = {}): Ledge
     tso: status.tso === null ? null : String(status.tso),
     digest: status.digest,
     rows: status.rows,
-    cells: status.cells,
+    cells: txn.cells + txn.indexCells,
+    ...(txn.indexCells === 0 ? {} : { indexCells: txn.indexCells }),
     bytes: status.bytes,
     isolation: facts.isolation,
     timestamps: facts.timestamps,
@@ -194,7 +200,7 @@ export function statusOfRecord(record: LedgerRecord): TransactionStatus {
     tso: record.tso === null ? null : BigInt(record.tso),
     digest: record.digest,
     rows: record.rows,
-    cells: record.cells,
+    cells: record.cells - (record.indexCells ?? 0),
     bytes: record.bytes,
     isolation: record.isolation,
     timestamps: record.timestamps,
@@ -232,7 +238,8 @@ export function txnOfRecord(record: LedgerRecord): Txn {
   txn.state = 'PREPARED';
   txn.digest = record.digest;
   txn.rows = record.rows;
-  txn.cells = record.cells;
+  txn.cells = status.cells;
+  txn.indexCells = record.indexCells ?? 0;
   txn.bytes = record.bytes;
   txn.preparedMs = record.preparedMs;
   txn.expiresMs = record.expiresMs ?? 0;

@@ -7,6 +7,7 @@ import { SortedRows } from '../engine/index.ts';
 import type { TransactionHost } from '../engine/index.ts';
 import { CorruptionException, FileNotFoundException } from '../../io/index.ts';
 import type { FileRecord } from '../../storage/manifest/index.ts';
+import { withoutEntries } from './staging/loaded_indexes.ts';
 import { rowKeysJob } from './staging/row_keys.ts';
 import type { Txn } from './txn.ts';
 
@@ -22,9 +23,9 @@ export type Overlap =
   | { readonly owner: Txn; readonly unread: FileRecord };
 
 /** Returns null if the transactions write no common row. */
-export function findOverlap(txn: Txn, other: Txn): Overlap | null {
-  const others = partsOf(other);
-  for (const a of partsOf(txn)) {
+export function findOverlap(engine: TransactionHost, txn: Txn, other: Txn): Overlap | null {
+  const others = partsOf(engine, other);
+  for (const a of partsOf(engine, txn)) {
     for (const b of others) {
       if (a.tableId !== b.tableId || isBefore(a, b) || isBefore(b, a)) continue;
       if (a.unread !== null) return { owner: txn, unread: a.unread };
@@ -38,11 +39,11 @@ export function findOverlap(txn: Txn, other: Txn): Overlap | null {
 
 const isBefore = (a: Part, b: Part): boolean => compareBytes(a.rows.last, b.rows.first) < 0;
 
-function partsOf({ groups, staged, stagedRows }: Txn): Part[] {
+function partsOf(engine: TransactionHost, { groups, staged, stagedRows }: Txn): Part[] {
   const parts = groups.map(({ tableId, buf, at }): Part => {
     return { tableId, rows: new SortedRows(buf, at, KEY_AT), unread: null };
   });
-  for (const file of staged?.files ?? []) {
+  for (const file of withoutEntries(engine, staged?.files)) {
     const { tableId, firstRow, lastRow } = file;
     const known = stagedRows.get(file);
     if (known !== undefined) parts.push(...known.map((rows) => ({ tableId, rows, unread: null })));
@@ -56,9 +57,9 @@ function partsOf({ groups, staged, stagedRows }: Txn): Part[] {
  * transaction that is no longer OPEN as corrupt. Throws any other failure to read.
  */
 export async function readStagedRows(
-  { env, layout }: Pick<TransactionHost, 'env' | 'layout'>,
+  { env, layout, catalog }: TransactionHost,
   txn: Txn,
-  files: readonly FileRecord[] = txn.staged?.files ?? [],
+  files: readonly FileRecord[] = withoutEntries({ catalog }, txn.staged?.files),
 ): Promise<void> {
   try {
     for (const file of files.filter((one) => !txn.stagedRows.has(one))) {

@@ -60,7 +60,7 @@ export class XaVerbs implements XaResource {
     return asXa(async () => {
       const label = labelOfXid(xid);
       await this.#mustBeIdle(label);
-      const { empty } = await this.#manager.prepare({ label });
+      const { empty } = await this.#orRollBack(label, this.#manager.prepare({ label }));
       return empty ? 'XA_RDONLY' : 'XA_OK';
     });
   }
@@ -69,8 +69,20 @@ export class XaVerbs implements XaResource {
     return asXa(async () => {
       const label = labelOfXid(xid);
       if (options.onePhase === true) await this.#mustBeIdle(label);
-      return this.#manager.commit({ label }, options, 'xa');
+      return this.#orRollBack(label, this.#manager.commit({ label }, options, 'xa'));
     }, 'decision');
+  }
+
+  /** Rolls back a branch whose records an index refuses, because a coordinator cannot mend them. */
+  async #orRollBack<T>(label: string, sealing: Promise<T>): Promise<T> {
+    try {
+      return await sealing;
+    } catch (error) {
+      if (!(error instanceof TransactionException) || error.code !== 'BAD_REQUEST') throw error;
+      await this.#manager.rollback({ label }, {}, 'xa');
+      const message = `${label} is rolled back: ${error.message}`;
+      throw new XaException('XA_RBROLLBACK', message, { cause: error });
+    }
   }
 
   async #mustBeIdle(label: string): Promise<void> {

@@ -394,7 +394,12 @@ export class ExactlyOnceWriter {
       const { transactions, epoch, address } = server;
       const prepared = await this.#retry(() =>
         transactions.prepare(name, { expect: { rows }, epoch }),
-      );
+      ).catch(async (error: unknown) => {
+        // An index has refused a record. `#current` stays, so that later calls fail too.
+        if (error instanceof TransactionException && error.code === 'BAD_REQUEST')
+          await transactions.rollback(name).catch(() => undefined);
+        throw error;
+      });
       this.#current = null;
       this.#checkpointId = checkpointId;
       if (prepared.empty) return [];

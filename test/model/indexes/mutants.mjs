@@ -8,9 +8,45 @@ export const INDEX_MUTANTS = [
   },
   {
     name: 'indexes: a two-phase transaction passes the fence',
-    file: 'src/core/txn/load.ts',
-    from: "current.indexes?.refuseBypass(at, 'A two-phase transaction');",
+    file: 'src/core/txn/manager.ts',
+    from: '|| !indexes.isEmpty ||',
+    to: '||',
+  },
+  {
+    name: 'indexes: a prepare trusts the entry that a record has',
+    file: 'src/core/engine/write/prepared_entries.ts',
+    from: 'after.includes(null) ? null :',
+    to: 'after.includes(null) ? null : after.every((one, i) => one && before[i] && equalBytes(one.value, before[i].value)) && !index.entries.index.isUnique ? from :',
+  },
+  {
+    name: 'indexes: a prepare puts a unique value',
+    file: 'src/core/engine/write/prepared_entries.ts',
+    from: 'if (entries.index.isUnique) throw entries.refusal(key, UNIQUE);',
     to: '',
+  },
+  {
+    name: 'indexes: a prepare takes a part of an index',
+    file: 'src/core/engine/write/prepared_entries.ts',
+    from: 'after.every((next) => next === undefined)',
+    to: 'after.includes(undefined)',
+  },
+  {
+    name: 'indexes: a marker before a put hides it from a prepare',
+    file: 'src/core/engine/write/prepared_entries.ts',
+    from: 'this.#nexts[at] ??= null;',
+    to: 'this.#nexts[at] = null;',
+  },
+  {
+    name: 'indexes: a prepare deletes the entry that it puts',
+    file: 'src/core/engine/write/prepared_entries.ts',
+    from: '(to === null || !equalBytes(from, to))',
+    to: 'true',
+  },
+  {
+    name: 'indexes: a prepare leaves the value beneath one with a ttl',
+    file: 'src/core/engine/write/prepared_entries.ts',
+    from: '(nexts[at]?.ttlMs ?? 0) > 0',
+    to: 'false',
   },
   {
     name: 'indexes: a fast path passes the fence',

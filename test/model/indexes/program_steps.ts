@@ -170,22 +170,8 @@ export async function bypass(p: Program) {
   // The rule of one deadline leaves out untyped writes.
   if (p.model.isWhole) return write(p);
   const [row, a] = [p.r.pick(...ROWS), p.r.pick(...VALUES.a)];
-  const load = async () => {
-    const tx = p.db.transaction({ label: `${p.name}-${p.log.length}` });
-    await tx.begin();
-    try {
-      await tx.load([{ table: p.name, put: row, values: { 'd:a': a } }]);
-      await tx.prepare();
-      await tx.commit();
-    } catch (error) {
-      await tx.rollback();
-      throw error;
-    }
-  };
-  const isLoad = p.r.oneIn(2);
-  const code = await codeOf(isLoad ? load() : p.handles[1].table.raw.put(row, { 'd:a': a }));
-  if (isLoad && p.indexes.length > 0) assert.equal(code, 'DoNotRetryIOException');
-  else assert.equal(code, p.expect({ kind: 'put', row, shape: ALL_ROWS, values: { a } }));
+  const code = await codeOf(p.handles[1].table.raw.put(row, { 'd:a': a }));
+  assert.equal(code, p.expect({ kind: 'put', row, shape: ALL_ROWS, values: { a } }));
 }
 
 export async function pin(p: Program) {

@@ -7,6 +7,7 @@ import { Program } from './program.ts';
 import { compareAll, compareQuery } from './reads.ts';
 import * as programSteps from './program_steps.ts';
 import * as toolSteps from './tool_steps.ts';
+import { twoPhase } from './two_phase_steps.ts';
 
 const STEPS = 12;
 /** How often each step is chosen. */
@@ -15,13 +16,14 @@ const WEIGHTS = {
   write: 10, burst: 12, batch: 10, transact: 10, swap: 3, range: 2, bypass: 4, pin: 4, past: 5,
   watch: 2, expire: 14, toggle: 5, deploy: 8, retime: 8, kill: 1, crash: 1,
   revisit: 5, flush: 5, snapshot: 2, region: 2, copy: 1, rebuild: 3, exports: 3, migrate: 1, modify: 1,
+  twoPhase: 10,
 };
 const CHOICES = Object.entries(WEIGHTS).flatMap(([name, weight]) => Array(weight).fill(name));
 /** Opening a store takes longer than a program, so several programs share one. */
 const PROGRAMS_A_STORE = 25;
 
 async function runProgram(p: Program) {
-  const steps = { ...programSteps, ...toolSteps };
+  const steps = { ...programSteps, ...toolSteps, twoPhase };
   await p.attach();
   for (let step = 0; step < STEPS; step++) {
     const name = step === 0 ? 'burst' : p.r.pick(...CHOICES);

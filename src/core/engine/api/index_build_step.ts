@@ -159,7 +159,7 @@ export class BuildStep {
         rows: isLocking
           ? work.keys.map((row) => ({ table, region: table.regionOf(row), row }))
           : [],
-        // No prepared transaction has cells of an indexed family.
+        // It changes no value of a record, so it need not wait for a prepared transaction.
         ownsIntents: true,
         fill: index && { ...work, table, index },
         prepare: () => [],

@@ -26,6 +26,7 @@ const USUAL_REMEDY = 'Write the records with put, delete, batch, transact or cel
 export interface WatchedColumn {
   readonly familyIndex: number;
   readonly family: string;
+  readonly familyBytes: Uint8Array;
   readonly qualifier: Uint8Array;
   /** The bytes between the row and the timestamp in its keys. */
   readonly keyBytes: Uint8Array;
@@ -33,8 +34,9 @@ export interface WatchedColumn {
 
 export interface MaintainedIndex {
   readonly entries: IndexEntries;
-  /** That of its entries. */
+  /** The family of its entries. */
   readonly familyIndex: number;
+  readonly familyBytes: Uint8Array;
   /** The position of each part in `TableIndexes#columns`. */
   readonly columns: readonly number[];
   /** Reads its entries. */
@@ -69,16 +71,14 @@ export class TableIndexes {
       );
       if (at >= 0) return at;
       const familyIndex = indexOf(family);
-      const keyBytes = Buffer.concat([
-        Buffer.of(family.length),
-        Buffer.from(family, 'latin1'),
-        qualifier,
-      ]);
-      return columns.push({ familyIndex, family, qualifier, keyBytes }) - 1;
+      const familyBytes = Buffer.from(family, 'latin1');
+      const keyBytes = Buffer.concat([Buffer.of(family.length), familyBytes, qualifier]);
+      return columns.push({ familyIndex, family, familyBytes, qualifier, keyBytes }) - 1;
     };
     this.all = indexes.map((entries) => ({
       entries,
       familyIndex: indexOf(entries.index.family),
+      familyBytes: Buffer.from(entries.index.family, 'latin1'),
       columns: entries.columns.map(positionOf),
       spec: normalizeRead(entries.read),
     }));
@@ -128,13 +128,23 @@ export class TableIndexes {
     return null;
   }
 
+  /** Throws DoNotRetryIOException if an edit writes into the rows or the family of an index. */
+  refuseEntries(buffer: MutationBuffer, edit: number): void {
+    const entries = this.entriesAt(buffer, edit);
+    if (entries !== null) throw this.bypass(entries, 'A write to the entries');
+  }
+
+  /** Returns the indexes that have a column in this family. */
+  on(familyIndex: number): MaintainedIndex[] {
+    return this.all.filter(({ columns }) =>
+      columns.some((at) => this.columns[at]!.familyIndex === familyIndex),
+    );
+  }
+
   /** Throws DoNotRetryIOException if `way` of writing this family would bypass an index. */
   refuseBypass(familyIndex: number, way: string): void {
-    const bypassed = this.all.find(
-      (index) =>
-        index.familyIndex === familyIndex ||
-        index.columns.some((at) => this.columns[at]!.familyIndex === familyIndex),
-    );
+    const bypassed =
+      this.on(familyIndex)[0] ?? this.all.find((index) => index.familyIndex === familyIndex);
     if (bypassed !== undefined) throw this.bypass(bypassed.entries, way);
   }
 
@@ -149,7 +159,7 @@ export class TableIndexes {
   }
 }
 
-const isOfFamily = (type: number): boolean =>
+export const isOfFamily = (type: number): boolean =>
   type === TYPE_DELETE_FAMILY || type === TYPE_DELETE_FAMILY_VERSION;
 
 /** Returns whether an edit writes or deletes the column. */

@@ -169,7 +169,7 @@ export function addCell(
   buffer.buf.set(cells.subarray(stampAt + 9, stampAt + 9 + valueLength), valueAt);
 }
 
-/** Adds a delete of the whole row: a marker in each family. */
+/** Adds a delete of the whole row: a marker in each family, or in each that holds no entries. */
 export function encodeRowDelete(
   buffer: MutationBuffer,
   table: TableState,
@@ -179,8 +179,10 @@ export function encodeRowDelete(
     timestampLow,
   }: Pick<ByteMutation, 'row' | 'timestampHigh' | 'timestampLow'>,
   { floorHigh, floorLow }: MinTimestamp,
+  skipsEntries: boolean = false,
 ): void {
   for (const [familyIndex, { settings }] of table.families.entries()) {
+    if (skipsEntries && settings.index !== undefined) continue;
     buffer.add({
       familyIndex,
       row,

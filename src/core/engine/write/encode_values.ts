@@ -77,9 +77,16 @@ export class CellEncoder implements CellSink {
   }
 
   /** Adds the markers of a delete for which `needsNewest` is false. */
-  delete(buffer: MutationBuffer, table: TableState, row: Uint8Array, spec?: DeleteSpec): void {
+  delete(
+    buffer: MutationBuffer,
+    table: TableState,
+    row: Uint8Array,
+    spec?: DeleteSpec,
+    skipsEntries?: boolean,
+  ): void {
     this.#begin(buffer, table, row);
-    if (!addDeleteCells(this, spec)) encodeRowDelete(buffer, table, this.#cell, NO_FLOOR);
+    if (!addDeleteCells(this, spec))
+      encodeRowDelete(buffer, table, this.#cell, NO_FLOOR, skipsEntries);
   }
 
   #begin(buffer: MutationBuffer, table: TableState, row: Uint8Array): void {

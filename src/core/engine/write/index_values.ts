@@ -5,7 +5,8 @@
  * It never expects another value than the one that stays. For that, a cell without a timestamp must
  * be later than all that have one, and no value may lie beneath one that expires or is deleted.
  */
-import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, equalBytes } from '../../../base/cell/index.ts';
+import { BEFORE_LOW, LATEST_HIGH, LATEST_LOW } from '../../../base/cell/index.ts';
+import { TYPE_PUT, equalBytes } from '../../../base/cell/index.ts';
 import {
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
@@ -14,16 +15,19 @@ import {
 import { ROW_AT, TIMESTAMP_FROM_KEY_END, compareRanges, u32 } from '../../../base/cell/index.ts';
 import { laterCellsAt, rowLengthAt, timestampAt } from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
-import type { Result } from '../../../base/model/index.ts';
+import type { IndexEntries, Result } from '../../../base/model/index.ts';
 import { ttlOfTags } from '../../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { WatchedColumn } from '../state/table_indexes.ts';
-import type { TableState } from '../state/table_state.ts';
 import { newCellFields } from './encode_cells.ts';
 
 /** Stand for the commit's time and for the millisecond after it, in comparisons. */
 export const AT_COMMIT: number = 2 ** 64;
 const LATE: number = 2 ** 65;
+/** Stands for the millisecond before the commit's, which only a two-phase transaction can name. */
+export const BEFORE_COMMIT: number = -Infinity;
+/** A write waits for a cell that is this far ahead of the clock, as a replace does. */
+export const AHEAD_MS_MAX = 1000;
 
 export interface Version {
   readonly value: Uint8Array;
@@ -51,6 +55,13 @@ const TTL_OVERWRITE = {
   way: 'A put with a ttl at the timestamp of the stored value',
   remedy: 'Give the put a later timestamp',
 };
+
+/** Returns the refusal of a write that would have to wait longer than `AHEAD_MS_MAX`. */
+export const aheadOfClock = (entries: IndexEntries, key: Uint8Array, ms: number): Error =>
+  entries.refusal(key, `an indexed column has the timestamp ${ms}, which is ahead of the clock`);
+
+export const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] =>
+  versions.map((version) => version && version.value);
 
 /** Returns the column's newest version in a result, or null. `Result#cells` would decode far more. */
 export function storedVersion(record: Result, { keyBytes }: WatchedColumn): Version | null {
@@ -150,21 +161,21 @@ export const hasPutAbove = (
 /** Adds the marker that deletes a column's versions up to `eraseTs`, or a marker of another `type`. */
 export function addErasure(
   buffer: MutationBuffer,
-  table: TableState,
   row: Uint8Array,
-  { familyIndex, qualifier }: WatchedColumn,
+  { familyIndex, familyBytes, qualifier }: WatchedColumn,
   eraseTs: number,
   type: number = TYPE_DELETE_COLUMN,
 ): void {
-  const isLatest = eraseTs >= AT_COMMIT;
+  const isLatest = eraseTs >= AT_COMMIT || eraseTs === BEFORE_COMMIT;
+  const latestLow = eraseTs === BEFORE_COMMIT ? BEFORE_LOW : LATEST_LOW;
   buffer.add({
     ...newCellFields(),
     familyIndex,
     row,
-    family: table.families[familyIndex]!.settings.nameBytes,
+    family: familyBytes,
     qualifier,
     timestampHigh: isLatest ? LATEST_HIGH : Math.floor(eraseTs / 2 ** 32),
-    timestampLow: isLatest ? LATEST_LOW : eraseTs >>> 0,
+    timestampLow: isLatest ? latestLow : eraseTs >>> 0,
     type,
   });
 }

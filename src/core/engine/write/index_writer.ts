@@ -9,12 +9,7 @@
  * commit queue are refused. Each index has a family of its own, which makes its drop one change of
  * the descriptor.
  */
-import {
-  NO_BYTES,
-  TYPE_DELETE_COLUMN,
-  TYPE_DELETE_FAMILY,
-  TYPE_PUT,
-} from '../../../base/cell/index.ts';
+import { NO_BYTES, TYPE_PUT } from '../../../base/cell/index.ts';
 import { NEWEST, TYPE_DELETE, equalBytes, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
 import { TTL_FOREVER } from '../../../base/model/index.ts';
 import type { Cell, Duplicate, Result } from '../../../base/model/index.ts';
@@ -28,15 +23,11 @@ import type { Steps } from '../read/steps.ts';
 import { covers } from '../state/table_indexes.ts';
 import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
-import { newCellFields } from './encode_cells.ts';
+import { EntryCells } from './entry_cells.ts';
 import { scanRow } from './scan_row.ts';
 import { AT_COMMIT, addErasure, changeOf, hasPutAbove, storedVersion } from './index_values.ts';
+import { AHEAD_MS_MAX, aheadOfClock, valuesOf } from './index_values.ts';
 import type { Version } from './index_values.ts';
-
-/** A write waits for a cell that is this far ahead of the clock, as a replace does. */
-const AHEAD_MS_MAX = 1000;
-/** Covers the lead of a row's time, by which a commit shortens a TTL. */
-const TTL_MARGIN_MS = 100;
 
 export interface IndexDependencies {
   readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock'>;
@@ -81,7 +72,7 @@ export class IndexWriter {
   #released: Set<string> | null = null;
   readonly #deps: IndexDependencies;
   readonly #timing: Timing;
-  readonly #cell = newCellFields();
+  readonly #cells = new EntryCells();
 
   constructor(deps: IndexDependencies, timing: Timing) {
     this.#deps = deps;
@@ -116,7 +107,7 @@ export class IndexWriter {
         if (keepDeletedCells !== 'FALSE' && hasPutAbove(mutation, given, next))
           throw indexes.bypass(entries, 'A put of a deleted version', 'Give it a later timestamp');
         this.#waitFor(mutation, leastMs, { entries }, key);
-        if (eraseTs >= 0) addErasure(mutation, table, key, column, eraseTs);
+        if (eraseTs >= 0) addErasure(mutation, key, column, eraseTs);
         nexts[at] = next;
         isWritten[at] = true;
       }
@@ -153,7 +144,7 @@ export class IndexWriter {
       if ((type === 'Delete' || type === 'DeleteFamilyVersion') && times.has(Number(ts)))
         deleted.add(Number(ts));
     }
-    for (const ts of deleted) addErasure(mutation, table, key, column, ts, TYPE_DELETE);
+    for (const ts of deleted) addErasure(mutation, key, column, ts, TYPE_DELETE);
     return edits.filter((edit) => !isDated(edit) || !deleted.has(mutation.timestampOf(edit)));
   }
 
@@ -186,14 +177,14 @@ export class IndexWriter {
       const versions = own.map((column) => {
         const version = storedVersion(record, column);
         if (version !== null && version.ttlMs > 0 && version.ts > 0)
-          addErasure(this.#bufferOf(table, key), table, key, column, version.ts - 1);
+          addErasure(this.#bufferOf(table, key), key, column, version.ts - 1);
         return version;
       });
       const row = index.entries.rowOf(valuesOf(versions), key);
       if (row !== null) this.#put(table, index, row, key, versions as Version[]);
     }
     if (position !== undefined)
-      this.#add(table, index, index.entries.positionRow, NO_BYTES, position, 0);
+      this.#cells.putPosition(this.#bufferOf(table, index.entries.positionRow), index, position);
   }
 
   *#deleteStale(
@@ -263,7 +254,7 @@ export class IndexWriter {
       if (ttlMs > 0 && ts + ttlMs < nowMs) return true;
       const cells = yield* this.#readRaw(table, key, column, ts);
       if (!cells.some(({ type }) => type === 'DeleteFamily' || type === 'DeleteColumn')) continue;
-      addErasure(this.#bufferOf(table, key), table, key, column, ts);
+      addErasure(this.#bufferOf(table, key), key, column, ts);
       return true;
     }
     return false;
@@ -313,12 +304,12 @@ export class IndexWriter {
   }
 
   #delete(table: TableState, index: MaintainedIndex, row: Uint8Array, key: Uint8Array): void {
-    const { isUnique } = index.entries.index;
-    this.#add(table, index, row, isUnique ? key : NO_BYTES, null, 0);
-    if (isUnique) (this.#released ??= new Set()).add(entryName(table, row, key));
+    this.#cells.delete(this.#bufferOf(table, row), index, row, key);
+    if (index.entries.index.isUnique)
+      (this.#released ??= new Set()).add(entryName(table, row, key));
   }
 
-  /** An entry is no older than its values and has the shortest of their TTLs, so it outlives one. */
+  /** An entry is no older than its values, so it does not expire before them. */
   #put(
     table: TableState,
     index: MaintainedIndex,
@@ -327,20 +318,15 @@ export class IndexWriter {
     versions: readonly Version[],
   ): void {
     const buffer = this.#bufferOf(table, row);
-    let ttlMs = Infinity;
-    for (const version of versions) {
-      if (version.ttlMs > 0) ttlMs = Math.min(ttlMs, version.ttlMs + TTL_MARGIN_MS);
-      if (version.ts < AT_COMMIT) this.#waitFor(buffer, version.ts, index, key);
-    }
+    for (const { ts } of versions) if (ts < AT_COMMIT) this.#waitFor(buffer, ts, index, key);
     const { sharedMs } = this.#timing;
     // In HBase's batch, a marker hides the later puts of its millisecond. It must not hide an entry.
     if (sharedMs > 0) {
       const rowMs = Math.max(sharedMs, this.#deps.rowTimes.msOf(table.id, row));
       buffer.leastMs = Math.max(buffer.leastMs, rowMs + 1);
     }
-    const { isUnique } = index.entries.index;
-    this.#add(table, index, row, isUnique ? key : NO_BYTES, key, ttlMs < Infinity ? ttlMs : 0);
-    if (isUnique)
+    this.#cells.put(buffer, index, row, key, versions);
+    if (index.entries.index.isUnique)
       this.claims.push({ table, region: table.regionOf(row), row, index, key, versions });
   }
 
@@ -352,36 +338,9 @@ export class IndexWriter {
   ): void {
     if (ms <= buffer.leastMs) return;
     const { rowTimes, reads } = this.#deps;
-    if (ms > rowTimes.latestMs + AHEAD_MS_MAX && ms > reads.clock.followedMs() + AHEAD_MS_MAX) {
-      throw entries.refusal(
-        key,
-        `an indexed column has the timestamp ${ms}, which is ahead of the clock`,
-      );
-    }
+    if (ms > rowTimes.latestMs + AHEAD_MS_MAX && ms > reads.clock.followedMs() + AHEAD_MS_MAX)
+      throw aheadOfClock(entries, key, ms);
     buffer.leastMs = ms;
-  }
-
-  /** Adds a cell to the index's family, or for a null value a marker. */
-  #add(
-    table: TableState,
-    { familyIndex }: MaintainedIndex,
-    row: Uint8Array,
-    qualifier: Uint8Array,
-    value: Uint8Array | null,
-    ttlMs: number,
-  ): void {
-    const buffer = this.#bufferOf(table, row);
-    const cell = this.#cell;
-    cell.familyIndex = familyIndex;
-    cell.family = table.families[familyIndex]!.settings.nameBytes;
-    cell.row = row;
-    cell.qualifier = qualifier;
-    if (value !== null) cell.type = TYPE_PUT;
-    else cell.type = qualifier.length > 0 ? TYPE_DELETE_COLUMN : TYPE_DELETE_FAMILY;
-    cell.valueLength = value?.length ?? 0;
-    cell.ttlMs = ttlMs;
-    const at = buffer.add(cell);
-    if (value !== null) buffer.buf.set(value, at);
   }
 
   #bufferOf(table: TableState, row: Uint8Array): MutationBuffer {
@@ -400,8 +359,7 @@ function editsByRow(
 ): Iterable<[key: Uint8Array, edits: number[]]> {
   const rows = new Map<string, [Uint8Array, number[]]>();
   for (let edit = 0; edit < buffer.count; edit++) {
-    const entries = indexes.entriesAt(buffer, edit);
-    if (entries !== null) throw indexes.bypass(entries, 'A write to the entries');
+    indexes.refuseEntries(buffer, edit);
     if (!indexes.columns.some((column) => covers(buffer, edit, column))) continue;
     const key = rowIn(buffer.buf, buffer.at[edit]!);
     if (buffer.count === 1) return [[key, [edit]]];
@@ -414,9 +372,6 @@ function editsByRow(
 /** Compares hashes, which is far cheaper than naming each row. */
 const mayShareRow = (claims: readonly Claim[]): boolean =>
   claims.length > 1 && hasRepeat(claims.map(({ row }) => hashBytes(row, 0, row.length, 0) | 0));
-
-const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] =>
-  versions.map((version) => version && version.value);
 
 const entryName = (table: TableState, row: Uint8Array, key: Uint8Array): string =>
   `${table.id} ${key.length} ${mapKeyOf(key)}${mapKeyOf(row)}`;

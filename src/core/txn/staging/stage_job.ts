@@ -73,8 +73,6 @@ export interface SealedFile {
 export interface SealOutput {
   readonly files: readonly SealedFile[];
   readonly cells: number;
-  /** The CRC over all files (`crcOfFiles`). */
-  readonly crc: number;
   readonly isFresh: boolean;
   /** Some delete marker takes the commit's timestamp. */
   readonly hasLatestMarkers: boolean;
@@ -294,7 +292,6 @@ class Seal {
     return {
       files: this.#files,
       cells: this.#cells,
-      crc: crcOfFiles(this.#files),
       isFresh: this.#isFresh,
       hasLatestMarkers: this.#hasLatestMarkers,
     };
@@ -314,7 +311,7 @@ function isLatest(buf: Uint8Array, stampAt: number): boolean {
 }
 
 /** CRC-32C over the tables, families and CRCs of these files, in order. */
-function crcOfFiles(
+export function crcOfFiles(
   files: readonly { readonly tableId: number; readonly familyId: number; readonly crc: number }[],
 ): number {
   const head = new Uint8Array(12 * files.length);
@@ -337,7 +334,7 @@ export interface DigestInput {
 
 export interface DigestOutput {
   readonly cells: number;
-  /** Computed as `SealOutput#crc` is. */
+  /** The result of `crcOfFiles`. */
   readonly crc: number;
 }
 

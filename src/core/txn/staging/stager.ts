@@ -23,14 +23,16 @@ import { LookAgain } from '../conflicts.ts';
 import type { TransactionKnobs } from '../knobs.ts';
 import type { Ledger, LedgerRecord } from '../ledger.ts';
 import { LATEST_FLAG, MARKERS_FLAG, buildCommitEdits } from './commit_edits.ts';
+import { withoutEntries } from './loaded_indexes.ts';
+import type { LoadedIndexes } from './loaded_indexes.ts';
 import { notifyWatches } from './row_keys.ts';
 import { archivedStaged, pathsOfRecord, recordOfStaged } from './staged_files.ts';
 import type { StagedFiles } from './staged_files.ts';
 import { mergeJob, spillJob, spillsToMerge } from './spills.ts';
-import { digestJob, sealJob } from './stage_job.ts';
-import type { SealFamily, SealedFile } from './stage_job.ts';
+import { crcOfFiles, digestJob, sealJob } from './stage_job.ts';
+import type { SealFamily, SealOutput, SealedFile } from './stage_job.ts';
 import type { SharedMemory } from './staging.ts';
-import type { Txn } from '../txn.ts';
+import { Txn } from '../txn.ts';
 
 /** An open transaction spills when it has this many bytes in memory, at the latest. */
 const SPILL_BYTES: number = 8 * 1024 * 1024;
@@ -116,45 +118,82 @@ export class Stager {
 
   // ---- prepare ------------------------------------------------------------------------------------------------------
 
-  /** Writes the files that the commit will install, and records them in the manifest. */
-  async seal(txn: Txn): Promise<void> {
-    const { env, files, layout, manifest } = this.#engine;
+  /**
+   * Writes the files that the commit will install, and records them in the manifest. Throws
+   * IllegalArgumentException for a record that an index could not follow.
+   */
+  async seal(txn: Txn, indexes: LoadedIndexes): Promise<void> {
+    const { files, layout, manifest } = this.#engine;
     const staged = (txn.staged ??= { spills: [], files: [], bytes: 0, isVerified: true });
-    // The seal job reads either spills or memory, not both.
-    if (staged.spills.length > 0 && txn.batches.length > 0) await this.#spill(txn);
     // A failed prepare may have left files.
     await this.#discardFiles(txn.facts.id, staged.files, null);
     staged.files = [];
     txn.stagedRows.clear();
-    const families = await this.#familiesOf(txn);
-    const sealed = await env.executor.run(
+    const hold = (sealed: SealOutput | null): (() => Promise<void>) =>
+      files.hold(sealed?.files.map(({ summary }) => layout.relative(summary.path)) ?? []);
+    const own = await this.#writeFiles(txn);
+    const releases = [hold(own)];
+    try {
+      const entries = indexes.isEmpty ? null : await this.#writeEntries(txn, indexes, own.files);
+      releases.push(hold(entries));
+      const all = [...own.files, ...(entries?.files ?? [])];
+      const hasMarkers = own.hasLatestMarkers || entries?.hasLatestMarkers === true;
+      for (const { summary } of all) await files.syncFolderOf(summary.path);
+      const records = all.map((file) => this.#stagedRecord(file, hasMarkers));
+      await manifest.commit([
+        ...records.map((record) => put('file', record)),
+        put('transaction', recordOfStaged(txn.facts, txn.digest, records)),
+      ]);
+      staged.files = records;
+      txn.indexCells = entries?.cells ?? 0;
+      txn.digest = digestText(crcOfFiles(all));
+    } finally {
+      for (const release of releases) await release();
+    }
+    staged.bytes = staged.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    txn.cells = own.cells;
+    txn.isFresh = own.isFresh;
+    txn.groups = [];
+    txn.block = null;
+  }
+
+  async #writeFiles(txn: Txn): Promise<SealOutput> {
+    // The seal job reads either spills or memory, not both.
+    if ((txn.staged?.spills.length ?? 0) > 0 && txn.batches.length > 0) await this.#spill(txn);
+    return this.#engine.env.executor.run(
       sealJob({
-        families,
+        families: await this.#familiesOf(txn),
         batches: txn.batches,
         timestamps: txn.facts.timestamps,
         loadedMs: new Map([...txn.requests].map(([seq, { loadedMs }]) => [seq, loadedMs])),
         nowMs: this.#engine.oracle.nowMs(),
       }),
     );
-    const paths = sealed.files.map(({ summary }) => layout.relative(summary.path));
-    const release = files.hold(paths);
+  }
+
+  /** Writes the files of the index entries for the sealed records. */
+  async #writeEntries(
+    { facts }: Txn,
+    indexes: LoadedIndexes,
+    sealed: readonly SealedFile[],
+  ): Promise<SealOutput> {
+    // Holds the entries, so that they are spilled and sealed as loaded cells are. Its id only names
+    // the folder of its spills.
+    const { first: id } = await this.#engine.oracle.allocate(1);
+    const own = new Txn({ ...facts, id, isolation: 'blind', timestamps: 'commit' });
     try {
-      for (const { summary } of sealed.files) await files.syncFolderOf(summary.path);
-      const records = sealed.files.map((file) => this.#stagedRecord(file, sealed.hasLatestMarkers));
-      await manifest.commit([
-        ...records.map((record) => put('file', record)),
-        put('transaction', recordOfStaged(txn.facts, txn.digest, records)),
-      ]);
-      staged.files = records;
+      for (const file of sealed) {
+        await indexes.readEntries(file, (builder) => {
+          own.batches.push(builder.build(own.nextSeq++, 0, this.#memory));
+          own.batchBytes += builder.sizeBytes;
+          return this.spillIfLarge(own, 0);
+        });
+      }
+      return await this.#writeFiles(own);
     } finally {
-      await release();
+      this.#memory.give(own.batches);
+      await this.#removeSpills(own);
     }
-    staged.bytes = staged.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    txn.cells = sealed.cells;
-    txn.isFresh = sealed.isFresh;
-    txn.digest = digestText(sealed.crc);
-    txn.groups = [];
-    txn.block = null;
   }
 
   /** Deletes the spills, which a PREPARED transaction no longer needs. */
@@ -265,7 +304,7 @@ export class Stager {
       .catch((error: unknown) => {
         logger.error({ label, error }, 'files of a committed transaction are not named');
       });
-    for (const file of staged) notifyWatches(this.#engine, file);
+    for (const file of withoutEntries(this.#engine, staged)) notifyWatches(this.#engine, file);
   }
 
   #tablesOf(files: readonly FileRecord[], commit: Pick<TransactionCommit, 'gone'>): TableState[] {
@@ -294,7 +333,8 @@ export class Stager {
     }));
     try {
       const { cells, crc } = await env.executor.run(digestJob({ files }));
-      if (cells !== txn.cells) txn.corrupt = `its files hold ${cells} cells, not ${txn.cells}`;
+      const sealed = txn.cells + txn.indexCells;
+      if (cells !== sealed) txn.corrupt = `its files hold ${cells} cells, not ${sealed}`;
       else if (digestText(crc) !== txn.digest) {
         txn.corrupt = `its files have the digest ${digestText(crc)}, not ${txn.digest}`;
       }

@@ -213,21 +213,6 @@ describe('the engine refuses', () => {
     await s.declare();
     expect(await s.table.index('bySerial').count()).toBe(2);
   });
-
-  test('an index beside a prepared transaction, and the commit of an open one', async () => {
-    await using s = await setUp({ indexes: {} });
-    const [prepared, opened] = ['p', 'o'].map((label) => s.db.transaction({ label }));
-    for (const tx of [prepared, opened]) {
-      await tx.begin();
-      await tx.load([{ table: 't', put: tx.label, values: { 'd:serial': tx.label } }]);
-    }
-    await prepared.prepare();
-    await expect(s.declare({ indexes })).rejects.toThrow('prepared transactions');
-    await prepared.commit();
-    const table = await s.declare({ indexes });
-    await expect(opened.prepare()).rejects.toThrow(BYPASS);
-    expect(await rowsOf(table.index('bySerial').scan())).toEqual(['p', 'a', 'b']);
-  });
 });
 
 describe('expiry', () => {
