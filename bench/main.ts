@@ -1,11 +1,12 @@
 /** `npm run bench`: Cellar beside embedded peers, and its server beside Apache HBase. See docs/bench.md. */
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { load, machine } from './harness/common/machine.ts';
-import { cellarVersion } from './harness/common/peers.ts';
-import { BASELINE, embeddedField } from './workloads/embedded/field.ts';
+import { hasPeer } from './harness/common/peers.ts';
+import { BASELINE, embeddedField, peersOf } from './workloads/embedded/field.ts';
 import { describeRow } from './harness/report/figures.ts';
 import { writePages } from './harness/report/pages.ts';
+import { beginRun } from './harness/report/record.ts';
 import { mergeRows, readResult, writeResult } from './harness/report/results.ts';
 import { USAGE, listWorkloads, parseOptions } from './harness/run/options.ts';
 import type { Options } from './harness/run/options.ts';
@@ -33,9 +34,11 @@ async function main(options: Options): Promise<void> {
   process.once('SIGINT', abort).once('SIGTERM', abort).setMaxListeners(0);
   try {
     for (const part of options.parts) {
-      if (!listWorkloads(part).some(options.selects) || options.storesOf(part).length === 0)
-        continue;
-      await runPart(part, dir, options).catch(fail);
+      if (!listWorkloads(part).some(options.selects)) continue;
+      // A saved table must have all its columns, so there a missing store is an error.
+      const names = options.storesOf(part).filter((name) => options.save || canRun(part, name));
+      if (names.length === 0) continue;
+      await runPart(part, names, dir, options).catch(fail);
       if (options.save) await writePages().catch(fail);
     }
   } finally {
@@ -43,25 +46,35 @@ async function main(options: Options): Promise<void> {
   }
 }
 
-async function runPart(part: Part, dir: string, options: Options): Promise<void> {
+/** Returns whether what a store needs is installed, and says so if it is not. */
+function canRun(part: Part, name: string): boolean {
+  const lacks = (program: string): boolean => spawnSync(program, ['-version']).status !== 0;
+  const [missing, remedy] =
+    part === 'server'
+      ? [['javac', 'mvn'].filter(lacks), 'install JDK 17 and Maven']
+      : [peersOf(name).filter((peer) => !hasPeer(peer)), 'run npm run bench -- peers'];
+  if (missing.length > 0) console.log(`${part}: ${name} is left out; to add it, ${remedy}`);
+  return missing.length === 0;
+}
+
+async function runPart(
+  part: Part,
+  names: readonly string[],
+  dir: string,
+  options: Options,
+): Promise<void> {
   const start = performance.now();
   const seconds = (): string => `${((performance.now() - start) / 1000).toFixed(0).padStart(4)} s`;
-  const loadBefore = load();
-  console.log(`${part}: load average ${loadBefore.toFixed(1)}, ${options.save ? '' : 'not '}saved`);
-  const names = options.storesOf(part);
+  const begun = beginRun();
+  console.log(
+    `${part}: load average ${begun.loadBefore.toFixed(1)}, ${options.save ? '' : 'not '}saved`,
+  );
   const field = await (part === 'server' ? serverField : embeddedField)(
     names,
     dir,
     options.baseline,
   );
-  const date = new Date().toISOString().slice(0, 10);
-  const run = {
-    cellar: cellarVersion(),
-    date,
-    machine: machine(),
-    loadBefore,
-    versions: field.versions,
-  };
+  const run = { ...begun, versions: field.versions };
   const onRow = (row: Row): void => {
     console.log(`${seconds()}  ${describeRow(row)}`);
     if (Object.keys(row.failures).length > 0) process.exitCode = 1;

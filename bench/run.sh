@@ -1,26 +1,36 @@
 #!/bin/sh
 # Runs a benchmark: `npm run bench -- [NAME] [OPTIONS]`. Without a name it runs the main one.
-# docs/bench.md describes them.
+# bench/README.md describes them.
 set -eu
 cd "$(dirname "$0")/.."
-PATH=$PWD/node_modules/.bin:$PATH
 name=main
 case ${1:--} in -*) ;; *) name=$1 && shift ;; esac
-build() { node scripts/build_if_stale.mjs; }
-compile() { build && tsc -p bench/tsconfig.json "$@"; }
-compiled=bench/peers/dist/bench
+names() {
+  for file in bench/workloads/*/main.ts bench/workloads/*/run.sh; do basename "$(dirname "$file")"; done | sort | xargs
+}
 
 case $name in
-  peers) exec bash bench/peers/install.sh "$@" ;;
-  main) compile --noCheck && exec node $compiled/main.js "$@" ;;
-  memory) compile --noCheck && exec node $compiled/main.js --part memory "$@" ;;
-  backup | bucket | check | client | flink | indexes | micro | service | sessions | shared | tests | txn) compile && exec node "$compiled/workloads/$name/main.js" "$@" ;;
-  gateway) build && exec sh bench/workloads/gateway/run.sh "$@" ;;
-  order) build && exec node bench/workloads/order/main.mjs "$@" ;;
-  kit) exec bash bench/workloads/kit/run.sh "$@" ;;
-  startup) build && exec node bench/workloads/startup/startup.mjs "$@" ;;
-  *)
-    echo "no benchmark is called $name; docs/bench.md lists them" >&2
-    exit 2
-    ;;
+  main) file=bench/main.ts ;;
+  peers) file=bench/peers/install.sh ;;
+  *) file=bench/workloads/$name/main.ts && [ -f "$file" ] || file=bench/workloads/$name/run.sh ;;
 esac
+if [ ! -f "$file" ]; then
+  echo "no benchmark is called $name; there are: $(names)" >&2
+  exit 2
+fi
+
+case " $* " in *' --help '* | *' -h '*)
+  if [ "$name" = main ]; then
+    printf 'npm run bench -- peers          installs the peers\n'
+    printf 'npm run bench -- NAME [--help]  %s\n' "$(names)"
+  elif ! grep -q USAGE "$file"; then
+    # The comment at the top of the file is its help.
+    exec sed -nE '/^#!/d; /^(#|\/\*\*| \*)/!q; s,^(# ?|/\*\* ?| \*/| \* ?),,; s, \*/$,,; /./p' "$file"
+  fi
+  ;;
+esac
+
+[ "$name" = peers ] || node scripts/build_if_stale.mjs
+case $file in *.sh) exec bash "$file" "$@" ;; esac
+node bench/compile.mjs
+exec node "bench/peers/dist/${file%.ts}.js" "$@"

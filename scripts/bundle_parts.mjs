@@ -22,6 +22,7 @@ function under(...paths) {
 export const PROGRAM_PARTS = {
   shell: under('dist/cli/shell/(?!ruby)\\w+'),
   load: under('dist/cli/load'),
+  bench: under('dist/cli/bench'),
   cluster: under('dist/protocol/client/cluster'),
   rest: under('dist/protocol/gateway/rest', 'dist/server/gateway/rest'),
   schedule: under('dist/tools/backup/schedule/(?!settings)\\w+'),

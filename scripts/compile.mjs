@@ -6,10 +6,10 @@ import { rolldown } from 'rolldown';
 import { transform } from 'rolldown/utils';
 
 /** Node 20 has no `using`, so the compiler imports a helper, which only the bundler can resolve. */
-const USING_HELPER = '@oxc-project/runtime/helpers/usingCtx';
-const USING_FILE = 'using.js';
+export const USING_HELPER = '@oxc-project/runtime/helpers/usingCtx';
+export const USING_FILE = 'using.js';
 
-const OPTIONS = {
+export const OPTIONS = {
   target: 'es2023',
   tsconfig: false,
   sourcemap: true,

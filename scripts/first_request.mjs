@@ -1,5 +1,5 @@
 // What HBase's Java client sends first to a server, and a program's first steps on a table of its own: for the build, which
-// lets the server compile what that takes, and for measuring how soon a fresh server answers (bench/workloads/startup/startup.mjs).
+// lets the server compile what that takes.
 import { connect } from 'node:net';
 
 const varint = (value) => {

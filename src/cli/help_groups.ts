@@ -11,7 +11,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   'To and from a cluster:': 'push pull',
   'Backups and history:': 'backup restore snapshot fork at diff changes',
   'Regions and store files:': 'flush compact maintain vacuum split merge normalize hfile',
-  'Checks and statistics:': 'verify check stats wal unlock',
+  'Checks and statistics:': 'verify check stats bench wal unlock',
   'Transactions:': 'txn tso',
   'Server:': 'serve gateway config advertise fixture reset hash-password',
   [HELP_GROUP]: 'completion',

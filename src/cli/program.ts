@@ -2,6 +2,7 @@
 import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { EXIT_INTERRUPTED, type CliIo } from './runtime/context.ts';
+import { onHangup } from './runtime/hangup.ts';
 import type { Output } from './runtime/output.ts';
 import { runCli } from './run.ts';
 import { processHost } from './server/serve.ts';
@@ -20,15 +21,20 @@ function outputTo(stream: NodeJS.WriteStream): Output {
 }
 
 /** The first Ctrl-C asks the command to stop, the second ends the process. */
-function onInterrupt(handler: () => void): () => void {
-  let isAsked = false;
+function onInterrupt(handler: () => void, { cleansUp } = { cleansUp: false }): () => void {
+  let askedAt: number | null = null;
   const task = (): void => {
-    if (isAsked) process.exit(EXIT_INTERRUPTED);
-    isAsked = true;
-    handler();
+    if (askedAt === null) {
+      askedAt = process.uptime();
+      return handler();
+    }
+    // Under npx one Ctrl-C arrives twice: from the terminal, and forwarded by npm.
+    if (!cleansUp || process.uptime() - askedAt > 1) process.exit(EXIT_INTERRUPTED);
   };
   process.on('SIGINT', task).on('SIGTERM', task);
+  const release = cleansUp ? onHangup(task) : null;
   return () => {
+    release?.();
     process.off('SIGINT', task).off('SIGTERM', task);
   };
 }

@@ -11,6 +11,7 @@ import { Command, CommanderError } from 'commander';
 import { ApiException } from '../protocol/client/txn/index.ts';
 import { IllegalArgumentException } from '../base/model/index.ts';
 import { addBackupCommands } from './commands/backup.ts';
+import { addBenchCommand } from './commands/bench.ts';
 import {
   CliContext,
   EXIT_FAILED,
@@ -173,6 +174,7 @@ function addCommands(program: Command, context: CliContext): void {
   addRegionCommands(program, context);
   addSnapshotCommands(program, context);
   addStatsCommand(program, context);
+  addBenchCommand(program, context);
   addWalCommands(program, context);
   addTsoCommand(program, context);
   addTxnCommands(program, context);

@@ -1,6 +1,6 @@
 /**
  * What the built program loads before it is ready, counted: half a second of processor time went into loading modules one by
- * one (docs/decisions.md). bench/workloads/startup/startup.mjs measures the time.
+ * one (docs/decisions.md).
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';

@@ -88,6 +88,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'load',
     'shell',
     'demo',
+    'bench',
     'server',
     'commands',
     'help_groups.ts',

@@ -1,5 +1,5 @@
 /** Finds the repository and loads the peers, which `npm run bench -- peers` installs in `bench/peers`. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 
@@ -24,6 +24,10 @@ export const cellarVersion = (): string => readVersion(ROOT);
 export function loadPeer<T>(name: string): T {
   return requirePeer(name) as T;
 }
+
+/** Returns whether a peer is installed. */
+export const hasPeer = (name: string): boolean =>
+  existsSync(path.join(PEERS, 'node_modules', name));
 
 /** Returns the installed version of a peer. Throws if it is not installed. */
 export function peerVersion(name: string): string {

@@ -1,19 +1,19 @@
 /** Writes the saved results into docs/bench.md, the README and its plot. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../common/peers.ts';
 import { PARTS } from '../run/workloads.ts';
 import { describeVersions, listHeadlines, plotHeadlines } from './headlines.ts';
 import { rasterize } from './png.ts';
+import { writeBlock } from './record.ts';
 import { readResult } from './results.ts';
-import { partTables, replaceBlock } from './tables.ts';
+import { partTables } from './tables.ts';
 
 const PLOT = 'bench/results/plots/speed.png';
 
 /** Rewrites the marked blocks and the plot. Throws if a page lacks its markers. */
 export async function writePages(): Promise<void> {
-  for (const part of PARTS.filter((one) => one !== 'memory'))
-    writeBlock('docs/bench.md', part, partTables(part, readResult(part)));
+  for (const part of PARTS) writeBlock(part, partTables(part, readResult(part)));
   const png = await rasterize(plotHeadlines(readResult));
   writeFileSync(path.join(ROOT, PLOT), png);
   const image = `![Cellar's speed as a multiple of the best peer's](${PLOT})`;
@@ -21,11 +21,5 @@ export async function writePages(): Promise<void> {
     describeVersions(readResult),
     '[Benchmarks](docs/bench.md) has every figure, the machine and the method.',
   ].join('\n');
-  writeBlock('README.md', 'speed', [image, listHeadlines(readResult), source].join('\n\n'));
-}
-
-function writeBlock(page: string, name: string, content: string): void {
-  const file = path.join(ROOT, page);
-  const open = `<!-- ${name}: written by npm run bench -- --readme -->`;
-  writeFileSync(file, replaceBlock(readFileSync(file, 'utf8'), open, `<!-- /${name} -->`, content));
+  writeBlock('speed', [image, listHeadlines(readResult), source].join('\n\n'), ['README.md']);
 }

@@ -30,9 +30,6 @@ const peer = (heading: string, name: string): Column => [
   },
 ];
 
-/** The parts that docs/bench.md shows. `memory` has no peer, and is only printed and saved. */
-type ShownPart = Exclude<Part, 'memory'>;
-
 const APPLICATION_COLUMNS: readonly Column[] = [
   figure('Cellar', 'cellar'),
   peer('lmdb', 'lmdb'),
@@ -40,7 +37,7 @@ const APPLICATION_COLUMNS: readonly Column[] = [
   ratio('ratio', 'cellar'),
 ];
 
-const COLUMNS: Readonly<Record<Exclude<ShownPart, 'cliffs'>, readonly Column[]>> = {
+const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
   embedded: [
     figure('Cellar', 'cellar'),
     peer('lmdb', 'lmdb'),
@@ -85,8 +82,12 @@ const COLUMNS: Readonly<Record<Exclude<ShownPart, 'cliffs'>, readonly Column[]>>
 
 const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 
+/** Returns a Markdown table whose first column is text, and whose others are figures. */
+export const markdown = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
+  [line(head), `|---|${'--:|'.repeat(head.length - 1)}`, ...rows.map(line)].join('\n');
+
 /** Returns a part's tables, one for each dataset, under the description of their run. */
-export function partTables(part: ShownPart, result: PartResult | null): string {
+export function partTables(part: Part, result: PartResult | null): string {
   if (result === null) return 'No result is saved.';
   return [...groupBy(result.rows, ({ run }) => describeRun(run))]
     .flatMap(([description, ofRun]) => [
@@ -101,13 +102,10 @@ export function partTables(part: ShownPart, result: PartResult | null): string {
 function datasetTable(columns: readonly Column[], rows: readonly SavedRow[]): string {
   const { dataset, run } = rows[0]!;
   const headings = columns.map(([name]) => (name === 'Cellar' ? `Cellar ${run.cellar}` : name));
-  return [
-    line([dataset, ...headings]),
-    `|---|${'--:|'.repeat(columns.length)}`,
-    ...rows.map((row) =>
-      line([`${row.title} (${row.unit})`, ...columns.map(([, cell]) => cell(row))]),
-    ),
-  ].join('\n');
+  return markdown(
+    [dataset, ...headings],
+    rows.map((row) => [`${row.title} (${row.unit})`, ...columns.map(([, cell]) => cell(row))]),
+  );
 }
 
 function cliffsTable(rows: readonly Row[]): string {
@@ -127,7 +125,8 @@ function cliffsTable(rows: readonly Row[]): string {
   ].join('\n');
 }
 
-function describeRun({ cellar, date, machine, loadBefore, versions }: Run): string {
+/** Returns the lines that say what was measured, when, and on which machine. */
+export function describeRun({ cellar, date, machine, loadBefore, versions }: Run): string {
   const memory = `${Math.round(machine.memoryBytes / 2 ** 30)} GiB`;
   const software = [
     machine.system,

@@ -24,7 +24,7 @@ const storesOf = (part: Part): readonly string[] =>
 
 export const USAGE = `npm run bench -- [options]
 
-  --part a,b      ${PARTS.join(', ')}; default all but large and memory
+  --part a,b      ${PARTS.join(', ')}; default all but large
   --only a,b      datasets (wide), workloads (ycsb-a) or both (wide/ycsb-a); see --list
   --stores a,b    some of a part's stores; see --list
   --rows X        factor on the number of rows; default 1
@@ -32,11 +32,11 @@ export const USAGE = `npm run bench -- [options]
   --baseline DIR  add another build of Cellar, given by its dist folder
   --profile       embedded: print a CPU profile of each selected workload in Cellar
   --dir DIR       put the stores below DIR, which must be on a real disk; default the temp folder
-  --save          save although --stores, --rows, --time, --baseline or --profile is given
+  --save          save each workload to bench/results as it ends, then write the plot and the pages
   --readme        run nothing; write the plot, docs/bench.md and README.md from the saved results
   --list          print the stores and workloads of each part
 
-A full-size run saves each workload to bench/results as it ends, then writes the plot and pages.
+Stores that are not installed are left out, unless --save is given.
 `;
 
 export interface Options {
@@ -74,16 +74,15 @@ export function parseOptions(args: string[]): Options {
         baseline: TEXT,
         dir: TEXT,
       },
-      ...{ profile: FLAG, save: FLAG, readme: FLAG, list: FLAG, help: FLAG },
+      ...{ profile: FLAG, save: FLAG, readme: FLAG, list: FLAG, help: { ...FLAG, short: 'h' } },
     },
   });
   const parts = (parseList('part', values.part, PARTS) ??
-    PARTS.filter((part) => part !== 'large' && part !== 'memory')) as Part[];
+    PARTS.filter((part) => part !== 'large')) as Part[];
   const aliases = (id: string): string[] => [id, ...id.split('/')];
   const only = parseList('only', values.only, parts.flatMap(listWorkloads).flatMap(aliases));
   const stores = parseList('stores', values.stores, parts.flatMap(storesOf));
   const { rows, time, baseline, profile } = values;
-  const isFull = [stores, rows, time, baseline, profile].every((value) => value === undefined);
   return {
     command: (['help', 'list', 'readme'] as const).find((name) => values[name]) ?? 'run',
     parts,
@@ -93,7 +92,7 @@ export function parseOptions(args: string[]): Options {
     baseline,
     profile: profile ?? false,
     dir: values.dir ?? tmpdir(),
-    save: values.save ?? isFull,
+    save: values.save ?? false,
   };
 }
 

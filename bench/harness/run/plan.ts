@@ -1,35 +1,25 @@
 /** The terms of a run: parts hold datasets, datasets hold workloads, and a workload is a list of turns. */
+import type { Mix as Shares, Shape } from '../../../src/cli/bench/driver.ts';
 
 /** The table that a dataset's workloads share. */
-export interface Layout {
-  readonly rows: number;
-  readonly columns: number;
-  readonly valueLength: number;
-  readonly regions: number;
-  /** Values are words, which compress, instead of random bytes. */
-  readonly isText?: true;
-  /** The stores are those of `bench/workloads/applications`. */
-  readonly isApplication?: true;
+export interface Layout extends Shape {
+  /** The stores are those of `bench/workloads/applications`, and hold this kind of row. */
+  readonly application?: RowKind;
   /** The stores are those of `bench/workloads/queries`. */
   readonly isQueried?: true;
   /** The stores are those of `bench/workloads/transactions`, and keep these books. */
   readonly books?: Books;
 }
 
+export type RowKind = 'people' | 'members' | 'accounts' | 'texts' | 'blobs';
+
 /** The peers run both kinds of TPC-C alike. */
 export type Books = 'ledger' | 'tpcc' | 'tpcc-prefix';
 
-/** Operations that callers repeat. The shares add up to 1. */
-export interface Mix {
+/** Operations that callers repeat. The Java client takes `one` for the key of the counter. */
+export interface Mix extends Omit<Shares, 'keys' | 'modify'> {
   readonly callers: number;
   readonly keys: 'uniform' | 'zipf' | 'missing' | 'ascending' | 'one';
-  readonly read?: number;
-  readonly update?: number;
-  readonly insert?: number;
-  readonly scan?: number;
-  readonly increment?: number;
-  /** Default: 1 to 100, by chance. */
-  readonly scanRows?: number;
 }
 
 /** What an application writes to all rows. A `cache` reads them instead, and `edits` changes some. */

@@ -15,7 +15,6 @@ export const PARTS = [
   'backups',
   'server',
   'large',
-  'memory',
 ] as const;
 export type Part = (typeof PARTS)[number];
 
@@ -32,7 +31,6 @@ const OUTGROWN: Timing = { warmMs: 2000, turnMs: 1000, turns: 4 };
 /** With three stores in turn, a workload lasts beyond the default interval of one minute. */
 const BACKUPS: Timing = { warmMs: 2000, turnMs: 2000, turns: 10 };
 const GUEST: Timing = { warmMs: 0, turnMs: 60_000, turns: 1 };
-const LARGE: Timing = { warmMs: 2000, turnMs: 5000, turns: 4 };
 /** Long enough for the JVMs of client and server to compile their hot paths. */
 const JVM_WARM_MS = 8000;
 /** A load is not cut into short turns: a store would use the pauses to compact, or take them for its end. */
@@ -63,14 +61,12 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
     cliffs: CLIFFS,
     backups: BACKUPS,
     server: SERVER,
-    memory: LARGE,
   }[part];
   const timing = { ...base, warmMs: base.warmMs * scale.time, turnMs: base.turnMs * scale.time };
   const layout = (rows: number, columns = 1, valueLength = 100): Layout => ({
     rows: Math.max(ROWS_MIN, Math.round(rows * scale.rows)),
     columns,
     valueLength,
-    regions: 1,
   });
   const quietly = (planned: Dataset): Dataset => ({
     ...planned,
@@ -83,7 +79,6 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   if (part === 'transactions') return planTransactions(timing, scale, CALLERS);
   if (part === 'applications') return planApplications(timing, scale);
   if (part === 'queries') return planQueries(timing, scale);
-  if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
   if (part === 'cliffs') return [cliffs(layout(30_000, 10, 40), timing)];
   if (part === 'backups') return [backedUp({ ...layout(0), rows: 0 }, timing)];
   if (part === 'outgrown') {
@@ -185,9 +180,11 @@ function grown(layout: Layout, timing: Timing): Dataset {
   ];
   return dataset('grown', layout, [
     { ...load(layout), turns: slices('load', layout.rows, 1) },
+    peakMemory('load-memory', 'peak resident memory during the load'),
     mixed('uniform', 'uniform point reads', UNIFORM, timing),
     mixed('missing', 'missing keys', { ...UNIFORM, keys: 'missing' }, timing),
     mixed('scans', 'scans of 50 rows', SCANS, timing),
+    peakMemory('memory', 'peak resident memory after those reads'),
     {
       id: 'cold',
       title: 'uniform point reads from a cold disk',
@@ -241,17 +238,6 @@ function filtered(layout: Layout, { warmMs, turnMs, turns }: Timing): Dataset {
   return dataset('filtered', layout, [
     load(layout),
     { ...repeated('search', title, 'rows/s', { kind: 'search', ms: turnMs }, 2 * turns), warmUp },
-  ]);
-}
-
-function large(layout: Layout, timing: Timing): Dataset {
-  const reads = mixed('uniform', 'uniform point reads', UNIFORM, timing);
-  return dataset('large', layout, [
-    load(layout),
-    peakMemory('load-memory', 'peak resident memory during the load'),
-    { ...reads, warmUp: [{ kind: 'restart' }, ...reads.warmUp] },
-    mixed('ycsb-a', 'YCSB A: 50 % updates', YCSB_A, timing),
-    peakMemory('memory', 'peak resident memory after a restart and those two'),
   ]);
 }
 

@@ -3,8 +3,8 @@ import { equal } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Random } from '../../harness/common/rows.ts';
-import { rate, settleProcess, together } from '../embedded/driver.ts';
+import { Random } from '../../../src/cli/bench/rows.ts';
+import { rate, settleProcess, together } from '../embedded/turns.ts';
 import type { StoreOptions } from '../embedded/store.ts';
 import type { Filling, Operation, Sample, Session, Turn } from '../../harness/run/plan.ts';
 import { CALLERS } from '../../harness/run/workloads.ts';
@@ -65,7 +65,7 @@ export class ApplicationDriver {
 
   constructor(open: OpenApplication, { dir, dist, layout }: StoreOptions) {
     const { rows, valueLength } = layout;
-    this.#open = async (folder) => open({ dir: path.join(dir, folder), dist });
+    this.#open = async (folder) => open({ dir: path.join(dir, folder), dist, layout });
     this.#rows = this.#oldestJob = rows;
     this.#value =
       valueLength > TEXT_LENGTH_MAX ? randomBytes(valueLength) : 'x'.repeat(valueLength);

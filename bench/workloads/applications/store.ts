@@ -50,5 +50,5 @@ export interface ApplicationStore {
 
 /** Loads the store's package, and creates the folder and the table unless they exist. */
 export type OpenApplication = (
-  options: Pick<StoreOptions, 'dir' | 'dist'>,
+  options: Omit<StoreOptions, 'create'>,
 ) => Eventually<ApplicationStore>;

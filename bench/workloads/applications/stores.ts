@@ -3,71 +3,69 @@ import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import type * as Cellar from '../../../src/index.ts';
 import { loadPeer } from '../../harness/common/peers.ts';
+import type { RowKind } from '../../harness/run/plan.ts';
 import { importCellar } from '../embedded/stores/cellar.ts';
 import { TUNED_PRAGMAS } from '../embedded/stores/index.ts';
 import { groupWrites, openSqlite } from '../embedded/stores/sqlite.ts';
 import type { MemberKey, OpenApplication, Person, Value } from './store.ts';
 
-const cellar: OpenApplication = async ({ dir, dist }) => {
-  const { open, typedTable, orderedKey, codecs } = await importCellar<typeof Cellar>(dist);
+const cellar: OpenApplication = async ({ dir, dist, layout: { application } }) => {
+  const { open, declareTable, orderedKey, codecs } = await importCellar<typeof Cellar>(dist);
   const db = await open(dir);
-  await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
-  const table = db.table('t');
-  const { text, int, double, boolean } = codecs;
-  const columns = {
-    'f:name': text,
-    'f:email': text,
-    'f:city': text,
-    'f:note': text,
-    'f:age': int,
-    'f:visits': int,
-    'f:score': double,
-    'f:active': boolean,
+  const { text, int, double, boolean, bytes } = codecs;
+  const fields = {
+    name: text,
+    email: text,
+    city: text,
+    note: text,
+    age: int,
+    visits: int,
+    score: double,
+    active: boolean,
   };
-  const people = typedTable(table, columns);
-  const members = typedTable(table, columns, { key: orderedKey('text', 'int') });
-  const recordOf = ({ name, email, city, note, age, visits, score, active }: Person) => ({
-    'f:name': name,
-    'f:email': email,
-    'f:city': city,
-    'f:note': note,
-    'f:age': age,
-    'f:visits': visits,
-    'f:score': score,
-    'f:active': active,
-  });
+  const value = (application === 'blobs' ? bytes : text) as Cellar.Codec<Value>;
+  // Only the table of this dataset is declared, and no workload touches the others.
+  const only = async <T>(kinds: readonly RowKind[], declare: () => Promise<T>): Promise<T> =>
+    kinds.includes(application!) ? declare() : (undefined as T);
+  const people = await only(['people'], () => declareTable(db, { name: 't', fields }));
+  const members = await only(['members'], () =>
+    declareTable(db, { name: 't', fields, key: orderedKey('text', 'int') }),
+  );
+  const accounts = await only(['accounts'], () =>
+    declareTable(db, { name: 't', fields: { balance: int } }),
+  );
+  const values = await only(['texts', 'blobs'], () =>
+    declareTable(db, { name: 't', fields: { value } }),
+  );
+  const sumOf = async (scan: AsyncIterable<{ values: { visits?: number } }>): Promise<number> => {
+    let sum = 0;
+    for await (const record of scan) sum += record.values.visits!;
+    return sum;
+  };
   return {
     members: {
-      put: (key, person) => members.put(key, recordOf(person)),
-      setVisits: (key, visits) => members.put(key, { 'f:visits': visits }),
+      put: (key, person) => members.put(key, person),
+      setVisits: (key, visits) => members.put(key, { visits }),
       delete: (key) => members.delete(key),
-      getVisits: async (key) => (await members.get(key))?.['f:visits'],
-      async sumVisits(start, limit) {
-        let sum = 0;
-        for await (const { values } of members.scan({ start, limit })) sum += values['f:visits']!;
-        return sum;
-      },
+      getVisits: async (key) => (await members.get(key))?.visits,
+      sumVisits: (start, limit) => sumOf(members.scan({ start, limit })),
     },
-    putPerson: (key, person) => people.put(key, recordOf(person)),
-    getVisits: async (key) => (await people.get(key))!['f:visits']!,
-    async sumVisits(start, limit) {
-      let sum = 0;
-      for await (const { values } of people.scan({ start, limit })) sum += values['f:visits']!;
-      return sum;
-    },
-    put: (key, value) => table.put(key, { 'f:v': value }),
-    get: async (key) => (await table.get(key))?.value('f:v'),
-    delete: (key) => table.delete(key),
-    firstKey: async () => (await table.scan({ limit: 1 }).toArray())[0]?.rowText,
-    count: () => table.count(),
-    setBalance: (key, balance) => table.put(key, { 'f:n': BigInt(balance) }),
-    getBalance: async (key) => Number((await table.get(key))!.int64('f:n')),
+    putPerson: (key, person) => people.put(key, person),
+    getVisits: async (key) => (await people.get(key))!.visits!,
+    sumVisits: (start, limit) => sumOf(people.scan({ start, limit })),
+    put: (key, value) => values.put(key, { value }),
+    get: async (key) => (await values.get(key))?.value,
+    delete: (key) => values.delete(key),
+    firstKey: async () => (await values.scan({ limit: 1 }).toArray())[0]?.row,
+    count: () => values.count(),
+    setBalance: (key, balance) => accounts.put(key, { balance }),
+    getBalance: async (key) => (await accounts.get(key))!.balance!,
     transfer: (from, to) =>
       db.transact(async (tx) => {
-        const accounts = tx.table('t');
-        const [source, target] = [await accounts.get(from), await accounts.get(to)];
-        accounts.put(from, { 'f:n': source!.int64('f:n')! - 1n });
-        accounts.put(to, { 'f:n': target!.int64('f:n')! + 1n });
+        const view = accounts.within(tx);
+        const [source, target] = [await view.get(from), await view.get(to)];
+        view.put(from, { balance: source!.balance! - 1 });
+        view.put(to, { balance: target!.balance! + 1 });
       }),
     close: () => db.close(),
   };

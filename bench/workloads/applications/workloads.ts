@@ -3,6 +3,7 @@ import type {
   Dataset,
   Filling,
   Operation,
+  RowKind,
   Scale,
   Session,
   Timing,
@@ -14,6 +15,14 @@ const LARGE_VALUE_BYTES = 256 * 1024;
 const ROWS_MIN = 100;
 const SESSIONS = 30;
 const STARTS = 5;
+/** By dataset. The others hold texts. */
+const ROW_KINDS: Readonly<Record<string, RowKind>> = {
+  records: 'people',
+  edited: 'members',
+  accounts: 'accounts',
+  contended: 'accounts',
+  blobs: 'blobs',
+};
 
 const fill = (filling: Filling): Turn => ({ kind: 'fill', filling });
 
@@ -27,7 +36,7 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
     valueLength = 100,
   ): Dataset => {
     const rows = Math.max(Math.min(fullRows, ROWS_MIN), Math.round(fullRows * scale.rows));
-    const layout = { rows, columns: 1, valueLength, regions: 1, isApplication: true } as const;
+    const layout = { rows, columns: 1, valueLength, application: ROW_KINDS[id] ?? 'texts' };
     return { id, title: `${rows.toLocaleString('en')} ${what}`, layout, workloads };
   };
   const repeat = (id: string, title: string, operation: Operation, before: Turn[]): Workload => ({

@@ -1,14 +1,18 @@
 /**
  * Times a full backup to a MinIO on loopback and its restore, beside `rclone copy` of the same files.
- * `npm run bench -- bucket [--mb 2000] [--rounds 3]` writes bench/results/bucket.json.
+ * It installs both with micromamba.
+ *
+ *     npm run bench -- bucket [--mb 500] [--rounds 3] [--save]
  */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { BUCKET, KEYS, condaProgram, startMinio } from '../../../test/interop/buckets/minio.ts';
-import { load, machine } from '../../harness/common/machine.ts';
-import { ROOT, cellarVersion } from '../../harness/common/peers.ts';
-import { spreadOf } from '../../harness/common/stats.ts';
+import { ROOT } from '../../harness/common/peers.ts';
+import { formatRatio, spreadOf } from '../../harness/common/stats.ts';
+import { formatFigure } from '../../harness/report/figures.ts';
+import { beginRun, record } from '../../harness/report/record.ts';
+import { markdown } from '../../harness/report/tables.ts';
 import type { Measured } from './child.ts';
 
 interface Round extends Measured {
@@ -16,10 +20,15 @@ interface Round extends Measured {
 }
 
 const { values: flags } = parseArgs({
-  options: { mb: { type: 'string', default: '2000' }, rounds: { type: 'string', default: '3' } },
+  options: {
+    mb: { type: 'string', default: '500' },
+    rounds: { type: 'string', default: '3' },
+    save: { type: 'boolean', default: false },
+  },
 });
-const loadBefore = load();
-const program = condaProgram('rclone=1.73.3', 'rclone');
+const RCLONE = '1.73.3';
+const begun = beginRun({ rclone: RCLONE });
+const program = condaProgram(`rclone=${RCLONE}`, 'rclone');
 const top = mkdtempSync(`${ROOT}/bench/peers/bucket-`);
 const minio = await startMinio(`${top}/minio`);
 
@@ -65,20 +74,13 @@ try {
 }
 
 const median = (values: number[]): number => spreadOf(values).median;
-const result = {
-  cellar: cellarVersion(),
-  machine: machine(),
-  loadBefore,
-  megabytes: Number(flags.mb),
-  steps,
-};
-writeFileSync(`${ROOT}/bench/results/bucket.json`, `${JSON.stringify(result)}\n`);
-console.table(
-  Object.entries(steps).map(([step, rounds]) => ({
-    step,
-    seconds: (median(rounds.map(({ ms }) => ms)) / 1000).toFixed(1),
-    "rclone's": (median(rounds.map(({ rcloneMs }) => rcloneMs)) / 1000).toFixed(1),
-    'share of its rate': median(rounds.map(({ ms, rcloneMs }) => rcloneMs / ms)).toFixed(2),
-    'extra MB': Math.round(Math.max(...rounds.map(({ extraBytes }) => extraBytes)) / 1e6),
-  })),
-);
+const rows = Object.entries(steps).map(([step, rounds]) => [
+  step,
+  formatFigure(median(rounds.map(({ ms }) => ms)) / 1000),
+  formatFigure(median(rounds.map(({ rcloneMs }) => rcloneMs)) / 1000),
+  formatRatio(median(rounds.map(({ ms, rcloneMs }) => rcloneMs / ms))),
+  formatFigure(Math.max(...rounds.map(({ extraBytes }) => extraBytes)) / 1e6),
+]);
+const size = `${flags.mb} MB, medians of ${flags.rounds} rounds`;
+const head = [size, 'Cellar (s)', 'rclone (s)', 'ratio', 'extra memory of Cellar (MB)'];
+record('bucket', begun, markdown(head, rows), flags.save);

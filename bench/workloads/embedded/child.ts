@@ -5,10 +5,10 @@ import { QueryDriver } from '../queries/driver.ts';
 import { QUERY_STORES } from '../queries/stores.ts';
 import { BOOKS_STORES, BooksDriver } from '../transactions/driver.ts';
 import type { Sample, Turn } from '../../harness/run/plan.ts';
-import { Driver } from './driver.ts';
 import { startProfile } from './profile.ts';
 import type { StoreOptions } from './store.ts';
 import { STORES } from './stores/index.ts';
+import { StoreTurns } from './turns.ts';
 
 export type Request =
   | { readonly open: string; readonly options: StoreOptions }
@@ -21,12 +21,12 @@ export interface Response {
   readonly error?: string;
 }
 
-let driver: Driver | ApplicationDriver | QueryDriver | BooksDriver;
+let driver: StoreTurns | ApplicationDriver | QueryDriver | BooksDriver;
 let printProfile: () => Promise<void>;
 
 async function handle(request: Request): Promise<Response> {
   if ('turn' in request) return { sample: await driver.take(request.turn) };
-  if ('open' in request && request.options.layout.isApplication) {
+  if ('open' in request && request.options.layout.application !== undefined) {
     driver = new ApplicationDriver(APPLICATION_STORES[request.open]!, request.options);
   } else if ('open' in request && request.options.layout.isQueried) {
     const { options } = request;
@@ -39,7 +39,7 @@ async function handle(request: Request): Promise<Response> {
     const { options } = request;
     const open = STORES[request.open]!;
     const reopen = (): ReturnType<typeof open> => open({ ...options, create: false });
-    driver = new Driver(await open(options), options.layout, reopen);
+    driver = new StoreTurns(await open(options), options.layout, reopen);
   } else if ('close' in request) {
     await driver.close();
   } else if (request.profile === null) {

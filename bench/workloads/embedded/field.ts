@@ -20,11 +20,13 @@ export const BASELINE = 'baseline';
 const REQUEST_TIMEOUT_MS = 900_000;
 const CAN_PAUSE = process.platform !== 'win32';
 
+/** Returns the packages that a store needs. */
+export const peersOf = (name: string): string[] =>
+  PEER_PACKAGES.filter((peer) => peer.includes(name.split(':')[0]!));
+
 /** Returns the named stores, with their data below `dir`. Throws if a peer is not installed. */
 export function embeddedField(names: readonly string[], dir: string, baseline?: string): Field {
-  const peers = PEER_PACKAGES.filter((peer) =>
-    names.some((name) => peer.includes(name.split(':')[0]!)),
-  );
+  const peers = PEER_PACKAGES.filter((peer) => names.flatMap(peersOf).includes(peer));
   return {
     names: baseline === undefined ? names : [...names, BASELINE],
     versions: Object.fromEntries(peers.map((name) => [name, peerVersion(name)])),

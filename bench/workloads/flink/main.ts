@@ -1,48 +1,43 @@
-/**
- * Flink SQL jobs on Cellar, beside Apache's HBase connector on Apache HBase. Each part writes
- * bench/results/flink-PART.json and its block of docs/bench.md, and the sink also its plot.
- */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** Flink SQL jobs on Cellar, beside Apache's HBase connector on Apache HBase. */
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { load, machine } from '../../harness/common/machine.ts';
-import { ROOT, cellarVersion } from '../../harness/common/peers.ts';
-import { replaceBlock } from '../../harness/report/tables.ts';
+import { ROOT } from '../../harness/common/peers.ts';
+import { beginRun, record } from '../../harness/report/record.ts';
 import { startServer } from '../server/processes.ts';
 import { startJobs } from './jobs.ts';
 import type { Hosts, Jobs } from './jobs.ts';
-import { sinkPlot, sinkTable, sourceTable } from './report.ts';
+import { sinkTable, sourceTable } from './report.ts';
 import { measureSinks } from './sink.ts';
 import { measureSources } from './source.ts';
 
-const PLOT = 'bench/results/plots/flink.svg';
 const USAGE = `npm run bench -- flink [options]
 
 Needs Linux, a JDK of 17 and Maven.
 
   --part NAME            only sink or source
-  --intervals a,b        the sinks' checkpoint intervals in seconds; default 1,5,15
-  --seconds N            the least time of a sink's job, besides three intervals; default 12
-  --rows N               rows that the sources read; default 2000000
-  --rounds N             how often they do, after a warm-up; default 5
+  --intervals a,b        the sinks' checkpoint intervals in seconds; default 1,5
+  --seconds N            the least time of a sink's job, besides three intervals; default 8
+  --rows N               rows that the sources read; default 1000000
+  --rounds N             how often they do, after a warm-up; default 3
   --suite DIR            start Apache HBase with DIR/serve-reference; default test/interop/hbase-suite
   --zookeeper HOST:PORT  or use one that runs; tables flink_bench_* are created and dropped
   --no-peer              or measure Cellar alone
-  --no-save              print only
+  --save                 write the tables into docs/bench.md
 `;
 
 const { values } = parseArgs({
   options: {
     part: { type: 'string' },
-    intervals: { type: 'string', default: '1,5,15' },
-    seconds: { type: 'string', default: '12' },
-    rows: { type: 'string', default: '2000000' },
-    rounds: { type: 'string', default: '5' },
+    intervals: { type: 'string', default: '1,5' },
+    seconds: { type: 'string', default: '8' },
+    rows: { type: 'string', default: '1000000' },
+    rounds: { type: 'string', default: '3' },
     suite: { type: 'string', default: path.join(ROOT, 'test/interop/hbase-suite') },
     zookeeper: { type: 'string' },
     'no-peer': { type: 'boolean', default: false },
-    'no-save': { type: 'boolean', default: false },
+    save: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
@@ -64,36 +59,17 @@ const sinkOptions = {
   seconds: positive(values.seconds),
 };
 const sourceOptions = { rows: positive(values.rows), rounds: positive(values.rounds) };
-const setting = {
-  cellar: cellarVersion(),
-  date: new Date().toISOString().slice(0, 10),
-  machine: machine(),
-  load: load(),
-};
-
-function save(file: string, text: string): void {
-  if (!values['no-save']) writeFileSync(path.join(ROOT, file), text);
-}
-
-function report(part: string, results: object, block: string): void {
-  console.log(`${block}\n`);
-  save(`bench/results/flink-${part}.json`, `${JSON.stringify(results, null, 2)}\n`);
-  const page = readFileSync(path.join(ROOT, 'docs/bench.md'), 'utf8');
-  const open = `<!-- flink-${part}: written by npm run bench -- flink -->`;
-  save('docs/bench.md', replaceBlock(page, open, `<!-- /flink-${part} -->`, block));
-}
+const run = beginRun();
 
 async function measure(jobs: Jobs, hosts: Hosts): Promise<void> {
   // First, so that the compactions of the sinks' tables do not run beside it.
   if (values.part !== 'sink') {
     const runs = await measureSources(jobs, hosts, sourceOptions);
-    const results = { ...setting, rows: sourceOptions.rows, runs };
-    report('source', results, sourceTable(results, results.rows));
+    record('flink-source', run, sourceTable(runs, sourceOptions.rows), values.save);
   }
   if (values.part !== 'source') {
-    const results = { ...setting, runs: await measureSinks(jobs, hosts, sinkOptions) };
-    save(PLOT, sinkPlot(results));
-    report('sink', results, `${sinkTable(results)}\n\n![Rates by checkpoint interval](../${PLOT})`);
+    const runs = await measureSinks(jobs, hosts, sinkOptions);
+    record('flink-sink', run, sinkTable(runs), values.save);
   }
 }
 

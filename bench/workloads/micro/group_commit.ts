@@ -7,6 +7,7 @@ import {
   recoverLog,
 } from '../../../src/storage/wal/index.ts';
 import { ASYNC_WAL, FSYNC_WAL, SYNC_WAL } from '../../../src/base/mutation/index.ts';
+import { formatFigure } from '../../harness/report/figures.ts';
 
 const CELL_LENGTH = 104; // 180 bytes with header, nonce and group.
 
@@ -39,7 +40,7 @@ async function measure(
   durability: number,
   blockingSync: boolean,
   seconds: number,
-): Promise<void> {
+): Promise<string[]> {
   const env = realEnv();
   const recovered = await recoverLog(env, dir, {}, () => undefined);
   const waiters = new Waiters();
@@ -87,14 +88,12 @@ async function measure(
   });
   await Promise.all([...Array.from({ length: writers }, writer), release()]);
   const perSecond = Math.round((count - before) / seconds);
-  const { syncs, blockingSyncs, records, batches } = log.metrics;
+  const { syncs, records } = log.metrics;
   await log.close();
   await env.fs.remove(dir);
-  console.log(
-    `${DURABILITIES.get(durability)}, ${writers} writers, ${blockingSync ? 'may block' : 'never blocks'}: ` +
-      `${perSecond.toLocaleString('en')} a second, longest ${longestMs.toFixed(1)} ms, ` +
-      `${records} records in ${batches} batches, ${syncs} syncs, ${blockingSyncs} of them blocking`,
-  );
+  const thread = blockingSync ? '' : ', never blocking the thread';
+  const title = `\`${DURABILITIES.get(durability)}\`, ${writers} at a time${thread}`;
+  return [title, ...[perSecond, longestMs, records / syncs].map(formatFigure)];
 }
 
 const DURABILITIES: ReadonlyMap<number, string> = new Map([
@@ -103,8 +102,9 @@ const DURABILITIES: ReadonlyMap<number, string> = new Map([
   [ASYNC_WAL, 'ASYNC_WAL'],
 ]);
 
-/** Prints a line a case. `dir` is on the disk to be measured, and is removed. */
-export async function groupCommit(dir: string, seconds: number): Promise<void> {
+/** Returns a row for each case. `dir` is on the disk to be measured, and is removed. */
+export async function groupCommit(dir: string, seconds: number): Promise<string[][]> {
+  const rows: string[][] = [];
   for (const [writers, durability, blocking] of [
     [1, FSYNC_WAL, true],
     [1, FSYNC_WAL, false],
@@ -114,6 +114,7 @@ export async function groupCommit(dir: string, seconds: number): Promise<void> {
     [64, SYNC_WAL, true],
     [64, ASYNC_WAL, true],
   ] as const) {
-    await measure(dir, writers, durability, blocking, seconds);
+    rows.push(await measure(dir, writers, durability, blocking, seconds));
   }
+  return rows;
 }

@@ -1,4 +1,4 @@
-/** Pieces of the memstore: insert, seek, next. Whole loads, their memory and pauses: `npm run bench`, memstore-1m. */
+/** Pieces of the memstore: insert, seek, next. */
 import type Benchmark from 'benchmark';
 import { CELL_LENGTH, cellBuffer, writeRow, shuffled, writeKey } from './rows.ts';
 import { READY } from '../../../src/base/cell/index.ts';

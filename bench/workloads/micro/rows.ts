@@ -1,5 +1,5 @@
 /** Keys and cells for the micro benchmarks: 16-byte rows, 100-byte values, fixed seeds. */
-import { Random } from '../../harness/common/rows.ts';
+import { Random } from '../../../src/cli/bench/rows.ts';
 
 const ROW_LENGTH = 16;
 const ROW_AT = 10;

@@ -8,7 +8,7 @@ const ROWS_STEP = 1000;
 export function planQueries(timing: Timing, scale: Scale): Dataset[] {
   const dataset = (id: string, fullRows: number, what: string, workloads: Workload[]): Dataset => {
     const rows = ROWS_STEP * Math.ceil((fullRows * scale.rows) / ROWS_STEP);
-    const layout = { rows, columns: 8, valueLength: 0, regions: 1, isQueried: true } as const;
+    const layout = { rows, columns: 8, valueLength: 0, isQueried: true } as const;
     return { id, title: `${rows.toLocaleString('en')} ${what}`, layout, workloads };
   };
   const timed = (query: Query, title: string): Workload => ({

@@ -15,8 +15,8 @@ import org.apache.hadoop.hbase.util.Bytes;
 import org.apache.hadoop.hbase.util.VersionInfo;
 
 /**
- * The one client process that drives every server, with the keys and mixes of bench/harness/common/rows.ts
- * and bench/workloads/embedded/driver.ts. Each input line is a command, and gets one line of JSON:
+ * The one client process that drives every server, with the keys and mixes of src/cli/bench/rows.ts
+ * and src/cli/bench/driver.ts. Each input line is a command, and gets one line of JSON:
  *
  * <pre>
  * version

@@ -1,18 +1,22 @@
-/** `npm run bench -- shared`: the rates of `open`, of a shared folder's holder and of a second process. */
+/**
+ * The rates of `open`, of a shared folder's holder and of a second process.
+ *
+ *     npm run bench -- shared [--save]
+ */
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { parseArgs } from 'node:util';
 import { open, openShared } from '../../../src/index.ts';
 import type { SharedConnection } from '../../../src/index.ts';
-import { load, machine } from '../../harness/common/machine.ts';
-import { ROOT, cellarVersion } from '../../harness/common/peers.ts';
-import { hashedKey } from '../../harness/common/rows.ts';
+import { hashedKey } from '../../../src/cli/bench/rows.ts';
 import { spreadOf } from '../../harness/common/stats.ts';
 import { formatFigure } from '../../harness/report/figures.ts';
-import { replaceBlock } from '../../harness/report/tables.ts';
+import { beginRun, record } from '../../harness/report/record.ts';
+import { markdown } from '../../harness/report/tables.ts';
 
 type Store = Pick<SharedConnection, 'table' | 'transact' | 'admin' | 'close'>;
 
@@ -97,14 +101,9 @@ async function serveTurns(role: string, folder: string): Promise<void> {
   process.send!(0);
 }
 
-async function main(): Promise<void> {
-  const { cpu, cores } = machine();
-  const lines = [
-    `Cellar ${cellarVersion()}, measured on ${new Date().toISOString().slice(0, 10)}: ${cpu}, ${cores} cores, load average ${load().toFixed(1)} before the run.`,
-    '',
-    '| a second | `open` | holder | second process |',
-    '|---|--:|--:|--:|',
-  ];
+async function main(saves: boolean): Promise<void> {
+  const run = beginRun();
+  const rows: string[][] = [];
   const top = mkdtempSync(path.join(tmpdir(), 'cellar-bench-shared-'));
   const children: ChildProcess[] = [];
   const answerOf = async (child: ChildProcess): Promise<number> =>
@@ -132,7 +131,7 @@ async function main(): Promise<void> {
         }
       }
       const figures = rates.map((all) => formatFigure(spreadOf(all.slice(1)).median));
-      lines.push(`| ${[title, ...figures].join(' | ')} |`);
+      rows.push([title, ...figures]);
     }
   } finally {
     await Promise.all(
@@ -140,14 +139,10 @@ async function main(): Promise<void> {
     );
     rmSync(top, { recursive: true, force: true });
   }
-  const page = path.join(ROOT, 'docs/bench.md');
-  const marks = [
-    '<!-- shared: written by npm run bench -- shared -->',
-    '<!-- /shared -->',
-  ] as const;
-  writeFileSync(page, replaceBlock(readFileSync(page, 'utf8'), ...marks, lines.join('\n')));
-  console.log(lines.join('\n'));
+  record('shared', run, markdown(['a second', '`open`', 'holder', 'second process'], rows), saves);
 }
 
-const [role, folder] = process.argv.slice(2);
-await (folder === undefined ? main() : serveTurns(role!, folder));
+const options = { save: { type: 'boolean', default: false } } as const;
+const { values, positionals } = parseArgs({ options, allowPositionals: true });
+const [role, folder] = positionals;
+await (folder === undefined ? main(values.save) : serveTurns(role!, folder));

@@ -2,19 +2,24 @@
  * The time of a whole test suite with `storeFixture`, beside SQLite in memory, under each runner with
  * its default settings. The stores take turns, and a ratio is the median of the turns' ratios.
  *
- *     npm run bench -- tests [--files 20] [--turns 3]
+ *     npm run bench -- tests [--files 20] [--turns 3] [--save]
  */
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import fs from 'fs-extra';
-import { load, machine } from '../../harness/common/machine.ts';
 import { ROOT, peerVersion } from '../../harness/common/peers.ts';
 import { formatRatio, spreadOf } from '../../harness/common/stats.ts';
+import { beginRun, record } from '../../harness/report/record.ts';
+import { markdown } from '../../harness/report/tables.ts';
 
 const { values: flags } = parseArgs({
-  options: { files: { type: 'string', default: '20' }, turns: { type: 'string', default: '3' } },
+  options: {
+    files: { type: 'string', default: '20' },
+    turns: { type: 'string', default: '3' },
+    save: { type: 'boolean', default: false },
+  },
 });
 const [FILES, TURNS] = [Number(flags.files), Number(flags.turns)];
 const PEERS = path.join(ROOT, 'bench/peers/node_modules');
@@ -72,11 +77,10 @@ function writeSuite(home: string, runner: Runner, store: string): () => number {
   };
 }
 
-const { cpu, cores, node } = machine();
-const peers = ['better-sqlite3', 'jest'].map((name) => `${name} ${peerVersion(name)}`);
-console.log(`${cpu}, ${cores} cores, load average ${load()}; Node ${node}, ${peers.join(', ')}\n`);
-console.log('| runner | Cellar (s) | SQLite (s) | ratio | first run (s) | ratio |');
-console.log('|---|--:|--:|--:|--:|--:|');
+const run = beginRun(
+  Object.fromEntries(['better-sqlite3', 'jest'].map((name) => [name, peerVersion(name)])),
+);
+const rows: string[][] = [];
 for (const [name, runner] of Object.entries(RUNNERS)) {
   const home = fs.mkdtempSync(path.join(tmpdir(), 'cellar-suite-'));
   try {
@@ -91,8 +95,10 @@ for (const [name, runner] of Object.entries(RUNNERS)) {
     const times = [median(({ own }) => own), median(({ peer }) => peer)].map((s) => s.toFixed(1));
     const ratio = formatRatio(median(({ own, peer }) => peer / own));
     const cold = [first!.own.toFixed(1), formatRatio(first!.peer / first!.own)];
-    console.log(`| ${[name, ...times, ratio, ...cold].join(' | ')} |`);
+    rows.push([name, ...times, ratio, ...cold]);
   } finally {
     fs.removeSync(home);
   }
 }
+const head = ['runner', 'Cellar (s)', 'SQLite (s)', 'ratio', 'first run (s)', 'ratio'];
+record('tests', run, markdown(head, rows), flags.save);

@@ -1,8 +1,8 @@
 /** Loads the books of one store, draws their transactions, and audits the result. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Random } from '../../harness/common/rows.ts';
+import { Random } from '../../../src/cli/bench/rows.ts';
 import type { Layout, Sample, Turn } from '../../harness/run/plan.ts';
-import { rate, settleProcess, together } from '../embedded/driver.ts';
+import { rate, settleProcess, together } from '../embedded/turns.ts';
 import { CUSTOMERS, DISTRICTS, WAREHOUSES } from './books.ts';
 import { auditLedger, auditTpcc, lastNameOf, ledgerRows, tpccRows } from './books.ts';
 import { cellar } from './cellar.ts';

@@ -27,7 +27,7 @@ export function planTransactions(timing: Timing, scale: Scale, callers: number):
     return {
       id: books,
       title: title(rows.toLocaleString('en')),
-      layout: { rows, columns: 1, valueLength: 0, regions: 1, books },
+      layout: { rows, columns: 1, valueLength: 0, books },
       workloads: [1, callers].map(workload),
     };
   };

@@ -1,6 +1,6 @@
 /**
  * A large transaction in a process of its own: memory while it is staged, the time of its commit, and what unrelated writers see of
- * it. Prints JSON. `node …/bench/workloads/txn/large.js --gb 10 [--dir DIR]`; `npm run bench -- txn` runs it with 1 GB.
+ * it. Prints JSON. It needs three times its size on the disk.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -171,7 +171,7 @@ async function measure(gb: number, dir: string): Promise<LargeFigures> {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const dir = mkdtempSync(path.join(argument('--dir') ?? tmpdir(), 'cellar-bench-large-'));
+  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-large-'));
   try {
     const figures = await measure(Number(argument('--gb') ?? 1), dir);
     process.stdout.write(`${JSON.stringify(figures, null, 2)}\n`);

@@ -1,23 +1,21 @@
-/**
- * `npm run bench -- txn`: the oracle and two-phase ingestion, beside plain writes and a bare HTTP server in the same run. Writes
- * JSON to bench/results/txn.
- */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+/** The oracle and two-phase ingestion, beside a bare HTTP server and plain writes in the same run. */
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { cellarVersion } from '../../harness/common/peers.ts';
+import { formatFigure } from '../../harness/report/figures.ts';
+import { beginRun, record } from '../../harness/report/record.ts';
+import { markdown } from '../../harness/report/tables.ts';
 import { ingestion, preparedLatency } from './ingestion.ts';
 import { largeTransaction } from './large.ts';
-import type { LargeFigures } from './large.ts';
-import { allocations, httpRates } from './oracle_rates.ts';
+import { httpRates } from './oracle_rates.ts';
 
 const USAGE = `npm run bench -- txn [options]
 
   --seconds N   of each figure; default 3
   --gb N        size of the large transaction; default 1, 0 for none
   --quick       a tenth of all
-  --out FOLDER  default bench/results/txn
+  --save        write the table into bench/README.md
 `;
 
 const { values } = parseArgs({
@@ -25,7 +23,7 @@ const { values } = parseArgs({
     seconds: { type: 'string' },
     gb: { type: 'string' },
     quick: { type: 'boolean', default: false },
-    out: { type: 'string', default: path.resolve('bench/results/txn') },
+    save: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
@@ -33,32 +31,44 @@ if (values.help) {
   process.stdout.write(USAGE);
   process.exit(0);
 }
-const { quick: isQuick, out } = values;
+const { quick: isQuick } = values;
 const seconds = Number(values.seconds ?? (isQuick ? 0.5 : 3));
 const gb = Number(values.gb ?? (isQuick ? 0.1 : 1));
 
+/** The figures that are shown, in their order. */
+const TITLES: Readonly<Record<string, string>> = {
+  httpTsoPerSecond: 'TSOs over HTTP, 32 connections (op/s)',
+  httpShareOfBare: "that rate as a share of a bare HTTP server's",
+  txnRowsPerSecond: 'two-phase transactions of 10,000 rows (rows/s)',
+  txnShareOfPlain: 'that rate as a share of plain batches',
+  commitP50Ms: `median commit beside ${isQuick ? '100' : '1,000'} prepared transactions (ms)`,
+  commitP99Ms: '99th percentile of those commits (ms)',
+  loadSeconds: `load of one transaction of ${gb} GB (s)`,
+  prepareSeconds: 'its prepare (s)',
+  commitMs: 'its commit (ms)',
+  peakRssMb: 'peak memory until it is prepared (MiB)',
+  putP99Ms: '99th percentile of unrelated puts (ms)',
+  besideP99Ms: 'the same during that commit (ms)',
+  besideStepMaxMs: 'longest delay of the event loop during that commit (ms)',
+};
+
 const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-txn-'));
 try {
-  const report = { cellar: cellarVersion(), ...(await measure()) };
-  mkdirSync(out, { recursive: true });
-  writeFileSync(path.join(out, 'txn.json'), `${JSON.stringify(report, null, 2)}\n`);
-  process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
+  const run = beginRun();
+  const figures = await measure();
+  console.log(figures);
+  const rows = Object.entries(TITLES).map(([key, title]) => [
+    title,
+    formatFigure(figures[key] ?? null),
+  ]);
+  record('txn', run, markdown(['figure', 'Cellar'], rows), values.save);
 } finally {
   rmSync(dir, { recursive: true, force: true });
 }
 
-interface Report {
-  readonly node: string;
-  readonly seconds: number;
-  readonly figures: Readonly<Record<string, number>>;
-  readonly large: LargeFigures | null;
-}
-
-async function measure(): Promise<Report> {
+async function measure(): Promise<Record<string, number>> {
   const say = (text: string): void => void process.stderr.write(`${text}\n`);
-  say('allocations in the process');
-  const inProcess = await allocations(path.join(dir, 'oracle'), seconds);
-  say('stamps over HTTP');
+  say('TSOs over HTTP');
   const http = await httpRates(path.join(dir, 'http'), seconds);
   say('ingestion');
   const rows = isQuick ? 20_000 : 200_000;
@@ -66,10 +76,5 @@ async function measure(): Promise<Report> {
   say('commits with 1,000 prepared');
   const latency = await preparedLatency(path.join(dir, 'prepared'), isQuick ? 100 : 1000);
   say(`a transaction of ${gb} GB`);
-  return {
-    node: process.version,
-    seconds,
-    figures: { ...inProcess, ...http, ...loaded, ...latency },
-    large: gb > 0 ? await largeTransaction(gb) : null,
-  };
+  return { ...http, ...loaded, ...latency, ...(gb > 0 && (await largeTransaction(gb))) };
 }

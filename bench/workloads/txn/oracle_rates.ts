@@ -1,31 +1,10 @@
-/** Stamps a second: in the process, and over HTTP beside a bare server of the same framework. */
+/** TSOs a second over HTTP, beside a bare server of the same framework. */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { fastify } from 'fastify';
 import { product } from './product.ts';
 
 const HTTP_ROUNDS = 4;
-
-/** `allocate(1)` one after the other, each giving a bigint. */
-export async function allocations(dir: string, seconds: number): Promise<Record<string, number>> {
-  const connection = await (await product()).open(dir);
-  const { oracle } = connection.engine;
-  let count = 0;
-  let last = 0n;
-  const start = performance.now();
-  const end = start + seconds * 1000;
-  while (performance.now() < end) {
-    for (let i = 0; i < 1000; i++) {
-      const { first } = await oracle.allocate(1);
-      if (first <= last) throw new Error('stamps grow');
-      last = first;
-    }
-    count += 1000;
-  }
-  const rate = (count / (performance.now() - start)) * 1000;
-  await connection.close();
-  return { allocationsPerSecond: Math.round(rate) };
-}
 
 /** Of one server: calls a second, and its own time. */
 interface Rate {

@@ -37,8 +37,11 @@ export interface CliIo {
   openStore(folder: string, options: StoreAccess): Promise<Connection>;
   /** What `serve` runs in; null leaves the command out. */
   readonly serveHost: ServeHost | null;
-  /** Calls `handler` at Ctrl-C or a request to end, instead of ending; gives the way back. */
-  onInterrupt(handler: () => void): () => void;
+  /**
+   * Calls `handler` at Ctrl-C or a request to end, instead of ending; gives the way back. A command
+   * that `cleansUp` is also told of a closed terminal, and requests within a second count as one.
+   */
+  onInterrupt(handler: () => void, options?: { readonly cleansUp: boolean }): () => void;
 }
 
 /** Exit statuses. Callers rely on them. */

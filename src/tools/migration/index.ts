@@ -22,4 +22,5 @@ export { pullTables } from './pull.ts';
 export type { PullOptions, PullReport } from './pull.ts';
 export { pullStatus, unfollow } from './peer.ts';
 export type { PeerOptions, PeerStatus, PullStatus } from './peer.ts';
+export { dropIfPresent } from './schemas.ts';
 export { Shipment, listStalls } from './shipment.ts';

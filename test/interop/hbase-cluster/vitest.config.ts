@@ -19,6 +19,7 @@ const PROJECTS = {
     'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
     'test/process/{client/declared_tables,client/queries,client/indexes,cli/typed_tables}.test.ts',
     'test/process/client/{record_expiry,mutate_rows}.test.ts',
+    'test/process/cli/bench.test.ts',
     'test/unit/protocol/client/copying.test.ts',
     'test/unit/tools/migration/cluster_schemas.test.ts',
     KEYS,

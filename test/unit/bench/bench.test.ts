@@ -1,7 +1,6 @@
 /** The benchmark's own logic: what it asks of a store, and how samples become figures. */
 import { describe, expect, test } from 'vitest';
-import { Random, Zipf, ascendingKey, hashedKey } from '../../../bench/harness/common/rows.ts';
-import { Driver } from '../../../bench/workloads/embedded/driver.ts';
+import { StoreTurns } from '../../../bench/workloads/embedded/turns.ts';
 import type { Store } from '../../../bench/workloads/embedded/store.ts';
 import { figureOf, rankPeers, ratioOf } from '../../../bench/harness/report/figures.ts';
 import { LISTED, PLOTTED, plotHeadlines } from '../../../bench/harness/report/headlines.ts';
@@ -17,39 +16,21 @@ import { plot as plotSoak } from '../../../bench/workloads/soak/report.mjs';
 const text = (key: Uint8Array): string => Buffer.from(key).toString();
 const SMALL = planPart('embedded', { rows: 0.005, time: 0.001 });
 
-describe('keys', () => {
-  test('hashed keys are distinct and unordered; ascending keys are ordered', () => {
-    const hashed = Array.from({ length: 5000 }, (_, n) => text(hashedKey(n)));
-    expect(new Set(hashed).size).toBe(5000);
-    expect(hashed).not.toEqual(hashed.toSorted());
-    const ascending = Array.from({ length: 5000 }, (_, n) => text(ascendingKey(n)));
-    expect(ascending).toEqual(ascending.toSorted());
-  });
-
-  test('ranks are drawn as often as Zipf says', () => {
-    const weights = Array.from({ length: 1000 }, (_, i) => (i + 1) ** -0.99);
-    const sum = (count: number): number => weights.slice(0, count).reduce((a, b) => a + b);
-    const [zipf, random] = [new Zipf(1000), new Random(1)];
-    const ranks = Array.from({ length: 20_000 }, () => zipf.rank(random.fraction()));
-    for (const top of [1, 10, 100]) {
-      const share = ranks.filter((rank) => rank < top).length / ranks.length;
-      expect(Math.abs(share - sum(top) / sum(1000))).toBeLessThan(0.03);
-    }
-  });
-});
-
-describe('the driver', () => {
+describe('the turns of a store', () => {
   const { layout, workloads } = SMALL.find(({ id }) => id === 'cached')!;
-  const driverOver = (rows: Set<string>, reads: string[]): Driver => {
+  const driverOver = (rows: Map<string, Uint8Array>, reads: string[]): StoreTurns => {
     const store: Store = {
-      put: (key) => rows.add(text(key)),
-      putBatch: (keys) => keys.forEach((key) => rows.add(text(key))),
-      read: (key) => reads.push(text(key)) > 0 && rows.has(text(key)),
+      put: (key, record) => rows.set(text(key), record),
+      putBatch: (keys, records) => keys.forEach((key, i) => rows.set(text(key), records[i])),
+      read(key, found) {
+        reads.push(text(key));
+        if (rows.has(text(key))) found.push(rows.get(text(key)));
+      },
       scan: () => 0,
       increment: () => undefined,
       close: () => undefined,
     };
-    return new Driver(store, layout, () => store);
+    return new StoreTurns(store, layout, () => store);
   };
   const turns = workloads
     .filter(({ id }) => id === 'load' || id === 'first-reads')
@@ -57,15 +38,15 @@ describe('the driver', () => {
     .filter(({ kind }) => kind !== 'restart');
 
   test('reads each loaded row once in the first reads, warm-up included', async () => {
-    const [rows, reads] = [new Set<string>(), [] as string[]];
+    const [rows, reads] = [new Map<string, Uint8Array>(), [] as string[]];
     const driver = driverOver(rows, reads);
     for (const turn of turns) await driver.take(turn);
     expect(rows.size).toBe(layout.rows);
-    expect(reads.toSorted()).toEqual([...rows].sort());
+    expect(reads.toSorted()).toEqual([...rows.keys()].sort());
   });
 
   test('fails a store that does not return a row', async () => {
-    await expect(driverOver(new Set(), []).take(turns.at(-1)!)).rejects.toThrow('does not match');
+    await expect(driverOver(new Map(), []).take(turns.at(-1)!)).rejects.toThrow('does not match');
   });
 });
 
@@ -158,10 +139,9 @@ describe('figures', () => {
   });
 });
 
-test('only a full-size run is saved, and unknown names are refused', () => {
-  expect(parseOptions(['--part', 'server', '--only', 'wide']).save).toBe(true);
-  expect(parseOptions(['--rows', '0.1']).save).toBe(false);
-  expect(parseOptions(['--stores', 'cellar']).save).toBe(false);
+test('only --save saves, and unknown names are refused', () => {
+  expect(parseOptions([]).save).toBe(false);
+  expect(parseOptions(['--part', 'server', '--save']).save).toBe(true);
   for (const option of ['--only', '--part', '--stores', '--rows']) {
     expect(() => parseOptions([option, 'nope'])).toThrow(option);
   }

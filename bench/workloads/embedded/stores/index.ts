@@ -68,7 +68,6 @@ export const STORES_OF_PART: Readonly<
     'cellar:backup': backedUp({}),
     'cellar:backup-1s': backedUp({ every: '1s' }),
   },
-  memory: { 'cellar:128': cellar(limited(TUNED)) },
 };
 
 export const STORES: Readonly<Record<string, OpenStore>> = Object.fromEntries(

@@ -1,8 +1,8 @@
 /** classic-level (LevelDB) with `sync: true` and one packed record a row. */
 import path from 'node:path';
 import { loadPeer } from '../../../harness/common/peers.ts';
-import { incremented } from '../store.ts';
-import type { OpenStore, Sink } from '../store.ts';
+import { incremented, pushColumns } from '../store.ts';
+import type { OpenStore } from '../store.ts';
 
 interface Level {
   open(options: object): Promise<void>;
@@ -33,10 +33,6 @@ export const level =
     const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
     const db = new ClassicLevel(path.join(dir, 'level'), encodings);
     await db.open(settings.open ?? {});
-    const consume = (record: Uint8Array | undefined, sink: Sink): boolean => {
-      if (record !== undefined) sink.addColumns(record, layout);
-      return record !== undefined;
-    };
     let lastIncrement = Promise.resolve();
     return {
       put: (key, record) => db.put(key, record, SYNC),
@@ -46,15 +42,13 @@ export const level =
           SYNC,
         ),
       read: settings.getSync
-        ? (key, sink) => consume(db.getSync(key), sink)
-        : async (key, sink) => consume(await db.get(key), sink),
-      async scan(gte, limit, sink) {
-        const entries = await db.iterator({ gte, limit, ...settings.iterator }).all();
-        for (const [key, value] of entries) {
-          sink.add(key);
-          sink.addColumns(value, layout);
+        ? (key, found) => pushColumns(found, db.getSync(key), layout)
+        : async (key, found) => pushColumns(found, await db.get(key), layout),
+      async scan(gte, limit, found) {
+        for (const [key, value] of await db.iterator({ gte, limit, ...settings.iterator }).all()) {
+          found.push(key);
+          pushColumns(found, value, layout);
         }
-        return entries.length;
       },
       // LevelDB has no atomic update, so the callers queue.
       increment: (key) =>

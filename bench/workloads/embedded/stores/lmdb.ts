@@ -1,7 +1,7 @@
 /** lmdb-js with binary keys and one packed record a row. Its cache is the operating system's. */
 import path from 'node:path';
 import { loadPeer } from '../../../harness/common/peers.ts';
-import { incremented } from '../store.ts';
+import { incremented, pushColumns } from '../store.ts';
 import type { OpenStore } from '../store.ts';
 
 interface Database {
@@ -35,19 +35,12 @@ export const lmdb =
       put: (key, record) => durable(db.put(key, record)),
       // The puts of one turn of the event loop form one transaction on lmdb's writer thread.
       putBatch: (keys, records) => durable(keys.map((key, i) => db.put(key, records[i]!)).at(-1)!),
-      read(key, sink) {
-        const record = db.get(key);
-        if (record !== undefined) sink.addColumns(record, layout);
-        return record !== undefined;
-      },
-      scan(start, limit, sink) {
-        let count = 0;
+      read: (key, found) => pushColumns(found, db.get(key), layout),
+      scan(start, limit, found) {
         for (const { key, value } of db.getRange({ start, limit })) {
-          sink.add(key);
-          sink.addColumns(value, layout);
-          count++;
+          found.push(key);
+          pushColumns(found, value, layout);
         }
-        return count;
       },
       increment: (key) => durable(db.transaction(() => void db.put(key, incremented(db.get(key))))),
       close: () => db.close(),

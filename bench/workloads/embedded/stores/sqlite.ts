@@ -65,16 +65,9 @@ export const sqlite =
       put,
       putBatch: (keys, records) =>
         db.transaction(() => keys.forEach((key, i) => put(key, records[i]!)))(),
-      read(key, sink) {
-        const row = select.get(key);
-        if (row === undefined) return false;
-        for (const value of row) sink.add(value);
-        return true;
-      },
-      scan(start, limit, sink) {
-        const rows = range.all(start, limit);
-        for (const row of rows) for (const value of row) sink.add(value);
-        return rows.length;
+      read: (key, found) => found.push(...(select.get(key) ?? [])),
+      scan(start, limit, found) {
+        for (const row of range.all(start, limit)) found.push(...row);
       },
       increment: (key) => add.run(key),
       close: () => db.close(),

@@ -1,4 +1,4 @@
-/** Keys, values and key distributions. Seeds are fixed, so every store gets the same rows. */
+/** Keys, values and key distributions. They depend only on seeds, so every store gets the same. */
 
 const KEY_LENGTH = 16;
 const HEX = Buffer.from('0123456789abcdef');
@@ -41,6 +41,15 @@ export function hash(n: number): number {
 /** Returns the key of row `n`: `user` and twelve hex digits of its hash. */
 export const hashedKey = (n: number): Uint8Array => buildKey(hash(n), hash(~n));
 
+/** Returns the row of a hashed key, by undoing the steps of `hash`. */
+export function rowOfKey(key: Uint8Array): number {
+  let h = 0;
+  for (let i = 4; i < 12; i++) h = (h << 4) | ((key[i]! & 15) + 9 * (key[i]! >> 6));
+  h = Math.imul(h ^ (h >>> 16), 0x7ed1b41d);
+  h = Math.imul(h ^ (h >>> 13) ^ (h >>> 26), 0xa5cb9243);
+  return (h ^ (h >>> 16)) >>> 0;
+}
+
 /** Returns a key of the same form that sorts by `n`. */
 export const ascendingKey = (n: number): Uint8Array => buildKey(n, 0);
 
@@ -61,21 +70,20 @@ export const splitKeys = (regions: number): string[] =>
     Buffer.from(buildKey(Math.floor(((i + 1) / regions) * 2 ** 32), 0)).toString(),
   );
 
-/** Values cut from one pool: of random bytes, which do not compress, or of words. */
-export class Values {
-  readonly #pool: Buffer = Buffer.alloc(POOL_LENGTH);
-  #at = 0;
+/** Records cut from one pool: of random bytes, which do not compress, or of words. */
+export class Records {
+  readonly pool: Buffer;
 
-  constructor(isText = false) {
+  constructor(length: number, isText = false) {
     const random = new Random(4711);
-    if (isText) this.#pool.write(text(random, POOL_LENGTH));
-    else for (let i = 0; i < POOL_LENGTH; i++) this.#pool[i] = random.int(256);
+    this.pool = Buffer.alloc(POOL_LENGTH + length);
+    if (isText) this.pool.fill(text(random, POOL_LENGTH));
+    else for (let i = 0; i < this.pool.length; i++) this.pool[i] = random.int(256);
   }
 
-  /** Returns a view of `length` bytes, which the caller must not change. */
-  next(length: number): Uint8Array {
-    this.#at = (this.#at + POOL_STEP) % (POOL_LENGTH - length);
-    return this.#pool.subarray(this.#at, this.#at + length);
+  /** Returns where a version of a row's record begins in the pool. Versions count modulo 2^16. */
+  at(row: number, version: number): number {
+    return (hash(row) + (version & 0xffff) * POOL_STEP) & (POOL_LENGTH - 1);
   }
 }
 

@@ -1,18 +1,16 @@
-/** Carries out turns on one embedded store, and checks that reads find what was loaded. */
+/** Carries out turns on one embedded store, with the driver of `cellar bench`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Random, Values, Zipf, ascendingKey, hashedKey } from '../../harness/common/rows.ts';
+import { Driver } from '../../../src/cli/bench/driver.ts';
+import { repeat } from '../../../src/cli/bench/repeat.ts';
 import type { Layout, Mix, Sample, Turn } from '../../harness/run/plan.ts';
 import { settle } from '../../harness/run/settle.ts';
 import { CALLERS } from '../../harness/run/workloads.ts';
 import { anonymousMebibytes, cpuPercentOf, serve } from './guest.ts';
 import type { GuestCosts } from './guest.ts';
-import { Sink } from './store.ts';
 import type { Store } from './store.ts';
 
-const BATCH_ROWS = 1000;
-const SCAN_ROWS_MAX = 100;
-/** Rows from this number on are never written. */
-const MISSING_FROM = 2 ** 30;
+const SEED = 1;
+const CLOCK = { monotonicMs: () => performance.now() };
 /** A prime above every row count: stepping by it visits each row once, and not in load order. */
 const STRIDE = 100_000_007;
 /** Rows that are overwritten before each close, so that the store has recent writes to deal with. */
@@ -20,15 +18,12 @@ const DIRTY_ROWS = 5000;
 const OVERWRITE_ROWS = 100;
 const GET_EVERY_MS = 2;
 
-export class Driver {
+/** A new driver expects the rows as they were loaded, so no update may precede a reopen or a restart. */
+export class StoreTurns {
   readonly #layout: Layout;
   readonly #reopen: () => Store | Promise<Store>;
-  readonly #random = new Random(59);
-  readonly #values: Values;
-  readonly #sink = new Sink();
-  #zipf: Zipf | null = null;
   #store: Store;
-  #nextRow: number;
+  #driver: Driver;
   #served: GuestCosts | null = null;
   /** Of the gets beside the last overwrites, from when each was due. */
   #waitsMs: number[] = [];
@@ -36,9 +31,8 @@ export class Driver {
   constructor(store: Store, layout: Layout, reopen: () => Store | Promise<Store>) {
     this.#store = store;
     this.#layout = layout;
-    this.#values = new Values(layout.isText);
+    this.#driver = new Driver(store, layout, SEED);
     this.#reopen = reopen;
-    this.#nextRow = layout.rows;
   }
 
   /** Returns the turn's sample. Throws if the store fails or a read returns the wrong rows. */
@@ -49,8 +43,7 @@ export class Driver {
       case 'read-once':
         return rate(() => this.#readOnce(turn.from, turn.to));
       case 'mix':
-        if (turn.mix.keys === 'zipf') this.#zipf ??= new Zipf(this.#layout.rows);
-        return rate(() => this.#mix(turn.mix, turn.ms)).finally(() => this.#store.check?.());
+        return this.#mix(turn.mix, turn.ms).finally(() => this.#store.check?.());
       case 'overwrite':
         return rate(() => this.#overwrite(turn.rows));
       case 'get-wait': {
@@ -93,13 +86,9 @@ export class Driver {
   }
 
   async #load(from: number, to: number): Promise<number> {
-    for (let at = from; at < to; at += BATCH_ROWS) {
-      const length = Math.min(BATCH_ROWS, to - at);
-      const keys = Array.from({ length }, (_, i) => hashedKey(at + i));
-      await this.#store.putBatch(
-        keys,
-        keys.map(() => this.#record()),
-      );
+    const driver = this.#driver;
+    for (let at = from; at < to; at += driver.batchRows) {
+      await driver.load(at, Math.min(to, at + driver.batchRows));
     }
     return to - from;
   }
@@ -107,75 +96,40 @@ export class Driver {
   async #readOnce(from: number, to: number): Promise<number> {
     let next = from;
     await together(CALLERS, async () => {
-      while (next < to) {
-        const key = hashedKey((next++ * STRIDE) % this.#layout.rows);
-        if (!(await this.#store.read(key, this.#sink))) throw wrongRead(key);
-      }
+      while (next < to) await this.#driver.read((next++ * STRIDE) % this.#layout.rows);
     });
     return to - from;
   }
 
-  async #mix(mix: Mix, ms: number): Promise<number> {
-    const { read = 0, update = 0, insert = 0, scan = 0 } = mix;
-    const [store, sink, random] = [this.#store, this.#sink, this.#random];
-    const exists = mix.keys !== 'missing';
-    const newKey = mix.keys === 'ascending' ? ascendingKey : hashedKey;
-    const end = performance.now() + ms;
-    let count = 0;
-    await together(mix.callers, async () => {
-      do {
-        const choice = random.fraction();
-        if (choice < read) {
-          const key = this.#pick(mix);
-          if ((await store.read(key, sink)) !== exists) throw wrongRead(key);
-        } else if (choice < read + update) {
-          await store.put(this.#pick(mix), this.#record());
-        } else if (choice < read + update + insert) {
-          await store.put(newKey(this.#nextRow++), this.#record());
-        } else if (choice < read + update + insert + scan) {
-          const key = this.#pick(mix);
-          const limit = mix.scanRows ?? 1 + random.int(SCAN_ROWS_MAX);
-          if ((await store.scan(key, limit, sink)) === 0) throw wrongRead(key);
-        } else {
-          await store.increment(this.#pick(mix));
-        }
-        count++;
-      } while (performance.now() < end);
+  #mix({ callers, keys, ...shares }: Mix, ms: number): Promise<Sample> {
+    const operation = this.#driver.operation({
+      ...shares,
+      keys: keys === 'one' ? 'uniform' : keys,
     });
-    return count;
+    return rate(() => repeat(CLOCK, { callers, ms }, operation));
   }
 
   /** Overwrites a random row and reads two. */
   async #request(): Promise<void> {
-    const read = async (key: Uint8Array): Promise<void> => {
-      if (!(await this.#store.read(key, this.#sink))) throw wrongRead(key);
-    };
-    await Promise.all([
-      this.#store.put(this.#anyKey(), this.#record()),
-      read(this.#anyKey()),
-      read(this.#anyKey()),
-    ]);
+    const [driver, any] = [this.#driver, this.#anyRow];
+    await Promise.all([driver.update([any()]), driver.read(any()), driver.read(any())]);
   }
 
-  readonly #anyKey = (): Uint8Array => hashedKey(this.#random.int(this.#layout.rows));
+  readonly #anyRow = (): number => this.#driver.random.int(this.#layout.rows);
 
   async #overwrite(rows: number): Promise<number> {
     const waitsMs: number[] = (this.#waitsMs = []);
     let isWriting = true;
     const write = async (): Promise<void> => {
       for (let at = 0; at < rows; at += OVERWRITE_ROWS) {
-        const keys = Array.from({ length: Math.min(OVERWRITE_ROWS, rows - at) }, this.#anyKey);
-        await this.#store.putBatch(
-          keys,
-          keys.map(() => this.#record()),
-        );
+        const length = Math.min(OVERWRITE_ROWS, rows - at);
+        await this.#driver.update(Array.from({ length }, this.#anyRow));
       }
     };
     const read = async (): Promise<void> => {
       for (let due = performance.now(); isWriting; due += GET_EVERY_MS) {
         if (due > performance.now()) await sleep(due - performance.now());
-        const key = this.#anyKey();
-        if (!(await this.#store.read(key, this.#sink))) throw wrongRead(key);
+        await this.#driver.read(this.#anyRow());
         waitsMs.push(performance.now() - due);
       }
     };
@@ -186,23 +140,16 @@ export class Driver {
   /** Returns the milliseconds of a close, and of the open and first read after it. */
   async #closeAndReopen(): Promise<{ close: number; reopen: number }> {
     await this.#load(0, Math.min(DIRTY_ROWS, this.#layout.rows));
-    const key = hashedKey(this.#random.int(this.#layout.rows));
     const start = performance.now();
     await this.#store.close();
     const closed = performance.now();
     this.#store = await this.#reopen();
-    if (!(await this.#store.read(key, this.#sink))) throw wrongRead(key);
-    return { close: closed - start, reopen: performance.now() - closed };
-  }
-
-  #pick({ keys }: Mix): Uint8Array {
-    if (keys === 'zipf') return hashedKey(this.#zipf!.row(this.#random.fraction()));
-    if (keys === 'missing') return hashedKey(MISSING_FROM + this.#random.int(MISSING_FROM));
-    return hashedKey(keys === 'one' ? 0 : this.#random.int(this.#layout.rows));
-  }
-
-  #record(): Uint8Array {
-    return this.#values.next(this.#layout.columns * this.#layout.valueLength);
+    const opened = performance.now();
+    // Filling its pool of values is no work of the store.
+    this.#driver = new Driver(this.#store, this.#layout, SEED + this.#anyRow());
+    const reading = performance.now();
+    await this.#driver.read(this.#anyRow());
+    return { close: closed - start, reopen: opened - closed + performance.now() - reading };
   }
 }
 
@@ -232,6 +179,3 @@ export async function together(callers: number, loop: () => Promise<void>): Prom
     if (outcome.status === 'rejected') throw outcome.reason;
   }
 }
-
-const wrongRead = (key: Uint8Array): Error =>
-  new Error(`read of ${Buffer.from(key).toString()} does not match the rows that were written`);

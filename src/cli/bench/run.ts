@@ -1,0 +1,171 @@
+/** One run of `cellar bench`: the load, the workloads and their output. */
+import { availableParallelism, cpus, totalmem } from 'node:os';
+import { isOnHBase } from '../../base/model/index.ts';
+import { StoreConnection } from '../../embedded/index.ts';
+import { replaceFile } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
+import { UnsupportedOperationException } from '../../protocol/client/index.ts';
+import { exportTables } from '../../tools/transfer/index.ts';
+import { InterruptedIOException } from '../../tools/work/index.ts';
+import { EXIT_FAILED, EXIT_INTERRUPTED, type CliContext } from '../runtime/context.ts';
+import { errorText } from '../runtime/output.ts';
+import { VERSION } from '../runtime/version.ts';
+import { Driver } from './driver.ts';
+import { checkFlags, checkPlot, type BenchFlags } from './flags.ts';
+import { measure, type Period } from './measure.ts';
+import { plotReport } from './plot.ts';
+import { NOISE_NOTE, compared, figure, headLines, readReport, resultLine } from './report.ts';
+import type { LeftOut, Report, Result } from './report.ts';
+import { withScratch, type Scratch } from './scratch.ts';
+import { tableStore } from './table_store.ts';
+import { WORKLOADS, type Bench } from './workloads.ts';
+
+const WARM_UP_SHARE = 0.5;
+const WARM_UP_MS_MAX = 10_000;
+
+interface Watcher {
+  readonly isStopped: () => boolean;
+  /** Shows the progress on a terminal. An empty text clears it. */
+  readonly show: (text: string) => void;
+}
+
+/** Runs the command and sets its exit status. Throws UsageError before it writes anything. */
+export async function runBench(context: CliContext, given: BenchFlags): Promise<void> {
+  const { env, stderr, progressStream } = context.io;
+  const flags = checkFlags(given);
+  const earlier = flags.compare === undefined ? null : await readReport(env.fs, flags.compare);
+  if (flags.plot !== undefined) await checkPlot(env.fs, flags.plot);
+  const printer = context.printer(flags);
+  const name = `cellar_bench_${Buffer.from(env.random.bytes(8)).toString('hex')}`;
+  let isStopped = false;
+  const show = (text: string): void => void progressStream?.write(`\r\x1b[K${text}`);
+  const print = async (lines: readonly string[]): Promise<void> => {
+    show('');
+    if (!printer.json) printer.either({}, lines);
+    if (!(await printer.flush())) isStopped = true;
+  };
+  const work = async (scratch: Scratch): Promise<void> => {
+    const report = emptyReport(scratch, flags);
+    await print(headLines(report, earlier));
+    for await (const found of results(env, flags, scratch, { isStopped: () => isStopped, show })) {
+      if (isStopped) break;
+      const result = 'reason' in found ? found : compared(found, earlier);
+      if ('reason' in result) report.leftOut.push(result);
+      else report.results.push(result);
+      await print([resultLine(result)]);
+    }
+    if (isStopped) return;
+    printer.either({ ...report }, earlier === null ? [] : NOISE_NOTE);
+    await printer.flush();
+    if (flags.plot === undefined) return;
+    await replaceFile(env.fs, flags.plot, Buffer.from(plotReport(report)));
+  };
+  const onLeft = (what: string, error: unknown): Promise<unknown> => {
+    context.exitStatus = EXIT_FAILED;
+    const left = new Error(`${what} may be left, so remove it: ${errorText(error, false)}`);
+    return stderr.write(`${errorText(left, printer.json)}\n`);
+  };
+  const interrupt = (): void => {
+    [isStopped, context.exitStatus] = [true, EXIT_INTERRUPTED];
+    show('');
+    void stderr.write(`Interrupted: removing ${name}, which another Ctrl-C would leave\n`);
+  };
+  const release = context.io.onInterrupt(interrupt, { cleansUp: true });
+  try {
+    await withScratch(context, flags, name, (one) => work(one).finally(() => show('')), onLeft);
+  } catch (error) {
+    if (!(isStopped && error instanceof InterruptedIOException)) throw error;
+  } finally {
+    release();
+  }
+}
+
+function emptyReport(scratch: Scratch, flags: BenchFlags): Report {
+  const { rows, columns, valueSize, regions, distribution, callers, rate, compression } = flags;
+  const { durability = scratch.durability, time, seed } = flags;
+  const shape = { rows, columns, valueSize, regions, distribution };
+  const hardware = `${availableParallelism()} cores, ${Math.round(totalmem() / 2 ** 30)} GiB`;
+  return {
+    cellar: VERSION,
+    machine: `${cpus()[0]?.model.trim() ?? process.arch}, ${hardware}, ${process.platform}, Node ${process.version}`,
+    target: scratch.target,
+    sync: scratch.sync,
+    settings: { ...shape, callers, rate, durability, compression, time, seed },
+    results: [],
+    leftOut: [],
+  };
+}
+
+/** Loads the table and runs the chosen workloads. A result after a stop is incomplete. */
+async function* results(
+  env: Env,
+  flags: BenchFlags,
+  scratch: Scratch,
+  { isStopped, show }: Watcher,
+): AsyncGenerator<Result | LeftOut> {
+  const bench = benchOf(env, flags, scratch, isStopped);
+  const { driver } = bench;
+  let loaded = 0;
+  const loading = {
+    callers: 1,
+    ms: Infinity,
+    isStopped: () => isStopped() || loaded === flags.rows,
+    onPeriod: () => show(`load: ${Math.floor((100 * loaded) / flags.rows)}%`),
+  };
+  const load = (): Promise<number> =>
+    driver.load(loaded, (loaded = Math.min(flags.rows, loaded + driver.batchRows)));
+  yield { workload: 'load', unit: 'rows/s', ...(await measure(env, loading, load)) };
+  // Without it, a small table would be read from the memstore alone, and never be compressed.
+  if (!isStopped()) await scratch.store.admin.flush(scratch.table);
+  for (const [workload, prepare] of WORKLOADS) {
+    if (!flags.workloads.includes(workload) || isStopped()) continue;
+    const prepared = prepare(bench);
+    if (typeof prepared === 'string') {
+      yield { workload, reason: prepared };
+      continue;
+    }
+    const { unit, operation, audit } = prepared;
+    const { callers, rate } = unit === 'op/s' ? flags : { callers: 1, rate: undefined };
+    const timing = { callers, rate, isStopped, ms: 1000 * flags.time };
+    const warmUpMs = Math.min(WARM_UP_SHARE * timing.ms, WARM_UP_MS_MAX);
+    let seconds = 0;
+    const onPeriod = (period: Period): void =>
+      show(
+        `${workload}: ${(seconds += period.seconds).toFixed(1)} of ${flags.time} s, ${figure(period.rate)} ${unit}`,
+      );
+    try {
+      show(`${workload}: warming up`);
+      await measure(env, { ...timing, ms: warmUpMs }, operation);
+      const measured = await measure(env, { ...timing, onPeriod }, operation);
+      await audit?.();
+      yield { workload, unit, ...measured };
+    } catch (error) {
+      if (!(error instanceof UnsupportedOperationException)) throw error;
+      yield { workload, reason: error.message };
+    }
+  }
+}
+
+function benchOf(env: Env, flags: BenchFlags, scratch: Scratch, isStopped: () => boolean): Bench {
+  const { store, table: name } = scratch;
+  const table = store.table(name);
+  const shape = { ...flags, valueLength: flags.valueSize, isText: true } as const;
+  const copy = `${scratch.folder}/copy`;
+  let backUp: Bench['backUp'] =
+    flags.memory === true
+      ? 'the store is in memory'
+      : "it would leave files on the server's machine";
+  if (isOnHBase(store)) backUp = 'Apache HBase does not take Cellar backups';
+  if (store instanceof StoreConnection && flags.memory !== true) {
+    backUp = () =>
+      store.backups.create(copy, { standalone: true, isStopped }).then(() => env.fs.remove(copy));
+  }
+  // The counter and the accounts sort before the rows.
+  const exportTable = async (): Promise<number> => {
+    const { tables } = await exportTables(store, env, [name], copy, { prefix: 'user', isStopped });
+    await env.fs.remove(copy);
+    return tables[0]!.rows;
+  };
+  const driver = new Driver(tableStore(table, shape), shape, flags.seed);
+  return { driver, table, distribution: flags.distribution, exportTable, backUp };
+}
