@@ -34,6 +34,8 @@ const PREFIXED: readonly unknown[] = ['text', 'binary'];
 export interface ValueTest {
   readonly part: FieldPart;
   readonly filter: FilterSpec;
+  /** The values that pass the filter. */
+  readonly ranges: ByteRanges;
   /** Whether a row without the column passes. */
   readonly ifAbsent: boolean;
   /**
@@ -87,7 +89,7 @@ function testOf(part: FieldPart, name: string, operand: unknown): ValueTest | Va
     Buffer.from(toValueBytes(codec.encode(defined(value))));
   const within = (ranges: ByteRanges, keeps: ValueTest['keeps'] = null): ValueTest => {
     const ifAbsent = passesIfAbsent(ranges, field.defaultBytes);
-    return { part, filter: rangeFilter(column, ranges, ifAbsent), ifAbsent, keeps };
+    return { part, filter: rangeFilter(column, ranges, ifAbsent), ranges, ifAbsent, keeps };
   };
   const compared = shownTypeOf(type ?? 'custom');
   if (name === 'exists') {

@@ -11,6 +11,10 @@ import { StoreException, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
 import type { WatchEvent } from '../model/index.ts';
 import { KnownKeys } from './known_keys.ts';
+import type { WatchCondition } from './watch_condition.ts';
+import { rowsOfInterest, type WatchSource, type WatchedRows } from './watch_feed.ts';
+
+export type { WatchSource, WatchedRows };
 
 const PAGE_ROWS = 1000;
 const PAGE_BYTES = 2 * 1024 * 1024;
@@ -30,6 +34,8 @@ export interface RowWatch<T> {
   };
   /** The columns and the filter that select records: options that both `scan` and `get` take. */
   readonly read: ScanOptions;
+  /** Null for a watch without `where`. */
+  readonly condition: WatchCondition | null;
   /** Returns null if the row is no record. An error ends the watch. */
   decode(result: Result): T | null;
   /** Returns the `row` of an event. An error ends the watch if the row is a record. */
@@ -37,23 +43,6 @@ export interface RowWatch<T> {
 }
 
 type RowEvent<T> = WatchEvent<unknown, T>;
-
-/** The rows of a table from `start` up to `stop`, which is exclusive. Empty bytes are no bound. */
-export interface WatchedRows {
-  readonly table: string;
-  readonly start: Uint8Array;
-  readonly stop: Uint8Array;
-}
-
-/** The internal method that every connection has for a watch. */
-export interface WatchSource {
-  /**
-   * Yields the keys of rows that were written, once that is visible. The first batch, which may be
-   * empty, says that the feed is open. It ends as soon as it may have missed a write. The call
-   * itself throws if the connection is closed, or is one to Apache HBase.
-   */
-  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void>;
-}
 
 /**
  * Yields the records of a range in key order, then `ready`, then their changes. Changes of records
@@ -71,10 +60,16 @@ export async function* watchRows<T>(
 ): AsyncGenerator<RowEvent<T>, void, void> {
   const { start = NO_BYTES, stop = NO_BYTES } = watch.range;
   const rows = { table: watch.table, start, stop };
+  const source = db as PortableConnection & WatchSource;
+  const { condition } = watch;
   let hasYielded = false;
   let diskRetries = 0;
   while (!signal.aborted) {
-    const touched = (db as PortableConnection & WatchSource).touchedRows(rows, signal);
+    const known = new KnownKeys();
+    const touched =
+      condition === null
+        ? source.touchedRows(rows, signal)
+        : rowsOfInterest(source, rows, { condition, known }, signal);
     // A reader that has stopped reading never reaches the `finally`.
     const release = (): Promise<unknown> => touched.return().catch(() => undefined);
     const onAbort = (): void => void release();
@@ -83,7 +78,7 @@ export async function* watchRows<T>(
     // outage.
     let owesReset: boolean = hasYielded;
     try {
-      const pass = new Pass(db.table(watch.table), watch, rows, signal);
+      const pass = new Pass(db.table(watch.table), watch, rows, known, signal);
       for await (const events of pass.run(touched)) {
         if (owesReset && !signal.aborted) yield { kind: 'reset' };
         owesReset = false;
@@ -121,11 +116,18 @@ class Pass<T> {
   readonly #watch: RowWatch<T>;
   readonly #rows: WatchedRows;
   readonly #signal: AbortSignal;
-  readonly #known = new KnownKeys();
+  readonly #known: KnownKeys;
   /** The rows of one `getMany`: about a page, by the size of the last rows that were read. */
   #getRows = PAGE_ROWS / 10;
 
-  constructor(table: PortableTable, watch: RowWatch<T>, rows: WatchedRows, signal: AbortSignal) {
+  constructor(
+    table: PortableTable,
+    watch: RowWatch<T>,
+    rows: WatchedRows,
+    known: KnownKeys,
+    signal: AbortSignal,
+  ) {
+    this.#known = known;
     this.#table = table;
     this.#watch = watch;
     this.#rows = rows;
@@ -152,6 +154,7 @@ class Pass<T> {
       next = new Pending(touched.next());
       yield* this.#changesOf(step.value.filter((key) => compareBytes(key, reached) <= 0));
     }
+    this.#known.isComplete = true;
     yield [{ kind: 'ready' }];
     for (let step = await next.promise; step.done !== true; step = await touched.next()) {
       yield* this.#changesOf(step.value);

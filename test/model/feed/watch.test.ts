@@ -95,6 +95,8 @@ test.each(cases)("a watch's copy equals its table: %s, seed %i", async (way, see
   const watchers = [
     { more: {}, has: () => true },
     { more: { where: { q: { lt: 'b' } } }, has: (_, value) => value < 'b' },
+    { more: { where: { q: { prefix: 'b' } } }, has: (_, value) => value[0] === 'b' },
+    { more: { where: { q: { gte: 'a5' } } }, has: (_, value) => value >= 'a5' },
     { more: { start: 'r0900', stop: 'r2100' }, has: (key) => key >= 'r0900' && key < 'r2100' },
     { more: { row: 'r1001' }, has: (key) => key === 'r1001' },
   ].map(({ more, has }) => ({ has, copy: copyOf(db, more, pause) }));

@@ -3,6 +3,7 @@
  * lists, which are in commit order. Each key in a list names the last earlier list that had it, so
  * a watch skips the repeats of a hot row without a set of its own.
  */
+import { invariant } from '../../../io/index.ts';
 import type { KeyRange } from './range_index.ts';
 import type { WatchMemory } from './watch_memory.ts';
 
@@ -58,14 +59,17 @@ export class KeyLists {
   }
 
   release(list: KeyList): void {
+    invariant(list.holders > 0, 'a list that is released is held', list.number);
     this.#charge(-REFERENCE_BYTES);
     if (--list.holders > 0) return;
     this.#charge(-LIST_BYTES - REFERENCE_BYTES * list.rows.length);
     for (const row of list.rows) {
+      invariant(row.listCount > 0, 'a key counts the lists that have it', list.number);
       if (--row.listCount > 0) continue;
       this.#rows.delete(row.key);
       this.#charge(-KEY_BYTES - row.key.length);
     }
+    invariant(this.#rows.size > 0 === this.bytes > 0, 'only held keys take memory', this.bytes);
   }
 
   #addRow(key: string): Row {
@@ -105,6 +109,8 @@ export class Backlog {
 
   /** Adds the newest list, unless it adds no key to the next pass. */
   offer(list: KeyList): void {
+    const last = this.#nextPass.at(-1)?.number ?? 0;
+    invariant(list.number > last, 'lists are offered in commit order', list.number, last);
     const from = (this.#nextPass[0] ?? list).number;
     if (list.rows.some((_, i) => this.#isNew(list, i, from)))
       this.#nextPass.push(this.#lists.hold(list));

@@ -1,4 +1,5 @@
 /** One watch inside the store: its range, its unread keys and its waiting reader. */
+import { invariant } from '../../../io/index.ts';
 import { Backlog } from './key_lists.ts';
 import type { KeyList, KeyLists } from './key_lists.ts';
 import type { KeyRange } from './range_index.ts';
@@ -35,9 +36,10 @@ export class Watch implements KeyRange {
     return this.#backlog.first?.number ?? Infinity;
   }
 
-  /** Waits for the next written keys. Returns null once the watch has ended. Calls must not overlap. */
+  /** Waits for the next written keys. Returns null once the watch has ended. */
   async next(): Promise<Uint8Array[] | null> {
     const { line } = this.#deps;
+    invariant(this.#resolve === null, 'a watch has one waiting reader');
     if (this.#hasEnded) return null;
     if (this.#backlog.first !== undefined) {
       if (line.isEmpty) return this.#take();
@@ -48,6 +50,7 @@ export class Watch implements KeyRange {
 
   /** Takes note of a list that has a key in the range. */
   offer(list: KeyList): void {
+    invariant(!this.#hasEnded, 'a watch that has ended gets no keys');
     this.#backlog.offer(list);
     this.#deps.memory.behind.add(this);
     if (this.#resolve !== null) this.#deps.line.join(this);

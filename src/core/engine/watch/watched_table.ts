@@ -68,7 +68,7 @@ export class WatchedTable {
 
   /** Resets every watch. */
   reset(): void {
-    for (const watch of this.watches.all.slice()) watch.reset();
+    for (const watch of this.watches.all()) watch.reset();
   }
 
   #collect(keys: string[], buf: Uint8Array, at: number, length: number): void {
@@ -97,7 +97,7 @@ export class WatchedTable {
           if (Array.isArray(write)) this.#deliver(write);
           else await this.#deliverFile(write).finally(() => write.release());
         } catch (error) {
-          if (this.watches.all.length > 0)
+          if (this.watches.size > 0)
             logger.warn({ err: error }, 'failed to read the rows of a commit: resetting watches');
           this.reset();
         }
@@ -119,7 +119,7 @@ export class WatchedTable {
 
   async #deliverFile(file: WrittenFile): Promise<void> {
     const [first, last] = [mapKeyOf(file.firstRow), mapKeyOf(file.lastRow)];
-    if (!this.watches.all.some(({ start, stop }) => start <= last && first < stop)) return;
+    if (!this.watches.all().some(({ start, stop }) => start <= last && first < stop)) return;
     const keys: string[] = [];
     let cells = 0;
     await file.read((row) => {
@@ -143,6 +143,6 @@ export class WatchedTable {
       if (waitedMs < STEP_WAIT_MS) await env.timers.sleep(POLL_MS);
       else memory.shrinkTo(bytesMax);
     }
-    if (this.watches.all.length === 0) throw new Error('the watches of the table have ended');
+    if (this.watches.size === 0) throw new Error('the watches of the table have ended');
   }
 }

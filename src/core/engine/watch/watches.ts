@@ -37,7 +37,7 @@ export class Watches {
       onEnd: (isReset) => {
         if (isReset) this.#resets++;
         table.watches.delete(watch);
-        if (table.watches.all.length === 0) this.#tables.delete(name);
+        if (table.watches.size === 0) this.#tables.delete(name);
       },
     });
     table.watches.add(watch);
@@ -49,7 +49,7 @@ export class Watches {
   counters(): Record<string, number> {
     const tables = [...this.#tables.values()];
     return {
-      watches: tables.reduce((sum, { watches }) => sum + watches.all.length, 0),
+      watches: tables.reduce((sum, { watches }) => sum + watches.size, 0),
       watch_backlog_bytes: tables.reduce((sum, { lists }) => sum + lists.bytes, 0),
       watch_resets: this.#resets,
     };
@@ -62,7 +62,7 @@ export class Watches {
 
   /** Ends every watch at once, and resolves when no file is read for them. Never rejects. */
   async close(): Promise<void> {
-    const open = [...this.#tables.values()].flatMap(({ watches }) => watches.all);
+    const open = [...this.#tables.values()].flatMap(({ watches }) => watches.all());
     for (const watch of open) watch.close();
     await Promise.all(this.#deps.running);
   }

@@ -1,0 +1,199 @@
+/**
+ * One feed for the watches with a `where` that a connection has on one range. It reads the tested
+ * columns of each written row once, and passes the key only to the watches that the row concerns.
+ *
+ * The rows are kept in a chain of batches, in which each watch has a position. A watch is asked about
+ * a row only when it has handled all earlier keys, so it knows whether its reader has that record.
+ */
+import { mapKeyOf } from '../cell/index.ts';
+import { interruptible, invariant, nextTurn, realEnv, untilAborted } from '../../io/index.ts';
+import type { PortableConnection, PortableTable } from '../model/index.ts';
+import type { KnownKeys } from './known_keys.ts';
+import { WrittenRow, type WatchCondition } from './watch_condition.ts';
+
+const BATCH_ROWS = 256;
+/** A watch that is further behind is reset. A row takes about `ROW_BYTES` beside its contents. */
+const BEHIND_BYTES_MAX = 128 * 1024 * 1024;
+const MEMORY_SHARE = 1 / 8;
+const ROW_BYTES = 500;
+/** The work of one turn of the event loop, in tests of a row. A wake-up leads to a read. */
+const TURN_TESTS = 30_000;
+const WAKE_TESTS = 1000;
+
+/** The rows of a table from `start` up to `stop`, which is exclusive. Empty bytes are no bound. */
+export interface WatchedRows {
+  readonly table: string;
+  readonly start: Uint8Array;
+  readonly stop: Uint8Array;
+}
+
+/** The internal method that every connection has for a watch. */
+export interface WatchSource {
+  /**
+   * Yields the keys of rows that were written, once that is visible. The first batch, which may be
+   * empty, says that the feed is open. It ends as soon as it may have missed a write. The call
+   * itself throws if the connection is closed, or is one to Apache HBase.
+   */
+  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void>;
+}
+
+type Keys = AsyncGenerator<Uint8Array[], void, void>;
+
+/** A row concerns a watch if it matches the condition, or if the reader may have its record. */
+interface RowInterest {
+  readonly condition: WatchCondition;
+  readonly known: KnownKeys;
+}
+
+interface Batch {
+  readonly rows: readonly WrittenRow[];
+  /** The memory of all batches up to this one. */
+  readonly endBytes: number;
+  next: Batch | null;
+}
+
+interface Member extends RowInterest {
+  /** The last batch that it has passed; null once it is too far behind. */
+  position: Batch | null;
+  /** Set while it waits for keys. */
+  resolve: (() => void) | null;
+}
+
+/** The newest feeds of each connection, by their rows. */
+const FEEDS = new WeakMap<object, Map<string, SharedFeed>>();
+
+/** As `WatchSource#touchedRows`, but yields only the keys of the rows that are of interest. */
+export function rowsOfInterest(
+  db: PortableConnection & WatchSource,
+  rows: WatchedRows,
+  interest: RowInterest,
+  signal: AbortSignal,
+): Keys {
+  const feeds = FEEDS.get(db) ?? FEEDS.set(db, new Map()).get(db)!;
+  const name = JSON.stringify([rows.table, mapKeyOf(rows.start), mapKeyOf(rows.stop)]);
+  const stop = new AbortController();
+  // This checks the connection, and opens nothing until it is read.
+  const touched = db.touchedRows(rows, stop.signal);
+  return interruptible(signal, (stopped) => {
+    // A stalled feed has keys from before this watch, and may have ended without knowing it.
+    if (feeds.get(name)?.isStalled !== false) {
+      const feed = new SharedFeed(db.table(rows.table), touched, stop);
+      feeds.set(name, feed);
+      stop.signal.addEventListener('abort', () => feeds.get(name) === feed && feeds.delete(name));
+    }
+    return feeds.get(name)!.follow(interest, stopped);
+  });
+}
+
+class SharedFeed {
+  readonly #env = realEnv({ workersMax: 0 });
+  readonly #members = new Set<Member>();
+  /** Is aborted when the store's feed ends or fails, and when the last member leaves. */
+  readonly #stop: AbortController;
+  readonly #opened: Promise<unknown>;
+  readonly #ended: Promise<void>;
+  #columns: string[] | null = null;
+  #last: Batch = { rows: [], endBytes: 0, next: null };
+  /** Set while no member waits, so that further keys stay in the store. */
+  #resume: (() => void) | null = null;
+
+  constructor(table: PortableTable, touched: Keys, stop: AbortController) {
+    this.#stop = stop;
+    this.#opened = touched.next();
+    this.#ended = this.#opened.then(() => this.#run(table, touched));
+    void this.#ended.catch(() => undefined).then(() => stop.abort());
+    stop.signal.addEventListener('abort', () => {
+      this.#resume?.();
+      this.#members.forEach(wake);
+    });
+  }
+
+  get isStalled(): boolean {
+    return this.#resume !== null;
+  }
+
+  async *follow({ condition, known }: RowInterest, signal: AbortSignal): Keys {
+    const member: Member = { condition, known, position: this.#last, resolve: null };
+    this.#members.add(member);
+    this.#columns = null;
+    signal.addEventListener('abort', () => wake(member));
+    try {
+      await untilAborted(signal, () => this.#opened);
+      yield [];
+      while (!signal.aborted && member.position !== null) {
+        if (this.#stop.signal.aborted) return await this.#ended;
+        const keys = takeKeys(member);
+        if (keys.length > 0) yield keys;
+        else {
+          invariant(member.position === this.#last, 'a watch that waits has passed all rows');
+          this.#resume?.();
+          this.#resume = null;
+          await new Promise<void>((resolve) => (member.resolve = resolve));
+        }
+      }
+    } finally {
+      this.#members.delete(member);
+      this.#columns = null;
+      if (this.#members.size === 0) this.#stop.abort();
+    }
+  }
+
+  async #run(table: PortableTable, touched: Keys): Promise<void> {
+    for await (const all of touched) {
+      for (let at = 0; at < all.length && this.#members.size > 0; at += BATCH_ROWS) {
+        const keys = all.slice(at, at + BATCH_ROWS);
+        // A member that joins during this read needs none of it: its own first read is later.
+        this.#columns ??= [
+          ...new Set([...this.#members].flatMap(({ condition }) => condition.columns)),
+        ];
+        const results = await table.getMany(keys, { columns: this.#columns });
+        await this.#append(keys.map((key, i) => new WrittenRow(key, results[i] ?? null)));
+        if (this.#members.size > 0 && [...this.#members].every(({ resolve }) => resolve === null))
+          await new Promise<void>((resolve) => (this.#resume = resolve));
+      }
+    }
+  }
+
+  /** Adds a batch, and wakes the waiting members that it concerns. */
+  async #append(rows: readonly WrittenRow[]): Promise<void> {
+    const before = this.#last;
+    const endBytes = rows.reduce(
+      (sum, { key, result }) => sum + ROW_BYTES + key.length + (result?.byteLength ?? 0),
+      before.endBytes,
+    );
+    this.#last = before.next = { rows, endBytes, next: null };
+    const bytesMax = Math.min(BEHIND_BYTES_MAX, MEMORY_SHARE * (this.#env.memoryBytes ?? Infinity));
+    let tests = 0;
+    for (const member of this.#members) {
+      if (member.resolve === null || member.position !== before) {
+        if (before.endBytes - (member.position?.endBytes ?? 0) > bytesMax) member.position = null;
+      } else if (rows.some((row) => concerns(member, row))) {
+        wake(member);
+        tests += WAKE_TESTS;
+      } else member.position = this.#last;
+      if ((tests += rows.length) < TURN_TESTS) continue;
+      tests = 0;
+      await nextTurn(this.#env.timers);
+    }
+  }
+}
+
+const concerns = ({ known, condition }: Member, row: WrittenRow): boolean =>
+  known.mayHave(row.key) || condition.mayMatch(row);
+
+function wake(member: Member): void {
+  member.resolve?.();
+  member.resolve = null;
+}
+
+/** Moves a member past the next rows, and returns the distinct keys of those that concern it. */
+function takeKeys(member: Member): Uint8Array[] {
+  const keys = new Set<string>();
+  for (
+    let batch;
+    keys.size < BATCH_ROWS && (batch = member.position!.next);
+    member.position = batch
+  )
+    for (const row of batch.rows) if (concerns(member, row)) keys.add(row.key);
+  return Array.from(keys, (key) => Buffer.from(key, 'latin1'));
+}
