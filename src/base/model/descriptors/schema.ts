@@ -61,6 +61,8 @@ export interface FamilySettings {
   /** Cells with an earlier timestamp have expired under a shorter TTL. Only in indexed tables. */
   readonly expiredBeforeMs?: number | undefined;
   readonly keepDeletedCells: KeepDeletedCells;
+  /** Only a major compaction may drop a delete marker that hides anything. Set in declared tables. */
+  readonly keepsMarkers?: boolean;
   readonly newVersionBehavior: boolean;
   /** The state of the index whose entries it holds. */
   readonly index?: IndexState | undefined;

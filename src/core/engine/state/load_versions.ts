@@ -8,7 +8,12 @@ import type {
   SchemaVersion,
   TableRecord,
 } from '../../../storage/manifest/index.ts';
-import { familySettings, tableSettings, withTableDefaults } from '../../../base/model/index.ts';
+import {
+  familySettings,
+  readSavedTypes,
+  tableSettings,
+  withTableDefaults,
+} from '../../../base/model/index.ts';
 import { Region, RegionVersion, Store } from '../../../storage/region/index.ts';
 import type { Settings } from '../options.ts';
 import { liveRecords } from './store_files.ts';
@@ -50,10 +55,11 @@ export function descriptorOf(
 
 /** Returns the families of a descriptor in byte order of their names, as a schema keeps them. */
 export function familiesOf({ schema, familyIds }: SchemaVersion): FamilyState[] {
+  const keepsMarkers = readSavedTypes(schema).isDeclared;
   return schema.families.map((family) => {
     const id = familyIds[family.name];
     invariant(id !== undefined, `family ${family.name} of ${schema.name} has an id`);
-    return { id, settings: familySettings(family) };
+    return { id, settings: { ...familySettings(family), keepsMarkers } };
   });
 }
 

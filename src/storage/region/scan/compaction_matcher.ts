@@ -6,7 +6,14 @@
  * Where HBase seeks to the next column, this matcher rejects each cell in turn, so that all of them
  * reach the history file.
  */
-import { KeptKey, TIMESTAMP_SIZE, TYPE_PUT, isLess, u32 } from '../../../base/cell/index.ts';
+import {
+  KeptKey,
+  TIMESTAMP_SIZE,
+  TYPE_DELETE_COLUMN,
+  TYPE_PUT,
+  isLess,
+  u32,
+} from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
 import type { FamilySettings } from '../../../base/model/index.ts';
 import { COLUMN_DELETED, DeleteTracker, NOT_DELETED } from './delete_tracker.ts';
@@ -64,6 +71,8 @@ export class CompactionMatcher {
    * The rest of the column is dropped. Never set for the empty qualifier, which has family markers.
    */
   #dropsColumn = false;
+  /** A marker that was kept hides the rest of the column. */
+  #isColumnDeleted = false;
   #lastHigh = 0;
   #lastLow = 0;
   #lastType = -1;
@@ -97,6 +106,22 @@ export class CompactionMatcher {
     // Whether a put counts depends on markers and puts in other files too. HBase: IncludeAllCompactionQueryMatcher.
     if (this.#newVersions !== null && this.#spec.kind !== 'major') return true;
     this.#enter(cell);
+    const isKept = this.#matches(cell);
+    return (this.#spec.settings.keepsMarkers === true && this.#isNeededMarker(cell)) || isKept;
+  }
+
+  /**
+   * HBase drops a marker beneath surplus versions, and one that has expired. The value that it hides
+   * in another file then returns, once those versions expire or the family keeps more or for longer.
+   */
+  #isNeededMarker({ block, timestampAt, qualifierLength }: CellView): boolean {
+    const type = block[timestampAt + TIMESTAMP_SIZE];
+    if (type === TYPE_PUT || this.#spec.kind === 'major' || this.#isColumnDeleted) return false;
+    this.#isColumnDeleted = type === TYPE_DELETE_COLUMN && qualifierLength > 0;
+    return true;
+  }
+
+  #matches(cell: CellView): boolean {
     if (this.#dropsColumn) {
       if (this.#sparesMarker(cell)) return true;
       // NEW_VERSION_BEHAVIOR counts versions in write order, so a cell above the read point may be
@@ -169,7 +194,7 @@ export class CompactionMatcher {
     this.#column.set(cell);
     this.#count = 0;
     this.#lastType = -1;
-    this.#dropsColumn = false;
+    this.#dropsColumn = this.#isColumnDeleted = false;
     this.#deletes.nextColumn();
     this.#newVersions?.nextColumn();
   }
