@@ -1,4 +1,4 @@
-/** The packed library in Next, Vite and y-leveldb. Needs a build and the npm registry. */
+/** The packed library in Next, Vite, y-leveldb, express-session and Keyv. Needs a build and npm. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,13 +7,18 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { ROOT } from '../../support/pages.ts';
+import { ROOT, textOf } from '../../support/pages.ts';
 
 const FRAMEWORKS = {
+  '@keyv/test-suite': '2.1.2',
+  express: '5.3.0',
+  'express-session': '1.19.0',
+  keyv: '5.6.0',
   next: '16.5.3',
   react: '19.3.1',
   'react-dom': '19.3.1',
   vite: '8.4.6',
+  vitest: '4.1.12',
   'y-leveldb': '0.2.0',
   yjs: '13.6.33',
 };
@@ -197,4 +202,83 @@ test('y-leveldb loads a document of 14 MiB that was written edit by edit', async
       stderr: '',
     });
   }
+});
+
+test('the example for express-session keeps, renews, ends and destroys sessions', async () => {
+  write('session_store.mjs', textOf('examples/session_store.mjs'));
+  write(
+    'sessions.mjs',
+    `import { once } from 'node:events';
+    import { setTimeout as sleep } from 'node:timers/promises';
+    import { open } from 'cellardb';
+    import express from 'express';
+    import session from 'express-session';
+    import { openSessionStore } from './session_store.mjs';
+    const db = await open('sessions');
+    const store = await openSessionStore(db);
+    const options = { secret: 's', resave: false, saveUninitialized: false, cookie: { maxAge: 4000 } };
+    const server = express()
+      .use(session({ store, ...options }))
+      .get('/in', (request, response) => response.json((request.session.user = 'ada')))
+      .get('/who', (request, response) => response.json(request.session.user ?? null))
+      .get('/out', (request, response) => request.session.destroy(() => response.json('out')))
+      .get('/slow', (request, response) => server.once('go', () => response.json('slow')).emit('slow'))
+      .listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const get = (route, cookie = '') =>
+      fetch('http://127.0.0.1:' + server.address().port + route, { headers: { cookie } });
+    const signIn = async () => {
+      const response = await get('/in');
+      await response.json();
+      return response.headers.get('set-cookie').split(';')[0];
+    };
+    const who = async (cookie) => (await get('/who', cookie)).json();
+    const [active, idle, leaving] = [await signIn(), await signIn(), await signIn()];
+    const seen = { stranger: await who(), signedIn: await who(leaving) };
+    const slow = get('/slow', leaving).then((response) => response.json());
+    await once(server, 'slow');
+    await (await get('/out', leaving)).json();
+    server.emit('go');
+    await slow;
+    seen.signedOut = await who(leaving);
+    for (let i = 0; i < 10; i++) await sleep(500).then(() => who(active));
+    Object.assign(seen, { active: await who(active), idle: await who(idle) });
+    console.log(JSON.stringify({ ...seen, rows: await db.table('sessions').count() }));
+    server.close();
+    await db.close();`,
+  );
+  const { stdout, stderr } = await run(process.execPath, ['sessions.mjs']);
+  expect([JSON.parse(stdout), stderr]).toEqual([
+    { stranger: null, signedIn: 'ada', signedOut: null, active: 'ada', idle: null, rows: 1 },
+    '',
+  ]);
+});
+
+test("the example for Keyv passes Keyv's test suite", async () => {
+  write('keyv_store.mjs', textOf('examples/keyv_store.mjs'));
+  write(
+    'keyv.test.mjs',
+    `import keyvTestSuite from '@keyv/test-suite';
+    import { open } from 'cellardb';
+    import Keyv from 'keyv';
+    import * as test from 'vitest';
+    import { KeyvStore, declareKeyvTable } from './keyv_store.mjs';
+    const db = await open('keyv');
+    const table = await declareKeyvTable(db);
+    test.afterAll(() => db.close());
+    keyvTestSuite(test, Keyv, () => new KeyvStore(table));
+    test.it('the table knows the deadline, and a store without a namespace clears it', async () => {
+      const keyv = new Keyv({ store: new KeyvStore(table), namespace: 'n' });
+      await keyv.set('a', 1, 60_000);
+      test.expect(await table.deadline('n:a')).toBeCloseTo(Date.now() + 60_000, -4);
+      await keyv.set('a', 1);
+      test.expect(await table.deadline('n:a')).toBe(Infinity);
+      await new KeyvStore(table).clear();
+      test.expect(await table.count()).toBe(0);
+    });`,
+  );
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'keyv.test.mjs', '--reporter=json'];
+  const report = JSON.parse((await run(process.execPath, vitest)).stdout);
+  expect(report).toMatchObject({ success: true, numFailedTests: 0, numPendingTests: 0 });
+  expect(report.numPassedTests).toBeGreaterThan(35);
 });
