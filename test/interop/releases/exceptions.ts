@@ -42,6 +42,17 @@ interface Correction {
 
 export const CORRECTIONS: readonly Correction[] = [
   {
+    result: 'In a declared table, a removed value no longer returns after a flush.',
+    edits: [
+      {
+        was: "await table.delete('deleted', { ts });",
+        now: "$& await table.put('live', { user: 'cy' });",
+      },
+      { was: "get('deleted')).toEqual({ user: 'ada' })", now: "get('deleted')).toEqual(null)" },
+      { was: "expiry === 'value' ? { user: 'deleted' } : null", now: 'null' },
+    ].map((edit) => ({ releases: ['0.6.0'], file: '/client/record_expiry.test.ts', ...edit })),
+  },
+  {
     result: "scan --typed writes a record's deadline.",
     edits: [
       {

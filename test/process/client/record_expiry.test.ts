@@ -31,9 +31,10 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
       [Symbol.asyncDispose]: () => dropAll(db, name).finally(close),
     };
   }
+  const isHBase = backend.name === 'Apache HBase';
   const kinds = backend.name === 'Cellar server, native' ? [] : [{ byUser: { on: ['user'] } }];
 
-  test('without an index, a longer ttl uncovers a value whose delete has expired', async () => {
+  test('only on Apache HBase, a longer ttl uncovers a value whose delete has expired', async () => {
     await using store = await start();
     const plain = { fields: { user: text }, expiry: 'value' };
     const table = await store.declare(plain);
@@ -42,8 +43,9 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
     await table.put('live', { user: 'bo' });
     await store.declare({ ...plain, ...LONG });
     await table.delete('deleted', { ts });
+    await table.put('live', { user: 'cy' });
     await store.declare({ ...plain, ttl: Infinity });
-    expect(await table.get('deleted')).toEqual({ user: 'ada' });
+    expect(await table.get('deleted')).toEqual(isHBase ? { user: 'ada' } : null);
   });
 
   test.for(['value', 'record'])(
@@ -56,7 +58,7 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
       await table.delete('a', { columns: ['user'] });
       for (const user of ['bo', 'cy']) await sleep(5).then(() => table.put('a', { user }, SHORT));
       await store.flush();
-      const left = expiry === 'value' ? { user: 'deleted' } : null;
+      const left = expiry === 'value' && isHBase ? { user: 'deleted' } : null;
       await until(async () => expect(await table.get('a')).toEqual(left));
     },
   );
