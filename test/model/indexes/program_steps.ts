@@ -10,22 +10,24 @@ import { chooseQuery, compareAll, compareQuery, compareRecords, withoutZip } fro
 /** Ends the wait for a watch that has missed a change. */
 const WATCH_TIMEOUT_MS = 20_000;
 
-export async function write(p: Program) {
+const typesOf = async ({ db, name }: Program) =>
+  (await db.admin.describeTable(name)).attributes.CELLAR_TYPES;
+
+export function write(p: Program) {
   const { table, shape } = p.r.pick(...p.handles);
-  const typesNow = async () => (await p.db.admin.describeTable(p.name)).attributes.CELLAR_TYPES;
-  const before = shape.isQuiet && (await typesNow());
-  await p.write(table, p.operation(shape));
-  if (shape.isQuiet) assert.equal(await typesNow(), before);
+  return p.write(table, p.operation(shape));
 }
 
 /** Each process has rows of its own, so only the winner of a unique value is left open. */
 export async function burst(
   p: Program,
-  meanwhile: () => Promise<unknown> = async () => undefined,
+  meanwhile?: () => Promise<unknown>,
   { mayLoseReplies = false, indexes = p.indexes } = {},
 ) {
   const { r } = p;
   const hot = r.oneIn(3);
+  const isQuiet = meanwhile === undefined && p.handles.every(({ shape }) => shape.isQuiet);
+  const types = isQuiet && (await typesOf(p));
   const calls = p.handles.flatMap(({ table, shape }, i) => {
     const rows = ROWS.filter((_, at) => at % 2 === i).slice(0, hot ? 1 : undefined);
     let operations = r.list(12, () => p.operation(shape, rows));
@@ -37,8 +39,9 @@ export async function burst(
   });
   const [codes] = await Promise.all([
     Promise.all(calls.map(async ([, code]) => code)),
-    meanwhile(),
+    meanwhile?.(),
   ]);
+  if (isQuiet) assert.equal(await typesOf(p), types);
   for (const [i, [operation]] of calls.entries()) {
     if (codes[i] === DUPLICATE && indexes.some((name) => INDEXES[name].unique)) continue;
     assert.equal(codes[i], p.model.apply(operation) ? null : NOT_FOUND);
