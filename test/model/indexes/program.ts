@@ -75,15 +75,15 @@ export class Program {
     this.setting = setting;
     const [expiry, versions] = [r.pick('value', 'value', 'record'), r.pick(1, 3)];
     this.model.isWhole = (setting.expiry ?? expiry) === 'record';
-    this.model.ttl = r.pick(Infinity, Infinity, ...TTLS);
+    const isLasting = (this.hasLastingOlder = r.oneIn(2));
+    // Beside such a version, the table begins as one in which `zip` can hide no record.
+    this.model.ttl = isLasting && !this.model.isWhole ? Infinity : r.pick(Infinity, Infinity, ...TTLS);
     if (!this.model.isWhole) this.model.versions = versions;
     this.#options = this.model.isWhole ? { expiry: 'record' } : { versions };
-    this.#required = r.pick([], [], ['a'], ['a'], ['note', 'b']);
+    this.#required = r.pick(['a'], ['note', 'b'], ...(isLasting ? [] : [[], [], []]));
     this.#hasMaps = !r.oneIn(3);
-    this.versions = [r.pick(1, 1, 2, 3), r.pick(1, 1, 3)];
+    this.versions = isLasting ? [r.pick(2, 3, 3, 3), 1] : [r.pick(1, 1, 2, 3), r.pick(1, 1, 3)];
     this.indexes = Object.keys(INDEXES).filter(() => r.oneIn(2));
-    this.hasLastingOlder = r.oneIn(2);
-    if (this.hasLastingOlder) this.versions.splice(0, 2, r.pick(2, 3, 3), 1);
     this.log.push(this.model.isWhole ? 'expiry by record' : 'expiry by value');
   }
 

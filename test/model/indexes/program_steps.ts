@@ -309,6 +309,7 @@ export async function retime(p: Program) {
   await settleExpired(p);
   // With `expiry: 'record'`, handles that were already open are outside the rule.
   if (p.model.isWhole) await p.attach();
+  else if (p.hasLastingOlder) await p.start(0);
   await compareAll(p);
 }
 

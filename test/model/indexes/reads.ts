@@ -21,12 +21,15 @@ export function withoutZip({ columns }: Shape) {
 export async function compareRecords(read, expected, shape: Shape, { select } = {}) {
   const needsZip = shape.required.includes('zip') && select === undefined;
   const lacking = expected.find(({ values }) => needsZip && !('zip' in values));
-  if (lacking === undefined) return assert.deepEqual(plain(await read({})), expected);
+  // Any other error, such as the conflict of a transaction, is the caller's.
+  const whole = read({}).then(plain, (error) =>
+    error instanceof RangeError ? error.message.split(':')[0] : Promise.reject(error),
+  );
+  if (lacking === undefined) return assert.deepEqual(await whole, expected);
   const { options, narrow } = withoutZip(shape);
   const name = encodeURI(lacking.row).replaceAll('%', '\\x');
-  const isLack = (error) =>
-    error instanceof RangeError && error.message.includes(`'${name}' lacks the required field zip`);
-  const [found] = await Promise.all([read(options), assert.rejects(read({}), isLack)]);
+  const [found, message] = await Promise.all([read(options), whole]);
+  assert.equal(message, `Record '${name}' lacks the required field zip`);
   assert.deepEqual(
     plain(found),
     expected.map(({ row, values }) => ({ row, values: narrow(values) })),
