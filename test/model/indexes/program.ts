@@ -77,7 +77,8 @@ export class Program {
     this.model.isWhole = (setting.expiry ?? expiry) === 'record';
     const isLasting = (this.hasLastingOlder = r.oneIn(2));
     // Beside such a version, the table begins as one in which `zip` can hide no record.
-    this.model.ttl = isLasting && !this.model.isWhole ? Infinity : r.pick(Infinity, Infinity, ...TTLS);
+    this.model.ttl =
+      isLasting && !this.model.isWhole ? Infinity : r.pick(Infinity, Infinity, ...TTLS);
     if (!this.model.isWhole) this.model.versions = versions;
     this.#options = this.model.isWhole ? { expiry: 'record' } : { versions };
     this.#required = r.pick(['a'], ['note', 'b'], ...(isLasting ? [] : [[], [], []]));

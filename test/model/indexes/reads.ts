@@ -22,9 +22,10 @@ export async function compareRecords(read, expected, shape: Shape, { select } = 
   const needsZip = shape.required.includes('zip') && select === undefined;
   const lacking = expected.find(({ values }) => needsZip && !('zip' in values));
   // Any other error, such as the conflict of a transaction, is the caller's.
-  const whole = read({}).then(plain, (error) =>
-    error instanceof RangeError ? error.message.split(':')[0] : Promise.reject(error),
-  );
+  const whole = read({}).then(plain, (error) => {
+    if (error instanceof RangeError) return error.message.split(':')[0];
+    throw error;
+  });
   if (lacking === undefined) return assert.deepEqual(await whole, expected);
   const { options, narrow } = withoutZip(shape);
   const name = encodeURI(lacking.row).replaceAll('%', '\\x');
