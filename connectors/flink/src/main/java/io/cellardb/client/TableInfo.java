@@ -8,8 +8,8 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 
-/** The families of a table, and the id of the server that holds it. */
-public record TableInfo(String serverId, List<String> families) {
+/** The id of a table's server, its families but for those of indexes, and its declaration. */
+public record TableInfo(String serverId, List<String> families, Declaration declaration) {
   /**
    * Describes a table. Throws {@link CellarException} if it is missing, disabled or read-only, or
    * lacks one of the {@code needed} families.
@@ -21,6 +21,9 @@ public record TableInfo(String serverId, List<String> families) {
     for (JsonElement family : answer.getAsJsonArray("families")) {
       families.add(family.getAsJsonObject().get("name").getAsString());
     }
+    JsonObject attributes = answer.getAsJsonObject("attributes");
+    Declaration declaration = Declaration.parse(attributes.get("CELLAR_TYPES"), families);
+    declaration.indexes().forEach(index -> families.remove(index.family()));
     String what = "Cannot write to table " + table + " on " + server.address() + ": ";
     for (String family : needed) {
       if (!families.contains(family)) {
@@ -31,10 +34,10 @@ public record TableInfo(String serverId, List<String> families) {
     if (!answer.get("enabled").getAsBoolean()) {
       throw new CellarException("TABLE_DISABLED", false, what + "it is disabled", null);
     }
-    JsonElement readOnly = answer.getAsJsonObject("attributes").get("READONLY");
+    JsonElement readOnly = attributes.get("READONLY");
     if (readOnly != null && Boolean.parseBoolean(readOnly.getAsString())) {
       throw new CellarException("TABLE_READ_ONLY", false, what + "it is read-only", null);
     }
-    return new TableInfo(answer.get("server_id").getAsString(), List.copyOf(families));
+    return new TableInfo(answer.get("server_id").getAsString(), List.copyOf(families), declaration);
   }
 }

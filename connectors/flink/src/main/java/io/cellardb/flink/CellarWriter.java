@@ -73,7 +73,9 @@ final class CellarWriter<T>
             context.getTaskInfo().getNumberOfParallelSubtasks());
     String name = context.getJobInfo().getJobName();
     jobName = name.substring(0, Math.min(name.length(), JOB_NAME_LENGTH_MAX));
-    recovery = new Recovery(settings, subtask, context.getRestoredCheckpointId().orElse(0), states);
+    recovery =
+        new Recovery(
+            settings, serializer, subtask, context.getRestoredCheckpointId().orElse(0), states);
     shards = openShards(states);
     watchdog = new Watchdog(settings);
     open = new Transaction[shards.routeCount()];

@@ -35,6 +35,14 @@ public interface Mutations {
       return deleteColumn(Values.of(family), Values.of(qualifier));
     }
 
+    /**
+     * Deletes a column for which the row's put has no value. Unlike {@link #deleteColumn}, it is
+     * allowed in an append-only stream over several servers.
+     */
+    default Row putNull(byte[] family, byte[] qualifier) {
+      return deleteColumn(family, qualifier);
+    }
+
     Row deleteFamily(String family);
 
     /** Deletes the row from all families that the table had when the task started. */

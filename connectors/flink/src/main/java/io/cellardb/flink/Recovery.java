@@ -25,6 +25,7 @@ final class Recovery {
   private static final Logger LOG = LoggerFactory.getLogger(Recovery.class);
 
   private final SinkSettings settings;
+  private final CellarSerializer<?> serializer;
   private final Subtask subtask;
   private final long restoredCheckpoint;
   private final List<WriterState> states;
@@ -44,10 +45,12 @@ final class Recovery {
   /** {@code restoredCheckpoint} is 0 for a job that starts without state. */
   Recovery(
       SinkSettings settings,
+      CellarSerializer<?> serializer,
       Subtask subtask,
       long restoredCheckpoint,
       Collection<WriterState> restored) {
     this.settings = settings;
+    this.serializer = serializer;
     this.subtask = subtask;
     this.restoredCheckpoint = restoredCheckpoint;
     lastCheckpoint = restoredCheckpoint;
@@ -59,6 +62,7 @@ final class Recovery {
   /** Joins the run on a server, in one attempt, which may be repeated. */
   Shard open(Server server) throws IOException {
     TableInfo table = TableInfo.ofWritable(server, settings.table(), settings.families());
+    serializer.open(table);
     if (!settings.exactlyOnce() && states.isEmpty()) {
       return new Shard(server, table, null, 0);
     }

@@ -54,6 +54,12 @@ final class RowEncoder implements Mutations.Row {
   }
 
   @Override
+  public Mutations.Row putNull(byte[] family, byte[] qualifier) {
+    transaction.buffer().deleteColumn(key, family, qualifier, timestamp);
+    return this;
+  }
+
+  @Override
   public Mutations.Row deleteFamily(String family) {
     bufferForDelete().deleteFamily(key, Values.of(family), timestamp);
     return this;

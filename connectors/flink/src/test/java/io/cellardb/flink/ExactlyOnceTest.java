@@ -12,6 +12,7 @@ import io.cellardb.testing.FaultProxy.Fault;
 import io.cellardb.testing.Jobs;
 import io.cellardb.testing.Probe;
 import io.cellardb.testing.Probe.Failure;
+import io.cellardb.testing.ScriptedStore;
 import io.cellardb.testing.TestServer;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -88,6 +89,86 @@ class ExactlyOnceTest {
     }
     run(resuming(), 1, Failure.NONE, sink(FIRST.url()));
     assertEachRecordOnce();
+  }
+
+  @Test
+  void indexesEqualAScanAfterKillsAndARescale() throws Exception {
+    FIRST.declare(table);
+    assertThatThrownBy(() -> run(resuming(), 2, Failure.WITHIN_CHECKPOINT, orders(FIRST.url())))
+        .hasStackTraceContaining("injected failure");
+    assertThat(FIRST.labels("PREPARED", table)).isNotEmpty();
+    try (FaultProxy proxy = new FaultProxy(FIRST)) {
+      proxy.inject("prepare", 4, Fault.KILL_AFTER).inject("commit", 9, Fault.KILL_BEFORE);
+      Configuration config = resuming();
+      config.setString("restart-strategy.fixed-delay.attempts", "8");
+      run(config, 3, Failure.NONE, orders(TestServer.url("", proxy.host())));
+      assertThat(proxy.pendingFaults()).isEmpty();
+    }
+    Map<String, List<String>> records = FIRST.records(table);
+    List<String> scan = records.get("scan");
+    assertThat(Jobs.recordsOf(scan.stream().filter(one -> !one.startsWith("hot")).toList()))
+        .isEqualTo(Jobs.ALL_RECORDS);
+    assertThat(scan).hasSizeGreaterThan(Jobs.RECORDS);
+    assertThat(records.get("byStatus")).containsExactlyInAnyOrderElementsOf(scan);
+    assertThat(records.get("byOwner")).containsExactlyInAnyOrderElementsOf(scan);
+    assertThat(FIRST.labels("PREPARED", table)).isEmpty();
+  }
+
+  /** Writes a row for each record, and updates or deletes one of a few that all subtasks share. */
+  private CellarSinkBuilder<String> orders(String url) {
+    return sink(url)
+        .setSerializer(
+            (key, out) -> {
+              int n = Integer.parseInt(key.split("/")[0]);
+              for (String row : List.of(key, "hot" + n % 41)) {
+                out.row(row)
+                    .put("d", "status", Values.of(n % 3 == 0 ? "paid" : "open"))
+                    .put("d", "owner", Values.of("u" + n % 7))
+                    .put("d", "total", Values.of(n));
+              }
+              if (n % 5 == 0) {
+                out.row("hot" + n % 37).delete();
+              }
+            });
+  }
+
+  @Test
+  void startsAgainAfterItsLabelsHaveExpired() throws Exception {
+    TestServer server = TestServer.over(ScriptedStore.newFolder());
+    try {
+      server.declare(table);
+      String url = server.url();
+      assertThatThrownBy(() -> run(resuming(), 1, Failure.BETWEEN_CHECKPOINTS, sink(url)))
+          .hasStackTraceContaining("injected failure");
+      assertThat(server.rest()).isPositive();
+      run(resuming(), 1, Failure.NONE, sink(url));
+      assertThat(Jobs.recordsOf(server.scan(table).keySet())).isEqualTo(Jobs.ALL_RECORDS);
+      assertThatThrownBy(() -> run(Jobs.checkpointing(0), 1, Failure.NONE, sink(url)))
+          .hasStackTraceContaining("would be written twice");
+      server.rest();
+      run(Jobs.checkpointing(0), 1, Failure.NONE, sink(url));
+      assertThat(server.scan(table)).hasSize(2 * Jobs.RECORDS);
+    } finally {
+      server.kill();
+    }
+  }
+
+  @Test
+  void aRolledBackCheckpointIsRefusedAfterItsLabelHasExpired() throws Exception {
+    TestServer server = TestServer.over(ScriptedStore.newFolder());
+    try (FaultProxy proxy = new FaultProxy(server).inject("commit", 3, Fault.FAIL_BEFORE)) {
+      server.declare(table);
+      assertThatThrownBy(
+              () -> run(resuming(), 1, Failure.NONE, sink(TestServer.url("", proxy.host()))))
+          .hasStackTraceContaining("`cellar txn commit ");
+      String label = server.labels("PREPARED", table).get(0);
+      server.api().post("/api/transaction/rollback", Map.of("label", label));
+      assertThat(server.rest()).isPositive();
+      assertThatThrownBy(() -> run(resuming(), 1, Failure.NONE, sink(server.url())))
+          .hasStackTraceContaining("Cannot commit transaction " + label);
+    } finally {
+      server.kill();
+    }
   }
 
   @ParameterizedTest

@@ -102,7 +102,12 @@ class RecoveryTest {
   }
 
   private Recovery recovery(SinkSettings settings, long checkpoint, List<WriterState> states) {
-    return new Recovery(settings, new Recovery.Subtask(table, "sink", 0, 1), checkpoint, states);
+    return new Recovery(
+        settings,
+        (record, out) -> {},
+        new Recovery.Subtask(table, "sink", 0, 1),
+        checkpoint,
+        states);
   }
 
   private SinkSettings settings(String url, String prefix) {

@@ -81,6 +81,21 @@ public final class TestServer {
     return GSON.fromJson(ask("scan " + table), new TypeToken<Map<String, Map<String, Cell>>>() {});
   }
 
+  /** Declares the fields status, owner and total, and the indexes byStatus and byOwner. */
+  public void declare(String table) {
+    ask("declare " + table);
+  }
+
+  /** Returns the records of a declared table, as a scan and as each index yields them. */
+  public Map<String, List<String>> records(String table) {
+    return GSON.fromJson(ask("records " + table), new TypeToken<Map<String, List<String>>>() {});
+  }
+
+  /** Expires all decided labels, as a long rest does. Returns how many have expired so far. */
+  public int rest() {
+    return Integer.parseInt(ask("rest"));
+  }
+
   public List<String> labels(String state, String prefix) throws IOException {
     List<String> labels = new ArrayList<>();
     api()
