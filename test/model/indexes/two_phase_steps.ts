@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { INDEXES, TTLS, VALUES, fieldsOf } from './declarations.ts';
 import { ALL_ROWS } from './model.ts';
-import { ROWS, type Program } from './program.ts';
+import { ROWS, codeOf, type Program } from './program.ts';
 import { batch, burst, expire, kill, retime, toggle, transact } from './program_steps.ts';
 import { compareAll } from './reads.ts';
 import { flush, rebuild, region } from './tool_steps.ts';
@@ -136,7 +136,10 @@ async function decide(p: Program, { label, writes }) {
   p.log.push('(commit)');
   const commit = () => p.db.transactions.commit({ label });
   const apply = () => writes.forEach((one) => p.model.apply(one));
-  if (!r.oneIn(12)) return commit().then(apply);
+  if (!r.oneIn(12)) {
+    assert.equal(await codeOf(commit()), null, 'a prepared transaction always commits');
+    return apply();
+  }
   const isAcknowledged = await killAmid(p, commit());
   const state = await stateOf(p, label);
   assert.ok(state === 'COMMITTED' || (state === 'PREPARED' && !isAcknowledged), state);
