@@ -88,12 +88,12 @@ async function measure(
   });
   await Promise.all([...Array.from({ length: writers }, writer), release()]);
   const perSecond = Math.round((count - before) / seconds);
-  const { syncs, records } = log.metrics;
+  const { batches, records } = log.metrics;
   await log.close();
   await env.fs.remove(dir);
   const thread = blockingSync ? '' : ', never blocking the thread';
   const title = `\`${DURABILITIES.get(durability)}\`, ${writers} at a time${thread}`;
-  return [title, ...[perSecond, longestMs, records / syncs].map(formatFigure)];
+  return [title, ...[perSecond, longestMs, records / batches].map(formatFigure)];
 }
 
 const DURABILITIES: ReadonlyMap<number, string> = new Map([

@@ -87,7 +87,7 @@ async function main(): Promise<void> {
     );
     tables.push(
       markdown(
-        ['group commit of the WAL', 'records/s', 'longest wait (ms)', 'records a sync'],
+        ['group commit of the WAL', 'records/s', 'longest wait (ms)', 'records a write'],
         commits,
       ),
     );

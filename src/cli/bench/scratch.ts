@@ -2,12 +2,12 @@
 import { tmpdir } from 'node:os';
 import { isOnHBase } from '../../base/model/index.ts';
 import { open } from '../../embedded/index.ts';
-import { StoreException, measureSync, parentOf, toError } from '../../io/index.ts';
+import { StoreException, measureSync, parentOf } from '../../io/index.ts';
 import type { Env, SyncMeasure } from '../../io/index.ts';
 import { OutcomeUnknownException } from '../../protocol/client/index.ts';
 import { childOf, hasStore, refuseBackupPlace } from '../../storage/manifest/index.ts';
 import { dropIfPresent } from '../../tools/migration/index.ts';
-import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
+import { CliContext, UsageError, type CliIo, type TargetConnection } from '../runtime/context.ts';
 import { withStore } from '../targets/target.ts';
 import { runOrAsk } from '../targets/task.ts';
 import type { BenchFlags } from './flags.ts';
@@ -103,9 +103,12 @@ async function checkServer(
   const { backup, disk = [], durability } = await store.status();
   if (flags.acceptBackups !== true) {
     // The status shows backups by hand only once they have archived WAL. Only HTTP can ask earlier.
-    const kept = await runOrAsk(context, flags, { task: 'archive', keep: null }, 'asking').catch(
-      (error: unknown) => (error instanceof StoreException ? null : Promise.reject(toError(error))),
-    );
+    const io = Object.create(context.io, { progressStream: { value: null } }) as CliIo;
+    const asked = runOrAsk(new CliContext(io), flags, { task: 'archive', keep: null }, 'asking');
+    const kept = await asked.catch((error: unknown) => {
+      if (error instanceof StoreException) return null;
+      throw error;
+    });
     const holders = kept?.needs.map(({ owner }) => owner) ?? disk.flatMap(({ heldBy }) => heldBy);
     if (backup !== undefined || holders.some((owner) => /^backup|^wal archive/.test(owner))) {
       throw new UsageError(
