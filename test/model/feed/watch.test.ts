@@ -116,6 +116,13 @@ test.each(cases)("a watch's copy equals its table: %s, seed %i", async (way, see
       for (let i = 0; i < 15; i++) await write(writer(), random);
     });
     await Promise.all([...writers, disturb(writer(), random, round)]);
+    // This one is large enough to be staged as a file, and no later write hides a miss.
+    const staged = writer().transaction({ label: `staged${round}` });
+    const values = { 'f:q': `a${round}`, 'g:other': Buffer.alloc(300_000) };
+    await staged.begin();
+    await staged.load([{ table: 't', put: nameOf(1500 + round), values }]);
+    await staged.prepare();
+    await staged.commit();
     const rows = await db
       .table('t')
       .scan({ columns: ['f:q'] })

@@ -7,6 +7,7 @@ import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { mutated } from '../../support/mutate.mjs';
 import { newFolder, readSource, sources, transpile, writeBuilt } from '../../support/sim_build.mjs';
 import { INDEX_MUTANTS } from '../indexes/mutants.mjs';
 import { OPERATOR_MUTANTS } from '../operator/mutants.mjs';
@@ -35,21 +36,6 @@ const RUNNER = fileURLToPath(new URL('./sim_mutant_run.mjs', import.meta.url));
 function option(name, otherwise) {
   const at = process.argv.indexOf(name);
   return at < 0 ? otherwise : process.argv[at + 1];
-}
-
-/** Matches the text whatever the formatter made of its blanks. */
-function pattern(text) {
-  const tokens = text.split(/\s+/).filter((token) => token !== '');
-  const escaped = tokens.map((token) => token.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
-  return new RegExp(escaped.join('\\s+'), 'g');
-}
-
-function mutated({ name, file, from, to }) {
-  const text = readSource(file);
-  const found = text.match(pattern(from))?.length ?? 0;
-  if (found !== 1)
-    throw new Error(`mutant '${name}': its text is ${found} times in ${file}, not once`);
-  return text.replace(pattern(from), () => to);
 }
 
 /** The result of one run: null if the simulator found nothing. */

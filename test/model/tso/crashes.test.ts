@@ -204,3 +204,24 @@ test('a crash at each change of the disk, from the first window to the commits b
     );
   }
 });
+
+test.each(['FSYNC_WAL', 'SYNC_WAL', 'ASYNC_WAL', 'SKIP_WAL'] as const)(
+  'a power cut repeats no TSO of a commit with %s, even if the clock goes back',
+  async (durability) => {
+    let env = simEnv({ seed: 3 });
+    const seen = new Witness();
+    const commit = async (): Promise<void> => {
+      const db = await openEngine(DIR, { env, blockingSync: false });
+      await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
+      for (let i = 0; i < 3; i++) {
+        seen.see(await db.table('t').put('r', { 'f:q': '' }, { durability }));
+        if (i < 2) await env.timers.sleep(5000);
+      }
+    };
+    for (let life = 0; life < 4; life++) {
+      await env.drive(commit());
+      env = env.crash({ keepUnsynced: 0 });
+      env.clock.step(-60_000);
+    }
+  },
+);

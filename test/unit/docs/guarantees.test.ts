@@ -1,13 +1,11 @@
-/** Each promise in docs/guarantees.md links a test that exists and runs. `…` shortens a title. */
+/** Each promise in docs/guarantees.md names a test that exists and runs, and has a mutant. */
 import ts from 'typescript';
 import { expect, test } from 'vitest';
+import { MUTANTS } from '../../model/guarantees/mutants.mjs';
+import { PROMISES, promisesWith } from '../../model/guarantees/promises.mjs';
+import { mutated } from '../../support/mutate.mjs';
 import { textOf } from '../../support/pages.ts';
 
-/** Every paragraph and list item below the first section's heading is a promise. */
-const PROMISES = textOf('docs/guarantees.md')
-  .split(/^## .*$/m)
-  .slice(1)
-  .flatMap((section) => section.trim().split(/\n\n|\n(?=- )/));
 const MAY_NOT_RUN = /^(skip|skipIf|runIf|todo|fails)$/;
 
 /** Returns the names in a callee, such as `test` and `each` for `test.each(cases)`. */
@@ -51,16 +49,25 @@ function runningMethods(source: string): string[] {
 
 test('each promise names tests that exist and are not skipped', () => {
   expect(PROMISES.length).toBeGreaterThan(0);
-  for (const promise of PROMISES) {
-    const links = [...promise.matchAll(/\[([^\]]+)\]\(\.\.\/([^)]+(?:\.test\.ts|Test\.java))\)/g)];
-    expect(links, promise).not.toEqual([]);
-    for (const [link, named, file] of links) {
+  for (const { text, tests } of PROMISES) {
+    expect(tests, text).not.toEqual([]);
+    for (const { title: named, file } of tests) {
       const isNamed = (title: string): boolean =>
-        named!.endsWith('…') ? title.startsWith(named!.slice(0, -1)) : title === named;
-      const running = file!.endsWith('.java') ? runningMethods : runningTitles;
-      expect.soft(running(textOf(file!)).filter(isNamed), link).toHaveLength(1);
+        named.endsWith('…') ? title.startsWith(named.slice(0, -1)) : title === named;
+      const running = file.endsWith('.java') ? runningMethods : runningTitles;
+      expect.soft(running(textOf(file)).filter(isNamed), named).toHaveLength(1);
     }
   }
+});
+
+test('each promise with tests in TypeScript has a mutant that applies', () => {
+  const broken = MUTANTS.flatMap((mutant) => {
+    expect(promisesWith(mutant.promise), mutant.name).toHaveLength(1);
+    expect(mutated(mutant) === textOf(mutant.file), mutant.name).toBe(false);
+    return promisesWith(mutant.promise);
+  });
+  const ofStore = PROMISES.filter(({ tests }) => tests.some(({ file }) => file.endsWith('.ts')));
+  expect(ofStore.filter((promise) => !broken.includes(promise))).toEqual([]);
 });
 
 test.each([
