@@ -19,8 +19,8 @@ export const MUTANTS = [
     promise: 'order of their calls',
     name: 'a write does not wait for the earlier ones of its row',
     file: 'src/core/engine/write/row_queues.ts',
-    from: 'return this.#queues.size === 0 || !this.#queues.has(queueKey(tableName, row));',
-    to: 'return true;',
+    from: '/${mapKeyOf(row)}`;',
+    to: '/${mapKeyOf(row)}${Math.random()}`;',
   },
   {
     promise: 'never part of one',

@@ -10,7 +10,7 @@ import { promisesWith } from './promises.mjs';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 /** A mutant that only crashes or hangs the program shows nothing about the test. */
-const NO_CHECK = /^(?:TypeError|ReferenceError|SyntaxError|Error: STACK_TRACE_ERROR)|timed out in/;
+const NO_CHECK = /^(?:(?:Type|Reference|Syntax|Invariant)Error|Error: STACK_TRACE_ERROR)|timed out in/;
 
 const copy = mkdtempSync(path.join(tmpdir(), 'cellar-guarantees-'));
 const run = (command, ...words) =>
