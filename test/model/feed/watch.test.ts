@@ -128,14 +128,17 @@ test.each(cases)("a watch's copy equals its table: %s, seed %i", async (way, see
       .scan({ columns: ['f:q'] })
       .toArray();
     const table = rows.map((row) => [row.rowText, row.text('f:q')]);
-    await vi.waitFor(() => {
-      for (const { has, copy } of watchers) {
-        const expected = table.filter(([key, value]) => has(key, value));
-        expect(copy).toMatchObject({ isReady: true, error: null, strays: [] });
-        expect(copy.records.size).toBe(expected.length);
-        expect(expected.filter(([key, value]) => copy.records.get(key) !== value)).toEqual([]);
-      }
-    }, PATIENT);
+    await vi.waitFor(
+      () => {
+        for (const { has, copy } of watchers) {
+          const expected = table.filter(([key, value]) => has(key, value));
+          expect(copy).toMatchObject({ isReady: true, error: null, strays: [] });
+          expect(copy.records.size).toBe(expected.length);
+          expect(expected.filter(([key, value]) => copy.records.get(key) !== value)).toEqual([]);
+        }
+      },
+      { ...PATIENT, timeout: 45_000 },
+    ); // Below the time-out of the test, which shows no difference.
     await breaks[round]?.();
   }
 });

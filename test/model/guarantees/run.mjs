@@ -1,5 +1,5 @@
 // Breaks each promise of docs/guarantees.md in a copy of the tree, and runs the tests that the promise
-// names. Fails unless an assertion of one of them fails. `--only WORD` selects mutants by name.
+// names. Fails unless an assertion of one of them fails. `--only PATTERN` selects mutants by name.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,8 @@ import { promisesWith } from './promises.mjs';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 /** A mutant that only crashes or hangs the program shows nothing about the test. */
-const NO_CHECK = /^(?:(?:Type|Reference|Syntax|Invariant)Error|Error: STACK_TRACE_ERROR)|timed out in/;
+const NO_CHECK =
+  /^(?:(?:Type|Reference|Syntax|Invariant)Error|Error: STACK_TRACE_ERROR)|timed out in/;
 
 const copy = mkdtempSync(path.join(tmpdir(), 'cellar-guarantees-'));
 const run = (command, ...words) =>
@@ -66,7 +67,7 @@ function tryMutant(mutant, text) {
 const only = process.argv.includes('--only')
   ? process.argv[process.argv.indexOf('--only') + 1]
   : '';
-const chosen = MUTANTS.filter(({ name }) => name.includes(only));
+const chosen = MUTANTS.filter(({ name }) => new RegExp(only).test(name));
 // A stale mutant fails at once.
 const texts = chosen.map(mutated);
 let missed = 0;

@@ -145,7 +145,8 @@ describe('by the header', () => {
     { content: 'id,n\nu1,1\n', flags: '--types m=long', want: /--types names 'm'/ },
     { content: 'id,at,a\nu1,2023-02-30,x\n', flags: '--ts-column at', want: /Invalid timestamp/ },
   ])('refused before the first write: $want', async ({ content, flags, want, cure }) => {
-    expect(await load(content, flags)).toMatchObject({
+    // In a larger batch, the write itself would meet the bad line before it had written another.
+    expect(await load(content, `${flags ?? ''} --batch 1`.trim())).toMatchObject({
       status: 1,
       stderr: expect.stringMatching(want),
       rows: null,

@@ -351,6 +351,7 @@ describe('pull', TIMEOUT, () => {
     await s.cluster.table(s.name).put('theirs', { 'f:a': 'newer' });
     using _event = afterFirst(s.store.admin, 'createTable', () => putTheirs(s.store, s.name));
     const { localWrites } = await pullTables(s.store, s.url, { tables: [s.name] });
+    expect(localWrites ?? []).toHaveLength(1);
     expect(await theirsIn(s.store, localWrites![0])).toEqual(THEIRS);
   });
 

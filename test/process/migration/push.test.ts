@@ -53,15 +53,19 @@ describe('push', TIMEOUT, () => {
     const table = s.store.table(s.name);
     await fill(table, 2000);
     let last = 0n;
+    let isPushed = false;
     const writer = (async () => {
       for (let i = 1; ; i++) {
+        const isLate = isPushed;
         await mixedWrite(table, i);
         last = await table.put('last', { 'f:a': String(i) });
+        if (isLate) return 'a write after the push was acknowledged';
         await s.env.timers.sleep(1);
       }
     })().catch((error: Error) => error.message);
     const phases = new Set<string>();
     const report = await pushStore(s.store, s.url, { onProgress: ({ what }) => phases.add(what) });
+    isPushed = true;
     expect(await writer).toContain('read only');
     expect(report.tso).toBeGreaterThan(last);
     expect(report).toMatchObject({ gaps: 0, recopied: [] });

@@ -185,7 +185,8 @@ describe('delete markers', () => {
       await scene.store.table('t').delete('b');
       await keepBusy(scene);
       expect(await markersOf(scene.store)).toBe(0);
-      expect((await scene.save('/1', { since: '/0' })).warnings?.[0]).toMatch(LACKS);
+      const { warnings } = await scene.save('/1', { since: '/0' });
+      expect(warnings).toEqual([expect.stringMatching(LACKS)]);
     }));
 
   test('are purged by a minor compaction on request, so that they hide no later put', () =>
