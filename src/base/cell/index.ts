@@ -12,3 +12,4 @@ export * from './seek_target.ts';
 export * from './string_binary.ts';
 export * from './row_edit.ts';
 export type * from './row_room.ts';
+export * from './range_index.ts';

@@ -10,11 +10,14 @@ const BYTES_MAX = 8 * 1024 * 1024;
 export class KnownKeys {
   /** False during the first read of the range, whose results may be older than a write. */
   isComplete = false;
+  /** Is called with each key that is added, in the form of `mapKeyOf`. */
+  onAdd: ((key: string) => void) | null = null;
   /** Null once the keys have exceeded `BYTES_MAX`. */
   #keys: Set<string> | null = new Set();
   #bytes = 0;
 
   add(key: Uint8Array): void {
+    this.onAdd?.(mapKeyOf(key));
     if (this.#keys === null) return;
     const { size } = this.#keys;
     if (this.#keys.add(mapKeyOf(key)).size > size) this.#bytes += key.length + ENTRY_BYTES;

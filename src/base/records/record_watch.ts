@@ -6,7 +6,6 @@ import { normalizeScan, toRow } from '../model/index.ts';
 import type { PortableConnection, WatchEvent, WatchOptions } from '../model/index.ts';
 import { parseWhere } from './record_where.ts';
 import type { Records } from './records.ts';
-import { WatchCondition } from './watch_condition.ts';
 import { watchRows, type RowWatch } from './watch_rows.ts';
 
 const BOUNDS = ['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive'];
@@ -33,12 +32,11 @@ export function watchRecords(
     const start = Buffer.from(toRow(schema.row(row)));
     range = { start, stop: justAfter(start) };
   }
-  const tests = where === undefined ? [] : parseWhere(schema, where);
   const watch: RowWatch<object> = {
     table,
     range,
     read: options,
-    condition: tests.length === 0 ? null : new WatchCondition(tests),
+    tests: where === undefined ? [] : parseWhere(schema, where),
     decode: decoder.toValues,
     rowOf: (key) => schema.key?.decode(key) ?? Buffer.from(key).toString(),
   };

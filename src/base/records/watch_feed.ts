@@ -8,17 +8,17 @@
 import { mapKeyOf } from '../cell/index.ts';
 import { interruptible, invariant, nextTurn, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable } from '../model/index.ts';
-import type { KnownKeys } from './known_keys.ts';
-import { WrittenRow, type WatchCondition } from './watch_condition.ts';
+import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
 
 const BATCH_ROWS = 256;
 /** A watch that is further behind is reset. A row takes about `ROW_BYTES` beside its contents. */
 const BEHIND_BYTES_MAX = 128 * 1024 * 1024;
 const MEMORY_SHARE = 1 / 8;
 const ROW_BYTES = 500;
+const CHECK_BYTES = 64 * 1024;
 /** The work of one turn of the event loop, in tests of a row. A wake-up leads to a read. */
-const TURN_TESTS = 30_000;
-const WAKE_TESTS = 1000;
+const TURN_TESTS = 6000;
+const WAKE_TESTS = 200;
 
 /** The rows of a table from `start` up to `stop`, which is exclusive. Empty bytes are no bound. */
 export interface WatchedRows {
@@ -39,12 +39,6 @@ export interface WatchSource {
 
 type Keys = AsyncGenerator<Uint8Array[], void, void>;
 
-/** A row concerns a watch if it matches the condition, or if the reader may have its record. */
-interface RowInterest {
-  readonly condition: WatchCondition;
-  readonly known: KnownKeys;
-}
-
 interface Batch {
   readonly rows: readonly WrittenRow[];
   /** The memory of all batches up to this one. */
@@ -53,8 +47,10 @@ interface Batch {
 }
 
 interface Member extends RowInterest {
-  /** The last batch that it has passed; null once it is too far behind. */
+  /** The last batch that it has passed. Null while it waits, and once it is too far behind. */
   position: Batch | null;
+  /** The `endBytes` of the last batch when it began to wait. */
+  waitsFrom: number;
   /** Set while it waits for keys. */
   resolve: (() => void) | null;
 }
@@ -92,6 +88,7 @@ class SharedFeed {
   readonly #stop: AbortController;
   readonly #opened: Promise<unknown>;
   readonly #ended: Promise<void>;
+  readonly #index = new InterestIndex<Member>();
   #columns: string[] | null = null;
   #last: Batch = { rows: [], endBytes: 0, next: null };
   /** Set while no member waits, so that further keys stay in the store. */
@@ -112,20 +109,24 @@ class SharedFeed {
     return this.#resume !== null;
   }
 
-  async *follow({ condition, known }: RowInterest, signal: AbortSignal): Keys {
-    const member: Member = { condition, known, position: this.#last, resolve: null };
+  async *follow({ tests, known }: RowInterest, signal: AbortSignal): Keys {
+    const member: Member = { tests, known, position: this.#last, waitsFrom: 0, resolve: null };
     this.#members.add(member);
+    const unindex = this.#index.add(member);
     this.#columns = null;
     signal.addEventListener('abort', () => wake(member));
     try {
       await untilAborted(signal, () => this.#opened);
       yield [];
-      while (!signal.aborted && member.position !== null) {
+      while (!signal.aborted) {
         if (this.#stop.signal.aborted) return await this.#ended;
+        if (member.position === null) return;
         const keys = takeKeys(member);
         if (keys.length > 0) yield keys;
         else {
           invariant(member.position === this.#last, 'a watch that waits has passed all rows');
+          member.position = null;
+          member.waitsFrom = this.#last.endBytes;
           this.#resume?.();
           this.#resume = null;
           await new Promise<void>((resolve) => (member.resolve = resolve));
@@ -133,6 +134,7 @@ class SharedFeed {
       }
     } finally {
       this.#members.delete(member);
+      unindex();
       this.#columns = null;
       if (this.#members.size === 0) this.#stop.abort();
     }
@@ -143,12 +145,17 @@ class SharedFeed {
       for (let at = 0; at < all.length && this.#members.size > 0; at += BATCH_ROWS) {
         const keys = all.slice(at, at + BATCH_ROWS);
         // A member that joins during this read needs none of it: its own first read is later.
+        // A map is read whole, because each watch may test another key.
         this.#columns ??= [
-          ...new Set([...this.#members].flatMap(({ condition }) => condition.columns)),
+          ...new Set(
+            [...this.#members].flatMap(({ tests }) => tests.map(({ part }) => part.field.column)),
+          ),
         ];
         const results = await table.getMany(keys, { columns: this.#columns });
-        await this.#append(keys.map((key, i) => new WrittenRow(key, results[i] ?? null)));
-        if (this.#members.size > 0 && [...this.#members].every(({ resolve }) => resolve === null))
+        await this.#append(
+          keys.map((key, i) => ({ key: mapKeyOf(key), result: results[i] ?? null })),
+        );
+        if (this.#members.size > 0 && !hasWaiting(this.#members))
           await new Promise<void>((resolve) => (this.#resume = resolve));
       }
     }
@@ -163,14 +170,18 @@ class SharedFeed {
     );
     this.#last = before.next = { rows, endBytes, next: null };
     const bytesMax = Math.min(BEHIND_BYTES_MAX, MEMORY_SHARE * (this.#env.memoryBytes ?? Infinity));
-    let tests = 0;
-    for (const member of this.#members) {
-      if (member.resolve === null || member.position !== before) {
+    if (Math.floor(before.endBytes / CHECK_BYTES) < Math.floor(endBytes / CHECK_BYTES)) {
+      for (const member of this.#members)
         if (before.endBytes - (member.position?.endBytes ?? 0) > bytesMax) member.position = null;
-      } else if (rows.some((row) => concerns(member, row))) {
+    }
+    let tests = 0;
+    for (const member of this.#index.find(rows)) {
+      const isBehind = member.resolve !== null && member.waitsFrom < endBytes;
+      if (isBehind && rows.some((row) => concerns(member, row))) {
+        member.position = before;
         wake(member);
         tests += WAKE_TESTS;
-      } else member.position = this.#last;
+      }
       if ((tests += rows.length) < TURN_TESTS) continue;
       tests = 0;
       await nextTurn(this.#env.timers);
@@ -178,8 +189,10 @@ class SharedFeed {
   }
 }
 
-const concerns = ({ known, condition }: Member, row: WrittenRow): boolean =>
-  known.mayHave(row.key) || condition.mayMatch(row);
+function hasWaiting(members: Iterable<Member>): boolean {
+  for (const { resolve } of members) if (resolve !== null) return true;
+  return false;
+}
 
 function wake(member: Member): void {
   member.resolve?.();

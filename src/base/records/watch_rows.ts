@@ -11,7 +11,7 @@ import { StoreException, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
 import type { WatchEvent } from '../model/index.ts';
 import { KnownKeys } from './known_keys.ts';
-import type { WatchCondition } from './watch_condition.ts';
+import type { ValueTest } from './record_where.ts';
 import { rowsOfInterest, type WatchSource, type WatchedRows } from './watch_feed.ts';
 
 export type { WatchSource, WatchedRows };
@@ -34,8 +34,8 @@ export interface RowWatch<T> {
   };
   /** The columns and the filter that select records: options that both `scan` and `get` take. */
   readonly read: ScanOptions;
-  /** Null for a watch without `where`. */
-  readonly condition: WatchCondition | null;
+  /** The tests of `where`, which `read` has too. */
+  readonly tests: readonly ValueTest[];
   /** Returns null if the row is no record. An error ends the watch. */
   decode(result: Result): T | null;
   /** Returns the `row` of an event. An error ends the watch if the row is a record. */
@@ -61,15 +61,15 @@ export async function* watchRows<T>(
   const { start = NO_BYTES, stop = NO_BYTES } = watch.range;
   const rows = { table: watch.table, start, stop };
   const source = db as PortableConnection & WatchSource;
-  const { condition } = watch;
+  const { tests } = watch;
   let hasYielded = false;
   let diskRetries = 0;
   while (!signal.aborted) {
     const known = new KnownKeys();
     const touched =
-      condition === null
+      tests.length === 0
         ? source.touchedRows(rows, signal)
-        : rowsOfInterest(source, rows, { condition, known }, signal);
+        : rowsOfInterest(source, rows, { tests, known }, signal);
     // A reader that has stopped reading never reaches the `finally`.
     const release = (): Promise<unknown> => touched.return().catch(() => undefined);
     const onAbort = (): void => void release();

@@ -59,13 +59,26 @@ test('each kind of condition sees the rows that enter and leave it', async () =>
     { doc: { eq: { a: 1, b: 2 } } },
     { seen: { x: { lt: 0 } }, user: { ne: 'bo' } },
     {},
+    { level: { gte: -5, lt: 1 } },
+    { user: { in: ['ada', 'zoe'] }, level: { in: [2, -1] } },
   ]);
+  // The first write meets all watches, and the later ones only those of the index.
+  await table.put('first', { user: 'x', level: 1 });
+  await expectEvents('0 put first', '5 put first');
   await table.put('a', { seen: { y: 1 } });
   await expectEvents('0 put a', '2 put a', '5 put a');
   await table.put('a', { user: 'ada', level: 2, doc: { b: 2, a: 1 }, seen: { x: -1 } });
-  await expectEvents('0 delete a', '1 put a', '2 delete a', '3 put a', '4 put a', '5 put a');
+  await expectEvents(
+    '0 delete a',
+    '1 put a',
+    '2 delete a',
+    '3 put a',
+    '4 put a',
+    '5 put a',
+    '7 put a',
+  );
   await table.replace('a', { user: 'bo', level: -1, doc: { a: 1 }, seen: { x: -1 } });
-  await expectEvents('1 delete a', '3 delete a', '4 delete a', '5 put a');
+  await expectEvents('1 delete a', '3 delete a', '4 delete a', '5 put a', '6 put a', '7 delete a');
 });
 
 test('a watch that has paused holds up no other, and then catches up in order', async () => {

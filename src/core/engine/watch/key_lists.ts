@@ -4,7 +4,7 @@
  * a watch skips the repeats of a hot row without a set of its own.
  */
 import { invariant } from '../../../io/index.ts';
-import type { KeyRange } from './range_index.ts';
+import type { TextRange } from '../../../base/cell/index.ts';
 import type { WatchMemory } from './watch_memory.ts';
 
 /** Lists are short, because a watch searches and keeps a whole list for one key in it. */
@@ -91,13 +91,13 @@ export class KeyLists {
  */
 export class Backlog {
   readonly #lists: KeyLists;
-  readonly #range: KeyRange;
+  readonly #range: TextRange;
   /** The rest of the current pass in reverse order, and the number of its first list. */
   #pass: KeyList[] = [];
   #passFrom = 0;
   #nextPass: KeyList[] = [];
 
-  constructor(lists: KeyLists, range: KeyRange) {
+  constructor(lists: KeyLists, range: TextRange) {
     this.#lists = lists;
     this.#range = range;
   }

@@ -2,7 +2,7 @@
 import { invariant } from '../../../io/index.ts';
 import { Backlog } from './key_lists.ts';
 import type { KeyList, KeyLists } from './key_lists.ts';
-import type { KeyRange } from './range_index.ts';
+import type { TextRange } from '../../../base/cell/index.ts';
 import type { WakeLine } from './wake_line.ts';
 import type { WatchMemory } from './watch_memory.ts';
 
@@ -17,7 +17,7 @@ interface WatchDependencies {
   readonly onEnd: (isReset: boolean) => void;
 }
 
-export class Watch implements KeyRange {
+export class Watch implements TextRange {
   readonly start: string;
   readonly stop: string;
   readonly #deps: WatchDependencies;
@@ -25,7 +25,7 @@ export class Watch implements KeyRange {
   #resolve: ((keys: Uint8Array[] | null) => void) | null = null;
   #hasEnded = false;
 
-  constructor(range: KeyRange, deps: WatchDependencies) {
+  constructor(range: TextRange, deps: WatchDependencies) {
     this.start = range.start;
     this.stop = range.stop;
     this.#deps = deps;

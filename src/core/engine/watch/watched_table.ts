@@ -1,5 +1,5 @@
 /** Hands the row keys of a table's commits to its watches, in commit order, once they are visible. */
-import { KEY_AT, ROW_AT, mapKeyOf, u16 } from '../../../base/cell/index.ts';
+import { KEY_AT, ROW_AT, RangeIndex, mapKeyOf, u16 } from '../../../base/cell/index.ts';
 import { nextTurn } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
@@ -7,7 +7,6 @@ import type { Logger } from '../logger.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { FamilyState } from '../state/table_state.ts';
 import { KeyLists, LIST_KEYS } from './key_lists.ts';
-import { RangeIndex } from './range_index.ts';
 import type { Watch } from './watch.ts';
 import type { WatchMemory } from './watch_memory.ts';
 

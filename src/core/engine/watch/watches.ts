@@ -1,9 +1,8 @@
 /** The watches of one store, by table. `records/watch_rows.ts` turns their row keys into events. */
-import { mapKeyOf } from '../../../base/cell/index.ts';
+import { NO_STOP, mapKeyOf } from '../../../base/cell/index.ts';
 import type { WatchedRows } from '../../../base/records/index.ts';
 import { canonicalTableName } from '../../../base/model/index.ts';
 import { checkUserTable } from '../state/catalog.ts';
-import { NO_STOP } from './range_index.ts';
 import { WakeLine } from './wake_line.ts';
 import { Watch } from './watch.ts';
 import { WatchedTable } from './watched_table.ts';

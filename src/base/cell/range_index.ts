@@ -1,16 +1,16 @@
-/** Finds the ranges that contain row keys. Keys are strings in the form of `mapKeyOf`. */
-import { invariant } from '../../../io/index.ts';
+/** Finds the ranges that contain row keys or values. These are strings in the form of `mapKeyOf`. */
+import { invariant } from '../../io/index.ts';
 
 /** Sorts after every key. */
 export const NO_STOP = '\u0100';
 
-export interface KeyRange {
+export interface TextRange {
   readonly start: string;
   /** Exclusive. */
   readonly stop: string;
 }
 
-interface Node<R> extends KeyRange {
+interface Node<R> extends TextRange {
   readonly range: R;
   /** Orders the ranges of one start. */
   readonly number: number;
@@ -23,7 +23,7 @@ interface Node<R> extends KeyRange {
 }
 
 /** An interval tree, as a treap that is sorted by start. A change visits only one path of it. */
-export class RangeIndex<R extends KeyRange> {
+export class RangeIndex<R extends TextRange> {
   readonly #nodes = new Map<R, Node<R>>();
   #root: Node<R> | null = null;
   #number = 0;

@@ -1,7 +1,7 @@
 /** The index of the watches' ranges, against a plain list. */
 import { expect, test } from 'vitest';
-import { NO_STOP, RangeIndex } from '../../../../../src/core/engine/watch/range_index.ts';
-import { seeded } from '../../../../../src/io/index.ts';
+import { NO_STOP, RangeIndex } from '../../../../src/base/cell/range_index.ts';
+import { seeded } from '../../../../src/io/index.ts';
 
 test.each([1, 2, 3])('it finds what a list finds, while ranges come and go: seed %i', (seed) => {
   const random = seeded(seed);
