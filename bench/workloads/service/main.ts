@@ -1,7 +1,7 @@
 /**
  * What many watches and many stores cost a service.
  *
- *     npm run bench -- service [--part watches|stores] [--rounds 7] [--dir FOLDER]
+ *     npm run bench -- service [--part watches|changing|stores] [--rounds 7] [--dir FOLDER]
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,8 +19,9 @@ const { values: flags } = parseArgs({
 const folder = mkdtempSync(`${flags.dir}/cellar-bench-service-`);
 try {
   // The stores come first, because they report the peak memory of this process.
-  if (flags.part !== 'watches') await measureStores(`${folder}/stores`);
-  if (flags.part !== 'stores') await measureWatches(`${folder}/watches`, Number(flags.rounds));
+  if ((flags.part ?? 'stores') === 'stores') await measureStores(`${folder}/stores`);
+  if (flags.part !== 'stores')
+    await measureWatches(`${folder}/watches`, Number(flags.rounds), flags.part);
 } finally {
   rmSync(folder, { recursive: true });
 }

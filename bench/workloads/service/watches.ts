@@ -1,6 +1,7 @@
 /**
- * Puts beside idle watches, and the stall of a put that many watches receive. Over `connect`, client
- * and server share this process, so a stall is that of both together.
+ * Puts beside idle watches, beside watches that come and go and beside watches with a `where`, and the
+ * stall of a put that many watches receive. Over `connect` and `openShared`, both sides share this
+ * process, so a time is that of both together.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PortableConnection } from '../../../src/index.ts';
@@ -9,6 +10,8 @@ import { product } from '../txn/product.ts';
 
 const IDLE_WATCHES = 5000;
 const RECEIVERS = 1000;
+const FEW_WATCHES = 50;
+const TIMED_WRITES = 300;
 const SCANNED_ROWS = 200_000;
 const WRITERS = 32;
 const TURN_MS = 700;
@@ -17,18 +20,22 @@ type Watch = (row: string, signal: AbortSignal) => AsyncIterable<{ kind: string 
 type Measure = () => Promise<number>;
 
 /** Prints each figure, its reference, and the median and range of their ratio. */
-export async function measureWatches(folder: string, rounds: number): Promise<void> {
-  const { open, startServer, connect } = await product();
+export async function measureWatches(folder: string, rounds: number, part?: string): Promise<void> {
+  const { open, openShared, startServer, connect } = await product();
   // Without syncs, the disk does not hide the cost of a commit.
   const store = await open(folder, { durability: 'SYNC_WAL' });
   const server = await startServer({ connection: store, port: 0 });
   const client = await connect(`hbase+rpc://${server.addresses.rpc}`);
+  const holder = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
+  const guest = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
   console.log('| measure | with watches | reference | ratio |\n|---|---|---|---|');
   try {
-    await measure(store, 'embedded', rounds);
-    await measure(client, 'connect', rounds);
+    if (part !== 'changing') await measure(store, 'embedded', rounds);
+    if (part !== 'changing') await measure(client, 'connect', rounds);
+    for (const [name, db] of Object.entries({ embedded: store, connect: client, shared: guest }))
+      await measureChanging(db, name, rounds);
   } finally {
-    for (const resource of [client, server, store]) await resource.close();
+    for (const resource of [guest, holder, client, server, store]) await resource.close();
   }
 }
 
@@ -84,16 +91,63 @@ async function measure(db: PortableConnection, name: string, rounds: number): Pr
   );
 }
 
+async function measureChanging(
+  db: PortableConnection,
+  name: string,
+  rounds: number,
+): Promise<void> {
+  const { codecs, declareTable } = await product();
+  const table = await declareTable(db, { name: `${name}_tabs`, fields: { user: codecs.text } });
+  const users = (length: number): string[] => Array.from({ length }, (_, i) => `user${i}`);
+  const byKey: Watch = (user, signal) => table.watch({ prefix: `${user}/`, signal });
+  const byValue: Watch = (user, signal) => table.watch({ where: { user }, signal });
+  /** Returns the microseconds of one write, after which the table is empty again. */
+  const time = async (write: (user: string) => Promise<unknown>): Promise<number> => {
+    const startMs = performance.now();
+    for (const user of users(TIMED_WRITES)) await write(user);
+    const micros = (1000 * (performance.now() - startMs)) / TIMED_WRITES;
+    await table.deleteRange({ all: true });
+    return micros;
+  };
+  const comeAndGo = (): Promise<number> =>
+    time(async (user) => {
+      const guest = table.watch({ row: `guest-${user}` });
+      await guest.next();
+      await table.put('other', { user });
+      await guest.return();
+    });
+  await compare(
+    `${name}: µs to open a watch, put and close it, beside ${IDLE_WATCHES} watches and ${FEW_WATCHES}`,
+    rounds,
+    () => beside(byKey, users(IDLE_WATCHES), comeAndGo),
+    () => beside(byKey, users(FEW_WATCHES), comeAndGo),
+  );
+  const notify = (watch: Watch): Promise<number> =>
+    beside(watch, users(RECEIVERS), (_, nextEvent) =>
+      time((user) => Promise.all([nextEvent(), table.put(`${user}/token`, { user })])),
+    );
+  await compare(
+    `${name}: µs from a put to its event, beside ${RECEIVERS} watches with where and by key`,
+    rounds,
+    () => notify(byValue),
+    () => notify(byKey),
+  );
+}
+
 /** Runs `work` beside a watch of each row. `allReceived` waits for one more event of each. */
 async function beside(
   watch: Watch,
   rows: readonly string[],
-  work: (allReceived: () => Promise<void>) => Promise<number>,
+  work: (allReceived: () => Promise<void>, nextEvent: () => Promise<void>) => Promise<number>,
 ): Promise<number> {
   const stop = new AbortController();
   let events = 0;
+  let onEvent = (): void => undefined;
   const readers = rows.map(async (row) => {
-    for await (const { kind } of watch(row, stop.signal)) if (kind !== 'reset') events++;
+    for await (const { kind } of watch(row, stop.signal)) {
+      if (kind !== 'reset') events++;
+      onEvent();
+    }
   });
   const allReceived = async (): Promise<void> => {
     while (events < rows.length) await sleep(2);
@@ -101,7 +155,7 @@ async function beside(
   };
   await allReceived();
   await sleep(TURN_MS);
-  return work(allReceived).finally(() => {
+  return work(allReceived, () => new Promise((resolve) => (onEvent = resolve))).finally(() => {
     stop.abort();
     return Promise.all(readers);
   });

@@ -1,6 +1,6 @@
 /**
  * The renewal of a session with `expiry: 'record'`, beside a `replace` with a ttl in a table without
- * that option. The two take turns, and a cost is the median of the turns' ratios.
+ * that option, and beside SQLite's `UPDATE` of a row with an indexed deadline. They take turns, and a cost is the median of the turns' ratios.
  *
  *     npm run bench -- sessions [--renewals 100000] [--sessions 1] [--way open|connect] [--durability WORD] [--dir FOLDER]
  */
@@ -9,7 +9,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { Durability, PortableConnection } from '../../../src/index.ts';
+import { hasPeer } from '../../harness/common/peers.ts';
 import { spreadOf } from '../../harness/common/stats.ts';
+import { openSqlite } from '../embedded/stores/sqlite.ts';
 import { product } from '../txn/product.ts';
 
 const { codecs, connect, declareTable, open, required, startServer } = await product();
@@ -40,25 +42,54 @@ async function time(turn: number, write: (key: string) => Promise<unknown>): Pro
   return (1000 * (performance.now() - startMs)) / CALLS;
 }
 
+/** Returns the renewal in SQLite, where a sweep needs the index. It syncs if Cellar does. */
+function prepareSqlite(file: string): (key: string) => Promise<unknown> {
+  const db = openSqlite(file, ['journal_mode = WAL']);
+  if (flags.durability !== 'FSYNC_WAL') db.pragma('synchronous = OFF');
+  db.exec(`CREATE TABLE sessions (id TEXT PRIMARY KEY, user, agent, readOnly, seen, hits, expires);
+    CREATE INDEX byDeadline ON sessions (expires)`);
+  const insert = db.prepare('INSERT INTO sessions VALUES (?, ?, ?, 1, 0, 0, ?)');
+  db.transaction(() => {
+    for (let i = 0; i < SESSIONS; i++)
+      insert.run(`s${i}`, session.user, session.agent, Date.now() + HOUR.ttl);
+  })();
+  const renew = db.prepare(
+    'UPDATE sessions SET seen = ?, expires = ? WHERE id = ? AND expires > ?',
+  );
+  return async (key) => {
+    const nowMs = Date.now();
+    assert.equal(
+      (renew.run(nowMs, nowMs + HOUR.ttl, key, nowMs) as { changes: number }).changes,
+      1,
+    );
+  };
+}
+
 async function compareRenewals(db: PortableConnection): Promise<void> {
+  const inSqlite = hasPeer('better-sqlite3') ? prepareSqlite(`${folder}/sqlite`) : null;
   const whole = await declareTable(db, declaration);
   const plain = await declareTable(db, { name: 'plain', fields });
   for (let i = 0; i < SESSIONS; i++)
     await Promise.all([whole, plain].map((table) => table.put(`s${i}`, session, HOUR)));
   const turns = Math.ceil(RENEWALS / CALLS);
-  const pairs: [renewal: number, replace: number][] = [];
+  const pairs: [renewal: number, replace: number, sqlite: number][] = [];
   for (let turn = 0; turn < turns; turn++) {
     const renewal = await time(turn, (key) => whole.update(key, { seen: new Date() }, HOUR));
     if (turn >= TURNS && turn < turns - TURNS) continue;
-    pairs.push([renewal, await time(turn, (key) => plain.replace(key, session, HOUR))]);
+    const replace = await time(turn, (key) => plain.replace(key, session, HOUR));
+    pairs.push([renewal, replace, inSqlite === null ? NaN : await time(turn, inSqlite)]);
   }
-  console.log('| renewals | renewal, µs | replace, µs | cost |\n|---|---|---|---|');
+  console.log(
+    '| renewals | renewal, µs | replace, µs | SQLite, µs | to replace | to SQLite |\n|---|---|---|---|---|---|',
+  );
   const ends = { first: pairs.slice(0, TURNS), last: pairs.slice(-TURNS) };
   for (const [end, part] of Object.entries(ends)) {
-    const times = [0, 1].map((at) => spreadOf(part.map((pair) => pair[at]!)).median.toFixed(0));
-    const cost = spreadOf(part.map(([renewal, replace]) => renewal / replace)).median;
+    const times = [0, 1, 2].map((at) => spreadOf(part.map((pair) => pair[at]!)).median.toFixed(0));
+    const costs = [1, 2].map((at) =>
+      spreadOf(part.map((pair) => pair[0] / pair[at]!)).median.toFixed(2),
+    );
     console.log(
-      `| the ${end} ${part.length * CALLS} | ${times.join(' | ')} | ${cost.toFixed(2)} |`,
+      `| the ${end} ${part.length * CALLS} | ${times.join(' | ')} | ${costs.join(' | ')} |`,
     );
   }
 }
@@ -80,7 +111,7 @@ async function contend(db: PortableConnection, url: string): Promise<void> {
 }
 
 const folder = mkdtempSync(`${flags.dir}/cellar-bench-sessions-`);
-const store = await open(folder, {
+const store = await open(`${folder}/cellar`, {
   durability: flags.durability as Exclude<Durability, 'USE_DEFAULT'>,
 });
 const server = await startServer({ connection: store });
