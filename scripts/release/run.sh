@@ -27,10 +27,10 @@ npm pack --silent --pack-destination "$out"
   cd "$work/app"
   npm init --yes >/dev/null
   npm install --silent "$out/cellardb-$version.tgz"
-  # The README's first program.
-  awk '/^```$/ && on { exit } on; /^```js$/ { on = 1 }' "$root/README.md" >people.mjs
-  node people.mjs
-  node_modules/.bin/cellar scan people --data people.db | grep Bergen
+  # The README's second program.
+  awk '/^```$/ && n == 2 { exit } n == 2; /^```js$/ { n++ }' "$root/README.md" >bank.mjs
+  node bank.mjs
+  node_modules/.bin/cellar scan accounts --data bank.db | grep savings
   node_modules/.bin/cellar --version | grep -F "$version"
 )
 

@@ -66,7 +66,7 @@ test('every suite is a step of the gate or of the full run, and is documented', 
   const suites = captures(read('test/suite'), /^ {2}([a-z-]+)\) /gm);
   const gate = captures(codeOf('.ci/run'), /sh test\/suite ([a-z-]+)/g);
   const full = /^STEPS=\(([^)]*)\)/m.exec(read('.ci/full'))[1].trim().split(/\s+/);
-  const page = read('docs/contributing.md');
+  const page = read('test/README.md');
   expect(suites).toContain('process');
   expect(suites.filter((name) => !gate.includes(name) && !full.includes(name))).toEqual([]);
   expect([...suites, ...full].filter((name) => !page.includes(`| \`${name}\` |`))).toEqual([]);

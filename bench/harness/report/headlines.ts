@@ -1,4 +1,7 @@
 /** The workloads that the README shows. They are chosen by what users do, whichever store wins. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { ROOT } from '../common/peers.ts';
 import type { Part } from '../run/workloads.ts';
 import { figureOf, formatFigure, rankPeers, ratioOf } from './figures.ts';
 import { plotBars } from './plot.ts';
@@ -21,9 +24,19 @@ export const PLOTTED: readonly Headline[] = [
 ];
 
 export const LISTED: readonly Headline[] = [
+  ['transactions', 'tpcc-prefix/concurrent', 'TPC-C by prefix transactions'],
   ['embedded', 'narrow/load', 'Loading a million rows'],
   ['embedded', 'narrow/uniform', 'Random reads of those rows'],
   ['server', 'small/start', "From a server's start to its first response, at `SYNC_WAL`"],
+];
+
+/** Rows of the named benchmarks in docs/bench.md, whose first figures are Cellar's and SQLite's. */
+const QUOTED: readonly (readonly [row: string, label: string, unit: string])[] = [
+  ['Vitest', 'A suite of 300 tests in Vitest', 's'],
+  ['export', 'An export', 'MB/s'],
+  ['import', 'An import', 'MB/s'],
+  ['backup', 'A full backup', 'MB/s'],
+  ['restore', 'A restore', 'MB/s'],
 ];
 
 /** Returns the README's plot as SVG. */
@@ -40,7 +53,15 @@ export function plotHeadlines(resultOf: ResultOf): string {
 
 /** Returns the README's list of further figures as Markdown. */
 export function listHeadlines(resultOf: ResultOf): string {
-  return LISTED.map((headline) => compare(headline, resultOf))
+  const page = readFileSync(path.join(ROOT, 'docs/bench.md'), 'utf8');
+  const quoted = QUOTED.map(([row, label, unit]) => {
+    const [, ours, peer] = new RegExp(`^\\| ${row} \\| (.*?) \\| (.*?) \\|`, 'm').exec(page) ?? [];
+    return {
+      label,
+      note: ours === undefined ? 'not measured' : `${ours} ${unit} (SQLite: ${peer})`,
+    };
+  });
+  return [...quoted, ...LISTED.map((headline) => compare(headline, resultOf))]
     .map(({ label, note }) => `- ${label}: ${note}.`)
     .join('\n');
 }

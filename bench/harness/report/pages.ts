@@ -9,7 +9,7 @@ import { writeBlock } from './record.ts';
 import { readResult } from './results.ts';
 import { partTables } from './tables.ts';
 
-const PLOT = 'bench/results/plots/speed.png';
+const PLOT = 'docs/speed.png';
 
 /** Rewrites the marked blocks and the plot. Throws if a page lacks its markers. */
 export async function writePages(): Promise<void> {

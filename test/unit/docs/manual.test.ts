@@ -16,14 +16,28 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-test.each([...PAGES, 'CHANGELOG.md'])('the links of %s lead somewhere', (page) => {
-  const links = withoutCode(textOf(page)).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g);
-  const broken = [...links].filter(([, file, anchor]) => {
-    const target = file === '' ? page : path.posix.join(path.posix.dirname(page), file!);
-    if (!existsSync(path.join(ROOT, target))) return true;
-    return anchor !== undefined && !anchorsOf(target).includes(anchor);
-  });
-  expect(broken.map(([link]) => link)).toEqual([]);
+test.each([...PAGES, 'CHANGELOG.md', 'SECURITY.md', 'test/README.md', 'bench/README.md'])(
+  'the links of %s lead somewhere',
+  (page) => {
+    const links = withoutCode(textOf(page)).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g);
+    const broken = [...links].filter(([, file, anchor]) => {
+      const target = file === '' ? page : path.posix.join(path.posix.dirname(page), file!);
+      if (!existsSync(path.join(ROOT, target))) return true;
+      return anchor !== undefined && !anchorsOf(target).includes(anchor);
+    });
+    expect(broken.map(([link]) => link)).toEqual([]);
+  },
+);
+
+test('the pages link only to files that the package has', () => {
+  const shipped: string[] = JSON.parse(textOf('package.json')).files;
+  const outside = [...PAGES, 'CHANGELOG.md'].flatMap((page) =>
+    [...withoutCode(textOf(page)).matchAll(/\]\((?!https?:)([^)#]+)/g)]
+      .map(([, file]) => path.posix.join(path.posix.dirname(page), file!))
+      .filter((file) => !shipped.some((one) => file === one || file.startsWith(`${one}/`)))
+      .map((file) => `${page}: ${file}`),
+  );
+  expect(outside).toEqual([]);
 });
 
 test('the table of contents links every page, and the README links it', () => {
