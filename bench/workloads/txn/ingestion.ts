@@ -25,7 +25,7 @@ interface Way {
   cpuMs: number;
 }
 
-async function timed(way: Way, work: () => Promise<void>): Promise<void> {
+export async function timed(way: Way, work: () => Promise<void>): Promise<void> {
   const cpu = process.cpuUsage();
   const start = performance.now();
   await work();
