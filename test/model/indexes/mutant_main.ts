@@ -5,13 +5,17 @@ import { runBuild } from './builds.ts';
 import * as library from './library.ts';
 import { IndexRunner } from './runner.ts';
 
+/** Random programs have too few two-phase transactions, and seldom let their values expire. */
+const PREPARES = 'batch batch twoPhase twoPhase twoPhase expire expire expire'.split(' ');
+
 export async function main(args: string[], print: (line: string) => void): Promise<number> {
   const { values } = parseArgs({
     args,
     options: { seeds: { type: 'string' }, theme: { type: 'string' } },
     strict: false,
   });
-  const runner = new IndexRunner('open', library, null);
+  const only = values.theme === 'prepares' ? ['value', PREPARES] : [];
+  const runner = new IndexRunner('open', library, null, ...only);
   useClock('frozen');
   for (let seed = 1; seed <= Number(values.seeds); seed++) {
     try {

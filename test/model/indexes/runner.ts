@@ -25,8 +25,8 @@ const PROGRAMS_A_STORE = 25;
 async function runProgram(p: Program) {
   const steps = { ...programSteps, ...toolSteps, twoPhase };
   await p.attach();
-  for (let step = 0; step < STEPS; step++) {
-    const name = step === 0 ? 'burst' : p.r.pick(...CHOICES);
+  for (let step = 0; step < (p.setting.plan?.length ?? STEPS); step++) {
+    const name = p.setting.plan?.[step] ?? (step === 0 ? 'burst' : p.r.pick(...CHOICES));
     p.log.push(name);
     await steps[name](p);
     await compareQuery(p);
@@ -42,9 +42,9 @@ export class IndexRunner {
   #store: { site; folder: string; programs: number } | null = null;
   readonly #setting;
 
-  /** `expiry` limits the programs to one kind of table. */
-  constructor(way, library, holder, expiry?: string) {
-    this.#setting = { way, library, holder, expiry };
+  /** `expiry` limits the programs to one kind of table, and `plan` fixes their steps. */
+  constructor(way, library, holder, expiry?: string, plan?: string[]) {
+    this.#setting = { way, library, holder, expiry, plan };
   }
 
   /** Throws an AssertionError if a result differs from the model's. */

@@ -19,7 +19,7 @@ function chooseWrites(p: Program) {
   const unique = p.indexes.filter((name) => INDEXES[name].unique).flatMap(fieldsOf);
   const isCareful = !r.oneIn(4);
   const allowed = GROUPS.filter((group) => !group.some((field) => unique.includes(field)));
-  return r.list(6, () => {
+  const writes = r.list(6, () => {
     const base = { row: r.pick(...rows), shape: ALL_ROWS };
     // The rule of one deadline leaves out untyped writes of fields.
     if (p.model.isWhole || r.oneIn(6)) return { ...base, kind: 'delete' };
@@ -30,8 +30,11 @@ function chooseWrites(p: Program) {
     const values = Object.fromEntries(
       fields.map((field) => [field, kept?.[field]?.value ?? r.pick(...VALUES[field])]),
     );
-    return { ...base, kind: 'put', values, ttl: r.oneIn(3) ? r.pick(...TTLS) : undefined };
+    const put = { ...base, kind: 'put', values, ttl: r.oneIn(3) ? r.pick(...TTLS) : undefined };
+    // A field that is deleted and then put counts as put.
+    return kept && !put.ttl ? [{ ...base, kind: 'remove', remove: [fields[0]] }, put] : put;
   });
+  return writes.flat();
 }
 
 function toOperation(p: Program, { kind, row, values, remove, ttl }) {

@@ -150,6 +150,14 @@ test('an update and a delete leave no stale entry, and free a unique value', asy
   await s.table.put('c', { serial: 's2' });
 });
 
+test('a value with a ttl uncovers no older one', async () => {
+  await using s = await setUp({ versions: 3 });
+  await (await s.load('x', [put('a', 'bo', 7, { ttl: 1000 })])).commit({ onePhase: true });
+  await s.machine.elapse(5000);
+  expect(await s.table.get('a')).toEqual({ serial: 's1' });
+  expect(await s.verify()).toEqual({ records: 1, missing: 0, stale: 0 });
+});
+
 test('entries that spill are all committed, also after a crash', async () => {
   await using s = await setUp({}, { transactions: { txn_spill_bytes: 1024 } });
   const rows = Array.from({ length: 3000 }, (_, i) => put(`r${i}`, `${i}`.padEnd(900, '.'), i));
