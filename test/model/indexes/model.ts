@@ -45,8 +45,6 @@ interface Row {
 
 export class Model {
   rows = new Map<string, Row>();
-  /** By row and column: all values that were ever written. */
-  written: Record<string, Written[]> = {};
   nowMs = 0;
   /** The table's. */
   ttl = Infinity;
@@ -99,7 +97,6 @@ export class Model {
       const value = addend === undefined ? given : (addend.value as bigint) + given;
       stored.values[column] = { value, atMs: this.nowMs, ttl: ttl ?? addend?.ttl ?? Infinity };
       stored.values[column].isByOlder = !shape.required.includes('zip');
-      (this.written[`${row} ${column}`] ??= []).push(stored.values[column]);
     }
     if (this.isWhole) {
       const keeps = !isPut && ttl === undefined && before !== undefined;
@@ -124,15 +121,13 @@ export class Model {
   /** Removes what has expired. In a table without indexes, a longer ttl may bring it back. */
   expire(indexes: string[]) {
     const indexed = indexes.flatMap(fieldsOf);
-    for (const [row, stored] of this.rows) {
+    for (const stored of this.rows.values()) {
       for (const [column, written] of Object.entries(stored.values)) {
         if (this.#isLive(written)) continue;
         delete stored.values[column];
         stored.byOlder &&= 'changed';
         const since = stored.earlier[column] ?? [];
-        // As in HBase, a flush drops a delete marker together with the surplus versions above it.
-        const all = since.length < this.versions ? since : this.written[`${row} ${column}`];
-        const earlier = all.filter((one) => !indexed.includes(column) || !this.#isLive(one));
+        const earlier = since.filter((one) => !indexed.includes(column) || !this.#isLive(one));
         stored.earlier[column] = [...earlier, written];
       }
       if (this.isWhole) stored.earlier = {};
@@ -143,18 +138,8 @@ export class Model {
     for (const { earlier } of ttl > this.ttl && indexes.length > 0 ? this.rows.values() : [])
       for (const column in earlier)
         earlier[column] = earlier[column].filter((one) => this.#isLive(one));
-    if (ttl > this.ttl && indexes.length === 0 && !this.isWhole) this.#forgetExpiredDeletes();
     this.ttl = ttl;
     this.expire(indexes);
-  }
-
-  /** As in HBase, a delete marker expires too, and a flush may drop it before the value beneath. */
-  #forgetExpiredDeletes() {
-    for (const [name, all] of Object.entries(this.written)) {
-      const [row, column] = name.split(' ');
-      const { earlier = {} } = this.rows.get(row) ?? {};
-      (earlier[column] ??= []).push(...all.filter(({ atMs }) => atMs + this.ttl <= this.nowMs));
-    }
   }
 
   /**
