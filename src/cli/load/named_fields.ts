@@ -70,6 +70,7 @@ export class NamedRows {
   readonly #typed: TypedFields | null;
   /** Null if a deadline is a column like any other. */
   readonly #deadlines: Deadlines | null;
+  readonly #deadlineName: string;
   /** The fields that make no cell. */
   readonly #notCells: readonly (string | undefined)[];
   readonly #rowOf: (line: NamedLine) => Uint8Array | string;
@@ -119,7 +120,8 @@ export class NamedRows {
     );
     this.#deadlines =
       (expiry ?? this.#typed) && new Deadlines(expiry?.family, (text) => toDate(text, undefined));
-    const deadline = this.#deadlines ? [TYPED_DEADLINE] : [];
+    this.#deadlineName = names.find((one) => isSameName(TYPED_DEADLINE, one)) ?? TYPED_DEADLINE;
+    const deadline = this.#deadlines ? [this.#deadlineName] : [];
     this.#notCells = [...this.key, this.#tsName, ...deadline].filter(
       (one) => one === undefined || this.#typed?.isField(one) !== true,
     );
@@ -175,7 +177,7 @@ export class NamedRows {
     }
     if (values.length === 0) throw new IllegalArgumentException('No value beside the row key');
     if (this.#deadlines !== null) {
-      values.push(...this.#deadlines.cellsOf(texts[named.names.indexOf(TYPED_DEADLINE)] ?? ''));
+      values.push(...this.#deadlines.cellsOf(texts[named.names.indexOf(this.#deadlineName)] ?? ''));
       if (named.column !== undefined) values.push(...this.#deadlines.carriedTo(row, values[0]!));
     }
     if (this.#flags.duplicates !== true)

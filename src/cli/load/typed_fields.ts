@@ -4,6 +4,7 @@ import {
   EMPTY_TEXT,
   IllegalArgumentException,
   ROW_KEY_NAME,
+  TYPED_DEADLINE,
   TYPED_KEY,
   canonicalName,
   codecs,
@@ -83,7 +84,8 @@ export class TypedFields {
   findKey(given: readonly string[] | undefined): readonly string[] {
     const { name, names } = this.#source;
     const { key } = this.#saved;
-    const isValue = (one: string): boolean => this.isField(one) || this.findMap(one) !== undefined;
+    const isValue = (one: string): boolean =>
+      this.isField(one) || this.findMap(one) !== undefined || one.toLowerCase() === TYPED_DEADLINE;
     // A spreadsheet may have moved the key. Beside another key, `_row` is an ordinary column.
     if (names.some(isTypedKey) && !this.isField(TYPED_KEY))
       this.#isTyped ||= given === undefined ? isValue(names[0]!) : isTypedKey(given.join());

@@ -110,3 +110,9 @@ test('a deadline that the table cannot keep refuses the whole file', async () =>
   expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining('Cannot give a record') });
   expect(await read('t')).toEqual({});
 });
+
+test('a spreadsheet may move the deadline before the key, and change its case', async () => {
+  const { read, load } = await store();
+  await load(':EXPIRY,USER,_ROW\n2999-01-01T00:00:00Z,ada,a\n');
+  expect(await read('t')).toEqual({ a: [{ user: 'ada', cart: {} }, Date.UTC(2999, 0)] });
+});
