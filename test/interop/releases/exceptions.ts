@@ -83,6 +83,17 @@ export const CORRECTIONS: readonly Correction[] = [
     ],
   },
   {
+    result: 'A two-phase transaction maintains indexes, but cannot put a unique value.',
+    edits: [
+      {
+        releases: ['0.5.0', '0.6.0'],
+        file: '/indexes.test.ts',
+        was: 'expect(opened.prepare()).rejects.toThrow(BYPASS)',
+        now: "expect(opened.prepare()).rejects.toThrow('the index is unique')",
+      },
+    ],
+  },
+  {
     result: 'In a family of one version, the newest version of an indexed column can be deleted.',
     edits: [
       {
