@@ -38,8 +38,9 @@ async function main(options: Options): Promise<void> {
       // A saved table must have all its columns, so there a missing store is an error.
       const names = options.storesOf(part).filter((name) => options.save || canRun(part, name));
       if (names.length === 0) continue;
-      await runPart(part, names, dir, options).catch(fail);
-      if (options.save) await writePages().catch(fail);
+      await runPart(part, names, dir, options)
+        .then(() => (options.save ? writePages() : undefined))
+        .catch(fail);
     }
   } finally {
     remove();

@@ -31,7 +31,7 @@ const PERIOD_MS_MAX = 1000;
 const PERIOD_MS = 100;
 /** A timer may be this late, which would count as latency. The rest of a wait polls the clock. */
 const TIMER_ERROR_MS = 2;
-const STOP_POLL_MS = 100;
+export const STOP_POLL_MS = 100;
 
 /** Repeats the operation, and returns its figures. Throws what the operation throws. */
 export async function measure(

@@ -12,7 +12,7 @@ import { errorText } from '../runtime/output.ts';
 import { VERSION } from '../runtime/version.ts';
 import { Driver } from './driver.ts';
 import { checkFlags, checkPlot, type BenchFlags } from './flags.ts';
-import { measure, type Period } from './measure.ts';
+import { STOP_POLL_MS, measure, type Period } from './measure.ts';
 import { plotReport } from './plot.ts';
 import { NOISE_NOTE, compared, figure, headLines, readReport, resultLine } from './report.ts';
 import type { LeftOut, Report, Result } from './report.ts';
@@ -115,8 +115,8 @@ async function* results(
   const load = (): Promise<number> =>
     driver.load(loaded, (loaded = Math.min(flags.rows, loaded + driver.batchRows)));
   yield { workload: 'load', unit: 'rows/s', ...(await measure(env, loading, load)) };
-  // Without it, a small table would be read from the memstore alone, and never be compressed.
-  if (!isStopped()) await scratch.store.admin.flush(scratch.table);
+  show('load: flushing, compacting and filling the cache');
+  if (flags.workloads.some((name) => name !== 'load')) await settle(env, scratch, isStopped);
   for (const [workload, prepare] of WORKLOADS) {
     if (!flags.workloads.includes(workload) || isStopped()) continue;
     const prepared = prepare(bench);
@@ -143,6 +143,27 @@ async function* results(
       if (!(error instanceof UnsupportedOperationException)) throw error;
       yield { workload, reason: error.message };
     }
+  }
+}
+
+/** Brings the table to the state of one that is in use, so that the first workload is no outlier. */
+async function settle(
+  { clock, timers }: Env,
+  scratch: Scratch,
+  isStopped: () => boolean,
+): Promise<void> {
+  const { store, table } = scratch;
+  if (isStopped()) return;
+  const compacted = store.admin
+    .flush(table)
+    .then(() => store.admin.compact(table))
+    .then(() => true);
+  // A stop does not wait for a long compaction, which the removal of the table ends.
+  while (!(await Promise.race([compacted, timers.sleep(STOP_POLL_MS)]))) if (isStopped()) return;
+  const endMs = clock.monotonicMs() + WARM_UP_MS_MAX;
+  await using scanner = store.table(table).scan();
+  while (!isStopped() && clock.monotonicMs() < endMs) {
+    if ((await scanner.nextBatch()).length === 0) return;
   }
 }
 

@@ -25,7 +25,7 @@ export function addBenchCommand(program: Command, context: CliContext): void {
     .description('measure rates and latencies on a table of its own')
     .option('--dir <DIR>', 'where to make the scratch folder; default: the temporary folder')
     .addOption(new Option('--memory', 'measure a store in memory').conflicts('server'))
-    .option('--rows <N>', 'rows to load', count, 100_000)
+    .option('--rows <N>', 'rows to load', count, 50_000)
     .option('--columns <N>', 'columns of a row', count, 1)
     .option('--value-size <BYTES>', 'size of each value', count, 100)
     .option('--regions <N>', 'regions that the table starts with', count, 1)
