@@ -17,10 +17,10 @@ export const MUTANTS = [
   },
   {
     promise: 'order of their calls',
-    name: 'a write does not wait for the earlier ones of its row',
-    file: 'src/core/engine/write/row_queues.ts',
-    from: '/${mapKeyOf(row)}`;',
-    to: '/${mapKeyOf(row)}${Math.random()}`;',
+    name: 'the last write that waits starts first',
+    file: 'src/core/engine/write/write_line.ts',
+    from: 'this.#append(entry, entry);',
+    to: 'entry.next = this.first; this.first = entry; this.#last ??= entry;',
   },
   {
     promise: 'never part of one',
@@ -180,10 +180,10 @@ export const MUTANTS = [
   },
   {
     promise: 'A push cuts over',
-    name: 'a push lets writers go on',
-    file: 'src/tools/migration/cutover.ts',
-    from: 'await store.admin.alterTable({ name, READONLY: true });',
-    to: ';',
+    name: 'a push ends without the last writes',
+    file: 'src/tools/migration/push.ts',
+    from: 'await awaitRowTimes(store); await mirror.advance(); await mirror.verify();',
+    to: '',
   },
   {
     promise: 'A pull saves',
