@@ -51,8 +51,10 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
     refuse(`the header may be line ${above.line} or line ${header.line}`);
   }
   // A remark beside a row makes that row the first with text in every column.
-  const rows = linesAbove(sampled, header).filter((one) => isLikeRows(one, header, records));
-  if (rows.length > 1) refuse(`the header may be line ${rows[0]!.line} or line ${header.line}`);
+  const below = records.filter((one) => one.line > header.line && !isBlank(one));
+  const rows = linesAbove(sampled, header).filter((one) => isLikeRows(one, below));
+  if (rows.length > 1 && !namesNumbers(header, below))
+    refuse(`the header may be line ${rows[0]!.line} or line ${header.line}`);
   // The years of a table such as `country,2023,2024` are names.
   const hasYears = header.fields.filter((field) => YEAR.test(field)).length > 1;
   const data = header.fields.find(
@@ -81,13 +83,18 @@ const linesAbove = ({ records }: Sampled, header: TextRecord): TextRecord[] =>
   records.filter((record) => record.line < header.line && !isLabel(record));
 
 /** Returns whether a record fills the same fields as most of those below the header, at least three. */
-function isLikeRows(record: TextRecord, header: TextRecord, all: readonly TextRecord[]): boolean {
+function isLikeRows(record: TextRecord, below: readonly TextRecord[]): boolean {
   const shapeOf = ({ fields }: TextRecord): string =>
     fields.flatMap((field, at) => (field.trim() === '' ? [] : at)).join();
-  const below = all.filter((one) => one.line > header.line && !isBlank(one));
   const alike = below.filter((one) => shapeOf(one) === shapeOf(record));
   return filledCount(record) > 2 && alike.length > below.length / 2;
 }
+
+/** Returns whether a field without a digit stands above a column with one in every row, as a name does. */
+const namesNumbers = ({ fields }: TextRecord, below: readonly TextRecord[]): boolean =>
+  fields.some(
+    (name, at) => !/\d/.test(name) && below.every((one) => /\d/.test(one.fields[at] ?? '')),
+  );
 
 /** A title, a comment or a line such as `Exported by:,Ann` cannot be the header. */
 const isLabel = (record: TextRecord): boolean =>
