@@ -1,5 +1,5 @@
 /** Writes of records with `expiry: 'record'` share syncs, and still behave as if each ran alone. */
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
@@ -12,10 +12,10 @@ const INDEXES = {
 };
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-async function start(way, kind) {
+async function start(way, kind, options) {
   const closing = (resource) => (onTestFinished(() => resource.close().catch(() => {})), resource);
   const machine = new TestMachine();
-  const store = closing(await machine.open());
+  const store = closing(await machine.open(undefined, options));
   const server = way === 'open' ? null : closing(await startServer({ connection: store }));
   const db = server ? closing(await connect(`hbase+rpc://${server.addresses.rpc}`)) : store;
   const declare = (on, name = 't') =>
@@ -136,4 +136,40 @@ test('a write does not overtake a batch that was called before it', async () => 
     table.update('hot', { role: 'last' }),
   ]);
   expect((await table.get('hot')).role).toBe('last');
+});
+
+test.each(['open', 'connect'])('on %s, the change feed has each write of a record', async (way) => {
+  const { db, table } = await start(way, 'unique', { oracle: { enable_feature_binlog: true } });
+  const tsos = await Promise.all(['a', 'b'].map((role) => table.update('hot', { role })));
+  await table.batch([
+    { put: 'brief', values: { user: 'x', role: 'c' } },
+    { update: 'hot', values: { role: 'd' } },
+    { delete: 'brief' },
+  ]);
+  const roles = [];
+  for await (const { cells = [] } of db.changes({ from: tsos[0], table: 't' }))
+    for (const { type, qualifier, value } of cells)
+      if (type === 'Put' && Buffer.from(qualifier).toString() === 'role')
+        roles.push(Buffer.from(value).toString());
+  expect(roles).toEqual(['a', 'b', 'c', 'd']);
+  expect((await table.get('hot', { asOf: tsos[0] })).role).toBe('a');
+});
+
+test('after a refusal, the writes are tried together no more', async () => {
+  const { db, table } = await start('open', 'unique');
+  const transact = vi.spyOn(db, 'transact');
+  const outcomes = await table.batch(times(16, (i) => ({ put: `r${i}`, values: { user: 'hot' } })));
+  expect(outcomes.map(({ error }) => error.code)).toEqual(
+    times(16, () => 'DuplicateValueException'),
+  );
+  expect(transact).toHaveBeenCalledTimes(1);
+});
+
+test('large records share a commit only up to a few megabytes', async () => {
+  const { table } = await start('open', 'none');
+  await table.update('hot', { role: 'x'.repeat(600_000) });
+  const tsos = await Promise.all(times(8, (i) => table.update('hot', { user: `u${i}` })));
+  expect(new Set(tsos).size).toBe(2);
+  expect(tsos).toEqual(tsos.toSorted());
+  expect((await table.get('hot')).user).toBe('u7');
 });

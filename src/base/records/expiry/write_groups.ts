@@ -16,9 +16,11 @@ import type { RowWork } from '../indexes/hbase_indexes.ts';
 import type { KnownIndexes } from '../indexes/known_indexes.ts';
 
 const GROUP_WRITES = 64;
+/** Beyond this size, a commit costs more than the sync that it saves. */
+const GROUP_BYTES = 2 * 1024 * 1024;
 /** The errors that one write may cause, and after which nothing is committed. */
 const REFUSALS =
-  /^(DoNotRetryIO|DuplicateValue|IllegalArgument|NoSuchColumnFamily|RowLocked|RowTooBig|TransactionConflict)/;
+  /^(DoNotRetryIO|DuplicateValue|IllegalArgument|NoSuchColumnFamily|RequestTooBig|RowLocked|RowTooBig|TransactionConflict)/;
 /** Apache HBase does not queue conflicting writers, so one may lose many times. */
 export const RETRIES = { attemptsMax: 1000 };
 
@@ -29,6 +31,11 @@ export interface RecordWrite {
   /** Adds the write to a transaction of writes with this durability. Null if it must run alone. */
   readonly shared: { readonly work: RowWork; readonly durability: number } | null;
 }
+
+interface HasKnobs {
+  knobs(): Knob[] | Promise<Knob[]>;
+}
+type Knob = { readonly name: string; readonly value: unknown };
 
 interface Group {
   readonly db: PortableConnection;
@@ -113,33 +120,55 @@ const mayHaveUnique = async (known: KnownIndexes): Promise<boolean> =>
     () => true,
   );
 
+/** The feed shows only a commit's last write of a row. A user who may not ask must assume a feed. */
+async function mayHaveFeed({ db }: KnownIndexes): Promise<boolean> {
+  try {
+    const knobs = await (db as PortableConnection & HasKnobs).knobs();
+    return knobs.some(({ name, value }) => name === 'enable_feature_binlog' && value === true);
+  } catch {
+    return true;
+  }
+}
+
 async function runInOrder(known: KnownIndexes, writes: RecordWrite[]): Promise<OperationOutcome[]> {
+  const rows = writes.map(({ row }) => mapKeyOf(row));
+  const hasRepeats = new Set(rows).size < rows.length && !isOnHBase(known.db);
+  const splitsRepeats = hasRepeats && (await mayHaveFeed(known));
   const outcomes: OperationOutcome[] = [];
-  for (let from = 0, to = 1; from < writes.length; to++) {
-    if (to < writes.length && mayShare(known, writes[from]!, writes[to]!)) continue;
-    outcomes.push(...(await runTogether(known, writes.slice(from, to))));
-    from = to;
+  while (outcomes.length < writes.length) {
+    const from = outcomes.length;
+    const end = writes.findIndex(
+      (write, at) =>
+        at > from &&
+        (!mayShare(known, writes[from]!, write) ||
+          (splitsRepeats && rows.indexOf(rows[at]!, from) < at)),
+    );
+    outcomes.push(...(await runTogether(known, writes.slice(from, end < 0 ? undefined : end))));
   }
   return outcomes;
 }
 
-/** If the transaction is refused, it runs each half again, so that only the wrong write fails. */
+/**
+ * Returns the outcomes of the first writes, and at least one. If their transaction is refused, each
+ * runs alone, so that only the wrong ones fail.
+ */
 async function runTogether(
   known: KnownIndexes,
   writes: RecordWrite[],
 ): Promise<OperationOutcome[]> {
   invariant(writes.length > 0 && writes.length <= GROUP_WRITES, 'a group fits', writes.length);
   try {
-    return writes.length === 1 ? [await writes[0]!.send()] : await commitTogether(known, writes);
+    if (writes.length > 1) return await commitTogether(known, writes);
   } catch (error) {
     const isRefusal = error instanceof StoreException && REFUSALS.test(error.code);
-    if (writes.length === 1 || !isRefusal) return writes.map(() => failed(error));
-    const half = writes.length >> 1;
-    const first = await runTogether(known, writes.slice(0, half));
-    return [...first, ...(await runTogether(known, writes.slice(half)))];
+    if (!isRefusal) return writes.map(() => failed(error));
   }
+  const outcomes: OperationOutcome[] = [];
+  for (const { send } of writes) outcomes.push(await send().catch(failed));
+  return outcomes;
 }
 
+/** Commits the writes up to the one that reaches `GROUP_BYTES`, and returns their outcomes. */
 async function commitTogether(known: KnownIndexes, writes: RecordWrite[]): Promise<Done[]> {
   const db = known.db as PortableConnection & TransactionalConnection;
   const indexes = await readEntries(known);
@@ -154,9 +183,13 @@ async function commitTogether(known: KnownIndexes, writes: RecordWrite[]): Promi
     };
     const taken = new Set<string>();
     const all: Done[] = [];
+    let bytes = 0;
     for (const { row, shared } of writes) {
+      if (bytes >= GROUP_BYTES) break;
       const before = await entriesOf(row);
-      all.push((await shared!.work(tx)).done);
+      const { done, mutations } = await shared!.work(tx);
+      all.push(done);
+      for (const { cells } of mutations) bytes += cells.length;
       for (const [i, entry] of (await entriesOf(row)).entries()) {
         if (entry === before[i]) continue;
         // The commit checks only the last state, which would hide a duplicate that has ended by then.
