@@ -11,6 +11,9 @@ import type { PortableConnection, PortableTable } from '../model/index.ts';
 import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
 
 const BATCH_ROWS = 256;
+const BATCH_BYTES = 2 * 1024 * 1024;
+/** If the watches test more keys of one map, it is read whole, which costs less than a seek to each. */
+const MAP_KEYS_MAX = 32;
 /** A watch that is further behind is reset. A row takes about `ROW_BYTES` beside its contents. */
 const BEHIND_BYTES_MAX = 128 * 1024 * 1024;
 const MEMORY_SHARE = 1 / 8;
@@ -141,17 +144,15 @@ class SharedFeed {
   }
 
   async #run(table: PortableTable, touched: Keys): Promise<void> {
+    let count = BATCH_ROWS / 16;
     for await (const all of touched) {
-      for (let at = 0; at < all.length && this.#members.size > 0; at += BATCH_ROWS) {
-        const keys = all.slice(at, at + BATCH_ROWS);
+      for (let at = 0; at < all.length && this.#members.size > 0;) {
+        const keys = all.slice(at, (at += count));
         // A member that joins during this read needs none of it: its own first read is later.
-        // A map is read whole, because each watch may test another key.
-        this.#columns ??= [
-          ...new Set(
-            [...this.#members].flatMap(({ tests }) => tests.map(({ part }) => part.field.column)),
-          ),
-        ];
-        const results = await table.getMany(keys, { columns: this.#columns });
+        const columns = (this.#columns ??= testedColumns(this.#members));
+        const results = await table.getMany(keys, { columns });
+        const bytes = results.reduce((sum, result) => sum + (result?.byteLength ?? 0), 0);
+        count = Math.min(BATCH_ROWS, Math.ceil((BATCH_BYTES * keys.length) / bytes));
         await this.#append(
           keys.map((key, i) => ({ key: mapKeyOf(key), result: results[i] ?? null })),
         );
@@ -187,6 +188,15 @@ class SharedFeed {
       await nextTurn(this.#env.timers);
     }
   }
+}
+
+function testedColumns(members: Iterable<Member>): string[] {
+  const byField = new Map<string, Set<string>>();
+  for (const { field, column } of [...members].flatMap(({ tests }) =>
+    tests.map(({ part }) => part),
+  ))
+    byField.set(field.column, (byField.get(field.column) ?? new Set<string>()).add(column));
+  return [...byField].flatMap(([whole, parts]) => (parts.size > MAP_KEYS_MAX ? whole : [...parts]));
 }
 
 function hasWaiting(members: Iterable<Member>): boolean {

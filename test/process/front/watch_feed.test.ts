@@ -81,6 +81,58 @@ test('each kind of condition sees the rows that enter and leave it', async () =>
   await expectEvents('1 delete a', '3 delete a', '4 delete a', '5 put a', '6 put a', '7 delete a');
 });
 
+/** Returns the list to which each later `getMany` of the connection adds the bytes of its results. */
+function watchReadSizes(db) {
+  const sizes = [];
+  const tableOf = db.table.bind(db);
+  vi.spyOn(db, 'table').mockImplementation((name) => ({
+    scan: (options) => tableOf(name).scan(options),
+    async getMany(rows, options) {
+      const results = await tableOf(name).getMany(rows, options);
+      sizes.push(results.reduce((sum, result) => sum + (result?.byteLength ?? 0), 0));
+      return results;
+    },
+  }));
+  return sizes;
+}
+
+test('a test of one key does not read the rest of a large map', async () => {
+  await using db = await open();
+  const table = await declareTable(db, { name: 'sessions', fields });
+  const seen = Object.fromEntries(Array.from({ length: 2000 }, (_, i) => [`k${i}`, 0]));
+  await table.put('a', { user: 'ada', seen });
+  const sizes = watchReadSizes(db);
+  const watch = table.watch({ where: { seen: { k7: 1 } }, select: ['seen:k7'] });
+  onTestFinished(() => void watch.return());
+  await watch.next();
+  await table.update('a', { seen: { k7: 1 } });
+  expect((await watch.next()).value.values).toEqual({ seen: { k7: 1 } });
+  expect(Math.max(...sizes)).toBeLessThan(1000);
+});
+
+test('watches of many keys of a map each see their own', async () => {
+  await using db = await open();
+  const conditions = Array.from({ length: 40 }, (_, i) => ({ seen: { [`k${i}`]: 1 } }));
+  const { table, expectEvents } = await follow(db, conditions);
+  await table.put('a', { seen: { k0: 1, k1: 0, k39: 1 } });
+  await expectEvents('0 put a', '39 put a');
+});
+
+test('large tested values are read a few rows at a time', async () => {
+  await using db = await open();
+  const table = await declareTable(db, { name: 'sessions', fields });
+  const sizes = watchReadSizes(db);
+  const watch = table.watch({ where: { user: 'ada' } });
+  onTestFinished(() => void watch.return());
+  await watch.next();
+  await db.transact(async (tx) => {
+    for (let i = 0; i < 100; i++) table.within(tx).put(`r${i}`, { user: 'x'.repeat(100_000) });
+  });
+  await table.put('z', { user: 'ada' });
+  expect((await watch.next()).value.row).toBe('z');
+  expect(Math.max(...sizes)).toBeLessThan(3_000_000);
+});
+
 test('a watch that has paused holds up no other, and then catches up in order', async () => {
   await using db = await open();
   const table = await declareTable(db, { name: 'sessions', fields });
