@@ -7,7 +7,7 @@
  */
 import { mapKeyOf } from '../cell/index.ts';
 import { interruptible, invariant, nextTurn, realEnv, untilAborted } from '../../io/index.ts';
-import type { PortableConnection, PortableTable } from '../model/index.ts';
+import type { PortableConnection, PortableTable, StoreStatus } from '../model/index.ts';
 import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
 
 const BATCH_ROWS = 256;
@@ -30,8 +30,9 @@ export interface WatchedRows {
   readonly stop: Uint8Array;
 }
 
-/** The internal method that every connection has for a watch. */
+/** The methods that a connection has for a watch. */
 export interface WatchSource {
+  status(): StoreStatus | Promise<StoreStatus>;
   /**
    * Yields the keys of rows that were written, once that is visible. The first batch, which may be
    * empty, says that the feed is open. It ends as soon as it may have missed a write. The call
@@ -58,7 +59,7 @@ interface Member extends RowInterest {
   resolve: (() => void) | null;
 }
 
-/** The newest feeds of each connection, by their rows. */
+/** The newest feeds of each connection, by their rows and the store's count of resets. */
 const FEEDS = new WeakMap<object, Map<string, SharedFeed>>();
 
 /** As `WatchSource#touchedRows`, but yields only the keys of the rows that are of interest. */
@@ -69,18 +70,21 @@ export function rowsOfInterest(
   signal: AbortSignal,
 ): Keys {
   const feeds = FEEDS.get(db) ?? FEEDS.set(db, new Map()).get(db)!;
-  const name = JSON.stringify([rows.table, mapKeyOf(rows.start), mapKeyOf(rows.stop)]);
   const stop = new AbortController();
   // This checks the connection, and opens nothing until it is read.
   const touched = db.touchedRows(rows, stop.signal);
-  return interruptible(signal, (stopped) => {
+  return interruptible(signal, async function* (stopped) {
+    // A feed learns of its reset only later, and would then reset a watch that has missed nothing.
+    const { counters } = await untilAborted(stopped, async () => db.status());
+    const range = [rows.table, mapKeyOf(rows.start), mapKeyOf(rows.stop)];
+    const name = JSON.stringify([...range, counters['watch_resets']]);
     // A stalled feed has keys from before this watch, and may have ended without knowing it.
     if (feeds.get(name)?.isStalled !== false) {
       const feed = new SharedFeed(db.table(rows.table), touched, stop);
       feeds.set(name, feed);
       stop.signal.addEventListener('abort', () => feeds.get(name) === feed && feeds.delete(name));
     }
-    return feeds.get(name)!.follow(interest, stopped);
+    yield* feeds.get(name)!.follow(interest, stopped);
   });
 }
 

@@ -1,6 +1,16 @@
 /** Watches with a `where` share the read of a written row, and only those that it concerns read on. */
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import {
+  afterAll,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from 'vitest';
 import { codecs, declareTable, mapOf, open, withDefault } from '../../../src/index.ts';
+import { storeFixture } from '../../../src/testing/index.ts';
 import { PATIENT } from '../../support/processes.ts';
 import { WAYS, reach } from '../../support/ways.ts';
 
@@ -47,6 +57,18 @@ describe.each(WAYS)('%s', (way) => {
     expect(await expectEvents('7 delete a', '8 put a')).toBe(4);
     await table.delete('a');
     expect(await expectEvents('8 delete a')).toBe(2);
+  });
+
+  test('a watch that opens after the reset of another is not reset', async () => {
+    const db = await reach(way);
+    const { table } = await follow(db, [{ user: 'bo' }]);
+    await db.admin.disableTable('sessions');
+    await db.admin.truncateTable('sessions');
+    const watch = table.watch({ where: { user: 'ada' } });
+    await watch.next();
+    await table.put('a', { user: 'ada' });
+    expect((await watch.next()).value.kind).toBe('put');
+    await watch.return();
   });
 });
 
@@ -131,6 +153,21 @@ test('large tested values are read a few rows at a time', async () => {
   await table.put('z', { user: 'ada' });
   expect((await watch.next()).value.row).toBe('z');
   expect(Math.max(...sizes)).toBeLessThan(3_000_000);
+});
+
+describe("after a fixture's reset", () => {
+  const store = storeFixture(
+    { beforeAll, beforeEach, afterAll },
+    { setUp: (db) => declareTable(db, { name: 'sessions', fields }) },
+  );
+
+  test.each([1, 2, 3])('the open watch of an earlier test resets no new one: %i', async () => {
+    const watch = store.value.watch({ where: { user: 'ada' } });
+    await watch.next();
+    await store.value.put('a', { user: 'ada' });
+    expect((await watch.next()).value.kind).toBe('put');
+    void watch.next().catch(() => {});
+  });
 });
 
 test('a watch that has paused holds up no other, and then catches up in order', async () => {
