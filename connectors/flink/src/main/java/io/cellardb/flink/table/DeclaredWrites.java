@@ -22,14 +22,15 @@ final class DeclaredWrites {
   /** {@code stored} is the value that stands for NULL in a table without a declaration. */
   static OnNull onNull(Declaration declaration, String column, String stored) {
     String codec = declaration.codecOf(column);
-    if (codec == null || TAKE_EMPTY.contains(codec) || isJsonNull(codec, stored)) {
+    if (codec == null || TAKE_EMPTY.contains(codec) || isJson(codec, stored)) {
       return OnNull.STORE;
     }
     return declaration.isRequired(column) ? OnNull.FAIL : OnNull.DELETE;
   }
 
-  private static boolean isJsonNull(String codec, String stored) {
-    return codec.equals("json") && stored.equals("null");
+  /** A {@code null-string-literal} that is JSON, such as the default, can be read as it is. */
+  static boolean isJson(String codec, String stored) {
+    return codec.equals("json") && stored.strip().matches("(?s)null|true|false|[-\\d\"\\[{].*");
   }
 
   /** Throws if the server would refuse to prepare the puts of these columns. */
