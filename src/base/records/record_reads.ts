@@ -26,7 +26,7 @@ import { selects } from '../mutation/index.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
-import type { ValueTest } from './record_where.ts';
+import type { FieldTest } from './record_where.ts';
 import { rowFilterOf, withFilters } from './value_filters.ts';
 
 const HISTORY_NAMES: ReadonlySet<string> = new Set(['versions', 'timeRange', 'asOf']);
@@ -128,7 +128,7 @@ export class RecordReads {
   }
 
   /** Plans a read of all fields, or of the selected ones. */
-  #ofFields(given: ScanOptions, select: unknown, tests: ValueTest[], use: FilterUse): ReadPlan {
+  #ofFields(given: ScanOptions, select: unknown, tests: FieldTest[], use: FilterUse): ReadPlan {
     const schema = this.#schema;
     const parts = select === undefined ? null : this.#selected(select);
     const filters = tests.map(({ filter }) => filter);
@@ -204,7 +204,7 @@ export class RecordReads {
   }
 
   /** Plans a read of the option `columns`. The columns that are only tested stay out of its result. */
-  #ofColumns(given: ScanOptions, tests: ValueTest[]): ReadPlan {
+  #ofColumns(given: ScanOptions, tests: FieldTest[]): ReadPlan {
     const { columns, families, filter } = given;
     const named = normalizeRead({ columns, families } as ReadOptions).families;
     const isNamed = (column: Column): boolean => selects(named, splitColumn(column));
@@ -229,7 +229,7 @@ export class RecordReads {
     };
   }
 
-  #decoder(decode: Decode, tests: readonly ValueTest[], hasColumns: Keeps | null): RecordDecoder {
+  #decoder(decode: Decode, tests: readonly FieldTest[], hasColumns: Keeps | null): RecordDecoder {
     const { key: form } = this.#schema;
     const all = [...tests.map((test) => test.keeps), hasColumns].filter((test) => test !== null);
     const keeps: Keeps | null =

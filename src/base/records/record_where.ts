@@ -31,7 +31,7 @@ const ORDERED: readonly unknown[] = ['text', 'binary', 'int', 'long', 'double', 
 const PREFIXED: readonly unknown[] = ['text', 'binary'];
 
 /** One comparison of one value. */
-export interface ValueTest {
+export interface FieldTest {
   readonly part: FieldPart;
   readonly filter: FilterSpec;
   /** The values that pass the filter. */
@@ -45,7 +45,7 @@ export interface ValueTest {
 }
 
 /** Returns the tests that a record must all pass. Throws IllegalArgumentException. */
-export function parseWhere(schema: RecordSchema, where: unknown): ValueTest[] {
+export function parseWhere(schema: RecordSchema, where: unknown): FieldTest[] {
   return entriesOf(where, 'where').flatMap(([name, condition]) => {
     const part = schema.part(name, 'compare');
     if (!isWholeMap(part)) return testsOf(part, condition);
@@ -63,7 +63,7 @@ function entriesOf(given: unknown, what: string): [string, unknown][] {
   throw new IllegalArgumentException(`${what} must be a plain object, not ${shown(given)}`);
 }
 
-function testsOf(part: FieldPart, condition: unknown): ValueTest[] {
+function testsOf(part: FieldPart, condition: unknown): FieldTest[] {
   try {
     const comparisons = Object.entries(isPlain(condition) ? condition : { eq: condition });
     if (comparisons.length === 0) throw new RangeError('its condition is empty');
@@ -75,7 +75,7 @@ function testsOf(part: FieldPart, condition: unknown): ValueTest[] {
   }
 }
 
-function testOf(part: FieldPart, name: string, operand: unknown): ValueTest | ValueTest[] {
+function testOf(part: FieldPart, name: string, operand: unknown): FieldTest | FieldTest[] {
   const { field, column } = part;
   const type = builtInTypeOf(field.codec);
   // Use the built-in codec, because a wrapper that validates values may refuse a bound or a prefix.
@@ -87,7 +87,7 @@ function testOf(part: FieldPart, name: string, operand: unknown): ValueTest | Va
   };
   const encode = (value: unknown): Uint8Array =>
     Buffer.from(toValueBytes(codec.encode(defined(value))));
-  const within = (ranges: ByteRanges, keeps: ValueTest['keeps'] = null): ValueTest => {
+  const within = (ranges: ByteRanges, keeps: FieldTest['keeps'] = null): FieldTest => {
     const ifAbsent = passesIfAbsent(ranges, field.defaultBytes);
     return { part, filter: rangeFilter(column, ranges, ifAbsent), ranges, ifAbsent, keeps };
   };
@@ -132,7 +132,7 @@ function documentTest(
   type: FieldType | null,
   codec: Codec<unknown>,
   values: readonly Uint8Array[],
-): ValueTest['keeps'] {
+): FieldTest['keeps'] {
   if (type !== 'json' && type !== 'msgpack') return null;
   const documents = values.map((value) => codec.decode(value));
   if (!documents.some(hasSeveralProperties)) return null;

@@ -19,7 +19,7 @@ import type {
   TypedTransaction,
   TypedView,
 } from '../model/records/typed_api.ts';
-import { withRecordExpiry, type RecordWriter } from './expiry/expiring_table.ts';
+import { withRecordExpiry, type ExpiringWriter } from './expiry/expiring_table.ts';
 import { expiringTransaction } from './expiry/expiring_transaction.ts';
 import { withMaintainedWrites, withoutIndexedWrites } from './indexes/hbase_indexes.ts';
 import { withLaterMapsEmpty } from './past_maps.ts';
@@ -210,7 +210,7 @@ function writeIfFound(
   );
 }
 
-const writerOf = ({ schema, indexes, expiry }: Records): RecordWriter | null =>
+const writerOf = ({ schema, indexes, expiry }: Records): ExpiringWriter | null =>
   expiry && { rule: expiry, indexes: indexes!, isRecord: schema.presence.isRecord };
 
 /** Wraps the view's writes in place, so that each calls `wait` if a lapse is still being saved. */

@@ -3,7 +3,7 @@ import { NO_STOP, RangeIndex, mapKeyOf, type TextRange } from '../cell/index.ts'
 import { splitColumn, type Result } from '../model/index.ts';
 import { columnKey } from '../mutation/index.ts';
 import type { KnownKeys } from './known_keys.ts';
-import type { ValueTest } from './record_where.ts';
+import type { FieldTest } from './record_where.ts';
 import { passesIfAbsent } from './value_filters.ts';
 
 /** Known keys are indexed by a hash, which bounds the memory that a watch takes here. */
@@ -17,13 +17,13 @@ export interface WrittenRow {
 }
 
 export interface RowInterest {
-  readonly tests: readonly ValueTest[];
+  readonly tests: readonly FieldTest[];
   readonly known: KnownKeys;
 }
 
 /** Returns whether the row may pass the tests, or the reader may have its record. Never throws. */
 export function concerns({ tests, known }: RowInterest, { key, result }: WrittenRow): boolean {
-  const passes = ({ part, ranges, keeps }: ValueTest): boolean =>
+  const passes = ({ part, ranges, keeps }: FieldTest): boolean =>
     passesIfAbsent(ranges, result?.value(part.column) ?? part.field.defaultBytes) &&
     (result === null || keeps?.(result) !== false);
   try {
@@ -82,7 +82,7 @@ export class InterestIndex<I extends RowInterest> {
 }
 
 /** Returns, for each column that a matching row must have, a range that contains its value. */
-function boundsOf(tests: readonly ValueTest[]): Map<string, TextRange> {
+function boundsOf(tests: readonly FieldTest[]): Map<string, TextRange> {
   const bounds = new Map<string, TextRange>();
   for (const { part, ranges } of tests.filter(({ ifAbsent }) => !ifAbsent)) {
     const operands = (relation: RegExp, none: string): string[] =>

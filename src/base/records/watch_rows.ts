@@ -11,7 +11,7 @@ import { StoreException, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
 import type { WatchEvent } from '../model/index.ts';
 import { KnownKeys } from './known_keys.ts';
-import type { ValueTest } from './record_where.ts';
+import type { FieldTest } from './record_where.ts';
 import { rowsOfInterest, type WatchSource, type WatchedRows } from './watch_feed.ts';
 
 export type { WatchSource, WatchedRows };
@@ -35,7 +35,7 @@ export interface RowWatch<T> {
   /** The columns and the filter that select records: options that both `scan` and `get` take. */
   readonly read: ScanOptions;
   /** The tests of `where`, which `read` has too. */
-  readonly tests: readonly ValueTest[];
+  readonly tests: readonly FieldTest[];
   /** Returns null if the row is no record. An error ends the watch. */
   decode(result: Result): T | null;
   /** Returns the `row` of an event. An error ends the watch if the row is a record. */

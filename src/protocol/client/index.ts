@@ -9,7 +9,7 @@
  * scanners.
  *
  * `cellar/arguments.ts` writes a checked request as plain arguments, which servers of all releases
- * read. `call_line.ts` sends and repeats calls in their order, and `server/extension/call_order.ts`
+ * read. `call_queue.ts` sends and repeats calls in their order, and `server/extension/call_order.ts`
  * begins them in that order, also when one runs in parts. The first call on a new socket sends the
  * caller's durability.
  *

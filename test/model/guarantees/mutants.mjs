@@ -18,7 +18,7 @@ export const MUTANTS = [
   {
     promise: 'order of their calls',
     name: 'the last write that waits starts first',
-    file: 'src/core/engine/write/write_line.ts',
+    file: 'src/core/engine/write/table_queue.ts',
     from: 'this.#append(entry, entry);',
     to: 'entry.next = this.first; this.first = entry; this.#last ??= entry;',
   },

@@ -10,7 +10,7 @@ import { TRANSACTION_KNOB_DEFAULTS } from '../../../src/core/txn/knobs.ts';
 /** The constant of each limit that has no setting, as `file#name`. */
 const CONSTANTS: Readonly<Record<string, string>> = {
   'Writes to one table that wait for memory or the WAL while they hold row locks':
-    'core/engine/write/write_line.ts#RUNNING_MAX',
+    'core/engine/write/table_queue.ts#RUNNING_MAX',
   'Block cache: an eighth of the memory, at most': 'core/engine/options.ts#CACHE_BYTES_MAX',
   'Row key, bytes': 'base/cell/key_value.ts#ROW_LENGTH_MAX',
   Cell: 'base/model/descriptors/family_settings.ts#MAX_CELL_SIZE_DEFAULT',

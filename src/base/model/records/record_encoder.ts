@@ -26,14 +26,14 @@ export interface RankedColumn {
 export type RankedValue = Value | number;
 
 /** As `Table#put` without options. Returns null if the put has to take that method. May throw. */
-export type RecordWriter = (row: Bytes, record: RankedRecord) => Promise<bigint> | null;
+export type RankedRecordSink = (row: Bytes, record: RankedRecord) => Promise<bigint> | null;
 
 /**
  * Makes the writers of the tables that encode a record without the `Values` in between. They are no
  * methods, so that a program's wrapper of a table gets every put. A value must not refer to its table,
  * or V8 keeps each short-lived `db.table()` until a full collection.
  */
-export const RECORD_WRITERS: WeakMap<object, (table: object) => RecordWriter> = new WeakMap();
+export const RECORD_WRITERS: WeakMap<object, (table: object) => RankedRecordSink> = new WeakMap();
 
 const TRUE = booleanBytes(true);
 const FALSE = booleanBytes(false);

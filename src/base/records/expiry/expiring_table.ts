@@ -20,7 +20,7 @@ import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
 import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
 import { RETRIES, queueBatch, queueWrite, type RecordWrite } from './write_groups.ts';
 
-export interface RecordWriter {
+export interface ExpiringWriter {
   readonly rule: ExpiryRule;
   readonly indexes: KnownIndexes;
   /** Evaluated in place of the condition of every `checkAndMutate`. */
@@ -35,7 +35,7 @@ export interface RecordWriter {
  * Returns a view of `table` whose writes rewrite the whole record. Operations that need no rewrite,
  * such as the delete of a row, go to `table`, which must maintain its indexes.
  */
-export function withRecordExpiry<T extends PortableTable>(table: T, writer: RecordWriter): T {
+export function withRecordExpiry<T extends PortableTable>(table: T, writer: ExpiringWriter): T {
   const run = async (operation: Operation): Promise<Done> => {
     const outcome = await queueWrite(writer.indexes, prepare(table, writer, operation));
     if (outcome.ok) return outcome;
@@ -54,7 +54,7 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Reco
 }
 
 /** Checks and copies an operation. Throws IllegalArgumentException. */
-function prepare(table: PortableTable, writer: RecordWriter, operation: Operation): RecordWrite {
+function prepare(table: PortableTable, writer: ExpiringWriter, operation: Operation): RecordWrite {
   const { rule, isRecord, renews, creates = true } = writer;
   const { row, mutations } = parse(operation);
   // A commit has only one nonce.

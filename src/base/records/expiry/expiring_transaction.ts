@@ -6,7 +6,7 @@ import type { Amounts, Bytes, GroupTransaction, IncrementOptions } from '../../m
 import { toByteMutation, toReplacement, type CallerMutation } from '../../mutation/index.ts';
 import { WRITE_IF_FOUND, findsRecord, partsOf, toSum } from '../../front/index.ts';
 import type { GuardingTable } from '../../front/index.ts';
-import type { RecordWriter } from './expiring_table.ts';
+import type { ExpiringWriter } from './expiring_table.ts';
 import type { IsRecord } from './expiry_rule.ts';
 import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
 
@@ -19,7 +19,7 @@ const DELAY_MS_MAX = 50;
 /** Returns a view of `tx` whose writes rewrite the whole record. Throws as `partsOf` does. */
 export function expiringTransaction(
   tx: GroupTransaction,
-  { rule, indexes, isRecord }: RecordWriter,
+  { rule, indexes, isRecord }: ExpiringWriter,
 ): GroupTransaction {
   const { list, backend } = partsOf(tx);
   const check = (

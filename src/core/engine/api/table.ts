@@ -25,7 +25,7 @@ import { batchWith } from '../../../base/model/conveniences.ts';
 import { preparedSpecOf } from '../../../base/model/read_spec.ts';
 import { RECORD_READERS, type RecordReader } from '../../../base/model/records/in_place.ts';
 import { RECORD_WRITERS, RankedRecord } from '../../../base/model/records/record_encoder.ts';
-import type { RecordWriter } from '../../../base/model/records/record_encoder.ts';
+import type { RankedRecordSink } from '../../../base/model/records/record_encoder.ts';
 import type {
   BatchOptions,
   FillStep,
@@ -114,10 +114,11 @@ export class EmbeddedTable implements Table, IndexHost {
     RECORD_READERS.set(this, EmbeddedTable.#readerOf);
   }
 
-  static readonly #writerOf = (key: object): RecordWriter => (key as EmbeddedTable).#newWriter();
+  static readonly #writerOf = (key: object): RankedRecordSink =>
+    (key as EmbeddedTable).#newWriter();
   static readonly #readerOf = (key: object): RecordReader => (key as EmbeddedTable).#newReader();
 
-  #newWriter(): RecordWriter {
+  #newWriter(): RankedRecordSink {
     return (row, record) => {
       // A program that has replaced a method, as a spy or a tracer does, expects every call there.
       if (this.put !== BUILT_IN.put) return null;

@@ -41,7 +41,7 @@ export class MemoryWaits {
 
   /**
    * Resolves to true once `isDone`, or to false at the timeout. `sinceMs` is when the write began to
-   * wait, if that was earlier: a long line of writes then times out together, not one after another.
+   * wait, if that was earlier: a long queue of writes then times out together, not one after another.
    */
   async until(isDone: () => boolean, sinceMs: number = Infinity): Promise<boolean> {
     const { clock, timers, timeoutMs, isFlushing } = this.#dependencies;

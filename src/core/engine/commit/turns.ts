@@ -15,8 +15,8 @@ import type { Env, Timer, WorkScope } from '../../../io/index.ts';
 import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
-import { RowLines } from './row_lines.ts';
-import { StartLine } from './start_line.ts';
+import { ReaderQueues } from './reader_queues.ts';
+import { StartQueue } from './start_queue.ts';
 
 /** A lease lasts this long, plus twice the time that the work took in its last attempt. */
 export const TURN_LEASE_MS_MIN = 1000;
@@ -90,9 +90,9 @@ export class Turns {
   onRelease: () => void = () => undefined;
   /** The transactions whose work is running again, by id. */
   readonly retrying: Map<string, Contender> = new Map();
-  /** First attempts start in this line, so that most need no turn. */
-  readonly starts: StartLine;
-  readonly rowLines: RowLines;
+  /** First attempts start in this queue, so that most need no turn. */
+  readonly starts: StartQueue;
+  readonly readerQueues: ReaderQueues;
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #turns = new Map<string, Turn>();
   readonly #queues = new Map<string, Turn[]>();
@@ -105,8 +105,8 @@ export class Turns {
 
   constructor(env: Pick<Env, 'timers' | 'random'>) {
     this.#env = env;
-    this.starts = new StartLine(env.timers);
-    this.rowLines = new RowLines(env.timers);
+    this.starts = new StartQueue(env.timers);
+    this.readerQueues = new ReaderQueues(env.timers);
   }
 
   /** Returns the age of a transaction that begins now. A lower number is older. */

@@ -56,7 +56,7 @@ export class Attempt {
   #readsAtWait: number | null = null;
   /** `presentReads` at the snapshot. */
   #readsAtStart = 0;
-  #inRowLine: Promise<void> | null = null;
+  #inRowQueue: Promise<void> | null = null;
 
   constructor(
     engine: RegionServer,
@@ -73,24 +73,24 @@ export class Attempt {
       moment,
       memory: new TransactMemory(engine),
       check: caller.check,
-      line: null,
+      queue: null,
     };
     this.#hold = engine.pins.hold(tso, 'a transaction');
   }
 
   /**
-   * Delays the snapshot and the operations until the attempt leads the start line, and lets reads
-   * wait in the lines of rows. The work still begins within its call, since it may use variables
+   * Delays the snapshot and the operations until the attempt leads the start queue, and lets reads
+   * wait in the queues of rows. The work still begins within its call, since it may use variables
    * that its caller changes next. Call this before `run`.
    *
    * Work that may have read outside `tx` meanwhile keeps the snapshot of its call. A later one would
    * hide the conflict with a commit that this read has missed.
    */
-  startInLine(): void {
+  startInQueue(): void {
     const { reads, turns } = this.#engine;
     const start = turns.starts.enter(this);
     this.#readsAtStart = reads.presentReads;
-    this.#snapshot.line = this;
+    this.#snapshot.queue = this;
     if (start === null) return;
     const resume = this.#operations.pause();
     void start.then(() => {
@@ -105,16 +105,16 @@ export class Attempt {
 
   /** Lets the next transactions start, in a later microtask. Idempotent. */
   leaveLines(): void {
-    const { starts, rowLines } = this.#engine.turns;
+    const { starts, readerQueues } = this.#engine.turns;
     starts.leave(this);
-    rowLines.leave(this);
+    readerQueues.leave(this);
   }
 
-  /** Returns the wait in the line of a row that is about to be read, or null. */
+  /** Returns the wait in the queue of a row that is about to be read, or null. */
   beforeRead(table: TableState, row: Uint8Array): Promise<void> | null {
-    if (this.#inRowLine !== null) return this.#inRowLine;
-    const start = this.#engine.turns.rowLines.join(this, table, row);
-    return start && (this.#inRowLine = this.#restartAfter(start));
+    if (this.#inRowQueue !== null) return this.#inRowQueue;
+    const start = this.#engine.turns.readerQueues.join(this, table, row);
+    return start && (this.#inRowQueue = this.#restartAfter(start));
   }
 
   /** Moves the snapshot at `start`, if the work so far would have gone the same way at the new one. */
@@ -123,7 +123,7 @@ export class Attempt {
     await Promise.resolve();
     const hasReadOutside = this.#engine.reads.presentReads !== this.#readsAtStart;
     await start;
-    this.#inRowLine = null;
+    this.#inRowQueue = null;
     const isMovable = ({ table, writes }: TransactView): boolean =>
       table.gate === null && writes.canFollowSnapshot;
     if (hasReadOutside || !this.#isCurrent() || !this.#views.every(isMovable)) return;
@@ -226,7 +226,7 @@ export class Attempt {
     if (!this.#isCurrent()) return STALE;
     const { rows, readPoint } = this.#engine;
     const { high, low } = this.#snapshot.moment;
-    // In the start line, mostly nothing was committed since the snapshot.
+    // In the start queue, mostly nothing was committed since the snapshot.
     const isNewest = readPoint.appliedHigh === high && readPoint.appliedLow === low;
     const early = isNewest ? null : this.#conflictTest(this.tested);
     const wait = early?.update() ?? null;
@@ -238,7 +238,7 @@ export class Attempt {
     }
     const test = early ?? this.#conflictTest(this.tested);
     const onClockWait = (until: Promise<void>): void =>
-      this.#engine.turns.rowLines.hold(this, this.written, until);
+      this.#engine.turns.readerQueues.hold(this, this.written, until);
     return rows
       .commitInOrder(this.written, wait, () => this.#plan(test, mayCommit), onClockWait)
       .catch(async (error: unknown) => {
@@ -319,7 +319,7 @@ export class Attempt {
     const { label } = this.#request;
     for (const { mutation } of this.#parts)
       this.#leastMs = Math.max(this.#leastMs, mutation.leastMs);
-    // With no other transaction in the line, the WAL can then treat this one as a single writer.
+    // With no other transaction in the queue, the WAL can then treat this one as a single writer.
     this.leaveLines();
     queue.commitParts(parts, {
       durability: this.#durability,

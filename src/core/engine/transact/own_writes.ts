@@ -67,7 +67,7 @@ export interface Snapshot {
   /** `TransactCaller#check`. */
   readonly check?: ((read: ReadSpec) => void) | undefined;
   /** Set if a read may wait for the commits of its row. The snapshot may move meanwhile. */
-  line?: { beforeRead(table: TableState, row: Uint8Array): Promise<void> | null } | null;
+  queue?: { beforeRead(table: TableState, row: Uint8Array): Promise<void> | null } | null;
 }
 
 class Write implements OrderedWrite {

@@ -2,7 +2,7 @@
  * Runs an interactive transaction, over one region (`table.transact`) or over all tables
  * (`connection.transact`), attempt after attempt until it commits.
  *
- * The first attempt is optimistic and holds nothing, but starts in a line (commit/start_line.ts).
+ * The first attempt is optimistic and holds nothing, but starts in a queue (commit/start_queue.ts).
  * After a conflict the transaction waits for its turn on the contended rows (commit/turns.ts). The
  * turn ends when the commit is applied, not when it is durable, so the transactions of a hot row
  * share syncs.
@@ -76,14 +76,14 @@ class Transaction {
       for (let attempts = 1; ; attempts++) {
         const attempt = new Attempt(this.#engine, this.#request, this.#caller);
         // A client's work always waits for its socket.
-        if (attempts === 1 && this.#caller.client === null) attempt.startInLine();
+        if (attempts === 1 && this.#caller.client === null) attempt.startInQueue();
         const startMs = env.clock.monotonicMs();
         try {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
           this.#caller.check?.(null);
           const workMs = env.clock.monotonicMs() - startMs;
           let end = 'error' in outcome ? attempt.checkReads() : this.#commit(attempt);
-          // The slow path commits within microtasks too. The line passes over one that waits longer.
+          // The slow path commits within microtasks too. The queue passes over one that waits longer.
           if (end instanceof Promise) end = await end;
           attempt.leaveLines();
           if (end.state === 'done') {

@@ -145,7 +145,7 @@ export class TransactView implements TransactionBackend {
   ): Result | null | Promise<Result | null> {
     this.#snapshot.check?.(spec);
     const wait =
-      this.#snapshot.line?.beforeRead(this.table, row) ??
+      this.#snapshot.queue?.beforeRead(this.table, row) ??
       this.#whenInstalled() ??
       this.#whenIndexed(spec);
     if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn, form));

@@ -3,7 +3,7 @@ import { invariant } from '../../../io/index.ts';
 import { Backlog } from './key_lists.ts';
 import type { KeyList, KeyLists } from './key_lists.ts';
 import type { TextRange } from '../../../base/cell/index.ts';
-import type { WakeLine } from './wake_line.ts';
+import type { WakeQueue } from './wake_queue.ts';
 import type { WatchMemory } from './watch_memory.ts';
 
 /** A batch is its reader's own copy, so the watches that are behind divide this size. */
@@ -13,7 +13,7 @@ const BATCH_BYTES_MIN = 16 * 1024;
 interface WatchDependencies {
   readonly lists: KeyLists;
   readonly memory: WatchMemory;
-  readonly line: WakeLine;
+  readonly queue: WakeQueue;
   readonly onEnd: (isReset: boolean) => void;
 }
 
@@ -38,14 +38,14 @@ export class Watch implements TextRange {
 
   /** Waits for the next written keys. Returns null once the watch has ended. */
   async next(): Promise<Uint8Array[] | null> {
-    const { line } = this.#deps;
+    const { queue } = this.#deps;
     invariant(this.#resolve === null, 'a watch has one waiting reader');
     if (this.#hasEnded) return null;
     if (this.#backlog.first !== undefined) {
-      if (line.isEmpty) return this.#take();
-      line.join(this);
+      if (queue.isEmpty) return this.#take();
+      queue.join(this);
     }
-    return line.keepAlive(new Promise((resolve) => (this.#resolve = resolve)));
+    return queue.keepAlive(new Promise((resolve) => (this.#resolve = resolve)));
   }
 
   /** Takes note of a list that has a key in the range. */
@@ -53,7 +53,7 @@ export class Watch implements TextRange {
     invariant(!this.#hasEnded, 'a watch that has ended gets no keys');
     this.#backlog.offer(list);
     this.#deps.memory.behind.add(this);
-    if (this.#resolve !== null) this.#deps.line.join(this);
+    if (this.#resolve !== null) this.#deps.queue.join(this);
   }
 
   wake(): number {
@@ -66,7 +66,7 @@ export class Watch implements TextRange {
   /** Ends the watch because it misses writes. Its reader will read the range again. */
   reset(): void {
     this.#end(true);
-    if (this.#resolve !== null) this.#deps.line.join(this);
+    if (this.#resolve !== null) this.#deps.queue.join(this);
   }
 
   /** Ends the watch and its reader's wait. Idempotent. */

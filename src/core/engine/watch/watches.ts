@@ -3,20 +3,20 @@ import { NO_STOP, mapKeyOf } from '../../../base/cell/index.ts';
 import type { WatchedRows } from '../../../base/records/index.ts';
 import { canonicalTableName } from '../../../base/model/index.ts';
 import { checkUserTable } from '../state/catalog.ts';
-import { WakeLine } from './wake_line.ts';
+import { WakeQueue } from './wake_queue.ts';
 import { Watch } from './watch.ts';
 import { WatchedTable } from './watched_table.ts';
 import type { DeliveryDependencies } from './watched_table.ts';
 
 export class Watches {
   readonly #deps: DeliveryDependencies;
-  readonly #line: WakeLine;
+  readonly #queue: WakeQueue;
   readonly #tables = new Map<string, WatchedTable>();
   #resets = 0;
 
   constructor(deps: Omit<DeliveryDependencies, 'running'>) {
     this.#deps = { ...deps, running: new Set() };
-    this.#line = new WakeLine(deps.env.timers);
+    this.#queue = new WakeQueue(deps.env.timers);
   }
 
   /** Returns the watches of the table with this canonical name, or undefined if it has none. */
@@ -32,7 +32,7 @@ export class Watches {
     const watch: Watch = new Watch(range, {
       lists: table.lists,
       memory: this.#deps.memory,
-      line: this.#line,
+      queue: this.#queue,
       onEnd: (isReset) => {
         if (isReset) this.#resets++;
         table.watches.delete(watch);

@@ -12,7 +12,7 @@
  * nonce for its first request, and a transaction for its start.
  *
  *  1. The end of the turn of a transaction that has lost twice on its row (held_writes.ts).
- *  2. A slot among the table's running writes (write_line.ts).
+ *  2. A slot among the table's running writes (table_queue.ts).
  *  3. The earlier writes of its rows (row_queues.ts).
  *  4. The write barrier, while an install replaces the table's version.
  *  5. The decision of a prepared transaction that has an intent on its row.

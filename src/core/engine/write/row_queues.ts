@@ -1,6 +1,6 @@
 /**
  * The writes that wait for an earlier write of their row. Only the first write of a row runs; the
- * others hold no buffer, lock or place in their table's `WriteLine`, so they delay no other row.
+ * others hold no buffer, lock or place in their table's `TableQueue`, so they delay no other row.
  *
  * A write joins the queues of all its rows in one step, and starts when it leads them all. It thus
  * waits only for earlier writes: there is no deadlock, and each row keeps the order of its calls.

@@ -4,7 +4,7 @@
  * An uncontended write runs from call to commit synchronously and takes no lock. A write that has
  * to wait, for a lock, a block or admission, goes through `lockedCommit`.
  *
- * At most 128 row writes of a table are in that loop. Later ones queue in the table's `WriteLine`,
+ * At most 128 row writes of a table are in that loop. Later ones queue in the table's `TableQueue`,
  * which holds only their byte form, and start in call order. A write does not count among the 128
  * while it waits for an earlier write of its row (`RowQueues`), for the clock, or for a prepared
  * transaction, so these waits block no other row.
@@ -38,7 +38,7 @@ import type { ParkedWrites } from './parked_writes.ts';
 import { RowQueues, queueKey } from './row_queues.ts';
 import type { QueuePlace } from './row_queues.ts';
 import type { TableRows } from '../state/row_set.ts';
-import { WriteLine } from './write_line.ts';
+import { TableQueue } from './table_queue.ts';
 import type { Timing } from '../commit/row_times.ts';
 
 /** Called with the size of a commit's cells just before that commit. Throws to refuse it. */
@@ -91,11 +91,11 @@ interface PendingPrepare<T> {
 }
 
 /** A null entry holds a transaction's position in the queue (see `commitInOrder`). */
-type Line = WriteLine<RowOperation<unknown> | null>;
+type Waiting = TableQueue<RowOperation<unknown> | null>;
 
 /** Where a write has waited, and since when. `recentMs` is that of `Waiter`. */
 interface Queued {
-  readonly line: Line;
+  readonly tableQueue: Waiting;
   readonly place: QueuePlace;
   readonly sinceMs: number;
   readonly recentMs: number;
@@ -113,7 +113,7 @@ export class RowWriter {
   readonly #held: HeldWrites;
   readonly #queues: RowQueues;
   readonly #pool: MutationBuffer[] = [];
-  readonly #lines = new WeakMap<TableState, Line>();
+  readonly #tableQueues = new WeakMap<TableState, Waiting>();
   /** The batch that is beginning its writes, if their order matters. */
   #batch: BatchOrder | null = null;
   #orderedBatches = 0;
@@ -172,7 +172,8 @@ export class RowWriter {
 
   /** Returns the row's region if the row can be written synchronously, otherwise null. */
   freeRegionOf(table: TableState, row: Uint8Array): Region | null {
-    if (this.#lines.get(table)?.isOpen === false || !this.#held.isFree(table, row)) return null;
+    if (this.#tableQueues.get(table)?.isOpen === false || !this.#held.isFree(table, row))
+      return null;
     if (!this.#queues.isFree(table.name, row)) return null;
     if (this.#batch !== null && this.#isBatchWaiting(table, this.#batch.row)) return null;
     return unlockedRegionOf(table, row);
@@ -288,7 +289,7 @@ export class RowWriter {
 
   /**
    * Runs an operation as one commit: synchronously and without a lock, unless it has to wait or
-   * names several rows. `sinceMs` is when it joined the line. Throws as `Catalog#writable` does.
+   * names several rows. `sinceMs` is when it joined its table's queue. Throws as `Catalog#writable` does.
    */
   run<T>(operation: RowOperation<T>, sinceMs?: number): Promise<T> {
     const table = this.#catalog.writable(operation.tableName);
@@ -296,7 +297,9 @@ export class RowWriter {
     if (region === null || this.#isBatchWaiting(table, operation.orderRow))
       return this.runLocked(operation, sinceMs);
     const begun = this.#runFree(table, region, operation);
-    return isPending(begun) ? this.#enqueue(this.#lineOf(table), operation, begun, sinceMs) : begun;
+    return isPending(begun)
+      ? this.#enqueue(this.#tableQueueOf(table), operation, begun, sinceMs)
+      : begun;
   }
 
   /** Runs an operation on a free row. If it has to wait, returns what it has begun, or null. */
@@ -332,7 +335,7 @@ export class RowWriter {
   }
 
   /**
-   * Runs an operation under its row locks, after the table's writes that already wait in line.
+   * Runs an operation under its row locks, after the table's writes that already wait.
    * Throws as `Catalog#writable` and `HeldWrites#hold` do.
    */
   runLocked<T>(operation: RowOperation<T>, sinceMs?: number): Promise<T> {
@@ -342,12 +345,12 @@ export class RowWriter {
       const held = this.#held.hold(table, this.#queuedRows(operation), start);
       if (held !== null) return held;
     }
-    const line = this.#lineOf(table);
-    if (!line.isOpen) return line.join(operation, this.#nowMs());
+    const tableQueue = this.#tableQueueOf(table);
+    if (!tableQueue.isOpen) return tableQueue.join(operation, this.#nowMs());
     const intended = intendedRowOf(table, operation);
-    if (intended === undefined) return this.#enqueue(line, operation, null, sinceMs);
+    if (intended === undefined) return this.#enqueue(tableQueue, operation, null, sinceMs);
     const wait = (): Promise<void> => table.intents!.free(intended);
-    return line.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
+    return tableQueue.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
   }
 
   /**
@@ -362,8 +365,8 @@ export class RowWriter {
   ): Promise<T> {
     const waits = [wait];
     for (const [table, { list }] of written) {
-      const line = this.#lines.get(table);
-      if (list.length > 0 && line?.isOpen === false) waits.push(line.join(null, 0));
+      const tableQueue = this.#tableQueues.get(table);
+      if (list.length > 0 && tableQueue?.isOpen === false) waits.push(tableQueue.join(null, 0));
     }
     await Promise.all(waits.filter((one) => one !== null));
     const queues = this.#queues;
@@ -406,7 +409,7 @@ export class RowWriter {
 
   /** Resolves when every write was applied or has failed, unless it waits for a write intent. */
   async settled(): Promise<void> {
-    for (const table of this.#catalog.tables()) await this.#lines.get(table)?.idle();
+    for (const table of this.#catalog.tables()) await this.#tableQueues.get(table)?.idle();
     await this.#queues.idle();
   }
 
@@ -415,16 +418,16 @@ export class RowWriter {
     return Math.ceil(this.#env.clock.monotonicMs());
   }
 
-  #lineOf(table: TableState): Line {
-    let line = this.#lines.get(table);
-    if (line === undefined) {
-      line = new WriteLine(this.#env.timers, (operation, sinceMs) => {
+  #tableQueueOf(table: TableState): Waiting {
+    let tableQueue = this.#tableQueues.get(table);
+    if (tableQueue === undefined) {
+      tableQueue = new TableQueue(this.#env.timers, (operation, sinceMs) => {
         this.#queue.admission.checkTakesWrites();
         return operation === null ? Promise.resolve() : this.run(operation, sinceMs);
       });
-      this.#lines.set(table, line);
+      this.#tableQueues.set(table, tableQueue);
     }
-    return line;
+    return tableQueue;
   }
 
   /**
@@ -432,7 +435,7 @@ export class RowWriter {
    * in this turn on a free row, so the first attempt can continue it.
    */
   #enqueue<T>(
-    line: Line,
+    tableQueue: Waiting,
     operation: RowOperation<T>,
     begun: PendingPrepare<T> | null,
     sinceMs: number = this.#nowMs(),
@@ -444,7 +447,7 @@ export class RowWriter {
     return this.#queues.run(keys, operation.bytes, (place) => {
       const tried = followsBatch ? this.#runInTurn(operation) : begun;
       if (isPending(tried))
-        return this.#locked(operation, tried, { line, place, sinceMs, recentMs });
+        return this.#locked(operation, tried, { tableQueue, place, sinceMs, recentMs });
       this.#queues.leave(place);
       return tried;
     });
@@ -464,25 +467,25 @@ export class RowWriter {
   async #locked<T>(
     operation: RowOperation<T>,
     begun: PendingPrepare<T> | null,
-    { line, place, sinceMs, recentMs }: Queued,
+    { tableQueue, place, sinceMs, recentMs }: Queued,
   ): Promise<T> {
     const queues = this.#queues;
     const rows = operation.rows ?? [operation.row];
     const mutation = begun?.mutation ?? this.take();
     let isRunning = true;
-    const leaveLine = (): void => {
-      if (isRunning) line.leave();
+    const stopRunning = (): void => {
+      if (isRunning) tableQueue.leave();
       isRunning = false;
     };
     const onIntentWait = (): void => {
       queues.stepAside(place);
-      leaveLine();
+      stopRunning();
     };
     const onClockWait = (): void => {
       queues.park(place);
-      leaveLine();
+      stopRunning();
     };
-    line.enter();
+    tableQueue.enter();
     const makePlan = (): WritePlan<{ readonly answer: Promise<T> }> => {
       const table = this.#catalog.writable(operation.tableName);
       const region = table.regionOf(operation.row);
@@ -514,7 +517,7 @@ export class RowWriter {
       return this.#rethrowWhenVisible(error);
     } finally {
       queues.leave(place);
-      leaveLine();
+      stopRunning();
       this.release(mutation);
     }
   }

@@ -29,8 +29,8 @@ import type { Address, Limits } from '../options.ts';
 import { Unanswered } from '../rpc/channel.ts';
 import type { Channel } from '../rpc/channel.ts';
 import type { Operation, Repeatable, Session } from '../rpc/session.ts';
-import { CallLine } from './call_line.ts';
-import type { LinePlace } from './call_line.ts';
+import { CallQueue } from './call_queue.ts';
+import type { CallPlace } from './call_queue.ts';
 import { FeedWaits } from './feed_waits.ts';
 import { OpenConditions } from './open_conditions.ts';
 import type { IsAnyCommitted } from './open_conditions.ts';
@@ -109,7 +109,7 @@ export class Link {
   /** Functions that each make a call, which must go before any later one. */
   readonly delayed: (() => void)[] = [];
   readonly #options: LinkOptions;
-  readonly #line = new CallLine(() => this.#local !== null);
+  readonly #queue = new CallQueue(() => this.#local !== null);
   /** The socket on which the durability was sent, and the default that its peer applies. */
   #greeted: { readonly channel: Channel; readonly durability: number } | null = null;
 
@@ -125,14 +125,14 @@ export class Link {
 
   /** The store, if this process holds it and no earlier call is still on its way there; else null. */
   get direct(): LocalCall | null {
-    return this.#line.isEmpty ? this.#local : null;
+    return this.#queue.isEmpty ? this.#local : null;
   }
 
   /** Encodes the call before it returns, sends it in its turn, and returns the method's result. */
   async send(op: Operation, call: Call): Promise<unknown> {
-    const line = this.#line;
+    const queue = this.#queue;
     const { target, method, args, isRepeatable } = call;
-    const place = line.join();
+    const place = queue.join();
     const scope = call.scope ?? currentScope();
     if (target[0] === 'admin') this.adminCalls++;
     const encode = (): Uint8Array =>
@@ -140,7 +140,7 @@ export class Link {
     let message = encode();
     let needsRevision = false;
     const revise = async (): Promise<null> => {
-      line.takeBack(place);
+      queue.takeBack(place);
       await call.revise!((nonces) => this.#isAnyCommitted(op, nonces));
       message = encode();
       needsRevision = false;
@@ -156,10 +156,10 @@ export class Link {
     try {
       while (response === null) {
         try {
-          response = await line.send(place, send, (turn) => op.within(turn));
+          response = await queue.send(place, send, (turn) => op.within(turn));
           // Without its getters, the delete of a column in a load would be that of its row.
           if (response?.[0] === false && refusesGetters(response[1]) && method !== 'load') {
-            line.takeBack(place);
+            queue.takeBack(place);
             message = withoutGetters(message);
             response = null;
           }
@@ -169,14 +169,14 @@ export class Link {
             mayBeRunning = !(failure.reason instanceof ConnectionException);
           op.judge(failure, isRepeatable);
           needsRevision = op.isInDoubt && call.revise !== undefined;
-          line.takeBack(place);
+          queue.takeBack(place);
           // A folder's `dial` does the waiting.
           if (this.folder === null || !(failure instanceof Unanswered)) await op.pause();
           else if (!isLostCall(failure.reason)) throw failure.reason;
         }
       }
     } finally {
-      line.leave(place);
+      queue.leave(place);
       const isCancellable = isLongRead(method) || method === 'transactBegin';
       if (response === null && mayBeRunning && isCancellable) this.#cancel(place);
     }
@@ -184,18 +184,18 @@ export class Link {
     return response[1];
   }
 
-  #cancel({ number }: LinePlace): void {
+  #cancel({ number }: CallPlace): void {
     const send = (op: Operation): Promise<unknown> => this.send(op, noticeOf('cancel', number));
     this.session.run('cancel', NOTICE_LIMITS, send).catch(() => undefined);
   }
 
   #runLocal(
     op: Operation,
-    place: LinePlace,
+    place: CallPlace,
     message: Uint8Array,
     scope: WorkScope,
   ): Promise<Response> {
-    this.#line.leave(place);
+    this.#queue.leave(place);
     const [, ...call] = decodeValues(sharedBytes(Buffer.from(message)), reviveError);
     if (op.signal !== undefined) attachSignal(call[1], call[2] as unknown[], op.signal);
     const run = (): Promise<unknown> => this.#local!(...(call as Parameters<LocalCall>));
@@ -209,13 +209,13 @@ export class Link {
   /** Returns null if the call was not sent, because the socket is new and had to be greeted first. */
   #sendRemote(
     op: Operation,
-    place: LinePlace,
+    place: CallPlace,
     call: Call,
     message: Uint8Array,
   ): Promise<Response | null> {
     if (this.#options.durability === 0) return this.#call(op, message);
     if (this.#greeted === null || this.#greeted.channel.isClosed) {
-      this.#line.takeBack(place);
+      this.#queue.takeBack(place);
       return this.#greet(op).then(() => null);
     }
     const named = this.session.settings.durability;

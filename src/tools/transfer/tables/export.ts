@@ -53,7 +53,7 @@ import { planScans } from './increment.ts';
 import type { RangedScan, TableScan } from './increment.ts';
 import { keepsMarkers } from './markers.ts';
 import { findSkippedRows, without } from './skip_damage.ts';
-import type { KeyRange, SkippedRows } from './skip_damage.ts';
+import type { SkippedRange, SkippedRows } from './skip_damage.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
 import { SEQUENCE_COMPRESSIONS } from '../formats/sequence_file.ts';
 import { scanFor, sideBySide, Work } from '../../work/index.ts';
@@ -98,7 +98,7 @@ interface Plan {
   readonly format: ExportFormat;
   readonly compress: string;
   readonly raw: boolean;
-  readonly keys: KeyRange;
+  readonly keys: SkippedRange;
   readonly scan: RangedScan;
   readonly notes: readonly string[];
   readonly options: Readonly<Record<string, unknown>>;
@@ -432,7 +432,11 @@ async function copyRows(
 }
 
 /** Returns the scan of the wanted rows that lie in a range; null if none do. */
-function cutScan(scan: ScanOptions, keys: KeyRange, { from, to }: KeyRange): ScanOptions | null {
+function cutScan(
+  scan: ScanOptions,
+  keys: SkippedRange,
+  { from, to }: SkippedRange,
+): ScanOptions | null {
   const start = compareBytes(keys.from, from) > 0 ? keys.from : from;
   const stop = lesserEnd(keys.to, to);
   if (stop.length === 0) return { ...scan, start };

@@ -6,12 +6,12 @@ import type { PortableConnection } from '../../../base/model/index.ts';
 import { Work, type WorkOptions } from '../../work/index.ts';
 
 /** Rows [from, to); an empty `to` is open. */
-export interface KeyRange {
+export interface SkippedRange {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
 }
 
-export interface SkippedRows extends KeyRange {
+export interface SkippedRows extends SkippedRange {
   readonly table: string;
   /** The damaged file. */
   readonly path: string;
@@ -45,10 +45,10 @@ export async function findSkippedRows(
 }
 
 /** Returns what is left of `range` without the holes, which are bounded and in key order. */
-export function without(range: KeyRange, holes: readonly KeyRange[]): KeyRange[] {
+export function without(range: SkippedRange, holes: readonly SkippedRange[]): SkippedRange[] {
   const isInside = (row: Uint8Array): boolean =>
     range.to.length === 0 || compareBytes(row, range.to) < 0;
-  const left: KeyRange[] = [];
+  const left: SkippedRange[] = [];
   let { from } = range;
   for (const hole of holes.filter((one) => isInside(one.from))) {
     if (compareBytes(from, hole.from) < 0) left.push({ from, to: hole.from });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { open } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../../src/embedded/index.ts';
 import { MemoryWaits } from '../../../../../src/core/engine/commit/memory_waits.ts';
-import { RUNNING_MAX } from '../../../../../src/core/engine/write/write_line.ts';
+import { RUNNING_MAX } from '../../../../../src/core/engine/write/table_queue.ts';
 import { simEnv } from '../../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../../src/io/index.ts';
 import type { Table } from '../../../../../src/base/model/index.ts';

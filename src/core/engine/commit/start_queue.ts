@@ -2,9 +2,9 @@
  * Starts the transactions of this process one after another, for as long as their work needs no I/O.
  * Such work ends within a round of microtasks, so its transaction commits before the next one takes
  * its snapshot, and neither conflicts. Work that has not ended by then waits for something, perhaps
- * for a transaction in this line, and the next one starts beside it.
+ * for a transaction in this queue, and the next one starts beside it.
  *
- * The line decides only when a transaction starts. The conflict test decides whether it may commit.
+ * The queue decides only when a transaction starts. The conflict test decides whether it may commit.
  */
 import { afterMicrotasks } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
@@ -23,7 +23,7 @@ interface Waiter {
   next: Waiter | null;
 }
 
-export class StartLine {
+export class StartQueue {
   readonly #timers: Timers;
   /** The transaction that started last, until it leaves or is passed over. */
   #leader: Starter | null = null;

@@ -5,19 +5,19 @@
  */
 import { inMicrotask, toError } from '../../../io/index.ts';
 
-/** A call's place in the line, from `join` to `leave`. */
-export interface LinePlace {
+/** A call's place in the queue, from `join` to `leave`. */
+export interface CallPlace {
   readonly number: number;
   /** Set while it is ready to be sent and waits for an earlier call. */
   send: (() => void) | null;
 }
 
-export class CallLine {
+export class CallQueue {
   #count = 0;
-  readonly #sent = new Set<LinePlace>();
-  #lastSent: LinePlace | null = null;
+  readonly #sent = new Set<CallPlace>();
+  #lastSent: CallPlace | null = null;
   /** In the order of their numbers, unless `#hasReturns`. */
-  #waiting = new Set<LinePlace>();
+  #waiting = new Set<CallPlace>();
   /** A call has come back to be sent again. */
   #hasReturns = false;
   #isDue = false;
@@ -33,7 +33,7 @@ export class CallLine {
   }
 
   /** Returns the place of a new call. Call `send` with it in the same synchronous step. */
-  join(): LinePlace {
+  join(): CallPlace {
     return { number: ++this.#count, send: null };
   }
 
@@ -42,7 +42,7 @@ export class CallLine {
    * settles as that does. `bound` limits the wait for the turn.
    */
   send<T>(
-    place: LinePlace,
+    place: CallPlace,
     send: (follows: number) => Promise<T>,
     bound: (turn: Promise<void>) => Promise<void>,
   ): Promise<T> {
@@ -69,14 +69,14 @@ export class CallLine {
   }
 
   /** Takes back a call that must be sent again. It holds up all later ones until then. */
-  takeBack(place: LinePlace): void {
+  takeBack(place: CallPlace): void {
     this.leave(place);
     this.#waiting.add(place);
     this.#hasReturns = true;
   }
 
   /** Ends a call's place. Idempotent. */
-  leave(place: LinePlace): void {
+  leave(place: CallPlace): void {
     this.#sent.delete(place);
     if (this.#lastSent === place) this.#lastSent = null;
     if (this.#waiting.size === 0) return;
@@ -88,7 +88,7 @@ export class CallLine {
     return this.#sent.size === 0 || !this.#isLocal();
   }
 
-  #markSent(place: LinePlace): number {
+  #markSent(place: CallPlace): number {
     const follows = this.#lastSent?.number ?? 0;
     place.send = null;
     this.#sent.add((this.#lastSent = place));

@@ -1,8 +1,8 @@
 /**
  * The row writes of one table that have to wait. A running write holds a commit buffer, its row locks
  * and perhaps a reader, and each release of memory or WAL space wakes it. So only `RUNNING_MAX` run
- * at a time. The others stand in line as little more than their bytes and start in the order of their
- * calls. While any write stands in line, new ones join it, which keeps the order within each row.
+ * at a time. The others are queued as little more than their bytes and start in the order of their
+ * calls. While any write is queued, new ones join it, which keeps the order within each row.
  */
 import { toError } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
@@ -52,7 +52,7 @@ class Entries<W> {
   }
 }
 
-export class WriteLine<W> {
+export class TableQueue<W> {
   readonly #timers: Pick<Timers, 'soon'>;
   readonly #start: (write: W, sinceMs: number) => Promise<unknown>;
   readonly #waiting: Entries<W> = new Entries();
@@ -74,7 +74,7 @@ export class WriteLine<W> {
     this.#start = start;
   }
 
-  /** Whether a write may start without joining the line. */
+  /** Whether a write may start without joining the queue. */
   get isOpen(): boolean {
     return this.#isStarting || (this.#running < RUNNING_MAX && !this.#hasEntries());
   }
@@ -103,7 +103,7 @@ export class WriteLine<W> {
     this.#schedule();
   }
 
-  /** Resolves when no write runs or stands in line. Parked ones do not count. It serves one caller. */
+  /** Resolves when no write runs or is queued. Parked ones do not count. It serves one caller. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenIdle = resolve;

@@ -11,7 +11,7 @@ interface Sleeper {
   wake(): number;
 }
 
-export class WakeLine {
+export class WakeQueue {
   readonly #timers: Timers;
   readonly #due = new Set<Sleeper>();
   #waitCount = 0;
