@@ -2,7 +2,7 @@
 import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { EXIT_INTERRUPTED, type CliIo } from './runtime/context.ts';
-import { onHangup } from './runtime/hangup.ts';
+import { onHangup, onStopSignal } from './runtime/hangup.ts';
 import type { Output } from './runtime/output.ts';
 import { runCli } from './run.ts';
 import { processHost } from './server/serve.ts';
@@ -20,23 +20,17 @@ function outputTo(stream: NodeJS.WriteStream): Output {
   };
 }
 
-/** The first Ctrl-C asks the command to stop, the second ends the process. */
-function onInterrupt(handler: () => void, { cleansUp } = { cleansUp: false }): () => void {
-  let askedAt: number | null = null;
-  const task = (): void => {
-    if (askedAt === null) {
-      askedAt = process.uptime();
-      return handler();
-    }
-    // Under npx one Ctrl-C arrives twice: from the terminal, and forwarded by npm.
-    if (!cleansUp || process.uptime() - askedAt > 1) process.exit(EXIT_INTERRUPTED);
+/** The first Ctrl-C asks the command to stop, and a later one ends the process. */
+function onInterrupt({ timers }: Env, handler: () => void, cleansUp: boolean): () => void {
+  let isAsked = false;
+  const ask = (): void => {
+    if (isAsked) return;
+    isAsked = true;
+    handler();
   };
-  process.on('SIGINT', task).on('SIGTERM', task);
-  const release = cleansUp ? onHangup(task) : null;
-  return () => {
-    release?.();
-    process.off('SIGINT', task).off('SIGTERM', task);
-  };
+  const releases = [onStopSignal(timers, () => (isAsked ? process.exit(EXIT_INTERRUPTED) : ask()))];
+  if (cleansUp) releases.push(onHangup(ask));
+  return () => releases.forEach((release) => release());
 }
 
 function processIo(env: Env): CliIo {
@@ -57,7 +51,7 @@ function processIo(env: Env): CliIo {
     variables: process.env,
     openStore: (folder, access) => openFolder(env, folder, access, logger, process.env),
     serveHost: processHost(env, openForServe(env)),
-    onInterrupt,
+    onInterrupt: (handler, options) => onInterrupt(env, handler, options?.cleansUp === true),
   };
 }
 

@@ -60,8 +60,8 @@ import { addWalCommands } from './commands/wal.ts';
 const PROGRAM_HELP = `
 Exit status: 0 done; 1 the operation failed (standard error says 'Class: message'), or \`exists\` found nothing;
 2 the command line is wrong and nothing was done; 130 ended by Ctrl-C. \`load\` then finishes the lines under way
-and says how far it came, \`serve\` closes the store and ends with 0; a second Ctrl-C ends either at once. What
-was acknowledged stays, however a command ends.
+and says how far it came, \`serve\` closes the store and ends with 0; another Ctrl-C, a second or more later,
+ends either at once. What was acknowledged stays, however a command ends.
 With --json: one object a line on standard output; errors and progress on standard error. TSOs and other 64-bit
 numbers are strings of digits; only \`ts\` of a cell is a number, which may be above 2^53.
 

@@ -20,6 +20,8 @@ const CLI = path.resolve(import.meta.dirname, '../../dist/cli/main.cjs');
 const ROWS = 300;
 /** At this bandwidth each of them takes ten seconds. */
 const SLOW = ['--bandwidth', '30k'];
+/** Repeats the first SIGINT, as npx does by forwarding the terminal's. */
+const ECHO = `--import=data:text/javascript,process.once('SIGINT',()=>process.kill(process.pid,'SIGINT'))`;
 const env = realEnv();
 let top: string;
 
@@ -39,7 +41,9 @@ interface Ran {
 }
 
 function start(words: readonly string[]): { child: ChildProcess; done: Promise<Ran> } {
-  const child = spawn(process.execPath, [CLI, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, [ECHO, CLI, ...words], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   const text = { out: '', err: '' };
   child.stdout.on('data', (piece: Buffer) => (text.out += piece.toString()));
   child.stderr.on('data', (piece: Buffer) => (text.err += piece.toString()));
@@ -96,6 +100,18 @@ async function countIn(
   if (opened === null) await store.close();
   return count;
 }
+
+test.skipIf(process.platform === 'win32')(
+  'a server closes its store',
+  async () => {
+    const { child, done } = start(['serve', path.join(top, 'served'), '--json', '--port', '0']);
+    await once(child.stdout!, 'data');
+    child.kill('SIGINT');
+    const err = expect.stringContaining('the store is closed');
+    expect(await done).toMatchObject({ status: 0, err });
+  },
+  60_000,
+);
 
 // On Windows, `kill` ends a child at once instead of sending it a signal.
 describe.skipIf(process.platform === 'win32').each(['folder', 'server'])('on a %s', (where) => {

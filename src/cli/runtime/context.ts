@@ -39,7 +39,7 @@ export interface CliIo {
   readonly serveHost: ServeHost | null;
   /**
    * Calls `handler` at Ctrl-C or a request to end, instead of ending; gives the way back. A command
-   * that `cleansUp` is also told of a closed terminal, and requests within a second count as one.
+   * that `cleansUp` is also told of a closed terminal.
    */
   onInterrupt(handler: () => void, options?: { readonly cleansUp: boolean }): () => void;
 }

@@ -1,4 +1,33 @@
-/** SIGHUP, which a server gets when its terminal closes. */
+/** The signals that ask a command to stop. A server gets SIGHUP when its terminal closes. */
+import type { Timers } from '../../io/index.ts';
+
+const ECHO_MS = 1000;
+
+/**
+ * Calls `stop` at SIGINT and SIGTERM. Returns a function that unsubscribes. Signals within a second
+ * count as one, because npx and `npm run` forward a Ctrl-C that the terminal has already delivered.
+ */
+export function onStopSignal(timers: Pick<Timers, 'after'>, stop: () => void): () => void {
+  let [isEcho, isReleased] = [false, false];
+  // Without a listener, an echo would end the process while it closes its store.
+  const unsubscribe = (): void => {
+    if (isReleased && !isEcho) process.off('SIGINT', task).off('SIGTERM', task);
+  };
+  const task = (): void => {
+    if (isEcho) return;
+    isEcho = true;
+    timers.after(ECHO_MS, () => {
+      isEcho = false;
+      unsubscribe();
+    });
+    stop();
+  };
+  process.on('SIGINT', task).on('SIGTERM', task);
+  return () => {
+    isReleased = true;
+    unsubscribe();
+  };
+}
 
 /**
  * Calls `stop` at SIGHUP, unless `nohup` started the process. Returns a function that unsubscribes.

@@ -6,7 +6,7 @@ import { blockingExchange } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { programName } from './program_name.ts';
-import { onHangup } from './hangup.ts';
+import { onHangup, onStopSignal } from './hangup.ts';
 
 /** How a store is opened; without a folder it is in memory. */
 export type OpenStore = (
@@ -48,12 +48,8 @@ export function processHost(env: Env, open: OpenStore): ServeHost {
     stderr: process.stderr,
     terminal: process.stderr.isTTY ? process.stderr : null,
     onStop: (task) => {
-      process.on('SIGINT', task).on('SIGTERM', task);
-      const release = onHangup(task);
-      return () => {
-        release();
-        process.off('SIGINT', task).off('SIGTERM', task);
-      };
+      const releases = [onStopSignal(env.timers, task), onHangup(task)];
+      return () => releases.forEach((release) => release());
     },
     onInputEnd: (task) => {
       process.stdin.once('end', task).once('error', task).resume();

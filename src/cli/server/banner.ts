@@ -74,7 +74,7 @@ export function describeListeners(
     ...section('advertised', advertised === null ? [] : [advertised]),
     ...section('console', http === null ? [] : [`${http}/`]),
     ...exposureWarnings(exposed, ''),
-    ...section('stop', ['Ctrl-C; press it twice to exit at once']),
+    ...section('stop', ['Ctrl-C; press it again to exit at once']),
   ];
 }
 

@@ -45,7 +45,7 @@ const DURABILITIES = ['SKIP_WAL', 'ASYNC_WAL', 'SYNC_WAL', 'FSYNC_WAL'] as const
 export const LOG_LEVELS: readonly string[] = ['trace', 'debug', 'info', 'warn', 'error', 'silent'];
 
 const SERVE_HELP = `
-Ctrl-C or SIGTERM closes the store and exits with status 0; a second one exits at once with 130.
+Ctrl-C or SIGTERM closes the store and exits with status 0; another, a second or more later, exits with 130.
 SIGHUP closes it too, except under nohup.
 Acknowledged writes are kept, as the durability promises. "stopped" on standard error means that
 the folder is free. Tests use --stop-with-input, so that the server never outlives them.
