@@ -1,4 +1,5 @@
 /** The flags of `cellar bench`, and the checks of those that the parser cannot judge alone. */
+import { resolve } from 'node:path';
 import type { FileSystem } from '../../io/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { TargetOptions } from '../targets/target.ts';
@@ -47,6 +48,10 @@ export function checkFlags(flags: BenchFlags): BenchFlags {
   }
   if (flags.columns * flags.valueSize > ROW_BYTES_MAX) {
     throw new UsageError('--columns times --value-size is at most 8 MiB');
+  }
+  const { plot, compare } = flags;
+  if (plot !== undefined && compare !== undefined && resolve(plot) === resolve(compare)) {
+    throw new UsageError('--plot and --compare name the same file');
   }
   return flags.workloads.length === 0 ? { ...flags, workloads: names } : flags;
 }

@@ -26,6 +26,8 @@ export interface Report {
   readonly settings: Settings;
   readonly results: Result[];
   readonly leftOut: LeftOut[];
+  /** False if the run was stopped before its last workload had ended. */
+  readonly isComplete: boolean;
 }
 
 export const NOISE_NOTE = '\n~ marks rates that differ by less than they varied.';

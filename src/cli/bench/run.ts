@@ -16,7 +16,7 @@ import { STOP_POLL_MS, measure, type Period } from './measure.ts';
 import { plotReport } from './plot.ts';
 import { NOISE_NOTE, compared, figure, headLines, readReport, resultLine } from './report.ts';
 import type { LeftOut, Report, Result } from './report.ts';
-import { withScratch, type Scratch } from './scratch.ts';
+import { watchDisk, withScratch, type Scratch } from './scratch.ts';
 import { tableStore } from './table_store.ts';
 import { WORKLOADS, type Bench } from './workloads.ts';
 
@@ -47,17 +47,28 @@ export async function runBench(context: CliContext, given: BenchFlags): Promise<
   const work = async (scratch: Scratch): Promise<void> => {
     const report = emptyReport(scratch, flags);
     await print(headLines(report, earlier));
-    for await (const found of results(env, flags, scratch, { isStopped: () => isStopped, show })) {
-      if (isStopped) break;
-      const result = 'reason' in found ? found : compared(found, earlier);
-      if ('reason' in result) report.leftOut.push(result);
-      else report.results.push(result);
-      await print([resultLine(result)]);
+    const shortages: Error[] = [];
+    const onShort = (error: Error): void => {
+      shortages.push(error);
+      isStopped = true;
+    };
+    using _watch = scratch.sync === null ? null : await watchDisk(env, scratch.folder, onShort);
+    const watcher = { isStopped: () => isStopped, show };
+    try {
+      for await (const found of results(env, flags, scratch, watcher)) {
+        if (isStopped) break;
+        const result = 'reason' in found ? found : compared(found, earlier);
+        if ('reason' in result) report.leftOut.push(result);
+        else report.results.push(result);
+        await print([resultLine(result)]);
+      }
+    } catch (error) {
+      if (!(isStopped && error instanceof InterruptedIOException)) throw error;
     }
-    if (isStopped) return;
-    printer.either({ ...report }, earlier === null ? [] : NOISE_NOTE);
+    printer.either({ ...report, isComplete: !isStopped }, earlier === null ? [] : NOISE_NOTE);
     await printer.flush();
-    if (flags.plot === undefined) return;
+    if (shortages.length > 0) throw shortages[0]!;
+    if (isStopped || flags.plot === undefined) return;
     await replaceFile(env.fs, flags.plot, Buffer.from(plotReport(report)));
   };
   const onLeft = (what: string, error: unknown): Promise<unknown> => {
@@ -93,6 +104,7 @@ function emptyReport(scratch: Scratch, flags: BenchFlags): Report {
     settings: { ...shape, callers, rate, durability, compression, time, seed },
     results: [],
     leftOut: [],
+    isComplete: false,
   };
 }
 

@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os';
 import { isOnHBase } from '../../base/model/index.ts';
 import { open } from '../../embedded/index.ts';
-import { StoreException, measureSync, parentOf } from '../../io/index.ts';
+import { DiskFullException, StoreException, measureSync, parentOf } from '../../io/index.ts';
 import type { Env, SyncMeasure } from '../../io/index.ts';
 import { OutcomeUnknownException } from '../../protocol/client/index.ts';
 import { childOf, hasStore, refuseBackupPlace } from '../../storage/manifest/index.ts';
@@ -11,6 +11,7 @@ import { CliContext, UsageError, type CliIo, type TargetConnection } from '../ru
 import { withStore } from '../targets/target.ts';
 import { runOrAsk } from '../targets/task.ts';
 import type { BenchFlags } from './flags.ts';
+import { STOP_POLL_MS } from './measure.ts';
 import { splitKeys } from './rows.ts';
 
 export interface Scratch {
@@ -29,6 +30,8 @@ export interface Scratch {
 const CELL_OVERHEAD = 50;
 /** The WAL, the store files, their compaction, and an export or a backup. */
 const COPIES = 4;
+/** A run leaves this share of the free space to the disk's other users, or else this many bytes. */
+const [SPARE_SHARE, SPARE_BYTES_MAX] = [0.1, 2 ** 30];
 
 /**
  * Runs `work` on a new table, and then always removes the table and the folder called `name`. What
@@ -69,6 +72,27 @@ export async function withScratch(
   } finally {
     await env.fs.remove(folder).catch((error: unknown) => onLeft(`the folder ${folder}`, error));
   }
+}
+
+/** Calls `onShort` if the disk gets nearly full, since updates grow a store as long as they run. */
+export async function watchDisk(
+  { fs, timers }: Env,
+  folder: string,
+  onShort: (error: Error) => void,
+): Promise<Disposable> {
+  const measure = async (): Promise<number> =>
+    (await fs.freeBytes?.(folder).catch(() => null)) ?? Infinity;
+  const spareBytes = Math.min(SPARE_SHARE * (await measure()), SPARE_BYTES_MAX);
+  let isOver = false;
+  const check = async (): Promise<void> => {
+    const freeBytes = await measure();
+    if (isOver) return;
+    if (freeBytes >= spareBytes) return void timers.after(STOP_POLL_MS, () => void check());
+    const message = `only ${Math.floor(freeBytes / 2 ** 20)} MiB are free in ${parentOf(folder)}: give a shorter --time, fewer --rows or another --dir`;
+    onShort(new DiskFullException(message, folder));
+  };
+  await check();
+  return { [Symbol.dispose]: () => void (isOver = true) };
 }
 
 /** Returns the folder below which the run may write. Throws UsageError or IllegalArgumentException. */

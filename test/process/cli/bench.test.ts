@@ -136,6 +136,27 @@ describe('on a scratch store', () => {
     expect(await fs.list('/disk')).toEqual([]);
   });
 
+  test('after Ctrl-C, --json has the workloads that had ended', async () => {
+    const { bench } = await machine();
+    const { status, stdout } = await bench('gets export --json', interruptIn('export'));
+    const report = JSON.parse(stdout);
+    expect([status, ran(report), report.isComplete]).toEqual([130, ['load', 'gets'], false]);
+  });
+
+  test('a run ends before it has filled the disk', async () => {
+    const { fs, bench } = await machine();
+    let freeBytes = 100 * 2 ** 20;
+    wrap(fs, 'freeBytes', async () => freeBytes);
+    intercept('puts', (prepare, parts) => {
+      freeBytes = 9 * 2 ** 20;
+      return prepare(parts);
+    });
+    const { status, stdout, stderr } = await bench('puts --time 3 --rate 100 --json');
+    expect([status, stderr]).toEqual([1, expect.stringContaining('only 9 MiB are free')]);
+    expect(ran(JSON.parse(stdout))).toEqual(['load']);
+    expect(await fs.list('/disk')).toEqual([]);
+  });
+
   test.each([0, 1])('an output that closes after %i writes ends the run', async (writesTaken) => {
     const { fs, bench } = await machine();
     expect(await bench('--time 9999', { writesTaken })).toMatchObject({ status: 0, stderr: '' });
@@ -170,6 +191,7 @@ describe('on a scratch store', () => {
     ['--dir /typo', /\/typo is no folder/],
     ['--plot /typo/run.svg', /--plot/],
     ['--plot /notes.txt', /writes SVG/],
+    ['--compare /run.svg --plot /disk/../run.svg', /name the same file/],
     ['--compare /typo.json', /cannot compare/],
     ['--compare /notes.txt', /not the output of cellar bench/],
   ])('%s is refused before any write', async (flags, message) => {
