@@ -50,3 +50,11 @@ function numbersOf(file: string): number[] {
   const numbers = text.trim().split(/\s+/).map(Number);
   return numbers.every(Number.isFinite) ? numbers : [];
 }
+
+/** Returns a process's peak resident memory. Node's `maxRSS` would start at that of its parent. */
+export function peakRssBytesOf(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'latin1');
+  return Number(/^VmHWM:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1024;
+}
+
+export const peakRssMiB = (): number => peakRssBytesOf(process.pid) / 2 ** 20;

@@ -1,6 +1,7 @@
 /** One step of the bucket benchmark, in a process of its own, so that the peak of memory is its own. */
 import { randomBytes } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
+import { peakRssBytesOf } from '../../harness/common/machine.ts';
 import type * as Library from '../../../src/index.ts';
 import { ROOT } from '../../harness/common/peers.ts';
 
@@ -19,7 +20,7 @@ const [step, dir, argument] = process.argv.slice(2) as [string, string, string];
 async function measure(work: () => Promise<unknown>): Promise<void> {
   const [startMs, startBytes] = [performance.now(), process.memoryUsage.rss()];
   await work();
-  const extraBytes = process.resourceUsage().maxRSS * 1024 - startBytes;
+  const extraBytes = peakRssBytesOf(process.pid) - startBytes;
   console.log(JSON.stringify({ ms: performance.now() - startMs, extraBytes } satisfies Measured));
 }
 

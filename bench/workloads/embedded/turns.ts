@@ -1,5 +1,6 @@
 /** Carries out turns on one embedded store, with the driver of `cellar bench`. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { peakRssMiB } from '../../harness/common/machine.ts';
 import { Driver } from '../../../src/cli/bench/driver.ts';
 import { repeat } from '../../../src/cli/bench/repeat.ts';
 import type { Layout, Mix, Sample, Turn } from '../../harness/run/plan.ts';
@@ -161,7 +162,7 @@ export async function settleProcess(): Promise<Sample> {
 
 /** Returns the most resident memory that the process has had, in MiB. */
 export const peakMemory = (): Sample => ({
-  value: process.resourceUsage().maxRSS / 1024,
+  value: peakRssMiB(),
   seconds: 0,
 });
 

@@ -11,7 +11,8 @@ import type { Field, Sample, Turn } from '../../harness/run/plan.ts';
 import { settle } from '../../harness/run/settle.ts';
 import { startJavaClient } from './java_client.ts';
 import type { JavaClient } from './java_client.ts';
-import { cpuSecondsOf, peakRssBytesOf, startServer } from './processes.ts';
+import { peakRssBytesOf } from '../../harness/common/machine.ts';
+import { cpuSecondsOf, startServer } from './processes.ts';
 import type { RunningServer } from './processes.ts';
 
 const DIST = path.join(ROOT, 'dist');

@@ -14,12 +14,6 @@ export function cpuSecondsOf(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
-/** Returns the most resident memory that a process has had. */
-export function peakRssBytesOf(pid: number): number {
-  const status = readFileSync(`/proc/${pid}/status`, 'latin1');
-  return Number(/^VmHWM:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1024;
-}
-
 /** The process itself or the youngest below it that runs this program. */
 export function findProgram(pid: number, program: string): number {
   const children = new Map<number, number[]>();

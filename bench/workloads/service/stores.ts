@@ -1,5 +1,6 @@
 /** Fifty stores with default options are written at once, read and closed in an imitated container. */
 import { randomBytes } from 'node:crypto';
+import { peakRssMiB } from '../../harness/common/machine.ts';
 import type { StoreConnection } from '../../../src/index.ts';
 import { product } from '../txn/product.ts';
 
@@ -24,7 +25,7 @@ export async function measureStores(folder: string): Promise<void> {
     const startMs = performance.now();
     await Promise.all(stores.map(work));
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    console.log(`| ${title} | ${seconds} | ${process.resourceUsage().maxRSS >> 10} |`);
+    console.log(`| ${title} | ${seconds} | ${Math.round(peakRssMiB())} |`);
   };
   console.log(`| ${STORES} stores within ${LIMIT_MIB} MiB | s | peak, MiB |\n|---|---|---|`);
   await phase('create a table', (db) => db.admin.createTable({ name: 't', families: ['f'] }));

@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { peakRssMiB } from '../../harness/common/machine.ts';
 import type { LoadOperation } from '../../../src/base/model/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { timed } from './ingestion.ts';
@@ -92,7 +93,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const rows = Number(process.argv[2]);
   const db = await openOrders(process.argv[3]!);
   const txn = await load(db, 0, rows, 0);
-  const peakRssMb = (): number => Math.round(process.resourceUsage().maxRSS / 1024);
+  const peakRssMb = (): number => Math.round(peakRssMiB());
   const loadedMb = peakRssMb();
   const steps = monitorEventLoopDelay({ resolution: 1 });
   steps.enable();

@@ -3,11 +3,12 @@
  * it. Prints JSON. It needs three times its size on the disk.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
+import { peakRssMiB } from '../../harness/common/machine.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { LoadOperation } from '../../../src/base/model/index.ts';
 import { product } from './product.ts';
@@ -94,12 +95,6 @@ function shareOf(puts: readonly Put[], share: number): number {
   return round(took[Math.min(took.length - 1, Math.floor(took.length * share))] ?? 0);
 }
 
-/** The most that the process ever held. */
-function peakRssMb(): number {
-  const found = /VmHWM:\s+(\d+) kB/.exec(readFileSync('/proc/self/status', 'utf8'));
-  return Math.round(Number(found?.[1] ?? process.memoryUsage().rss / 1024) / 1024);
-}
-
 function rowsFrom(first: number, value: Uint8Array): LoadOperation[] {
   return Array.from({ length: ROWS }, (_, i) => {
     // Rows come in no order: 2654435761 is odd, so no two are the same.
@@ -126,7 +121,7 @@ async function measure(gb: number, dir: string): Promise<LargeFigures> {
   start = performance.now();
   await txn.prepare();
   const prepareSeconds = (performance.now() - start) / 1000;
-  const peak = peakRssMb();
+  const peak = Math.round(peakRssMiB());
   const writers = Array.from({ length: WRITERS }, (_, n) => new Writer(connection, 'other', n));
   const wait = (ms: number): Promise<void> =>
     new Promise((resolve) => void setTimeout(resolve, ms));
