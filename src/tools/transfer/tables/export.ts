@@ -226,6 +226,17 @@ function planOf(
   };
 }
 
+/** Stands for a program's own filter, and up to release 0.6.0 for any that was no string. */
+const OPAQUE_FILTER = 'given';
+
+function filterText(filter: FilterInput): string {
+  if (typeof filter === 'string') return filter;
+  if (typeof filter === 'function' || 'filterCell' in filter) return OPAQUE_FILTER;
+  return JSON.stringify(filter, (_, value: unknown) =>
+    typeof value === 'bigint' ? String(value) : value,
+  );
+}
+
 /** Returns the rows and columns as a manifest has them. Throws if `earlier` has fewer. */
 function selectionOf(options: ExportOptions, earlier: ExportManifest | null): object {
   const { columns, prefix, start, stop, filter } = options;
@@ -238,11 +249,12 @@ function selectionOf(options: ExportOptions, earlier: ExportManifest | null): ob
     prefix: text(prefix),
     start: text(start),
     stop: text(stop),
-    filter: typeof filter === 'string' ? filter : filter === undefined ? undefined : 'given',
+    filter: filter === undefined ? undefined : filterText(filter),
   };
   for (const [name, value] of Object.entries(selection)) {
     const before = JSON.stringify(earlier?.options[name] ?? value);
-    if (before === JSON.stringify(value)) continue;
+    const isUnknown = name === 'filter' && value !== undefined && before === `"${OPAQUE_FILTER}"`;
+    if (isUnknown || before === JSON.stringify(value)) continue;
     throw new IllegalArgumentException(
       `cannot export the changes since ${options.since}: it has only a part of its tables; give the same ${name}, ${before}`,
     );

@@ -1,6 +1,6 @@
 /** A chain of exports gives a copy that equals its source, or says why it does not. */
 import { describe, expect, test } from 'vitest';
-import { codecs, declareTable, open } from '../../../../src/index.ts';
+import { codecs, declareTable, open, prefixFilter } from '../../../../src/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
@@ -146,6 +146,14 @@ describe('since', () => {
       expect(refused).toBeGreaterThan(0);
       env.fs.failWhen = null;
       await store.admin.flush('t');
+    }));
+
+  test('needs the filter of the earlier export, also if that is an object', () =>
+    onTable(async ({ save }) => {
+      await save('/0', { filter: prefixFilter('a') });
+      const other = { since: '/0', filter: prefixFilter('b') };
+      await expect(save('/1', other)).rejects.toThrow('give the same filter');
+      await save('/1', { since: '/0', filter: prefixFilter('a') });
     }));
 
   test('refuses what cannot continue the earlier export', () =>
