@@ -6,7 +6,7 @@ import {
   partFormOf,
   splitKeyInPlace,
 } from '../../../src/base/model/column_types/key_parts.ts';
-import { parseDeadline } from '../../../src/base/records/index.ts';
+import { parseDeadline } from '../../../src/base/model/column_types/deadline_cell.ts';
 import {
   Result,
   lapsedTypesText,
