@@ -96,7 +96,7 @@ class EmbeddedSnapshot implements PinnedSnapshot {
   readonly name: string | null;
   readonly #engine: RegionServer;
   readonly #hold: PastHold | null;
-  readonly #holdsAtStart: ReadonlySet<PastHold>;
+  readonly #restoreAtStart: object | null;
   #isReleased = false;
 
   constructor(engine: RegionServer, tso: bigint, name: string | null, hold: PastHold | null) {
@@ -104,7 +104,7 @@ class EmbeddedSnapshot implements PinnedSnapshot {
     this.tso = tso;
     this.name = name;
     this.#hold = hold;
-    this.#holdsAtStart = engine.pins.holds;
+    this.#restoreAtStart = engine.pins.lastRestore;
   }
 
   table(name: string): SnapshotTable {
@@ -115,21 +115,18 @@ class EmbeddedSnapshot implements PinnedSnapshot {
     if (this.#isReleased)
       throw new DoNotRetryIOException(`the snapshot at ${this.tso} was released`);
     // TSOs repeat after a fixture's reset, so the snapshot would show the next test's writes.
-    const { holds } = this.#engine.pins;
-    if (holds === this.#holdsAtStart) return;
-    if (this.#hold === null ? this.#isNamedPin() : holds.has(this.#hold)) return;
+    const { lastRestore } = this.#engine.pins;
+    if (lastRestore === this.#restoreAtStart || this.tso <= lastRestore!.tso) return;
     throw new DoNotRetryIOException(`the snapshot at ${this.tso} has ended with a reset`);
-  }
-
-  #isNamedPin(): boolean {
-    return this.#engine.pins.list().some(({ name, tso }) => name === this.name && tso === this.tso);
   }
 
   async release(): Promise<void> {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#hold?.release();
-    if (this.name !== null && this.#isNamedPin()) await this.#engine.pins.release(this.name);
+    const { pins } = this.#engine;
+    const isPinned = pins.list().some(({ name, tso }) => name === this.name && tso === this.tso);
+    if (this.name !== null && isPinned) await pins.release(this.name);
   }
 
   /** Releases an unnamed snapshot. A named one stays pinned. */

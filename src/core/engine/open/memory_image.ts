@@ -149,7 +149,7 @@ export class MemoryImage {
     engine.oracle.rewind(this.#cursor);
     engine.queue.rowTimes.restore(this.#rowTimes);
     engine.queue.recentPuts.clear();
-    engine.pins.restore(this.#holds);
+    engine.pins.restore(this.#holds, this.#cursor);
     engine.watches.reset();
   }
 }

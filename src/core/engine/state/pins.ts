@@ -86,7 +86,9 @@ export interface HistoryNeed extends OldestNeed {
 export class Pins {
   readonly #manifest: Manifest;
   readonly #nowMs: () => number;
-  #holds = new Set<PastHold>();
+  readonly #holds = new Set<PastHold>();
+  /** A new object at each `restore`, with the last TSO that it has kept. */
+  lastRestore: { readonly tso: bigint } | null = null;
 
   constructor(deps: { readonly manifest: Manifest; readonly nowMs: () => number }) {
     this.#manifest = deps.manifest;
@@ -114,16 +116,11 @@ export class Pins {
     return new Map(snapshots.map((hold) => [hold, hold.expiresMs]));
   }
 
-  /** Replaces all holds in memory by the result of `save`. */
-  restore(saved: ReadonlyMap<PastHold, number>): void {
+  /** Replaces all holds in memory by the result of `save`. The TSOs above `tso` are issued again. */
+  restore(saved: ReadonlyMap<PastHold, number>, tso: bigint): void {
     this.#holds.clear();
-    this.#holds = new Set();
     for (const [hold, untilMs] of saved) hold.rejoin(this.#holds, untilMs);
-  }
-
-  /** The holds in memory. Each `restore` makes another set. */
-  get holds(): ReadonlySet<PastHold> {
-    return this.#holds;
+    this.lastRestore = { tso };
   }
 
   isLive(hold: PastHold): boolean {
