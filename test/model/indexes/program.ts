@@ -104,15 +104,24 @@ export class Program {
   ) {
     const { library } = this.setting;
     const shape = shapeOf(version, this.#required, this.#hasMaps);
-    const table = await library.declareTable(db, {
+    const declaration = {
       name: this.name,
       fields: declaredFields(library, shape),
       indexes: Object.fromEntries(indexes.map((name) => [name, INDEXES[name]])),
       ...(process === 0 && { ...this.#options, ttl: this.model.ttl }),
       ...more,
+    };
+    const table = await library.declareTable(db, declaration).catch((error) => {
+      // A declaration is saved before its indexes are built.
+      if (error.code === DUPLICATE && !('name' in more)) this.#noteSaved(version, shape);
+      throw error;
     });
     this.#zipHadTtl ||= this.model.ttl < Infinity;
-    if ('name' in more) return { table, shape };
+    if (!('name' in more)) this.#noteSaved(version, shape);
+    return { table, shape };
+  }
+
+  #noteSaved(version: number, shape: Shape) {
     this.#wasOptional ||= version === 2;
     this.#always = version === 2 ? this.#required : (this.#always ?? shape.required);
     const marks = shape.required.filter((field) => this.#always.includes(field));
@@ -120,7 +129,6 @@ export class Program {
     this.#isZipDue = !isLate && this.#wasRequired && (this.#isZipDue || this.#isZipLate);
     this.#isZipLate = shape.isQuiet = isLate;
     if (isLate) shape.marks = marks;
-    return { table, shape };
   }
 
   get #valuesExpire() {
