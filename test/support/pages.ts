@@ -1,4 +1,4 @@
-/** The pages of the manual and their code blocks. docs/contributing.md has the conventions. */
+/** The pages of the manual and their code blocks. test/README.md has the conventions. */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 

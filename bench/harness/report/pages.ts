@@ -1,4 +1,4 @@
-/** Writes the saved results into docs/bench.md, the README and its plot. */
+/** Writes the saved results into the pages that have their markers, and draws the README's plot. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../common/peers.ts';
@@ -19,7 +19,7 @@ export async function writePages(): Promise<void> {
   const image = `![Cellar's speed as a multiple of the best peer's](${PLOT})`;
   const source = [
     describeVersions(readResult),
-    '[Benchmarks](docs/bench.md) has every figure, the machine and the method.',
+    '[Benchmarks](docs/bench.md) has the comparisons, the machine and the method.',
   ].join('\n');
   writeBlock('speed', [image, listHeadlines(readResult), source].join('\n\n'), ['README.md']);
 }

@@ -16,7 +16,9 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-test.each([...PAGES, 'CHANGELOG.md', 'SECURITY.md', 'test/README.md', 'bench/README.md'])(
+const GUIDES = ['test', 'bench', 'scripts'].map((folder) => `${folder}/README.md`);
+
+test.each([...PAGES, 'CHANGELOG.md', 'SECURITY.md', ...GUIDES])(
   'the links of %s lead somewhere',
   (page) => {
     const links = withoutCode(textOf(page)).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g);
