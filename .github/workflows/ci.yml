@@ -35,6 +35,7 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
+      - run: npx vitest run --dir test/slow
       - run: npx vitest run test/process/stored_data test/process/engine/ test/process/feed/ test/process/hfile/
       - run: npx vitest run --dir test/model backup/ engine/ feed/ txn/
 

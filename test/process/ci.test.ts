@@ -17,7 +17,7 @@ const HELPERS = [
 ];
 /** The files that Vitest, Jest, pytest and Maven find without being given their names. */
 const DISCOVERED = [
-  /^test\/(unit|model|release|process)\/.*\.test\.ts$/,
+  /^test\/(unit|slow|model|release|process)\/.*\.test\.ts$/,
   /^test\/process\/package\/app\/((jest|vitest)\w*\.case|vitest\.config)\./,
   /^kits\/python\/tests\/(test_\w+|conftest)\.py$/,
   /^(kits\/java\/tests|connectors\/flink)\/src\/test\/(java|flink-1\.20)\/.*Test\.java$/,

@@ -7,7 +7,8 @@ import { defineConfig } from 'vitest/config';
 const API = [
   'test/process/client/{parity,records,retries}.test.ts',
   'test/process/migration/follower.test.ts',
-  'test/unit/{protocol/client/docs,tools/migration/pull}.test.ts',
+  'test/unit/protocol/client/docs.test.ts',
+  'test/slow/tools/migration/pull.test.ts',
 ];
 const FAULTS = ['test/interop/hbase-cluster/faults.cluster.ts'];
 const PAGES = 'test/interop/hbase-cluster/pages.cluster.ts';

@@ -5,7 +5,7 @@ import { compileExpression } from '../../../../src/base/filter/regex/compiler.ts
 import { compileRegex } from '../../../../src/base/filter/regex/index.ts';
 import { parseExpression } from '../../../../src/base/filter/regex/parser.ts';
 import { PREFILTER_LENGTH_MIN } from '../../../../src/base/filter/regex/prefilter.ts';
-import { seeded } from '../../storage/region/scan/support.ts';
+import { seeded } from '../../../unit/storage/region/scan/support.ts';
 
 const pointsOf = (text: string): Uint32Array => Uint32Array.from(text, (c) => c.codePointAt(0)!);
 

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { startServer } from '../../../../src/server/index.ts';
 import { byteTextOf } from '../../../../src/server/http/api/byte_text.ts';
 import { seeded } from '../../../../src/io/index.ts';
-import { served } from './served.ts';
+import { served } from '../../../unit/server/http/served.ts';
 
 const KEYS = ['a', 'b', 'b1', 'b2', 'c', 'm', 'm\0', 'z'];
 

@@ -8,7 +8,7 @@ import { HttpServer } from '../../../../src/server/http/app.ts';
 import { HTTP_LIMITS } from '../../../../src/server/http/limits.ts';
 import { ROUTES, addRoute } from '../../../../src/server/http/routes.ts';
 import { startServer } from '../../../../src/server/index.ts';
-import { served } from './served.ts';
+import { served } from '../../../unit/server/http/served.ts';
 
 async function documentOf(url: string) {
   const document = JSON.parse(await (await fetch(`${url}/api/openapi.json`)).text());

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/base/cell/index.ts';
 import type { StoreOptions } from '../../../../src/embedded/index.ts';
 import type { HttpLimits } from '../../../../src/server/index.ts';
-import { served } from './served.ts';
+import { served } from '../../../unit/server/http/served.ts';
 
 const LOAD = '/api/transaction/load?label=a&table=t&encoding=utf8&seq=0';
 const GZIP = { 'content-encoding': 'gzip' };
