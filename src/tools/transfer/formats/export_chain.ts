@@ -37,6 +37,12 @@ export function rangeOfExport({ options, tso, id }: ExportManifest): ExportRange
   return { startMs: parse(startTime), startTso, endMs, endTso };
 }
 
+export type ExportEnd = Pick<ExportRange, 'endMs' | 'endTso'>;
+
+/** Returns whether `next` begins after `last` has ended. Within one millisecond, only TSOs show that. */
+export const hasGap = (last: ExportEnd, next: ExportRange): boolean =>
+  next.startMs > last.endMs || (last.endTso !== null && (next.startTso ?? 0n) > last.endTso);
+
 /** Returns a timestamp as a time in ISO 8601, or as a number if no date has it. */
 export const timeText = (ms: bigint | number): string =>
   ms > DATE_MS_MAX ? `${ms}` : new Date(Number(ms)).toISOString();
@@ -81,8 +87,7 @@ export function checkChain(table: string, links: readonly ChainLink[]): void {
         `${next.dir} is a full export, and lacks the deletes since ${last.dir}; begin with it`,
       );
     }
-    // Within one millisecond, only the TSOs show a gap.
-    if (next.startMs > last.endMs || (next.startTso ?? 0n) > (last.endTso ?? next.tso)) {
+    if (hasGap(last, next)) {
       refuse(
         `${last.dir} ends at ${timeText(last.endMs)}, and ${next.dir} begins at ${timeText(next.startMs)}; an export between them is missing`,
       );

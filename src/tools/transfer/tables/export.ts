@@ -133,7 +133,13 @@ export async function exportTables(
     const dropped = (tables === null ? (earlier?.tables ?? []) : [])
       .filter(({ name }) => !names.includes(name))
       .map(({ name }) => `table ${name} was dropped since the earlier export: drop its copy too`);
-    const run = { store, work, out, plan, moment, skipped, scans, warnings: dropped };
+    const narrowed = Object.entries(selectionOf(options, earlier))
+      .filter(([name, value]) => value !== undefined && earlier && !(name in earlier.options))
+      .map(
+        ([name]) => `the option ${name} leaves out changes of cells that the earlier export has`,
+      );
+    const warnings = [...dropped, ...narrowed];
+    const run = { store, work, out, plan, moment, skipped, scans, warnings };
     return await writeOut(work, out, () => exportAll(run, described, options.parallel ?? 2));
   } finally {
     await moment.release();

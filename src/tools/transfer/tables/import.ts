@@ -41,6 +41,7 @@ import { PackedCell } from '../../../storage/region/index.ts';
 import { SKIP_WAL } from '../../../base/mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { DeferredRows } from './deferred_rows.ts';
+import { advancePosition } from './import_position.ts';
 import { chooseTables, createTable, describeGaps, isSameImport } from './import_targets.ts';
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen, TargetOptions } from './import_targets.ts';
@@ -134,20 +135,22 @@ export async function importTables(
       done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),
     );
   }
+  const chainOf = (entry: Chosen): Chosen[] => chosen.filter((one) => isSameImport(one, entry));
+  const skipped = new Map<Chosen, string[]>();
   if (store instanceof EmbeddedConnection) {
     for (const one of chosen) await store.engine.manifest.saveSetting(settingOf(one), null);
+    for (const one of entries) skipped.set(one, await advancePosition(store.engine, chainOf(one)));
   }
   const targets = entries.map(({ target }) => target);
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {
     isStrict: true,
   });
   return entries.map((entry) => {
-    const all = chosen
-      .filter((one) => isSameImport(one, entry))
-      .flatMap((one, i) => [
-        ...warnings.get(one.source)!,
-        ...describeGaps(one, sources.at(-1)!, i === 0, missing.has(one.target)),
-      ]);
+    const all = chainOf(entry).flatMap((one, i) => [
+      ...warnings.get(one.source)!,
+      ...(skipped.get(one) ?? []),
+      ...describeGaps(one, sources.at(-1)!, i === 0, missing.has(one.target)),
+    ]);
     return {
       table: entry.target,
       ...done.get(entry)!,

@@ -380,3 +380,64 @@ test('an incremental export after a replace reads no file that was exported befo
       expect(tables[0]).toMatchObject({ rows: 1, puts: 1, deletes: 2 });
     }
   }));
+
+describe('imports one after another', () => {
+  const warningsOf = async ({ load }: Scene, ...dirs: string[]) =>
+    (await load(dirs)).flatMap(({ warnings }) => warnings ?? []);
+
+  /** Exports /1 in full, and /2 to /4 each since the one before. Only /2 has the delete of b. */
+  async function saveNights({ store, save }: Scene) {
+    await save('/1');
+    await store.table('t').delete('b');
+    for (const night of [2, 3, 4]) {
+      await store.table('t').put(`night${night}`, { 'f:q': '' });
+      await save(`/${night}`, { since: `/${night - 1}` });
+    }
+  }
+
+  test('warn of nothing if none is skipped, also when one is repeated', () =>
+    onTable(async (scene) => {
+      await saveNights(scene);
+      for (const dir of ['/1', '/2', '/3', '/2', '/4'])
+        expect(await warningsOf(scene, dir)).toEqual([]);
+      await expectEqual(scene.store);
+    }));
+
+  test('warn of a skipped export, across a restart, until it is imported', () =>
+    onTable(async (scene) => {
+      await saveNights(scene);
+      await scene.load(['/1']);
+      await scene.reopen();
+      for (const dir of ['/3', '/4']) {
+        expect(await warningsOf(scene, dir)).toEqual([
+          expect.stringMatching(`^${dir}: table copy .* an export between them is missing`),
+        ]);
+      }
+      expect(await warningsOf(scene, '/2', '/3', '/4')).toEqual([]);
+      await expectEqual(scene.store);
+    }));
+
+  test('do not go by the imports of a table that was dropped', () =>
+    onTable(async (scene) => {
+      await saveNights(scene);
+      await scene.load(['/1', '/2', '/3', '/4']);
+      await scene.store.admin.disableTable('copy');
+      await scene.store.admin.dropTable('copy');
+      await scene.load(['/1']);
+      expect(await warningsOf(scene, '/3')).toHaveLength(1);
+    }));
+});
+
+test.each([{ prefix: 'a' }, { stop: 'b' }, { columns: ['f'] }, { filter: "PrefixFilter('a')" }])(
+  'an increment of only %o of a whole export warns, as does its import',
+  (part) =>
+    onTable(async ({ save, load }) => {
+      await save('/1');
+      const { warnings } = await save('/2', { since: '/1', ...part });
+      expect(warnings).toEqual([
+        expect.stringContaining(`option ${Object.keys(part)[0]} leaves out`),
+      ]);
+      expect((await load(['/1', '/2']))[0].warnings).toEqual([`/2: ${warnings[0]}`]);
+      expect((await save('/3', { since: '/2', ...part })).warnings).toBeUndefined();
+    }),
+);
