@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   codecs,
   declareTable,
+  ExactlyOnceWriter,
   listBackups,
   mapOf,
   open,
@@ -31,6 +32,7 @@ import {
   readIndexes,
   readSavedTypes,
 } from '../../src/base/model/index.ts';
+import { settingsUnder } from '../../src/storage/manifest/index.ts';
 import { repair } from '../support/check.ts';
 import {
   BACKED_UP,
@@ -423,6 +425,64 @@ describe.each(RELEASES.slice(6))('formats since 0.6.0, written by %s', (release)
     expect(await cellsOf(db, 'overtaken')).toEqual(['r f:q@1=x']);
     const key = await readKey(machine(), unpack(release, 'line'));
     expect(readOvertaken(db.server.manifest, key)).toMatch(/overtaken$/);
+  });
+});
+
+describe.each(RELEASES.slice(7))('formats since 0.7.0, written by %s', (release) => {
+  const fields = { user: required(codecs.text), plan: required(codecs.text) };
+  const declaration = { name: 't', fields, indexes: { byUser: { on: ['user'] } } } as const;
+
+  test('a field that was required later hides no record', async () => {
+    await using db = await openAt(unpack(release, 'accounts'));
+    const table = await declareTable(db, declaration);
+    expect(await table.exists('a')).toBe(true);
+    await expect(table.get('a')).rejects.toThrow('plan');
+  });
+
+  test('a prepared transaction commits its index entries', async () => {
+    await using db = await openAt(unpack(release, 'accounts'));
+    const byUser = (await declareTable(db, declaration)).index('byUser');
+    const findBo = async () => (await byUser.scan({ prefix: ['bo'] }).toArray()).map((r) => r.row);
+    expect(await findBo()).toEqual([]);
+    expect(await db.transactions.commit({ label: 'indexed' })).toMatchObject({ cells: 2 });
+    expect(await findBo()).toEqual(['b']);
+  });
+
+  test('a job whose labels are forgotten starts from its checkpoint', async () => {
+    await using db = await openAt(unpack(release, 'accounts'));
+    const restored = fs.readJsonSync(path.join(unpack(release, 'job'), 'checkpoint'));
+    const { label } = restored.committables[0];
+    await expect(db.transactions.status({ label })).rejects.toMatchObject({
+      code: 'TXN_NOT_FOUND',
+    });
+    const connect = async () => db.transactions;
+    const job = { servers: ['local'], connect, prefix: 'job', restored };
+    await (await ExactlyOnceWriter.open(job)).close();
+    expect(await cellsOf(db, 'log')).toEqual(['r f:q@1=x']);
+  });
+
+  test('an incremental export knows which table has lost deletes', async () => {
+    await using db = await openAt(unpack(release, 'nightly'));
+    const since = unpack(release, 'night-1');
+    const night = await db.backups.export(['kept', 'purged'], path.join(work, '2'), { since });
+    expect(night.warnings).toEqual([expect.stringContaining('table purged may lack deletes')]);
+    expect(night.tables[0]).toMatchObject({ deletes: 1 });
+  });
+
+  test('an import knows where the last one ended', async () => {
+    await using db = await openAt(unpack(release, 'nightly'));
+    const [second, third] = [path.join(work, '2'), path.join(work, '3')];
+    await db.backups.export(['kept'], second, { since: unpack(release, 'night-1') });
+    await db.table('kept').put('later', { 'f:q': 'x' });
+    await db.backups.export(['kept'], third, { since: second });
+    const [{ warnings }] = await db.backups.import(third, { rename: { kept: 'copy' } });
+    expect(warnings).toEqual([expect.stringContaining('an export between them is missing')]);
+  });
+
+  test('a store knows the folder that has held its backups', async () => {
+    await using db = await openAt(unpack(release, 'nightly'));
+    const folders = [...settingsUnder(db.server.manifest, 'backup.folder.')];
+    expect(folders).toEqual([[expect.stringContaining('chain-nightly'), 'backup']]);
   });
 });
 

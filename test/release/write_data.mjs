@@ -248,6 +248,7 @@ if (fs.existsSync(path.join(checkout, 'src/base/records/expiry'))) {
   await declare('lapsed', { fields: { user: codecs.text, plan: required(codecs.text) } });
   const lapsed = await declare('lapsed', { fields: { user: codecs.text, plan: codecs.text } });
   await lapsed.put('a', { user: 'ada' });
+  await declare('omitted');
   await declare('omitted', { fields: { user: codecs.text, plan: required(codecs.text) } });
   await (await declare('omitted')).put('a', { user: 'ada' });
   await declare('carts', { expiry: 'record', fields: { items: mapOf(codecs.long) } });
@@ -278,6 +279,54 @@ if (fs.existsSync(path.join(checkout, 'src/base/records/expiry'))) {
     await (await open(at('checking'), { ...options, env, backup })).close();
     fs.rmSync(at('checking'), { recursive: true });
   }
+}
+
+// After 0.6.0: a field that was required later, and a prepared transaction with index entries.
+if (fs.existsSync(path.join(checkout, 'src/tools/transfer/tables/import_position.ts'))) {
+  const { ExactlyOnceWriter, required } = await import(library.href);
+  const accounts = await open(at('accounts'), options);
+  const fields = { user: required(codecs.text) };
+  const indexes = { byUser: { on: ['user'] } };
+  const older = await declareTable(accounts, { name: 't', fields, indexes });
+  const later = { ...fields, plan: required(codecs.text) };
+  await declareTable(accounts, { name: 't', fields: later, indexes });
+  await older.put('a', { user: 'ada' });
+  const transaction = accounts.transaction({ label: 'indexed' });
+  await transaction.begin();
+  await transaction.load([{ table: 't', put: 'b', values: { 'd:user': 'bo', 'd:plan': 'pro' } }]);
+  await transaction.prepare();
+
+  // Also a job's last commit, which outlasts its label.
+  await accounts.admin.createTable({ name: 'log', families: ['f'] });
+  const connect = async () => accounts.transactions;
+  const job = { servers: ['local'], connect, prefix: 'job', restored: null };
+  const writer = await ExactlyOnceWriter.open(job);
+  await writer.write({ table: 'log', put: 'r', values: { 'f:q': 'x' }, options: { ts: 1 } });
+  const committables = await writer.prepareCommit(1);
+  await writer.commit(committables);
+  await writer.close();
+  await accounts.transactions.expiry.sweep(clock.nowMs() + 8 * 86_400_000);
+  await accounts.close();
+  fs.mkdirSync(at('job'));
+  fs.writeFileSync(at('job/checkpoint'), JSON.stringify({ checkpointId: 1, committables }));
+
+  // Also how far a table's delete markers and its imports reach, and a folder of backups.
+  const nightly = await open(at('nightly'), options);
+  for (const name of ['kept', 'purged']) {
+    await nightly.admin.createTable({ name, families: ['f'] });
+    await nightly.table(name).put('r', { 'f:q': 'x' }, { ts: 1 });
+  }
+  await nightly.backups.export(['kept', 'purged'], at('night-1'));
+  await nightly.backups.import(at('night-1'), {
+    create: true,
+    tables: ['kept'],
+    rename: { kept: 'copy' },
+  });
+  for (const name of ['kept', 'purged']) await nightly.table(name).delete('r');
+  await nightly.admin.flush();
+  await nightly.admin.compact('purged', { major: true });
+  await nightly.backups.create(at('chain-nightly'));
+  await nightly.close();
 }
 
 for (const name of fs.readdirSync(work)) readTree(name, name === 'store' ? 'closed' : name);
