@@ -58,7 +58,7 @@ public class HBaseCommonTestingUtility {
   }
 
   /** As {@link #cleanupTestDir()}, for one subfolder. */
-  public boolean cleanupTestDir(String name) {
+  boolean cleanupTestDir(String name) {
     return deleteDir(new File(testDir, name));
   }
 

@@ -24,7 +24,7 @@ public class MiniZooKeeperCluster extends ZooKeeperStandIn {
     return Address.fromParts("127.0.0.1", getClientPort());
   }
 
-  public List<?> getZooKeeperServers() {
+  List<?> getZooKeeperServers() {
     throw Unsupported.zooKeeper("getZooKeeperServers");
   }
 }
