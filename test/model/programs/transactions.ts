@@ -196,7 +196,8 @@ class Attempt {
   /** Only one step does this, and no lost connection adds attempts, so that both can be counted. */
   async #invalidate(step: Extract<WorkStep, { kind: 'outside' }>) {
     const effects = this.#effects;
-    if (!this.#holds(`${OUTSIDE}-own`)) return;
+    // A retry repeats the step even if a split has moved the row to another region.
+    if (!this.#holds(`${OUTSIDE}-own`) && !effects.done.has(step)) return;
     if (effects.isInterrupted || (effects.invalidations > 0 && !effects.done.has(step))) return;
     effects.done.add(step);
     await this.#table.increment(`${OUTSIDE}-own`, { 'f:n': 100 });
