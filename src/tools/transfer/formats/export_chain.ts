@@ -37,6 +37,12 @@ export function rangeOfExport({ options, tso, id }: ExportManifest): ExportRange
   return { startMs: parse(startTime), startTso, endMs, endTso };
 }
 
+/** Returns the options of a manifest that leave rows or columns out, as names and values. */
+export const selectionIn = (options: ExportManifest['options']): [string, unknown][] =>
+  ['columns', 'prefix', 'start', 'stop', 'filter']
+    .filter((name) => options[name] !== undefined)
+    .map((name) => [name, options[name]]);
+
 export type ExportEnd = Pick<ExportRange, 'endMs' | 'endTso'>;
 
 /** Returns whether `next` begins after `last` has ended. Within one millisecond, only TSOs show that. */

@@ -36,7 +36,7 @@ import type {
   TableDescription,
 } from '../../../base/model/index.ts';
 import { syncFolders } from '../../backup/common/checked_file.ts';
-import { rangeOfExport, readEarlierExport } from '../formats/export_chain.ts';
+import { rangeOfExport, readEarlierExport, selectionIn } from '../formats/export_chain.ts';
 import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
 import type {
   ExportedFile,
@@ -133,8 +133,8 @@ export async function exportTables(
     const dropped = (tables === null ? (earlier?.tables ?? []) : [])
       .filter(({ name }) => !names.includes(name))
       .map(({ name }) => `table ${name} was dropped since the earlier export: drop its copy too`);
-    const narrowed = Object.entries(selectionOf(options, earlier))
-      .filter(([name, value]) => value !== undefined && earlier && !(name in earlier.options))
+    const narrowed = selectionIn(plan.options)
+      .filter(([name]) => earlier !== null && !(name in earlier.options))
       .map(
         ([name]) => `the option ${name} leaves out changes of cells that the earlier export has`,
       );

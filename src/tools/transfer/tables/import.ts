@@ -135,18 +135,18 @@ export async function importTables(
       done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),
     );
   }
-  const chainOf = (entry: Chosen): Chosen[] => chosen.filter((one) => isSameImport(one, entry));
   const skipped = new Map<Chosen, string[]>();
   if (store instanceof EmbeddedConnection) {
     for (const one of chosen) await store.engine.manifest.saveSetting(settingOf(one), null);
-    for (const one of entries) skipped.set(one, await advancePosition(store.engine, chainOf(one)));
+    for (const one of chosen) skipped.set(one, await advancePosition(store.engine, one));
   }
   const targets = entries.map(({ target }) => target);
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {
     isStrict: true,
   });
   return entries.map((entry) => {
-    const all = chainOf(entry).flatMap((one, i) => [
+    const chain = chosen.filter((one) => isSameImport(one, entry));
+    const all = chain.flatMap((one, i) => [
       ...warnings.get(one.source)!,
       ...(skipped.get(one) ?? []),
       ...describeGaps(one, sources.at(-1)!, i === 0, missing.has(one.target)),

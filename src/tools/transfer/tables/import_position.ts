@@ -1,44 +1,55 @@
 /**
- * Remembers up to when a table has every imported export, so that a later import can report a gap.
+ * Remembers up to when a table has every export of an origin, so that a later import can report a
+ * gap. An origin is a digest of the exported store's id, table, rows and columns.
  *
- *     setting            value
- *     imported.<table>   <table id>:<end in milliseconds>:<end TSO, or nothing>
+ *     setting                     value
+ *     imported.<origin>.<table>   <table id>:<end in milliseconds>:<end TSO, or nothing>
  */
+import { createHash } from 'node:crypto';
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
-import { hasGap, rangeOfExport, timeText } from '../formats/export_chain.ts';
+import { hasGap, rangeOfExport, selectionIn, timeText } from '../formats/export_chain.ts';
 import type { ExportEnd, ExportRange } from '../formats/export_chain.ts';
 import { exportedOf, type Chosen } from './import_targets.ts';
 
 /**
- * Records the import of one table's exports, the oldest first. Returns a warning if they begin after
- * the table's position, which then stays, so that each import warns until the gap is filled.
+ * Records the import of one table's export. Returns a warning if it begins after the table's
+ * position, which then stays, so that each import warns until the gap is filled.
  */
 export async function advancePosition(
   { manifest, catalog }: RegionServer,
-  chain: readonly Chosen[],
+  imported: Chosen,
 ): Promise<string[]> {
-  const [first, last] = [chain[0]!, chain.at(-1)!];
-  const [next, end] = [rangeOf(first), rangeOf(last)];
-  if (next === null || end === null) return [];
-  const [name, { id }] = [`imported.${first.target}`, catalog.get(first.target)];
+  const range = rangeOf(imported);
+  if (range === null) return [];
+  const [name, { id }] = [settingOf(imported), catalog.get(imported.target)];
   const saved = /^(\d+):(\d+):(\d*)$/.exec(manifest.get('setting', name)?.value ?? '');
   // A truncation or a drop has removed the imported cells, and changed the id.
   const position: ExportEnd | null =
     saved !== null && Number(saved[1]) === id
       ? { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null }
       : null;
-  if (position !== null && exportedOf(first)?.isIncremental === true && hasGap(position, next)) {
+  if (
+    position !== null &&
+    exportedOf(imported)?.isIncremental === true &&
+    hasGap(position, range)
+  ) {
     return [
-      `${first.source.dir}: table ${first.target} has the exports up to ${timeText(position.endMs)}, and this one begins at ${timeText(next.startMs)}; an export between them is missing: import it with the later ones`,
+      `${imported.source.dir}: table ${imported.target} has the exports up to ${timeText(position.endMs)}, and this one begins at ${timeText(range.startMs)}; an export between them is missing: import it with the later ones`,
     ];
   }
-  const { endMs, endTso } = end;
-  const isOlder =
+  const { endMs, endTso } = range;
+  const isCovered =
     position !== null &&
     (endMs === position.endMs ? (endTso ?? 0n) <= (position.endTso ?? 0n) : endMs < position.endMs);
-  if (!isOlder) await manifest.saveSetting(name, `${id}:${endMs}:${endTso ?? ''}`);
+  if (!isCovered) await manifest.saveSetting(name, `${id}:${endMs}:${endTso ?? ''}`);
   return [];
+}
+
+function settingOf({ source: { manifest }, table, target }: Chosen): string {
+  const origin = [manifest?.storeId, table.name, selectionIn(manifest?.options ?? {})];
+  const digest = createHash('sha256').update(JSON.stringify(origin)).digest('hex');
+  return `imported.${digest.slice(0, 16)}.${target}`;
 }
 
 /** Returns null if the folder has no manifest with a valid range. It can be imported all the same. */

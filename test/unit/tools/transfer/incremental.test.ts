@@ -6,6 +6,7 @@ import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { importTables, exportTables } from '../../../../src/tools/transfer/index.ts';
 import type { ExportOptions } from '../../../../src/tools/transfer/index.ts';
+import { crashesOf } from '../../../support/store.ts';
 import { openOn } from '../../../support/transactions.ts';
 
 const DAY_MS = 86_400_000;
@@ -416,6 +417,45 @@ describe('imports one after another', () => {
       expect(await warningsOf(scene, '/2', '/3', '/4')).toEqual([]);
       await expectEqual(scene.store);
     }));
+
+  test.each([
+    ['store', '/other', 't', {}],
+    ['table', null, 'u', {}],
+    ['part of the table', null, 't', { prefix: 'z' }],
+  ])('do not go by a later export of another %s', (_, dir, name, part) =>
+    onTable(async (scene) => {
+      const { env, store } = scene;
+      await saveNights(scene);
+      await using other = await open('/other', { env });
+      const source = dir === null ? store : other;
+      await source.admin.createTable({ name, families: ['f'] }, { ifNotExists: true });
+      await exportTables(source, env, [name], '/later', part);
+      for (const one of ['/1', '/later']) expect(await warningsOf(scene, one)).toEqual([]);
+      expect(await warningsOf(scene, '/3')).toEqual([expect.stringContaining('is missing')]);
+    }),
+  );
+
+  test('give an equal copy or a warning after a crash at any step of an import', async () => {
+    let machines = [];
+    await onTable(async (scene) => {
+      await saveNights(scene);
+      await scene.load(['/1']);
+      machines = await crashesOf(scene.env, async () => void (await scene.load(['/2'])));
+    });
+    const outcomes = new Set();
+    for (const env of machines) {
+      const life = async () => {
+        await using store = await openOn(env);
+        const [{ warnings }] = await importTables(store, env, '/3', COPY);
+        outcomes.add(warnings === undefined);
+        const again = await importTables(store, env, warnings ? ['/2', '/3', '/4'] : '/4', COPY);
+        expect(again[0].warnings).toBeUndefined();
+        await expectEqual(store);
+      };
+      await env.drive(life());
+    }
+    expect(outcomes).toEqual(new Set([false, true]));
+  });
 
   test('do not go by the imports of a table that was dropped', () =>
     onTable(async (scene) => {
