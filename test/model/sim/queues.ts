@@ -126,6 +126,14 @@ class Queues {
     fs.failWhen = null;
     await Promise.all(puts);
     await this.#scan(await this.#capture(), { reversed });
+    await this.#readBeforeDelete();
+  }
+
+  /** A reader from before the deletes of all jobs follows one that has found them dead. */
+  async #readBeforeDelete() {
+    const before = await this.#capture();
+    await Promise.all(before.rows.map(([{ row }]) => this.#table.delete(row)));
+    for (const state of [await this.#capture(), before]) await this.#scan(state, {});
   }
 
   /** A job among finished ones expires, and a flush then moves it to the history. */
