@@ -5,8 +5,12 @@ import { runBuild } from './builds.ts';
 import * as library from './library.ts';
 import { IndexRunner } from './runner.ts';
 
-/** Random programs have too few two-phase transactions, and seldom let their values expire. */
-const PREPARES = 'batch batch twoPhase twoPhase twoPhase expire expire expire'.split(' ');
+/** The kind of expiry and the steps of the programs for what random ones do too seldom. */
+const PLANS = {
+  prepares: ['value', 'batch batch twoPhase twoPhase twoPhase expire expire expire'.split(' ')],
+  // The order of two rows shows only if they want one unique value, and the first waits for the disk.
+  batches: [undefined, Array(4).fill(['batch', 'flush', 'batch']).flat()],
+};
 
 export async function main(args: string[], print: (line: string) => void): Promise<number> {
   const { values } = parseArgs({
@@ -14,8 +18,7 @@ export async function main(args: string[], print: (line: string) => void): Promi
     options: { seeds: { type: 'string' }, theme: { type: 'string' } },
     strict: false,
   });
-  const only = values.theme === 'prepares' ? ['value', PREPARES] : [];
-  const runner = new IndexRunner('open', library, null, ...only);
+  const runner = new IndexRunner('open', library, null, ...(PLANS[values.theme] ?? []));
   useClock('frozen');
   for (let seed = 1; seed <= Number(values.seeds); seed++) {
     try {

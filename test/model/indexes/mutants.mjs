@@ -73,7 +73,7 @@ export const INDEX_MUTANTS = [
     to: '',
   },
   {
-    name: 'indexes: a batch keeps only the order of each row',
+    name: 'batches: a batch keeps only the order of each row',
     file: 'src/core/engine/write/row_writer.ts',
     from: '?.hasUnique === true ? order : null',
     to: ' ? null : null',

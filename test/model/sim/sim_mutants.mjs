@@ -27,6 +27,7 @@ const MAINS = {
   transactions: 'test/model/txn/mutant_main.js',
   indexes: 'test/model/indexes/mutant_main.js',
   prepares: 'test/model/indexes/mutant_main.js',
+  batches: 'test/model/indexes/mutant_main.js',
   builds: 'test/model/indexes/mutant_main.js',
   conditions: 'test/model/region/conditions/mutant_main.js',
 };
