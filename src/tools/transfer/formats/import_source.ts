@@ -19,6 +19,10 @@ import { readSequenceFile } from './sequence_file.ts';
 import { readTextCells } from './text_source.ts';
 import { bareLength, firstOfKeys } from '../../backup/common/cell_files.ts';
 
+/** Returns 16 hex digits that stand for `text` in the settings of an import. */
+export const shortDigest = (text: string): string =>
+  createHash('sha256').update(text).digest('hex').slice(0, 16);
+
 /** A table's part of what is imported. */
 export interface SourceTable {
   /** Null: the folder does not say. */
@@ -75,7 +79,7 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
     const stat = await env.fs.stat(path);
     facts.push(`${path.slice(dir.length)} ${stat?.sizeBytes ?? 0} ${stat?.modifiedMs ?? 0}`);
   }
-  const id = createHash('sha256').update(facts.join('\n')).digest('hex').slice(0, 16);
+  const id = shortDigest(facts.join('\n'));
   return { dir, id, manifest: null, tables: [table] };
 }
 

@@ -10,7 +10,6 @@
  * `choice` is a digest of the source table, the filter and the renames. If it or the table id
  * differs, the import starts from the beginning.
  */
-import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { NO_BYTES, TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../../base/cell/index.ts';
 import { KnownIndexes, buildUnready } from '../../../base/records/index.ts';
@@ -52,7 +51,7 @@ import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import { checkExportPart } from '../formats/export_part.ts';
 import { cellsIn, isSameRow } from '../formats/cell_block.ts';
-import { openSource, readBlocks, readCells } from '../formats/import_source.ts';
+import { openSource, readBlocks, readCells, shortDigest } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
@@ -412,7 +411,7 @@ class TableImport {
       customInspect: false,
     };
     const text = inspect([this.#from.name, filter, renameFamilies], whole);
-    return createHash('sha256').update(text).digest('hex').slice(0, 16);
+    return shortDigest(text);
   }
 
   /** Where an earlier run stopped. */

@@ -5,11 +5,11 @@
  *     setting                     value
  *     imported.<origin>.<table>   <table id>:<end in milliseconds>:<end TSO, or nothing>
  */
-import { createHash } from 'node:crypto';
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { hasGap, rangeOfExport, selectionIn, timeText } from '../formats/export_chain.ts';
 import type { ExportEnd, ExportRange } from '../formats/export_chain.ts';
+import { shortDigest } from '../formats/import_source.ts';
 import { exportedOf, type Chosen } from './import_targets.ts';
 
 /**
@@ -48,8 +48,7 @@ export async function advancePosition(
 
 function settingOf({ source: { manifest }, table, target }: Chosen): string {
   const origin = [manifest?.storeId, table.name, selectionIn(manifest?.options ?? {})];
-  const digest = createHash('sha256').update(JSON.stringify(origin)).digest('hex');
-  return `imported.${digest.slice(0, 16)}.${target}`;
+  return `imported.${shortDigest(JSON.stringify(origin))}.${target}`;
 }
 
 /** Returns null if the folder has no manifest with a valid range. It can be imported all the same. */
