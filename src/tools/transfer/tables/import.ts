@@ -137,7 +137,11 @@ export async function importTables(
   const skipped = new Map<Chosen, string[]>();
   if (store instanceof EmbeddedConnection) {
     for (const one of chosen) await store.engine.manifest.saveSetting(settingOf(one), null);
-    for (const one of chosen) skipped.set(one, await advancePosition(store.engine, one));
+    for (const one of chosen) {
+      const gap = await advancePosition(store.engine, one);
+      // The exports after a gap lie behind that same gap.
+      if (gap.length > 0 && !skipped.has(entryOf(one))) skipped.set(entryOf(one), gap);
+    }
   }
   const targets = entries.map(({ target }) => target);
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {

@@ -22,13 +22,17 @@ export async function advancePosition(
 ): Promise<string[]> {
   const range = rangeOf(imported);
   if (range === null) return [];
-  const [name, { id }] = [settingOf(imported), catalog.get(imported.target)];
-  const saved = /^(\d+):(\d+):(\d*)$/.exec(manifest.get('setting', name)?.value ?? '');
-  // A truncation or a drop has removed the imported cells, and changed the id.
-  const position: ExportEnd | null =
-    saved !== null && Number(saved[1]) === id
-      ? { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null }
-      : null;
+  const { id } = catalog.get(imported.target);
+  const name = settingOf(imported, selectionIn(imported.source.manifest?.options ?? {}));
+  const positionAt = (setting: string): ExportEnd | null => {
+    const saved = /^(\d+):(\d+):(\d*)$/.exec(manifest.get('setting', setting)?.value ?? '');
+    // A truncation or a drop has removed the imported cells, and changed the id.
+    if (saved === null || Number(saved[1]) !== id) return null;
+    return { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null };
+  };
+  // The exports of the whole table hold every part of it.
+  const [own, whole] = [positionAt(name), positionAt(settingOf(imported, []))];
+  const position = own === null || (whole !== null && reaches(whole, own)) ? whole : own;
   if (
     position !== null &&
     exportedOf(imported)?.isIncremental === true &&
@@ -38,16 +42,16 @@ export async function advancePosition(
       `${imported.source.dir}: table ${imported.target} has the exports up to ${timeText(position.endMs)}, and this one begins at ${timeText(range.startMs)}; an export between them is missing: import it with the later ones`,
     ];
   }
-  const { endMs, endTso } = range;
-  const isCovered =
-    position !== null &&
-    (endMs === position.endMs ? (endTso ?? 0n) <= (position.endTso ?? 0n) : endMs < position.endMs);
-  if (!isCovered) await manifest.saveSetting(name, `${id}:${endMs}:${endTso ?? ''}`);
+  if (position === null || !reaches(position, range))
+    await manifest.saveSetting(name, `${id}:${range.endMs}:${range.endTso ?? ''}`);
   return [];
 }
 
-function settingOf({ source: { manifest }, table, target }: Chosen): string {
-  const origin = [manifest?.storeId, table.name, selectionIn(manifest?.options ?? {})];
+const reaches = (a: ExportEnd, b: ExportEnd): boolean =>
+  a.endMs === b.endMs ? (a.endTso ?? 0n) >= (b.endTso ?? 0n) : a.endMs > b.endMs;
+
+function settingOf({ source: { manifest }, table, target }: Chosen, selection: unknown[]): string {
+  const origin = [manifest?.storeId, table.name, selection];
   return `imported.${shortDigest(JSON.stringify(origin))}.${target}`;
 }
 

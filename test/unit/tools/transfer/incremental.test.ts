@@ -418,6 +418,27 @@ describe('imports one after another', () => {
       await expectEqual(scene.store);
     }));
 
+  test('warn once of one gap before several exports', () =>
+    onTable(async (scene) => {
+      await saveNights(scene);
+      await scene.load(['/1']);
+      expect(await warningsOf(scene, '/3', '/4')).toEqual([expect.stringMatching('^/3: ')]);
+    }));
+
+  test('go by the whole exports for an increment of a part', () =>
+    onTable(async (scene) => {
+      await saveNights(scene);
+      const gapsOf = async (dir: string) =>
+        (await warningsOf(scene, dir)).filter((text) => text.includes('is missing'));
+      await scene.save('/part3', { since: '/2', prefix: 'b' });
+      await scene.store.table('t').put('b', { 'f:q': '' });
+      await scene.save('/part4', { since: '/part3', prefix: 'b' });
+      await scene.load(['/1']);
+      expect(await gapsOf('/part3')).toHaveLength(1);
+      await scene.load(['/2']);
+      expect([await gapsOf('/part3'), await gapsOf('/part4')]).toEqual([[], []]);
+    }));
+
   test.each([
     ['store', '/other', 't', {}],
     ['table', null, 'u', {}],
