@@ -177,7 +177,10 @@ describe('a new chain', () => {
     await renewed;
     const backups = await site.backups();
     const full = backups.findLast(({ kind }) => kind === 'full')!;
-    expect(backups.at(-1)!.parentId).toBe(full.id);
+    // A scheduled backup may extend the old chain once more, and the new one then needs another.
+    const line = [backups.at(-1)!];
+    for (const one of backups.toReversed()) if (one.id === line[0].parentId) line.unshift(one);
+    expect(line[0].id).toBe(full.id);
     expect(await site.restored({ asOf: full.toTso - 1n })).toEqual({ r: '0' });
     for (const [i, asOf] of tsos.entries())
       expect(await site.restored({ asOf })).toEqual({ r: `${i}` });
