@@ -134,13 +134,13 @@ export async function importTables(
       done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),
     );
   }
-  const skipped = new Map<Chosen, string[]>();
+  const skipped = new Map<Chosen, string>();
   if (store instanceof EmbeddedConnection) {
     for (const one of chosen) await store.engine.manifest.saveSetting(settingOf(one), null);
     for (const one of chosen) {
       const gap = await advancePosition(store.engine, one);
       // The exports after a gap lie behind that same gap.
-      if (gap.length > 0 && !skipped.has(entryOf(one))) skipped.set(entryOf(one), gap);
+      if (gap !== null && !skipped.has(entryOf(one))) skipped.set(entryOf(one), gap);
     }
   }
   const targets = entries.map(({ target }) => target);
@@ -151,9 +151,9 @@ export async function importTables(
     const chain = chosen.filter((one) => isSameImport(one, entry));
     const all = chain.flatMap((one, i) => [
       ...warnings.get(one.source)!,
-      ...(skipped.get(one) ?? []),
       ...describeGaps(one, sources.at(-1)!, i === 0, missing.has(one.target)),
     ]);
+    if (skipped.has(entry)) all.unshift(skipped.get(entry)!);
     return {
       table: entry.target,
       ...done.get(entry)!,

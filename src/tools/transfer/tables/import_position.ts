@@ -13,15 +13,15 @@ import { shortDigest } from '../formats/import_source.ts';
 import { exportedOf, type Chosen } from './import_targets.ts';
 
 /**
- * Records the import of one table's export. Returns a warning if it begins after the table's
+ * Records the import of one table's export. Returns null, or a warning if it begins after the table's
  * position, which then stays, so that each import warns until the gap is filled.
  */
 export async function advancePosition(
   { manifest, catalog }: RegionServer,
   imported: Chosen,
-): Promise<string[]> {
+): Promise<string | null> {
   const range = rangeOf(imported);
-  if (range === null) return [];
+  if (range === null) return null;
   const { id } = catalog.get(imported.target);
   const name = settingOf(imported, selectionIn(imported.source.manifest?.options ?? {}));
   const positionAt = (setting: string): ExportEnd | null => {
@@ -38,13 +38,11 @@ export async function advancePosition(
     exportedOf(imported)?.isIncremental === true &&
     hasGap(position, range)
   ) {
-    return [
-      `${imported.source.dir}: table ${imported.target} has the exports up to ${timeText(position.endMs)}, and this one begins at ${timeText(range.startMs)}; an export between them is missing: import it with the later ones`,
-    ];
+    return `${imported.source.dir}: table ${imported.target} has the exports up to ${timeText(position.endMs)}, and this one begins at ${timeText(range.startMs)}; an export between them is missing: import it with the later ones`;
   }
   if (position === null || !reaches(position, range))
     await manifest.saveSetting(name, `${id}:${range.endMs}:${range.endTso ?? ''}`);
-  return [];
+  return null;
 }
 
 const reaches = (a: ExportEnd, b: ExportEnd): boolean =>

@@ -439,6 +439,17 @@ describe('imports one after another', () => {
       expect([await gapsOf('/part3'), await gapsOf('/part4')]).toEqual([[], []]);
     }));
 
+  test('do not go by an increment of a part that adjoins the whole export', () =>
+    onTable(async (scene) => {
+      await scene.save('/1');
+      await scene.store.table('t').delete('b');
+      await scene.save('/2', { since: '/1' });
+      await scene.save('/3', { since: '/2' });
+      await scene.save('/part', { since: '/1', prefix: 'a' });
+      await scene.load(['/1', '/part']);
+      expect(await warningsOf(scene, '/3')).toEqual([expect.stringContaining('is missing')]);
+    }));
+
   test.each([
     ['store', '/other', 't', {}],
     ['table', null, 'u', {}],
@@ -471,6 +482,31 @@ describe('imports one after another', () => {
         outcomes.add(warnings === undefined);
         const again = await importTables(store, env, warnings ? ['/2', '/3', '/4'] : '/4', COPY);
         expect(again[0].warnings).toBeUndefined();
+        await expectEqual(store);
+      };
+      await env.drive(life());
+    }
+    expect(outcomes).toEqual(new Set([false, true]));
+  });
+
+  test('give an equal part or a warning after a crash at any step of its import', async () => {
+    let machines = [];
+    await onTable(async ({ env, store, save, load }) => {
+      await save('/1');
+      await store.table('t').put('b2', { 'f:q': '' });
+      await save('/2', { since: '/1', prefix: 'b' });
+      await store.table('t').put('b3', { 'f:q': '' });
+      await save('/3', { since: '/2', prefix: 'b' });
+      await load(['/1']);
+      machines = await crashesOf(env, async () => void (await load(['/2'])));
+    });
+    const outcomes = new Set();
+    for (const env of machines) {
+      const life = async () => {
+        await using store = await openOn(env);
+        const [{ warnings }] = await importTables(store, env, '/3', COPY);
+        outcomes.add(warnings === undefined);
+        if (warnings) await importTables(store, env, ['/2', '/3'], COPY);
         await expectEqual(store);
       };
       await env.drive(life());
