@@ -12,7 +12,8 @@ export const ROOT: string = path.resolve(
 const PEERS = path.join(ROOT, 'bench', 'peers');
 const requirePeer = createRequire(path.join(PEERS, 'package.json'));
 
-function readVersion(folder: string): string {
+/** Returns the version of the package in a folder. */
+export function readVersion(folder: string): string {
   const text = readFileSync(path.join(folder, 'package.json'), 'utf8');
   return (JSON.parse(text) as { version: string }).version;
 }

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import fs from 'fs-extra';
-import { ROOT, peerVersion } from '../../harness/common/peers.ts';
+import { ROOT, peerVersion, readVersion } from '../../harness/common/peers.ts';
 import { formatRatio, spreadOf } from '../../harness/common/stats.ts';
 import { beginRun, record } from '../../harness/report/record.ts';
 import { markdown } from '../../harness/report/tables.ts';
@@ -77,9 +77,10 @@ function writeSuite(home: string, runner: Runner, store: string): () => number {
   };
 }
 
-const run = beginRun(
-  Object.fromEntries(['better-sqlite3', 'jest'].map((name) => [name, peerVersion(name)])),
-);
+const run = beginRun({
+  ...Object.fromEntries(['better-sqlite3', 'jest'].map((name) => [name, peerVersion(name)])),
+  vitest: readVersion(path.join(ROOT, 'node_modules/vitest')),
+});
 const rows: string[][] = [];
 for (const [name, runner] of Object.entries(RUNNERS)) {
   const home = fs.mkdtempSync(path.join(tmpdir(), 'cellar-suite-'));
