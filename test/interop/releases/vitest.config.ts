@@ -30,4 +30,7 @@ const pairs = {
   hookTimeout: 400_000,
 };
 
-export default defineConfig({ test: { projects: [{ test: pairs }, ...programs] } });
+export default defineConfig({
+  // Vitest's default leaves one processor idle.
+  test: { maxWorkers: '100%', projects: [{ test: pairs }, ...programs] },
+});
