@@ -89,6 +89,9 @@ const waiting = chosen.map((mutant) => ({ mutant, text: mutated(mutant) }));
 const originals = new Map(sources().map((name) => [name, transpile(readSource(name), name)]));
 let missed = 0;
 
+const inWorkers = (job) =>
+  Promise.all(Array.from({ length: Math.min(2, availableParallelism()) }, (_, i) => job(i)));
+
 async function work(label) {
   const folder = newFolder(label);
   try {
@@ -121,10 +124,15 @@ async function checkUnchanged() {
   const folder = newFolder('unchanged');
   try {
     for (const [name, javascript] of originals) writeBuilt(folder, name, javascript);
+    const themes = [...new Set(chosen.map((mutant) => mutant.theme))];
     let output = null;
-    for (const theme of new Set(chosen.map((mutant) => mutant.theme))) {
-      output ??= await run(folder, option('--seeds', '80'), option('--steps', '500'), theme);
-    }
+    await inWorkers(async () => {
+      while (output === null && themes.length > 0) {
+        const theme = themes.shift();
+        const found = await run(folder, option('--seeds', '80'), option('--steps', '500'), theme);
+        output ??= found;
+      }
+    });
     if (output === null) return true;
     console.log(`the sources as they are fail: ${summary(output)}\n${output.slice(-2000)}`);
     return false;
@@ -134,7 +142,6 @@ async function checkUnchanged() {
 }
 
 if (!process.argv.includes('--quick') && !(await checkUnchanged())) process.exit(1);
-const workers = Math.min(2, availableParallelism());
-await Promise.all(Array.from({ length: workers }, (_, i) => work(`mutant${i}`)));
+await inWorkers((i) => work(`mutant${i}`));
 console.log(`${chosen.length - missed} of ${chosen.length} mutants caught`);
 process.exitCode = missed === 0 ? 0 : 1;
