@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { deleteBackups, restoreBackup, verifyBackups } from '../../../../src/tools/backup/index.ts';
+import {
+  deleteBackups,
+  listBackups,
+  restoreBackup,
+  verifyBackups,
+} from '../../../../src/tools/backup/index.ts';
+import { chainOf } from '../../../../src/tools/backup/chain/chains.ts';
 import { takeBackup } from '../../../../src/tools/backup/create/create_backup.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
@@ -178,9 +184,8 @@ describe('a new chain', () => {
     const backups = await site.backups();
     const full = backups.findLast(({ kind }) => kind === 'full')!;
     // A scheduled backup may extend the old chain once more, and the new one then needs another.
-    const line = [backups.at(-1)!];
-    for (const one of backups.toReversed()) if (one.id === line[0].parentId) line.unshift(one);
-    expect(line[0].id).toBe(full.id);
+    const set = await listBackups(site.env, TO);
+    expect(chainOf(set, backups.at(-1)!)[0].id).toBe(full.id);
     expect(await site.restored({ asOf: full.toTso - 1n })).toEqual({ r: '0' });
     for (const [i, asOf] of tsos.entries())
       expect(await site.restored({ asOf })).toEqual({ r: `${i}` });
