@@ -134,8 +134,11 @@ export async function importTables(
       done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),
     );
   }
+  const targets = entries.map(({ target }) => target);
   const skipped = new Map<Chosen, string>();
   if (store instanceof EmbeddedConnection) {
+    // A position that outlived its cells would hide their loss from the next import.
+    for (const target of new Set(targets)) await makeDurable(store, target, options);
     for (const one of chosen) await store.engine.manifest.saveSetting(settingOf(one), null);
     for (const one of chosen) {
       const gap = await advancePosition(store.engine, one);
@@ -143,7 +146,6 @@ export async function importTables(
       if (gap !== null && !skipped.has(entryOf(one))) skipped.set(entryOf(one), gap);
     }
   }
-  const targets = entries.map(({ target }) => target);
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {
     isStrict: true,
   });
@@ -219,6 +221,26 @@ interface ImportContext {
 }
 
 const settingOf = ({ source, target }: Chosen): string => `import.${source.id}.${target}`;
+
+/** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
+function skipsLog({ engine }: EmbeddedConnection, target: string, options: ImportOptions): boolean {
+  const { durability = 'USE_DEFAULT' } = options;
+  if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
+  const isDefault = engine.settings.durability === 'SKIP_WAL';
+  const { familyDurability } = engine.catalog.get(target);
+  return familyDurability.some((own) => own === SKIP_WAL || (own === 0 && isDefault));
+}
+
+/** Resolves when the cells that were imported into `target` are on disk. */
+async function makeDurable(
+  store: EmbeddedConnection,
+  target: string,
+  options: ImportOptions,
+): Promise<void> {
+  const { background, catalog } = store.engine;
+  if (skipsLog(store, target, options)) await background.flushTable(catalog.get(target));
+  await store.sync();
+}
 
 async function checkFiles(work: Work, { dir, manifest }: ImportSource): Promise<void> {
   work.begin('checking');
@@ -432,27 +454,14 @@ class TableImport {
     return { file: Number(match[1]), cells: Number(match[2]) };
   }
 
-  /** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
-  #skipsLog({ engine }: EmbeddedConnection): boolean {
-    const { durability = 'USE_DEFAULT' } = this.#options;
-    if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
-    const isDefault = engine.settings.durability === 'SKIP_WAL';
-    const { familyDurability } = engine.catalog.get(this.#target);
-    return familyDurability.some((own) => own === SKIP_WAL || (own === 0 && isDefault));
-  }
-
   async #note(file: number, cells: number, isLast: boolean = false): Promise<void> {
     if (!(this.#store instanceof EmbeddedConnection)) return;
     // A resumed import must read the deferred rows again.
     if (this.#deferred?.isEmpty === false) return;
     // The saved progress must be on disk. With SKIP_WAL that takes a flush, which would cost more
     // than it gains, so only the last progress is saved.
-    if (this.#skipsLog(this.#store)) {
-      if (!isLast) return;
-      const { background, catalog } = this.#store.engine;
-      await background.flushTable(catalog.get(this.#target));
-    }
-    await this.#store.sync();
+    if (!isLast && skipsLog(this.#store, this.#target, this.#options)) return;
+    await makeDurable(this.#store, this.#target, this.#options);
     const value = `${file}:${cells}:${this.#tableId}:${this.#choice}`;
     await this.#store.engine.manifest.saveSetting(this.#setting, value);
   }

@@ -467,51 +467,78 @@ describe('imports one after another', () => {
     }),
   );
 
-  test('give an equal copy or a warning after a crash at any step of an import', async () => {
+  /** Crashes at each step of the import of /2. The import of /3 must then warn, or give an equal copy. */
+  async function crashInSecond(
+    prepare: (scene: Scene) => Promise<void>,
+    options = {},
+    attributes = {},
+  ) {
     let machines = [];
     await onTable(async (scene) => {
-      await saveNights(scene);
+      await prepare(scene);
       await scene.load(['/1']);
-      machines = await crashesOf(scene.env, async () => void (await scene.load(['/2'])));
+      await scene.store.admin.alterTable({ name: 'copy', ...attributes });
+      const load = async () => void (await scene.load(['/2'], { ...COPY, ...options }));
+      machines = await crashesOf(scene.env, load);
     });
     const outcomes = new Set();
     for (const env of machines) {
       const life = async () => {
         await using store = await openOn(env);
-        const [{ warnings }] = await importTables(store, env, '/3', COPY);
-        outcomes.add(warnings === undefined);
-        const again = await importTables(store, env, warnings ? ['/2', '/3', '/4'] : '/4', COPY);
-        expect(again[0].warnings).toBeUndefined();
+        const hasGap = async (...dirs: string[]) =>
+          String((await importTables(store, env, dirs, COPY))[0].warnings).includes('is missing');
+        const isWarned = await hasGap('/3');
+        outcomes.add(isWarned);
+        if (isWarned) expect(await hasGap('/2', '/3')).toBe(false);
         await expectEqual(store);
       };
       await env.drive(life());
     }
     expect(outcomes).toEqual(new Set([false, true]));
-  });
+  }
 
-  test('give an equal part or a warning after a crash at any step of its import', async () => {
-    let machines = [];
-    await onTable(async ({ env, store, save, load }) => {
-      await save('/1');
-      await store.table('t').put('b2', { 'f:q': '' });
-      await save('/2', { since: '/1', prefix: 'b' });
-      await store.table('t').put('b3', { 'f:q': '' });
-      await save('/3', { since: '/2', prefix: 'b' });
-      await load(['/1']);
-      machines = await crashesOf(env, async () => void (await load(['/2'])));
-    });
-    const outcomes = new Set();
-    for (const env of machines) {
-      const life = async () => {
-        await using store = await openOn(env);
-        const [{ warnings }] = await importTables(store, env, '/3', COPY);
-        outcomes.add(warnings === undefined);
-        if (warnings) await importTables(store, env, ['/2', '/3'], COPY);
-        await expectEqual(store);
-      };
-      await env.drive(life());
+  /** Exports /1 in full, and /2 and /3 each since the one before. */
+  async function saveRows({ store, save }: Scene, part = {}) {
+    await save('/1');
+    await store.table('t').delete('b');
+    for (const night of [2, 3]) {
+      await store.table('t').put(`b${night}`, { 'f:q': '' });
+      await save(`/${night}`, { since: `/${night - 1}`, ...part });
     }
-    expect(outcomes).toEqual(new Set([false, true]));
+  }
+
+  /** As `saveRows`. In /2, row a takes a unique value that b gives up later in key order. */
+  async function saveSeats({ store, save }: Scene) {
+    await store.admin.disableTable('t');
+    await store.admin.dropTable('t');
+    const table = await declareTable(store, {
+      name: 't',
+      fields: { seat: codecs.text },
+      indexes: { bySeat: { on: ['seat'], unique: true } },
+    });
+    for (const row of ['a', 'b']) await table.put(row, { seat: row });
+    await save('/1');
+    await table.put('b', { seat: 'c' });
+    await table.put('a', { seat: 'b' });
+    await save('/2', { since: '/1' });
+    await table.put('d', { seat: 'd' });
+    await save('/3', { since: '/2' });
+  }
+
+  describe('give an equal copy or a warning after a crash at any step of an import', () => {
+    test.each(['FSYNC_WAL', 'ASYNC_WAL', 'SKIP_WAL'])('with %s', (durability) =>
+      crashInSecond(saveRows, { durability }),
+    );
+
+    test('of a part', () => crashInSecond((scene) => saveRows(scene, { prefix: 'b' })));
+
+    test('into a table that skips the WAL', () =>
+      crashInSecond(saveRows, {}, { DURABILITY: 'SKIP_WAL' }));
+
+    test.each(['SYNC_WAL', 'SKIP_WAL'])(
+      'that defers a row for a unique index, with %s',
+      (DURABILITY) => crashInSecond(saveSeats, {}, { DURABILITY }),
+    );
   });
 
   test('do not go by the imports of a table that was dropped', () =>
