@@ -387,12 +387,12 @@ describe('imports one after another', () => {
     (await load(dirs)).flatMap(({ warnings }) => warnings ?? []);
 
   /** Exports /1 in full, and /2 to /4 each since the one before. Only /2 has the delete of b. */
-  async function saveNights({ store, save }: Scene) {
+  async function saveNights({ store, save }: Scene, part = {}) {
     await save('/1');
     await store.table('t').delete('b');
     for (const night of [2, 3, 4]) {
-      await store.table('t').put(`night${night}`, { 'f:q': '' });
-      await save(`/${night}`, { since: `/${night - 1}` });
+      await store.table('t').put(`b${night}`, { 'f:q': '' });
+      await save(`/${night}`, { since: `/${night - 1}`, ...part });
     }
   }
 
@@ -470,8 +470,7 @@ describe('imports one after another', () => {
   /** Crashes at each step of the import of /2. The import of /3 must then warn, or give an equal copy. */
   async function crashInSecond(
     prepare: (scene: Scene) => Promise<void>,
-    options = {},
-    attributes = {},
+    { options = {}, attributes = {}, warningsOfSecond = undefined } = {},
   ) {
     let machines = [];
     await onTable(async (scene) => {
@@ -485,11 +484,10 @@ describe('imports one after another', () => {
     for (const env of machines) {
       const life = async () => {
         await using store = await openOn(env);
-        const hasGap = async (...dirs: string[]) =>
-          String((await importTables(store, env, dirs, COPY))[0].warnings).includes('is missing');
-        const isWarned = await hasGap('/3');
-        outcomes.add(isWarned);
-        if (isWarned) expect(await hasGap('/2', '/3')).toBe(false);
+        const [{ warnings }] = await importTables(store, env, '/3', COPY);
+        outcomes.add(warnings === undefined);
+        const again = await importTables(store, env, warnings ? ['/2', '/3', '/4'] : '/4', COPY);
+        expect(again[0].warnings).toEqual(warnings && warningsOfSecond);
         await expectEqual(store);
       };
       await env.drive(life());
@@ -497,17 +495,7 @@ describe('imports one after another', () => {
     expect(outcomes).toEqual(new Set([false, true]));
   }
 
-  /** Exports /1 in full, and /2 and /3 each since the one before. */
-  async function saveRows({ store, save }: Scene, part = {}) {
-    await save('/1');
-    await store.table('t').delete('b');
-    for (const night of [2, 3]) {
-      await store.table('t').put(`b${night}`, { 'f:q': '' });
-      await save(`/${night}`, { since: `/${night - 1}`, ...part });
-    }
-  }
-
-  /** As `saveRows`. In /2, row a takes a unique value that b gives up later in key order. */
+  /** As `saveNights`. In /2, row a takes a unique value that b gives up later in key order. */
   async function saveSeats({ store, save }: Scene) {
     await store.admin.disableTable('t');
     await store.admin.dropTable('t');
@@ -521,23 +509,28 @@ describe('imports one after another', () => {
     await table.put('b', { seat: 'c' });
     await table.put('a', { seat: 'b' });
     await save('/2', { since: '/1' });
-    await table.put('d', { seat: 'd' });
-    await save('/3', { since: '/2' });
+    for (const night of [3, 4]) {
+      await table.put(`night${night}`, { seat: `${night}` });
+      await save(`/${night}`, { since: `/${night - 1}` });
+    }
   }
 
   describe('give an equal copy or a warning after a crash at any step of an import', () => {
     test.each(['FSYNC_WAL', 'ASYNC_WAL', 'SKIP_WAL'])('with %s', (durability) =>
-      crashInSecond(saveRows, { durability }),
+      crashInSecond(saveNights, { options: { durability } }),
     );
 
-    test('of a part', () => crashInSecond((scene) => saveRows(scene, { prefix: 'b' })));
+    test('of a part', () =>
+      crashInSecond((scene) => saveNights(scene, { prefix: 'b' }), {
+        warningsOfSecond: [expect.stringContaining('option prefix leaves out')],
+      }));
 
     test('into a table that skips the WAL', () =>
-      crashInSecond(saveRows, {}, { DURABILITY: 'SKIP_WAL' }));
+      crashInSecond(saveNights, { attributes: { DURABILITY: 'SKIP_WAL' } }));
 
     test.each(['SYNC_WAL', 'SKIP_WAL'])(
       'that defers a row for a unique index, with %s',
-      (DURABILITY) => crashInSecond(saveSeats, {}, { DURABILITY }),
+      (DURABILITY) => crashInSecond(saveSeats, { attributes: { DURABILITY } }),
     );
   });
 
