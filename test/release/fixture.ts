@@ -13,6 +13,7 @@ export const COMMITS = {
   '0.4.0': 'bfd7c640',
   '0.5.0': '0105fc0e',
   '0.6.0': 'a57c486e',
+  '0.7.0': '2c7b09eb',
 };
 export const PUBLISHED = Object.keys(COMMITS);
 const RECORDED = readdirSync(import.meta.dirname).flatMap(
