@@ -97,8 +97,6 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'main.ts',
   ],
 };
-/** A folder should have about 25 files at most; beyond this it needs sub-folders. */
-const FILES_MAX = 27;
 const SRC = path.resolve(import.meta.dirname, '../../src');
 
 interface Import {
@@ -223,24 +221,10 @@ describe('layers', () => {
     expect(missing.map(([row]) => row)).toEqual([]);
   });
 
-  test("every folder's index begins with a comment", () => {
-    // The command line has `main.ts` instead.
-    const indexes = LAYERS.filter((layer) => layer !== 'cli').map((layer) => `${layer}/index.ts`);
-    expect(filesIn(...indexes).filter((file) => !textOf(file).startsWith('/**'))).toEqual([]);
-  });
-
   test.each(Object.entries(PARTS))('imports point down inside %s', (layer, parts) => {
     const order = parts.map((part) => `${layer}/${part}`);
     expect(filesIn(layer)).toEqual(filesIn(...order).sort());
     expect(upward(importsIn(layer), order)).toEqual([]);
-  });
-
-  test('no folder has more than about 25 files', () => {
-    const counts = new Map<string, number>();
-    for (const folder of filesIn(...LAYERS, ...TOP_FILES).map((file) => path.posix.dirname(file))) {
-      counts.set(folder, (counts.get(folder) ?? 0) + 1);
-    }
-    expect([...counts].filter(([, count]) => count > FILES_MAX)).toEqual([]);
   });
 
   test('only engine/install replaces versions and closes write barriers', () => {

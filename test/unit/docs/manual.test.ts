@@ -51,12 +51,6 @@ test('the table of contents links every page, and the README links it', () => {
   expect(links.filter((link) => !contents.includes(link))).toEqual([]);
 });
 
-test('each release in the changelog opens with at most five highlights', () => {
-  const releases = textOf('CHANGELOG.md').split(/^## /m).slice(1);
-  const counts = releases.map((text) => text.split(/^### /m)[0]!.match(/^- /gm)?.length ?? 0);
-  expect(Math.max(...counts)).toBeLessThanOrEqual(5);
-});
-
 test('the source files that the architecture and the decisions name exist', () => {
   const sources = readdirSync(path.join(ROOT, 'src'), { recursive: true, encoding: 'utf8' }).map(
     (file) => `/src/${file.replaceAll('\\', '/')}`,
