@@ -5,7 +5,7 @@ import { parseBackupOption } from '../embedded/index.ts';
 import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../core/engine/index.ts';
 import { realEnv } from '../io/index.ts';
-import { IllegalArgumentException, requireObject, shown } from '../base/model/index.ts';
+import { IllegalArgumentException, Mistakes, requireObject, shown } from '../base/model/index.ts';
 import { CONNECTION_LOGGERS } from '../base/front/index.ts';
 import { checkTransactionKnobs } from '../core/txn/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
@@ -16,12 +16,14 @@ import { refuseStoreInBucket } from '../storage/manifest/index.ts';
 const ONLY_FOR_OPEN = ['address', 'env', 'salvage', 'tsoFloor'] as const;
 
 /**
- * The options of {@link openShared}. `durability` applies to this caller's writes, whoever holds
+ * The options of {@link openShared}. `durability` and `strict` apply to this caller, whoever holds
  * the folder. The other options of `open` apply to all callers while this one is the holder.
  */
 export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)[number]> {
   /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */
   readonly timeoutMs?: number;
+  /** Throws for a call that is probably a mistake, instead of warning. Default false. */
+  readonly strict?: boolean;
 }
 
 /**
@@ -38,7 +40,8 @@ export async function openShared(
     throw new IllegalArgumentException(`The data folder must be a path, not ${shown(folder)}`);
   }
   requireObject(options, 'Options of openShared');
-  const { timeoutMs: given, backup, ...storeOptions } = options;
+  const { timeoutMs: given, backup, strict, ...storeOptions } = options;
+  const mistakes = new Mistakes({ strict, logger: options.logger });
   const timeoutMs = parseTimeout(given);
   checkStoreOptions(storeOptions);
   const env = realEnv({ workersMax: 0 });
@@ -48,7 +51,13 @@ export async function openShared(
   const membership = new Membership(env.fs.absolute!(folder), held, env);
   await refuseStoreInBucket(env.fs, folder);
   const serverId = await membership.join(timeoutMs);
-  const connection = new FolderConnection(membership, serverId, timeoutMs, storeOptions.durability);
+  const connection = new FolderConnection(
+    membership,
+    serverId,
+    timeoutMs,
+    mistakes,
+    storeOptions.durability,
+  );
   if (storeOptions.logger) CONNECTION_LOGGERS.set(connection, storeOptions.logger);
   try {
     if (to !== null) await checkHolderBackup(connection, folder, to);

@@ -13,6 +13,7 @@ export * from './api.ts';
 export * from './transactions.ts';
 export * from './names.ts';
 export * from './values.ts';
+export * from './mistakes.ts';
 export * from './times.ts';
 export * from './descriptors/attributes.ts';
 export * from './descriptors/sanity.ts';

@@ -4,6 +4,7 @@ import type { ConnectionOptions as NodeTlsOptions } from 'node:tls';
 import type { Env } from '../../io/index.ts';
 import {
   IllegalArgumentException,
+  Mistakes,
   checkOptionNames,
   requireObject,
   requireText,
@@ -61,6 +62,8 @@ export interface ConnectOptions {
    * no such default, so `connect` refuses the option there.
    */
   readonly durability?: Durability;
+  /** Throws for a call that is probably a mistake, instead of warning. Default false. */
+  readonly strict?: boolean;
   /** The clock, randomness and timers. Default: the real ones. */
   readonly env?: ClientEnv;
   /** @internal Opens every socket, whatever address a server is known by. */
@@ -127,6 +130,7 @@ export interface Settings {
   readonly retryWrites: boolean;
   /** 0 if the caller named none. */
   readonly durability: number;
+  readonly mistakes: Mistakes;
   readonly user: string;
   readonly tls: NodeTlsOptions | null;
   readonly kerberos: KerberosOptions | null;
@@ -145,6 +149,7 @@ const CONNECT_NAMES: ReadonlySet<string> = new Set([
   'native',
   'retryWrites',
   'durability',
+  'strict',
   'env',
   'dial',
 ]);
@@ -173,6 +178,7 @@ export function parseSettings(options: ConnectOptions): Settings {
     connectTimeoutMs: duration(options.connectTimeoutMs, 'connectTimeoutMs', 10_000),
     retryWrites,
     durability: toDurability(options.durability),
+    mistakes: new Mistakes({ strict: options.strict }),
     user,
     tls: optionalPart(options.tls, 'tls'),
     kerberos,

@@ -1,5 +1,6 @@
 /** The connection of an embedded store. */
 import { afterQueuedWrites } from '../../../base/front/index.ts';
+import { Mistakes } from '../../../base/model/index.ts';
 import type {
   Admin,
   Connection,
@@ -33,9 +34,12 @@ export class EmbeddedConnection implements Connection {
   readonly engine: RegionServer;
   /** @internal The part of the engine that the network server uses. */
   readonly service: RegionService;
+  /** @internal See `mistakesOf`. */
+  readonly mistakes: Mistakes;
 
   /** @internal */
-  constructor(engine: RegionServer) {
+  constructor(engine: RegionServer, mistakes: Mistakes = new Mistakes()) {
+    this.mistakes = mistakes;
     this.engine = engine;
     this.service = createRegionService(engine);
     this.admin = new EmbeddedAdmin(engine);

@@ -14,6 +14,7 @@ import type {
   Admin,
   Connection,
   FileDescription,
+  Mistakes,
   PinDescription,
   PinnedSnapshot,
   PortableConnection,
@@ -202,6 +203,11 @@ export class ExtensionConnection {
           },
         }),
     };
+  }
+
+  /** @internal See `mistakesOf`. */
+  get mistakes(): Mistakes {
+    return this.#invoker.session.settings.mistakes;
   }
 
   table(name: string): ServerTable {

@@ -1,6 +1,6 @@
 /** A connection to a shared folder: through its holder's socket, or directly while it is the holder. */
 import { realEnv } from '../../../io/index.ts';
-import type { Durability } from '../../../base/model/index.ts';
+import type { Durability, Mistakes } from '../../../base/model/index.ts';
 import { FSYNC_WAL } from '../../../base/mutation/index.ts';
 import { parseSettings } from '../options.ts';
 import { Session } from '../rpc/session.ts';
@@ -33,6 +33,7 @@ export class FolderConnection extends ExtensionConnection implements SharedConne
     folder: SharedFolder,
     serverId: string,
     timeoutMs: number,
+    mistakes: Mistakes,
     named: Durability = 'USE_DEFAULT',
   ) {
     const settings = parseSettings({
@@ -44,7 +45,7 @@ export class FolderConnection extends ExtensionConnection implements SharedConne
       durability: named,
       dial: (signal) => folder.dial(signal),
     });
-    const session = new Session(settings, realEnv({ workersMax: 0 }));
+    const session = new Session({ ...settings, mistakes }, realEnv({ workersMax: 0 }));
     const address = { host: '', port: 0, key: `the holder of ${folder.path}` };
     // The default of `open`, which this caller's writes have while it is the holder.
     const durability = settings.durability || FSYNC_WAL;

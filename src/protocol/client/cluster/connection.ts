@@ -3,6 +3,7 @@ import { afterQueuedWrites, sharingWriteQueue } from '../../../base/front/index.
 import { NO_BYTES } from '../../../base/cell/index.ts';
 import { canonicalTableName } from '../../../base/model/index.ts';
 import type {
+  Mistakes,
   PortableAdmin,
   PortableConnection,
   PortableRegion,
@@ -124,6 +125,11 @@ export class HBaseConnection implements ClusterConnection {
 
   table(name: string): ClusterTable {
     return new HBaseTable(this.#cluster, this.#limits, name);
+  }
+
+  /** @internal See `mistakesOf`. */
+  get mistakes(): Mistakes {
+    return this.#cluster.session.settings.mistakes;
   }
 
   /** @internal Whether the server is Cellar, which maintains indexes itself. */

@@ -1,0 +1,75 @@
+/**
+ * Probable mistakes. Such a call does what it always did and warns, or throws under the option
+ * `strict`. Only the caller's side checks for them, never a server or a folder's holder.
+ */
+import { IllegalArgumentException } from './errors.ts';
+import { shown } from './values.ts';
+
+/** The code of each probable mistake, with its remedy. docs/troubleshooting.md explains each. */
+export const MISTAKES = {
+  CELLAR_UNKNOWN_OPTION: 'Correct or remove it',
+  CELLAR_EMPTY_SELECTOR: 'Skip the call if nothing is selected, or omit the option to select all',
+  CELLAR_UNSET_FOLDER: 'Pass a folder, or the option inMemory: true',
+  CELLAR_DURATION_IN_SECONDS: "Write the duration with its unit, such as '30d'",
+  CELLAR_HIDDEN_PUT: 'To overwrite a row, use replace(row, values) or a transaction',
+} as const;
+
+export type MistakeCode = keyof typeof MISTAKES;
+
+/** A connection warns once for each code, table and option. */
+export interface MistakeSubject {
+  readonly table?: string | undefined;
+  readonly option?: string | undefined;
+}
+
+interface MistakeOptions {
+  readonly strict?: boolean | undefined;
+  /** Gets the warnings. Without one, they are warnings of the process. */
+  readonly logger?: { warn(fields: object, message: string): void } | undefined;
+}
+
+/** Bounds the memory of a program whose tables or option names never repeat. */
+const REMEMBERED_MAX = 1000;
+
+/** Reports the probable mistakes of one connection's calls. */
+export class Mistakes {
+  /** For the calls that Cellar makes itself, or runs for a client. It reports nothing. */
+  static readonly IGNORED: Mistakes = new Mistakes();
+
+  readonly isStrict: boolean;
+  readonly #logger: MistakeOptions['logger'];
+  readonly #reported = new Set<string>();
+
+  /** Throws IllegalArgumentException unless `strict` is absent, true or false. */
+  constructor({ strict = false, logger }: MistakeOptions = {}) {
+    if (typeof strict !== 'boolean') {
+      throw new IllegalArgumentException(`strict must be true or false, not ${shown(strict)}`);
+    }
+    this.isStrict = strict;
+    this.#logger = logger;
+  }
+
+  /**
+   * Warns, or throws IllegalArgumentException under `strict`, so call it before any change. `text`
+   * says what is wrong; the remedy is appended. The error's `mistake` is the code.
+   */
+  report(code: MistakeCode, text: string, { table, option }: MistakeSubject = {}): void {
+    if (this === Mistakes.IGNORED) return;
+    const message = `${text}. ${MISTAKES[code]}`;
+    if (this.isStrict) {
+      throw Object.assign(new IllegalArgumentException(`${message} (${code})`), { mistake: code });
+    }
+    const key = `${code} ${table} ${option}`;
+    if (this.#reported.has(key) || this.#reported.size >= REMEMBERED_MAX) return;
+    this.#reported.add(key);
+    if (this.#logger === undefined) process.emitWarning(message, { type: 'CellarWarning', code });
+    else this.#logger.warn({ code, table, option }, message);
+  }
+}
+
+const OF_FOREIGN_CONNECTIONS = new Mistakes();
+
+/** Returns the reporter of a connection of any kind. A program's own wrapper of one only warns. */
+export function mistakesOf(connection: object): Mistakes {
+  return (connection as { readonly mistakes?: Mistakes }).mistakes ?? OF_FOREIGN_CONNECTIONS;
+}
