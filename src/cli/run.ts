@@ -82,6 +82,7 @@ export async function runCli(argv: readonly string[], given: CliIo): Promise<num
   ) as CliIo;
   const context = new CliContext(io);
   const json = isJson(argv);
+  context.isJson = json;
   const told: Promise<unknown>[] = [];
   const program = programOf(context, argv, {
     writeOut: (text) => void told.push(io.stdout.write(text)),

@@ -68,6 +68,8 @@ export interface GlobalOptions {
 export class CliContext {
   readonly io: CliIo;
   exitStatus: number = EXIT_OK;
+  /** The command line has --json. */
+  isJson: boolean = false;
 
   constructor(io: CliIo) {
     this.io = io;
