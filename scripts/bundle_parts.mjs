@@ -41,7 +41,7 @@ export const PROGRAM_PARTS = {
 export const LIBRARY_PARTS = {
   server: under(
     'dist/server',
-    'dist/shared',
+    'dist/shared/(?!open\\b)\\w+',
     'dist/protocol/gateway',
     'dist/protocol/budget',
     'dist/base/text',

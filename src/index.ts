@@ -6,9 +6,9 @@
 
 // Every name is listed, so that none becomes public by accident. A released name stays for good
 // (test/release).
-export { StoreConnection, open } from './embedded/index.ts';
+export { StoreConnection } from './embedded/index.ts';
 export type { BackupScheduleOptions, StoreOptions } from './embedded/index.ts';
-export { openShared } from './shared/index.ts';
+export { open, openShared } from './shared/index.ts';
 export type { SharedOptions } from './shared/index.ts';
 export { EmbeddedConnection } from './core/engine/index.ts';
 export type { Logger, OpenOptions, RecoverySummary } from './core/engine/index.ts';

@@ -49,7 +49,7 @@ function processIo(env: Env): CliIo {
     },
     progressStream: process.stderr.isTTY ? process.stderr : null,
     variables: process.env,
-    openStore: (folder, access) => openFolder(env, folder, access, logger, process.env),
+    openStore: (folder, access, role) => openFolder(env, folder, access, logger, process.env, role),
     serveHost: processHost(env, openForServe(env)),
     onInterrupt: (handler, options) => onInterrupt(env, handler, options?.cleansUp === true),
   };

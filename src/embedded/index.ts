@@ -1,5 +1,5 @@
 /**
- * The public `open`, which joins the engine, transactions, the change feed and backups in one
+ * Opens a store. It joins the engine, transactions, the change feed and backups in one
  * connection, and the settings that it takes.
  */
 export { Backups } from './backups.ts';
@@ -18,7 +18,7 @@ export { grantBackups, inheritBackups } from './backup_start.ts';
 export { copySnapshots } from './copy_snapshots.ts';
 export { Fixtures } from './fixtures.ts';
 export type { FixtureClock, StoreTime } from './fixtures.ts';
-export { StoreConnection, open, openStore } from './open.ts';
+export { BEFORE_CLOSE, StoreConnection, open, openStore } from './open.ts';
 export type { StoreOptions } from './open.ts';
 export {
   OPEN_OPTIONS,

@@ -1,4 +1,4 @@
-/** The public `open`: the engine, transactions, the change feed and backups on one connection. */
+/** An open store: the engine, transactions, the change feed and backups on one connection. */
 import {
   BackupSchedule,
   hasHadSchedule,
@@ -22,9 +22,16 @@ import {
 import type { OpenOptions, RegionServer } from '../core/engine/index.ts';
 import { CONNECTION_LOGGERS, toTransact } from '../base/front/index.ts';
 import type { WatchedRows } from '../base/records/index.ts';
-import { FolderLockedException, RealFs, overriding, realEnv } from '../io/index.ts';
+import {
+  FolderLockedException,
+  HeldInRoleException,
+  RealFs,
+  overriding,
+  realEnv,
+} from '../io/index.ts';
+import type { RoleNote } from '../io/index.ts';
 import { settingsUnder } from '../storage/manifest/index.ts';
-import { IllegalArgumentException, requireObject } from '../base/model/index.ts';
+import { IllegalArgumentException, requireObject, shown } from '../base/model/index.ts';
 import type {
   Nonce,
   StoreStatus,
@@ -41,6 +48,7 @@ import { nonceBytes } from '../base/mutation/index.ts';
 import { parseBackupOption } from './backup_option.ts';
 import type { BackupScheduleOptions } from './backup_option.ts';
 import { Backups } from './backups.ts';
+import { openAfterCommands } from './command_wait.ts';
 import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './knobs.ts';
 import type { KnobSet, KnobValue } from './knobs.ts';
 import { TransactionHandle, TransactionManager, XaVerbs } from '../core/txn/index.ts';
@@ -52,7 +60,15 @@ export interface StoreOptions extends OpenOptions {
   readonly transactions?: Partial<TransactionKnobs>;
   /** Keeps the store backed up while it is open; see docs/backup.md. */
   readonly backup?: BackupScheduleOptions | undefined;
+  /**
+   * Whether the program answers the commands that read or copy its folder, such as `cellar export`;
+   * see docs/shared.md. Default true.
+   */
+  readonly answerCommands?: boolean;
 }
+
+/** The server of a store's commands, which closes before the store does. */
+export const BEFORE_CLOSE: WeakMap<StoreConnection, { close(): Promise<void> }> = new WeakMap();
 
 /**
  * The connection that {@link open} returns. Use `table` to read and write, `admin` to manage
@@ -181,29 +197,14 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   override async close(): Promise<void> {
     this.engine.env.dueWork?.delete(this.#runDue);
     try {
-      await this.transactions.close();
+      await Promise.all([BEFORE_CLOSE.get(this)?.close(), this.transactions.close()]);
     } finally {
       await super.close();
     }
   }
 }
 
-/**
- * Opens the store in the folder `dir`, creating it if absent, and returns its connection. Without
- * `dir` it opens a new store in memory. Close the connection when you are done. To use one folder
- * from several processes, see {@link openShared}.
- *
- * Throws FolderLockedException if the folder is in use, CorruptionException if it is damaged,
- * NewerVersionException if it has a newer format, and IllegalArgumentException for a bad option.
- *
- * @example
- * ```js
- * const db = await open('store');
- * await db.admin.createTable({ name: 'people', families: ['info'] }, { ifNotExists: true });
- * await db.table('people').put('alice', { 'info:city': 'Oslo' });
- * await db.close();
- * ```
- */
+/** As the public `open` (shared/open.ts), for a store that answers no commands. */
 export function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   return openStore(dir, options, 'program');
 }
@@ -212,16 +213,22 @@ export function open(dir?: string, options: StoreOptions = {}): Promise<StoreCon
  * As `open`. A `tool` may lack the settings of the program that owns the store, and may only be
  * looking at it, so it starts no maintenance unless it writes. A `holder` is a program that calls
  * `inheritBackups` next. The `server` is such a holder, of a folder that a program may own.
- * `onWait` runs while another store holds the lease of the backups.
+ * `onWait` runs while a command holds the folder, or another store the lease of the backups.
  */
 export async function openStore(
   dir: string | undefined,
   options: StoreOptions,
   user: 'program' | 'holder' | 'server' | 'tool',
   onWait?: LeaseWait,
+  note?: RoleNote,
 ): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
-  const { transactions, backup, ...engineOptions } = options;
+  const { transactions, backup, answerCommands = true, ...engineOptions } = options;
+  if (typeof answerCommands !== 'boolean') {
+    throw new IllegalArgumentException(
+      `answerCommands must be true or false, not ${shown(answerCommands)}`,
+    );
+  }
   const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
   if (backup?.s3 !== undefined) {
     const env = realEnv({ s3: backup.s3 });
@@ -235,7 +242,11 @@ export async function openStore(
       ? await restoreMissing(dir!, schedule!, engineOptions, onWait).catch(adviseSharing)
       : null;
   const opener = user === 'holder' ? 'program' : user;
-  const engine = await openRegionServer(dir, engineOptions, opener).catch(
+  const openEngine = (): Promise<RegionServer> =>
+    openRegionServer(dir, engineOptions, opener, note);
+  // A command and a caller of `openShared` have their own ways to wait.
+  const waits = user === 'program' || user === 'server';
+  const engine = await (waits ? openAfterCommands(openEngine, onWait) : openEngine()).catch(
     async (error: unknown) => {
       await start?.lease?.release();
       return adviseSharing(error);
@@ -298,6 +309,9 @@ async function restoreMissing(
 
 function adviseSharing(error: unknown): never {
   if (!(error instanceof FolderLockedException)) throw error;
+  // A command would not share the folder.
+  if (error instanceof HeldInRoleException && error.role !== 'program' && error.holderPid !== 0)
+    throw error;
   error.message +=
     error.holderAddress === null
       ? '. To use one folder from several places, open it with openShared in all of them'

@@ -114,7 +114,19 @@ export interface FileSystem {
   lockHolder(path: string): Promise<LockHolder | null>;
 }
 
-export interface LockNote {
+/**
+ * How a holder without an address treats other processes. A `program` answers commands. A `job` is
+ * a command that gives way to a program, and a `reader` is one that cannot.
+ */
+export type HolderRole = 'program' | 'job' | 'reader';
+
+export interface RoleNote {
+  readonly role?: HolderRole | undefined;
+  /** Runs at each heartbeat of the lock. */
+  readonly onBeat?: () => void;
+}
+
+export interface LockNote extends RoleNote {
   /** Where the holder can be reached, e.g. its HTTP address; null for an embedded store. */
   readonly address: string | null;
   /** Also takes the lock of another host on a network disk, once its heartbeat has stopped. */

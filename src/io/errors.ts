@@ -152,6 +152,25 @@ export class FolderLockedException extends IoException {
   }
 }
 
+/**
+ * The folder's holder has a `HolderRole`, and no address. One that has left no record counts as a
+ * reader: it is checking the folder, or is just coming or going.
+ */
+export class HeldInRoleException extends FolderLockedException {
+  readonly role: string;
+  /** The holder's user; null if that is unknown. */
+  readonly uid: number | null;
+  constructor(
+    message: string,
+    path: string,
+    holder: { pid: number; role: string; uid: number | null },
+  ) {
+    super(message, path, { pid: holder.pid, address: null });
+    this.role = holder.role;
+    this.uid = holder.uid;
+  }
+}
+
 /** Bytes on the disk are not what was written. Names the file and the offset in bytes. */
 export class CorruptionException extends StoreException {
   readonly code: string = 'CorruptionException';

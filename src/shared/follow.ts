@@ -1,9 +1,9 @@
-/** How a command reaches the holder of a shared folder: as it reaches a server, by HTTP and RPC. */
+/** How a command reaches the holder of a folder: as it reaches a server, by HTTP and RPC. */
 import { ConnectionException, connect, dialHolder } from '../protocol/client/index.ts';
 import type { ConnectOptions, LocalSocket, RemoteConnection } from '../protocol/client/index.ts';
 import { ApiClient } from '../protocol/client/txn/index.ts';
 import { readHolderRecord } from '../io/index.ts';
-import type { Env } from '../io/index.ts';
+import type { Env, HolderKind } from '../io/index.ts';
 
 export interface FollowedHolder {
   readonly api: ApiClient;
@@ -12,21 +12,24 @@ export interface FollowedHolder {
 
 /**
  * Returns the ways to the folder's holder, and to its successors; null if none answers before
- * `signal` is aborted. Throws ReadOnlyException for a user who may not write the folder.
+ * `signal` is aborted. Throws as `readHolderRecord` does.
  */
 export async function followHolder(
   folder: string,
   options: Pick<ConnectOptions, 'timeoutMs'> & { readonly env: Env },
   signal: AbortSignal,
+  kind: HolderKind = 'holder',
 ): Promise<FollowedHolder | null> {
-  const first = await readHolderRecord(folder);
-  const probe = first === null ? null : await dialHolder(first, 'http', signal);
+  const first = await readHolderRecord(folder, kind);
+  // A program is spared the start of its HTTP server, which few commands need.
+  const probe =
+    first === null ? null : await dialHolder(first, kind === 'program' ? 'rpc' : 'http', signal);
   if (probe === null) return null;
   probe.destroy();
   const dialFor =
     (purpose: 'rpc' | 'http') =>
     async (ended: AbortSignal): Promise<LocalSocket> => {
-      const record = await readHolderRecord(folder);
+      const record = await readHolderRecord(folder, kind);
       const isSame = record !== null && record.serverId === first!.serverId;
       const socket = isSame ? await dialHolder(record, purpose, ended) : null;
       if (socket === null) throw new ConnectionException(`the holder of ${folder} has gone`);

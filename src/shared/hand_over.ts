@@ -1,7 +1,13 @@
 /** How a server gets a folder that programs share. They go on through its local socket. */
 import { dialHolder } from '../protocol/client/index.ts';
 import { StoreConnection, inheritBackups } from '../embedded/index.ts';
-import { FolderLockedException, SHARED_ADDRESS, readHolderRecord, setWanted } from '../io/index.ts';
+import {
+  FolderLockedException,
+  SHARED_ADDRESS,
+  clearMark,
+  readHolderRecord,
+  setMark,
+} from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 
 const POLL_MS = 25;
@@ -37,7 +43,7 @@ export async function openFromHolder<T>(
         if (!(isShared || isLeaving) || clock.monotonicMs() > untilMs) throw error;
         if (isShared && askedPid !== error.holderPid) onAsking((askedPid = error.holderPid));
       }
-      await setWanted(folder, true);
+      await setMark(folder, 'server');
       const record = await readHolderRecord(folder);
       if (record === null) continue;
       // The mark must stay fresh, also beside a holder that is stalled.
@@ -46,6 +52,6 @@ export async function openFromHolder<T>(
       (await dialHolder(record, 'handOver', stop.signal).finally(() => timer.cancel()))?.destroy();
     }
   } finally {
-    if (askedPid !== null) await setWanted(folder, false);
+    if (askedPid !== null) await clearMark(folder, 'server');
   }
 }

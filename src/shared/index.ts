@@ -1,6 +1,7 @@
 /**
  * `openShared`, which lets several processes use one data folder. One of them holds the store and
- * serves the others, and another takes over when it ends.
+ * serves the others, and another takes over when it ends. A program that uses `open` serves only
+ * commands, through the same kind of socket.
  *
  * Every caller is the client of a Cellar server, with another transport. The holder's own calls go
  * to `server/extension/direct.ts`, which runs the same methods, so all processes behave alike. The
@@ -10,5 +11,6 @@
 export { followHolder } from './follow.ts';
 export type { FollowedHolder } from './follow.ts';
 export { openFromHolder } from './hand_over.ts';
+export { open } from './open.ts';
 export { openShared } from './open_shared.ts';
 export type { SharedOptions } from './open_shared.ts';

@@ -12,7 +12,7 @@ import { inheritBackups, openStore } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { SILENT, warnOwner } from '../core/engine/index.ts';
 import { FolderLockedException, IoException, SHARED_ADDRESS } from '../io/index.ts';
-import { RUNTIME, isWanted, readHolderRecord } from '../io/index.ts';
+import { HeldInRoleException, RUNTIME, isMarked, readHolderRecord, setMark } from '../io/index.ts';
 import type { Env, HolderRecord, Timer } from '../io/index.ts';
 import { LocalServer } from '../server/index.ts';
 import { askForBackups, backupsRefused } from './holder_backup.ts';
@@ -70,7 +70,9 @@ export class Membership implements SharedFolder {
     let unusableSinceMs = Infinity;
     const giveUp = ({ locked, isUnreachable }: Obstacle): void => {
       const isStarting = locked.holderAddress === SHARED_ADDRESS && !isUnreachable;
-      unusableSinceMs = isStarting ? Infinity : Math.min(unusableSinceMs, clock.monotonicMs());
+      const isLeaving = locked instanceof HeldInRoleException && locked.role === 'job';
+      unusableSinceMs =
+        isStarting || isLeaving ? Infinity : Math.min(unusableSinceMs, clock.monotonicMs());
       if (clock.monotonicMs() - unusableSinceMs < Math.min(UNSHARED_WAIT_MS, timeoutMs / 2)) return;
       throw isUnreachable ? unreachable(this.path, locked) : locked;
     };
@@ -138,12 +140,14 @@ export class Membership implements SharedFolder {
       pauseMs = Math.min(Math.max(pauseMs * 1.5, POLL_FIRST_MS), POLL_LONGEST_MS);
       const record = await readHolderRecord(this.path);
       if ((record !== null && (await this.#follow(record))) || this.#closed.signal.aborted) return;
-      if (await isWanted(this.path)) continue;
+      if (await isMarked(this.path, 'server')) continue;
       try {
         await (this.#opening = this.#hold());
       } catch (error) {
         if (!(error instanceof FolderLockedException)) throw error;
         this.#holderPid = error.holderPid;
+        if (error instanceof HeldInRoleException && error.role !== 'program')
+          await setMark(this.path, 'program');
         onObstacle?.({ locked: error, isUnreachable: record?.pid === error.holderPid });
       }
     }

@@ -13,7 +13,7 @@ import { Membership } from './membership.ts';
 import { refuseStoreInBucket } from '../storage/manifest/index.ts';
 
 /** They describe one open, and a takeover could come at any time. */
-const ONLY_FOR_OPEN = ['address', 'env', 'salvage', 'tsoFloor'] as const;
+const ONLY_FOR_OPEN = ['address', 'answerCommands', 'env', 'salvage', 'tsoFloor'] as const;
 
 /**
  * The options of {@link openShared}. `durability` and `strict` apply to this caller, whoever holds

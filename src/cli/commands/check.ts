@@ -9,7 +9,7 @@ import { StoreConnection } from '../../embedded/index.ts';
 import type { OpenOptions } from '../../core/engine/index.ts';
 import { buildUnready } from '../../base/records/index.ts';
 import { FileNotFoundException, FolderLockedException, ReadOnlyException } from '../../io/index.ts';
-import { type FolderLock, isDamage } from '../../io/index.ts';
+import { type FolderLock, HeldInRoleException, isDamage } from '../../io/index.ts';
 import { DataLayout, readManifest } from '../../storage/manifest/index.ts';
 import { type CheckLine, checkLines, engineLines } from '../../tools/tasks/index.ts';
 import { plannedRepair } from '../../storage/tso/index.ts';
@@ -19,6 +19,7 @@ import { type CliContext, EXIT_FAILED, UsageError } from '../runtime/context.ts'
 import type { Printer } from '../runtime/output.ts';
 import { indexLines } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
+import { POLL_MS, Patience, Turn, inTurns } from '../targets/turns.ts';
 import { guarded, type WorkProgress, workProgress } from '../runtime/work_progress.ts';
 import { addBandwidth } from './export.ts';
 
@@ -30,8 +31,8 @@ interface CheckFlags extends TargetOptions {
 }
 
 const HELP = `
-Reads every file. The exit status is 1 if anything is damaged. A running server checks itself, at
-64 MiB/s unless --bandwidth says otherwise.
+Reads every file. The exit status is 1 if anything is damaged. A running server or program checks
+itself, at 64 MiB/s unless --bandwidth says otherwise.
 --repair needs the store stopped. It salvages every readable block and log record, rebuilds the
 manifest, moves damaged files to DIR/lost+found and prints the rows and commits that are lost. It
 also sets a lost state of the timestamp oracle above every TSO found, or above --tso-floor.
@@ -66,22 +67,34 @@ export function addCheckCommand(program: Command, context: CliContext): void {
 
 async function check(context: CliContext, flags: CheckFlags, printer: Printer): Promise<void> {
   if (flags.server !== undefined) return checkOnServer(context, flags, printer);
-  try {
-    await onFolder(context, flags, 'checking', async (work, dir, progress) => {
-      const report = await checkFolder(work, dir);
-      progress.clear();
-      printLines(context, printer, checkLines(report));
-      if (report.findings.length > 0) return;
-      // An open recovers and migrates, so it gets a view whose writes go to memory.
-      const view = await viewOfFolder(work.work.env, dir);
-      await checkOpened(context, view.dir, view.options, printer).catch((error: unknown) =>
-        throwForFolder(error, dir),
+  const { env } = context.io;
+  const checkFiles: FolderJob<void> = async (work, dir, progress) => {
+    const report = await checkFolder(work, dir);
+    progress.clear();
+    printLines(context, printer, checkLines(report));
+    if (report.findings.length > 0) return;
+    // An open recovers and migrates, so it gets a view whose writes go to memory.
+    const view = await viewOfFolder(env, dir);
+    await checkOpened(context, view.dir, view.options, printer).catch((error: unknown) =>
+      throwForFolder(error, dir),
+    );
+  };
+  const patience = new Patience(context.io, true, flags.timeout);
+  for (; ; await env.timers.sleep(POLL_MS)) {
+    try {
+      await inTurns(env, context.dataFolder(flags), () =>
+        onFolder(context, flags, 'checking', checkFiles),
       );
-    });
-  } catch (error) {
-    if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;
-    return checkOnServer(context, flags, printer);
+      return;
+    } catch (error) {
+      if (error instanceof HeldInRoleException) {
+        if (error.role === 'program') break;
+        await patience.waitForCommand(error);
+      } else if (error instanceof FolderLockedException && error.holderAddress !== null) break;
+      else throw error;
+    }
   }
+  return checkOnServer(context, flags, printer);
 }
 
 async function checkOnServer(
@@ -154,12 +167,17 @@ async function planRepair(context: CheckContext, dir: string): Promise<RepairRep
 const rateOf = ({ bandwidth }: CheckFlags): { bytesPerSecondMax?: number } =>
   bandwidth === undefined ? {} : { bytesPerSecondMax: bandwidth };
 
-/** Runs a job under the folder's lock, with progress. Returns null after Ctrl-C. */
+type FolderJob<T> = (context: CheckContext, dir: string, progress: WorkProgress) => Promise<T>;
+
+/**
+ * Runs a job under the folder's lock, with progress. Returns null after Ctrl-C. Unless it is a
+ * repair, the job gives way to a program.
+ */
 async function onFolder<T>(
   context: CliContext,
   flags: CheckFlags,
   verb: string,
-  job: (context: CheckContext, dir: string, progress: WorkProgress) => Promise<T>,
+  job: FolderJob<T>,
 ): Promise<T | null> {
   const { env } = context.io;
   const dir = context.dataFolder(flags);
@@ -169,22 +187,28 @@ async function onFolder<T>(
     throw new FileNotFoundException(`${dir} holds no store`, dir);
   }
   const writes = flags.repair === true && flags.dryRun !== true;
+  const role = flags.repair === true ? undefined : 'job';
   let lock: Pick<FolderLock, 'release' | 'warning'> | null = null;
   try {
     if (!writes) lock = (await env.fs.lockFolderToRead?.(dir)) ?? null;
-    lock ??= await env.fs.lockFolder(dir, { address: null });
+    lock ??= await env.fs.lockFolder(dir, { address: null, role });
   } catch (error) {
     // A read-only medium can be checked without the lock.
     if (writes || !(error instanceof ReadOnlyException)) throw error;
   }
+  const turn = new Turn();
   try {
+    if (role === 'job') turn.hold(env, dir, false);
     if (typeof lock?.warning === 'string') await context.io.stderr.write(`${lock.warning}\n`);
     const progress = workProgress(context, verb);
-    const work = new Work(env, { ...progress.options, ...rateOf(flags) });
     return await guarded(context, progress, () =>
-      job({ work, nativeChecksums: true }, dir, progress),
+      turn.run(progress.isStopped, (isStopped) => {
+        const work = new Work(env, { ...progress.options, ...rateOf(flags), isStopped });
+        return job({ work, nativeChecksums: true }, dir, progress);
+      }),
     );
   } finally {
+    await turn.close();
     await lock?.release();
     await env.executor.close();
   }

@@ -20,7 +20,7 @@ a small one. Each is a store of its own from then on. It has the current tables 
 
 const AT_HELP = `
 DIR is a data folder, a folder of backups, or one backup of it. COMMAND is any command that reads (of a folder that a server
-has open: get, scan, count, export, diff, explain, list, describe, exists or stats):
+or a program has open: get, scan, count, export, diff, explain, list, describe, exists or stats):
   cellar at data --as-of 2026-05-01T12:00:00Z scan people --limit 10
   cellar at /backups get people alice
   cellar at /backups --as-of 470819243442110465 export --all /tmp/then
@@ -108,7 +108,7 @@ async function at(
   context.exitStatus = await run(argv, io);
 }
 
-/** Null after Ctrl-C; `served`: a server has the folder open, and may be asked. */
+/** Null after Ctrl-C; `served`: another process has the folder open, and may be asked. */
 async function openInPlace(
   dir: string,
   { asOf, id, store }: { readonly asOf?: AsOf; readonly id?: string; readonly store?: string },
@@ -126,8 +126,7 @@ async function openInPlace(
       }),
     );
   } catch (error) {
-    const isServed = error instanceof FolderLockedException && error.holderAddress !== null;
-    if (!isServed || !mayAsk) throw error;
+    if (!(error instanceof FolderLockedException) || !mayAsk) throw error;
     return 'served';
   }
 }

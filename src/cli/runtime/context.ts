@@ -1,7 +1,7 @@
 /** What a run of the command line has to do with the world: parameters, so that tests run it in process. */
 import type { OpenOptions } from '../../core/engine/index.ts';
 import type { RemoteConnection } from '../../protocol/client/index.ts';
-import type { Env } from '../../io/index.ts';
+import type { Env, HolderRole } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { Printer, type Output } from './output.ts';
 import type { ServeHost } from './host.ts';
@@ -34,7 +34,7 @@ export interface CliIo {
   /** Environment variables. */
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Opens the store in this folder; the caller closes it. */
-  openStore(folder: string, options: StoreAccess): Promise<Connection>;
+  openStore(folder: string, options: StoreAccess, role?: HolderRole): Promise<Connection>;
   /** What `serve` runs in; null leaves the command out. */
   readonly serveHost: ServeHost | null;
   /**

@@ -1,7 +1,7 @@
 /** How the command line opens stores. */
 import { pino, type Logger } from 'pino';
 import { openStore } from '../../embedded/index.ts';
-import type { Env } from '../../io/index.ts';
+import type { Env, HolderRole } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { readConfig } from './config_file.ts';
 import type { StoreAccess } from '../runtime/context.ts';
@@ -15,9 +15,12 @@ export async function openFolder(
   access: StoreAccess,
   logger: Logger,
   variables: Readonly<Record<string, string | undefined>> = {},
+  role?: HolderRole,
 ): Promise<Connection> {
   const { knobs, options } = await readConfig({ env, variables });
-  return openStore(folder, { ...options, env, logger, ...access, ...knobs }, 'tool');
+  return openStore(folder, { ...options, env, logger, ...access, ...knobs }, 'tool', undefined, {
+    role,
+  });
 }
 
 /** The way of `serve`: without a folder the store is in memory, with a world of its own. */

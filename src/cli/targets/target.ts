@@ -9,6 +9,7 @@
 import { Option, type Command } from 'commander';
 
 import {
+  ConnectionException,
   UnsupportedOperationException,
   connectOverHttp,
   notOnHBase,
@@ -16,11 +17,15 @@ import {
 import type { RemoteConnection } from '../../protocol/client/index.ts';
 import { ApiClient, ApiException } from '../../protocol/client/txn/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
-import { FolderLockedException, SHARED_ADDRESS } from '../../io/index.ts';
+import { FolderLockedException, HeldInRoleException, SHARED_ADDRESS } from '../../io/index.ts';
+import { clearMark, setMark } from '../../io/index.ts';
 import { ONLY, readManifest } from '../../storage/manifest/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { servedCertificatePath } from '../../server/index.ts';
 import { followHolder } from '../../shared/index.ts';
+import type { FollowedHolder } from '../../shared/index.ts';
+import { nameCommand, roleOf } from './command_roles.ts';
+import type { RoleFlags } from './command_roles.ts';
 import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect_options.ts';
 import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
 import type { ConnectFlags } from './connect_options.ts';
@@ -34,8 +39,9 @@ import type {
 } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import { withNewStore } from './new_store.ts';
+import { POLL_MS, PROBE_TIMEOUT_MS, Patience, Turn, inTurns, isReleasedSoon } from './turns.ts';
 
-export interface TargetOptions extends GlobalOptions, ConnectFlags {
+export interface TargetOptions extends GlobalOptions, ConnectFlags, RoleFlags {
   readonly server?: string;
 }
 
@@ -46,12 +52,10 @@ export type Target =
   | {
       readonly kind: 'rpc';
       readonly store: RemoteConnection;
+      /** Set for a program that uses `open`, which serves only calls that read or copy. */
+      readonly programApi?: ApiClient;
       apiAt(url: string): Promise<ApiClient>;
     };
-
-/** How long a server may take to show that it is there, unless --timeout is given. */
-const PROBE_TIMEOUT_MS = 10_000;
-const HOLDER_POLL_MS = 50;
 
 const URL_WITH_PASSWORD = /^[^/]*\/\/[^/]*@/;
 
@@ -60,7 +64,7 @@ const SERVER_HELP = 'in place of a folder: http://…, hbase+rpc://… or hbase+
 /** Adds --server and the connection options. */
 export function addTargetOptions(command: Command, serverHelp: string = SERVER_HELP): Command {
   const server = new Option('--server <URL>', serverHelp).helpGroup(CONNECTION_GROUP);
-  return addConnectOptions(command.addOption(server));
+  return addConnectOptions(nameCommand(command).addOption(server));
 }
 
 /** Returns a new subcommand of `parent` that takes a target. */
@@ -69,26 +73,36 @@ export const targetCommand = (parent: Command, usage: string): Command =>
 
 /**
  * Runs `work` on the target and closes it. A store that was created for work that fails is removed.
- * Throws UsageError for a bad URL, and what opening the folder or connecting throws.
+ * With `canBeginAgain`, the work of a job is stopped through its `Turn` and run again whenever the
+ * folder changes hands. Throws UsageError for a bad URL, and what opening the folder or connecting throws.
  */
 export async function withTarget<T>(
   context: CliContext,
   flags: TargetOptions,
-  work: (target: Target) => Promise<T>,
+  work: (target: Target, turn: Turn) => Promise<T>,
   access: StoreAccess = { mustExist: true },
+  canBeginAgain: boolean = false,
 ): Promise<T> {
-  const run = async (opening: Promise<Target>): Promise<T> => {
-    const target = await opening;
+  const { io } = context;
+  const { server } = flags;
+  const named = server === undefined ? roleOf(flags) : undefined;
+  const role = named === 'job' && !canBeginAgain ? 'reader' : named;
+  const run = async (open: (turn: Turn) => Promise<Target>): Promise<T> => {
+    const turn = new Turn();
+    let target: Target | null = null;
     try {
-      return await work(target);
+      target = await open(turn);
+      return await work(target, turn);
     } finally {
-      if (target.kind !== 'http') await target.store.close();
+      await turn.close();
+      if (target !== null && target.kind !== 'http') await target.store.close();
     }
   };
-  const { io } = context;
-  if (flags.server !== undefined) return run(connectToServer(flags.server, flags, io));
+  if (server !== undefined) return run(() => connectToServer(server, flags, io));
   const folder = context.dataFolder(flags);
-  const onFolder = (): Promise<T> => run(openFolder(folder, flags, io, access));
+  const onFolder = (): Promise<T> =>
+    run((turn) => openFolder(folder, flags, io, access, role, turn));
+  if (role === 'job') return inTurns(io.env, folder, onFolder);
   return access.mustExist ? onFolder() : withNewStore(io.env, folder, onFolder);
 }
 
@@ -114,44 +128,106 @@ async function openFolder(
   flags: ConnectFlags,
   io: CliIo,
   access: StoreAccess,
+  role: 'job' | 'reader' | undefined,
+  turn: Turn,
 ): Promise<Target> {
   if (/^(?:https?|hbase\+\w+):\/\//i.test(folder)) {
     const shown = URL_WITH_PASSWORD.test(folder) ? '--data' : `'${folder}'`;
     throw new UsageError(`${shown} is a URL, not a data folder: give it as --server`);
   }
-  const { clock, timers } = io.env;
-  const untilMs = clock.monotonicMs() + (flags.timeout ?? PROBE_TIMEOUT_MS);
-  for (; ; await timers.sleep(HOLDER_POLL_MS)) {
+  const patience = new Patience(io, role === 'job', flags.timeout);
+  for (; ; await io.env.timers.sleep(POLL_MS)) {
+    let locked: FolderLockedException;
     try {
-      return { kind: 'folder', store: await io.openStore(folder, access) };
+      const store = await io.openStore(folder, access, role);
+      if (role === 'job') turn.hold(io.env, folder);
+      return { kind: 'folder', store };
     } catch (error) {
-      if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;
-      if (error.holderAddress !== SHARED_ADDRESS) return followLock(folder, error, flags, io);
-      // A holder that is still opening the store, or is closing it, has no socket.
-      const target = await sharedTarget(folder, untilMs - clock.monotonicMs(), flags, io);
-      if (target !== null) return target;
-      if (clock.monotonicMs() < untilMs) continue;
-      throw new FolderLockedException(
-        `${folder} is shared by process ${error.holderPid}, which does not respond: it is stalled, still opening the store, or in another container`,
-        folder,
-        { pid: error.holderPid, address: null },
-      );
+      if (!(error instanceof FolderLockedException)) throw error;
+      locked = error;
     }
+    const { holderAddress, holderPid } = locked;
+    const isProgram = holderAddress === null;
+    if (isProgram) {
+      if (!(locked instanceof HeldInRoleException) || role === undefined) throw locked;
+      if (locked.role !== 'program') {
+        await patience.waitForCommand(locked);
+        continue;
+      }
+      refuseOtherUser(locked);
+    } else if (holderAddress !== SHARED_ADDRESS) {
+      const server = await followLock(folder, locked, flags, io).catch(async (error: unknown) => {
+        // A server closes its ports before it releases the lock, and then a job can have the folder.
+        const isLeaving = role === 'job' && (await isReleasedSoon(io.env, folder));
+        if (isLeaving) return null;
+        throw error;
+      });
+      if (server === null) continue;
+      if (role === 'job') await turn.follow(io.env, folder);
+      return server;
+    }
+    // A holder that is still opening the store, or is closing it, has no socket.
+    const holder = await reachHolder(folder, patience.leftMs(locked), flags, io, isProgram);
+    const target: Target | null =
+      holder && (isProgram ? await programTarget(holder, turn) : { kind: 'http', ...holder });
+    if (target !== null) {
+      // A shared folder's next holder goes on with a read, but a program has no successor.
+      if (role === 'job' || isProgram) await turn.follow(io.env, folder);
+      return target;
+    }
+    if (patience.leftMs(locked) > 0) continue;
+    if (isProgram) await clearMark(folder, 'command');
+    throw new FolderLockedException(
+      `${folder} is ${isProgram ? 'in use' : 'shared'} by process ${holderPid}, which does not respond: it is stalled, still opening the store, or in another container`,
+      folder,
+      { pid: holderPid, address: null },
+    );
   }
 }
 
-/** Returns the holder of a shared folder; null if none responds in time. */
-async function sharedTarget(
+/** The program's record is unreadable for other users. This spares them the wait, and says why. */
+function refuseOtherUser(locked: HeldInRoleException): void {
+  const own = process.geteuid?.() ?? 0;
+  if (own === 0 || own === (locked.uid ?? own)) return;
+  locked.message = `${locked.path} is in use by process ${locked.holderPid} of user ${locked.uid}, which answers only the commands of that user and of root`;
+  throw locked;
+}
+
+/** Returns a folder's holder; null if none responds in time. A program is then asked to listen. */
+async function reachHolder(
   folder: string,
   waitMs: number,
   { timeout }: ConnectFlags,
   { env }: CliIo,
-): Promise<Target | null> {
+  isProgram: boolean,
+): Promise<FollowedHolder | null> {
   const late = new AbortController();
   const timer = env.timers.after(waitMs, () => late.abort(), true);
   const options = { env, ...(timeout === undefined ? {} : { timeoutMs: timeout }) };
-  const holder = await followHolder(folder, options, late.signal).finally(() => timer.cancel());
-  return holder === null ? null : { kind: 'http', ...holder };
+  let holder: FollowedHolder | null = null;
+  try {
+    return (holder = await followHolder(
+      folder,
+      options,
+      late.signal,
+      isProgram ? 'program' : 'holder',
+    ));
+  } finally {
+    timer.cancel();
+    // Also after a program's refusal, whose cause may have passed by the next command.
+    if (isProgram) await (holder === null ? setMark : clearMark)(folder, 'command');
+  }
+}
+
+/** Returns null if the program has begun to close. */
+async function programTarget(holder: FollowedHolder, { ended }: Turn): Promise<Target | null> {
+  const connection = await holder.connect().catch((error: unknown) => {
+    if (error instanceof ConnectionException) return null;
+    throw error;
+  });
+  if (connection === null) return null;
+  const store = connection.withOptions({ signal: ended });
+  return { kind: 'rpc', store, programApi: holder.api, apiAt: async () => holder.api };
 }
 
 /**
@@ -267,6 +343,7 @@ export async function apiOf(
   remedy: string,
 ): Promise<ApiClient> {
   if (target.kind === 'http') return target.api;
+  if (target.programApi !== undefined) return target.programApi;
   if (target.store.kind === 'hbase') throw notOnHBase(what, remedy);
   const url = await target.store.httpUrl();
   if (url !== null) return target.apiAt(url);

@@ -2,6 +2,8 @@
 import { plainOf, richOf } from '../../base/codec/index.ts';
 import { InterruptedIOException } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
+import { ReadOnlyException, onAbort } from '../../io/index.ts';
+import { TASK_INVOKERS, runServerTask } from '../../protocol/client/index.ts';
 import type { RemoteConnection } from '../../protocol/client/index.ts';
 import { ApiException, NoAnswerException } from '../../protocol/client/txn/index.ts';
 import type { ApiClient } from '../../protocol/client/txn/index.ts';
@@ -12,6 +14,7 @@ import { UsageError } from '../runtime/context.ts';
 import type { CliContext, StoreAccess } from '../runtime/context.ts';
 import { apiOf, withTarget } from './target.ts';
 import type { Target, TargetOptions } from './target.ts';
+import type { Turn } from './turns.ts';
 import { guarded, quietProgress, workProgress } from '../runtime/work_progress.ts';
 import type { WorkProgress } from '../runtime/work_progress.ts';
 
@@ -23,7 +26,7 @@ export type TaskItem = (
 
 /**
  * Returns the result of a task, which may be built once the target is open; null after Ctrl-C.
- * Throws what the task and `withTarget` throw.
+ * A job's task is built and run again if the folder changes hands. Throws what the task and `withTarget` throw.
  */
 export function runOrAsk<T extends Task>(
   context: CliContext,
@@ -33,23 +36,34 @@ export function runOrAsk<T extends Task>(
   access?: StoreAccess,
   onItem?: TaskItem,
 ): Promise<TaskResults[T['task']] | null> {
-  const run = async (target: Target): Promise<TaskResults[T['task']] | null> => {
+  const run = async (target: Target, turn: Turn): Promise<TaskResults[T['task']] | null> => {
     const task = typeof given === 'function' ? await given(target) : given;
     // A read prints its rows as they come, so there is no room for a bar.
     const progress = task.task === 'read' ? quietProgress(context) : workProgress(context, verb);
     const items = onItem === undefined ? {} : { onItem: (item: Item) => onItem(item, progress) };
-    const work = { ...progress.options, ...items };
-    const done = guarded(context, progress, () => runOn(target, task, work, context));
+    const place = { target, turn, isByFolder: flags.server === undefined };
+    const done = guarded(context, progress, () =>
+      turn.run(progress.isStopped, (isStopped) =>
+        runOn(place, task, { ...progress.options, ...items, isStopped }, context),
+      ),
+    );
     return done as Promise<TaskResults[T['task']] | null>;
   };
-  return withTarget(context, flags, run, access);
+  return withTarget(context, flags, run, access, true);
 }
 
 type Item = Parameters<TaskItem>[0];
 type RunningWork = TaskWork & WorkProgress['options'];
 
+interface Place {
+  readonly target: Target;
+  readonly turn: Turn;
+  /** The target was found through --data. */
+  readonly isByFolder: boolean;
+}
+
 async function runOn(
-  target: Target,
+  { target, turn, isByFolder }: Place,
   task: Task,
   work: RunningWork,
   context: CliContext,
@@ -59,20 +73,38 @@ async function runOn(
     if (!(store instanceof EmbeddedConnection)) throw new UsageError('this works on a data folder');
     return runTask(store, task, work, context.io.env);
   }
-  if (target.kind === 'http') return ask(target.api, task, work);
+  if (target.kind === 'http') {
+    if (task.task !== 'export' || !isByFolder) return ask(target.api, task, work);
+    // The command writes the files, with its own user and umask. The holder does if it alone may,
+    // or if it lets no connection through its HTTP port.
+    await using store = await target.connect().catch(() => null);
+    if (store === null) return await ask(target.api, task, work);
+    return await runRemotely(store, task, work, context, turn).catch((error: unknown) => {
+      if (!(error instanceof ReadOnlyException)) throw error;
+      return ask(target.api, task, work);
+    });
+  }
   const entry = TASKS[task.task];
-  if ('runAnywhere' in entry) return runRemotely(target.store, task, work, context);
+  if ('runAnywhere' in entry) return runRemotely(target.store, task, work, context, turn);
+  if (target.programApi !== undefined && target.store.kind === 'cellar') {
+    const { options, ...members } = resolvePaths(task) as { readonly options?: object };
+    const { onItem, ...callbacks } = work;
+    const invoker = TASK_INVOKERS.get(target.store.backups)!;
+    return runServerTask(invoker, members, { ...options, ...callbacks }, onItem);
+  }
   return ask(await apiOf(target, ...entry.onHBase), task, work);
 }
 
-/** Ctrl-C also ends a call that is waiting for a server. */
+/** Ctrl-C, and the end of the turn, also end a call that is waiting for a server. */
 async function runRemotely(
   store: RemoteConnection,
   task: Task,
   work: TaskWork,
   { io }: CliContext,
+  { ended }: Turn,
 ): Promise<unknown> {
   const stop = new AbortController();
+  onAbort(ended, () => stop.abort(ended.reason));
   const release = io.onInterrupt(() => stop.abort(new InterruptedIOException('interrupted')));
   try {
     return await runPortableTask(store.withOptions({ signal: stop.signal }), task, work, io.env);

@@ -339,6 +339,11 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     }
   }
 
+  /** Returns the number of tracked operations that have not ended. */
+  countRunning(): number {
+    return this.#running;
+  }
+
   /** Returns a new TSO. Commits below it may not be visible yet. */
   async tso(): Promise<bigint> {
     this.checkOpen();

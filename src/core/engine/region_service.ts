@@ -86,6 +86,7 @@ export interface RegionService
       | 'logger'
       | 'checkOpen'
       | 'track'
+      | 'countRunning'
       | 'status'
       | 'describeRegions'
       | 'describeFiles'
@@ -114,6 +115,7 @@ export function createRegionService(engine: RegionServer): RegionService {
     feed: engine.archive.feed,
     checkOpen: () => engine.checkOpen(),
     track: (operation) => engine.track(operation),
+    countRunning: () => engine.countRunning(),
     status: () => engine.status(),
     describeRegions: (name) => engine.describeRegions(name),
     describeFiles: (name) => engine.describeFiles(name),

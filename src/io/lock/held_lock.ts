@@ -47,13 +47,19 @@ export class HeldLock implements FolderLock, Fence {
   readonly #mutex = new Mutex();
   #isHeld = true;
 
-  constructor(folder: string, record: LockRecord, kernel: KernelLock, isBlank: boolean) {
+  constructor(
+    folder: string,
+    record: LockRecord,
+    kernel: KernelLock,
+    isBlank: boolean,
+    onBeat?: () => void,
+  ) {
     this.#folder = folder;
     this.#file = path.join(folder, LOCK_NAME);
     this.#record = record;
     this.#kernel = kernel;
     this.#isBlank = isBlank;
-    this.#heartbeat = systemTimers.setInterval(() => this.#beat(), HEARTBEAT_MS).unref();
+    this.#heartbeat = systemTimers.setInterval(() => this.#beat(onBeat), HEARTBEAT_MS).unref();
   }
 
   get warning(): string | null {
@@ -134,8 +140,9 @@ export class HeldLock implements FolderLock, Fence {
     }
   }
 
-  #beat(): void {
+  #beat(onBeat: (() => void) | undefined): void {
     if (this.isLost()) return;
+    onBeat?.();
     // A failed beat is one missed beat. Not `Date`, which a test may have faked.
     const seconds = (performance.timeOrigin + performance.now()) / 1000;
     utimes(this.#file, seconds, seconds, () => undefined);

@@ -1,14 +1,16 @@
 /**
- * The files by which the users of a shared folder find its holder. Neither is stored data: a holder
- * that dies leaves its file behind, and the next one replaces it.
+ * The files by which other processes find a folder's holder. Each has a `HolderRecord`. Neither is
+ * stored data: a holder that dies leaves its file behind, and the next one replaces it.
  *
- *     tmp/holder.json     a `HolderRecord`, which only those who may write the folder can read
- *     tmp/holder.wanted   empty; while it is fresh, a server is waiting for the folder's lock
+ *     tmp/holder.json    of a shared folder; only those who may write the folder can read it
+ *     tmp/program.json   of a program that answers commands; only its user can read it, because a
+ *                        backup runs with the program's rights
  */
 import { randomBytes } from 'node:crypto';
 import { promises } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import * as path from 'node:path';
+import { IoException } from '../errors.ts';
 import { systemCode, toIoException } from '../real/errors.ts';
 import { folderIdOf } from './kernel_lock.ts';
 import { livenessOf, ownIdentity } from './process_identity.ts';
@@ -19,7 +21,9 @@ import { SOCKET_FILE, newHolderSockets, type HolderSockets } from './socket_name
 export const SHARED_ADDRESS = 'openShared()';
 
 const VERSION = 1;
-const WANTED_MS = 2000;
+
+/** The name of a record's file. */
+export type HolderKind = 'holder' | 'program';
 
 export interface HolderRecord extends HolderSockets {
   readonly secret: string;
@@ -27,8 +31,8 @@ export interface HolderRecord extends HolderSockets {
   readonly pid: number;
 }
 
-const recordPath = (folder: string): string => path.join(folder, 'tmp', 'holder.json');
-const wantedPath = (folder: string): string => path.join(folder, 'tmp', 'holder.wanted');
+const recordPath = (folder: string, kind: HolderKind): string =>
+  path.join(folder, 'tmp', `${kind}.json`);
 
 /** Returns a record with a new secret and new names for its sockets. */
 export function newHolderRecord(
@@ -40,9 +44,19 @@ export function newHolderRecord(
 }
 
 /** Replaces the record. Only the holder of the folder's lock may. Throws IoException. */
-export async function writeHolderRecord(folder: string, record: HolderRecord): Promise<void> {
-  const file = recordPath(folder);
-  const stale = await readFields(folder).catch(() => null);
+export const writeHolderRecord = (
+  folder: string,
+  record: HolderRecord,
+  kind: HolderKind = 'holder',
+): Promise<void> => writeFields(folder, record, kind);
+
+/** As `writeHolderRecord`, for a program that cannot listen. Its commands report `reason`. */
+export const writeRefusal = (folder: string, reason: string): Promise<void> =>
+  writeFields(folder, { refusal: reason, pid: process.pid }, 'program');
+
+async function writeFields(folder: string, record: object, kind: HolderKind): Promise<void> {
+  const file = recordPath(folder, kind);
+  const stale = await readFields(file).catch(() => null);
   for (const socket of [stale?.['socket'], stale?.['secondSocket']].map(String)) {
     // Another user's socket may not be removable, and does no harm.
     if (SOCKET_FILE.test(socket)) await promises.rm(socket).catch(() => null);
@@ -50,10 +64,10 @@ export async function writeHolderRecord(folder: string, record: HolderRecord): P
   try {
     await promises.mkdir(path.dirname(file), { recursive: true });
     await promises.rm(file, { force: true });
-    const term = await termOf(folder);
+    const term = await readTerm(folder);
     const handle = await promises.open(file, 'wx', 0o600);
     try {
-      await admitWriters(handle, folder);
+      if (kind === 'holder') await admitWriters(handle, folder);
       await handle.writeFile(JSON.stringify({ version: VERSION, term, ...record }));
     } finally {
       await handle.close();
@@ -77,54 +91,57 @@ async function admitWriters(handle: FileHandle, folder: string): Promise<void> {
 
 /**
  * Returns the record; null if it is absent, is being written, is an earlier or dead holder's, or was
- * copied from another folder. Throws IoException, and ReadOnlyException if the user may not read it.
+ * copied from another folder. Throws IoException, also for a program that cannot listen, and
+ * ReadOnlyException if the user may not read the record.
  */
-export async function readHolderRecord(folder: string): Promise<HolderRecord | null> {
+export async function readHolderRecord(
+  folder: string,
+  kind: HolderKind = 'holder',
+): Promise<HolderRecord | null> {
+  const file = recordPath(folder, kind);
   try {
-    const { version, term, socket, secondSocket, secret, serverId, pid } = await readFields(folder);
-    if (version !== VERSION || term !== (await termOf(folder))) return null;
+    const { version, term, socket, secondSocket, secret, serverId, pid, refusal } =
+      await readFields(file);
+    if (version !== VERSION || term === null || term !== (await readTerm(folder))) return null;
+    if (typeof refusal === 'string') {
+      const message = `${folder} is in use by process ${String(pid)}, which cannot answer commands (${refusal}): restart it`;
+      throw new IoException(message, folder);
+    }
     const isWhole = [socket, secret, serverId].every((field) => typeof field === 'string');
     return isWhole ? ({ socket, secondSocket, secret, serverId, pid } as HolderRecord) : null;
   } catch (error) {
     if (error instanceof SyntaxError || ['ENOENT', 'ENOTDIR'].includes(systemCode(error))) {
       return null;
     }
-    throw toIoException(error, 'open', recordPath(folder));
+    throw toIoException(error, 'open', file);
   }
 }
 
-const readFields = async (folder: string): Promise<Record<string, unknown>> => ({
-  ...(JSON.parse(await promises.readFile(recordPath(folder), 'utf8')) as object),
+const readFields = async (file: string): Promise<Record<string, unknown>> => ({
+  ...(JSON.parse(await promises.readFile(file, 'utf8')) as object),
 });
 
-/** Names one holder's life in one directory. A copy of the folder has the same `LOCK`. */
-async function termOf(folder: string): Promise<string> {
+/**
+ * Returns a name for the holder's life in this directory, since a copy of the folder has the same
+ * `LOCK`. Returns null if there is no holder, or a dead one. Throws the system's errors.
+ */
+export async function readTerm(folder: string): Promise<string | null> {
   const folderId = folderIdOf(await promises.stat(folder, { bigint: true }));
   const end = await readChain(folder);
   const holder = end?.record ?? null;
   // A dead holder's socket may still take connections: on Deno, its child processes inherit it.
   const isOther = holder !== null && holder.pid !== process.pid;
-  if (isOther && livenessOf(holder, ownIdentity()) === 'dead') return 'ended';
-  return `${folderId} ${end?.token}`;
+  if (isOther && livenessOf(holder, ownIdentity()) === 'dead') return null;
+  return end === null ? null : `${folderId} ${end.token}`;
 }
 
 /** Removes the record if it is this holder's: the folder's path may lead elsewhere by now. */
-export async function removeHolderRecord(folder: string, own: HolderRecord): Promise<void> {
-  const found = await readHolderRecord(folder).catch(() => null);
+export async function removeHolderRecord(
+  folder: string,
+  own: HolderRecord,
+  kind: HolderKind = 'holder',
+): Promise<void> {
+  const found = await readHolderRecord(folder, kind).catch(() => null);
   // A record that stays names a socket that refuses, as after a kill.
-  if (found?.secret === own.secret) await promises.rm(recordPath(folder)).catch(() => null);
-}
-
-/** Asks the folder's users to leave its lock alone for two seconds, or no longer. */
-export async function setWanted(folder: string, isWanted: boolean): Promise<void> {
-  const file = wantedPath(folder);
-  const change = isWanted ? promises.writeFile(file, '') : promises.rm(file, { force: true });
-  // Without the mark a server still gets the lock, unless a user is quicker.
-  await change.catch(() => null);
-}
-
-/** Returns whether a server is waiting for the folder's lock. */
-export async function isWanted(folder: string): Promise<boolean> {
-  const stat = await promises.stat(wantedPath(folder)).catch(() => null);
-  return stat !== null && Math.abs(Date.now() - stat.mtimeMs) < WANTED_MS;
+  if (found?.secret === own.secret) await promises.rm(recordPath(folder, kind)).catch(() => null);
 }

@@ -16,7 +16,7 @@ export const DISPLACED_NAME = 'LOCK.displaced';
 export const HEARTBEAT_MS = 2_000;
 
 const SIDE_FILE =
-  /^LOCK\.(?:(?:held\.)?[0-9a-f]{32}|displaced|damaged-\d+-\d+|tmp\.\d+\.[0-9a-f]{32})$/;
+  /^LOCK\.(?:(?:held\.)?[0-9a-f]{32}|displaced|wanted|asked|progress|damaged-\d+-\d+|tmp\.\d+\.[0-9a-f]{32})$/;
 
 export interface LockRecord extends ProcessIdentity {
   /** Never used twice. */
@@ -28,6 +28,9 @@ export interface LockRecord extends ProcessIdentity {
   readonly means: readonly string[];
   /** A `DiskKind`. */
   readonly disk: string;
+  /** A `HolderRole`, and the user of a holder that has one. Releases up to 0.7.0 ignore both. */
+  readonly role?: string;
+  readonly uid?: number | null;
 }
 
 /** `LOCK`, or the file of a successor. */
@@ -66,6 +69,7 @@ export function parseRecord(text: string): LockRecord | null {
   const pid = field('pid');
   const sinceMs = field('sinceMs');
   const means = field('means');
+  const [role, uid] = [textField('role'), field('uid')];
   const isWhole = /^[0-9a-f]+$/.test(token) && typeof sinceMs === 'number';
   if (!isWhole || typeof pid !== 'number' || !Number.isSafeInteger(pid) || pid <= 0) return null;
   return {
@@ -80,6 +84,7 @@ export function parseRecord(text: string): LockRecord | null {
     folderId: textField('folderId'),
     means: Array.isArray(means) ? means.map(String) : [],
     disk: textField('disk'),
+    ...(role !== '' && { role, uid: typeof uid === 'number' ? uid : null }),
   };
 }
 

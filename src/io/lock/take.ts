@@ -18,7 +18,7 @@ import { constants, linkSync, promises, readdirSync, writeFileSync } from 'node:
 import * as path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { FolderLock, LockHolder, LockNote } from '../env.ts';
-import { FolderLockedException, IoException } from '../errors.ts';
+import { FolderLockedException, HeldInRoleException, IoException } from '../errors.ts';
 import { isDiskFull, systemCode } from '../real/errors.ts';
 import { realPath, realPathSync } from '../real/real_path.ts';
 import { renameWithRetries } from '../real/rename.ts';
@@ -71,7 +71,9 @@ export async function lockRealFolder(
   const folder = realPathSync(folderPath);
   const kernel = await waitForKernelLock(folder);
   if (kernel === null) throw lockedBy(folder, (await readChain(folder))?.record ?? null);
-  const record = ownRecord(folder, kernel, note.address);
+  const { role, onBeat } = note;
+  const own = ownRecord(folder, kernel, note.address);
+  const record = role === undefined ? own : { ...own, role, uid: process.geteuid?.() ?? null };
   const temp = tempPathOf(folder, record.token);
   const taker = { folder, record, temp, watchMs, displacesRemote: note.displacesRemote === true };
   try {
@@ -80,7 +82,7 @@ export async function lockRealFolder(
       if (!(await tryToTake(taker, isBlank))) continue;
       removeLockFile(temp);
       await sweep(folder);
-      return new HeldLock(folder, record, kernel, isBlank);
+      return new HeldLock(folder, record, kernel, isBlank, onBeat);
     }
     throw new IoException(`cannot lock ${folder}: the lock keeps changing`, folder);
   } catch (error) {
@@ -237,8 +239,13 @@ function lockedBy(folder: string, record: LockRecord | null, remedy = ''): Folde
       : `process ${record.pid}${isOwn ? ' (this very process)' : ''} since ${new Date(record.sinceMs).toISOString()}`;
   const isServed = holder.address !== null && holder.address !== SHARED_ADDRESS;
   const reachable = isServed ? `, reachable at ${holder.address}` : '';
-  const message = `${folder} is in use by ${who}${reachable}${remedy}`;
-  return new FolderLockedException(message, folder, holder);
+  const what = record?.role === 'job' || record?.role === 'reader' ? ', a cellar command' : '';
+  const message = `${folder} is in use by ${who}${what}${reachable}${remedy}`;
+  const { role, uid = null } = record ?? { role: 'reader' };
+  // A holder on another host, which needs a remedy, is beyond the reach of marks and sockets.
+  if (role === undefined || holder.address !== null || remedy !== '')
+    return new FolderLockedException(message, folder, holder);
+  return new HeldInRoleException(message, folder, { pid: holder.pid, role, uid });
 }
 
 /** Removes the files that dead or outrun takers left beside the lock. Only the holder may. */

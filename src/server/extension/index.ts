@@ -81,6 +81,7 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
     const admit = (values: unknown[]): Invocation | Promise<Invocation> => {
       const invocation = readInvocation(values);
       order.checkFollows(invocation.number, invocation.follows);
+      deps.checkCall?.(invocation.kind, invocation.method, invocation.args);
       logged = nameCall(sessionOf(call), invocation);
       if (!authenticator.isOpen && isGuarded(invocation))
         return authorize(authenticator, invocation);

@@ -55,7 +55,7 @@ const WAIT_MS_MAX = 10_000;
 
 export type SessionDependencies = Pick<
   ServerDependencies,
-  'connection' | 'env' | 'limits' | 'memory' | 'logger' | 'paths'
+  'connection' | 'env' | 'limits' | 'memory' | 'logger' | 'paths' | 'checkCall'
 >;
 
 interface Resource {
@@ -333,12 +333,12 @@ export class ClientSession {
     return id;
   }
 
-  /** Waits at most `waitMs` for the task to end. Throws the task's error. */
+  /** Waits at most `waitMs` for the task to end or to fill a page of items. Throws the task's error. */
   async taskNext(id: string, waitMs: number, stop: boolean): Promise<TaskStep> {
     const task = this.#find<PolledTask>('task', id);
     if (stop) task.close();
-    const end = await this.#within(task.ended, Math.min(waitMs, WAIT_MS_MAX));
-    return { figures: task.figures, isDone: end !== null, result: end?.result };
+    await this.#within(task.whenReady(), Math.min(waitMs, WAIT_MS_MAX));
+    return task.takeStep();
   }
 
   async #within<T>(work: Promise<T>, ms: number): Promise<T | null> {

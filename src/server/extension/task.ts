@@ -1,36 +1,78 @@
-/** Runs `admin.maintain` or a method of `backups` for a client that polls for progress and result. */
+/** Runs a task for a client that polls for its progress, its items and its result. */
+import { RESTS } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
+import type { TaskStep } from '../../protocol/wire/extension/index.ts';
 import { TASKS, runTask, taskOf } from '../../tools/tasks/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
+import { TaskRests } from './task_rests.ts';
+
+const PAGE_ITEMS = 100;
 
 export class PolledTask {
   /** Settles as the task does. Rejects with AccessDeniedException for a path that is not allowed. */
-  readonly ended: Promise<{ readonly result: unknown }>;
-  figures: WorkFigures | null = null;
+  readonly #ended: Promise<unknown>;
+  readonly #items: unknown[] = [];
+  #figures: WorkFigures | null = null;
+  #isDone = false;
   #isStopped = false;
+  #onReady: (() => void) | null = null;
+  /** Set while the task waits for the client to take a full page. */
+  #resume: (() => void) | null = null;
 
   /** Starts the task. Throws IllegalArgumentException for another kind or a relative path. */
   constructor(
-    { connection, paths }: Pick<ServerDependencies, 'connection' | 'paths'>,
+    deps: Pick<ServerDependencies, 'connection' | 'env' | 'paths' | 'checkCall'>,
     request: unknown,
   ) {
     const task = taskOf(request);
-    if (TASKS[task.task].isPolled !== true) {
+    const isCommand = deps.checkCall !== undefined;
+    if (TASKS[task.task].isPolled !== true && !isCommand) {
       throw new IllegalArgumentException(`the task ${task.task} is served over HTTP only`);
     }
-    this.ended = paths.checkTask(task).then(async () => ({
-      result: await runTask(connection, task, {
-        isStopped: () => this.#isStopped,
-        onProgress: (figures) => (this.figures = figures),
-      }),
-    }));
-    // The client may be gone before it polls.
-    this.ended.catch(() => undefined);
+    const { service } = deps.connection;
+    const isAwaited = (): boolean => this.#isStopped || service.countRunning() > 1;
+    const rests = isCommand ? new TaskRests(deps.env, isAwaited) : null;
+    const work = {
+      isStopped: () => this.#isStopped,
+      onProgress: (figures: WorkFigures) => (this.#figures = figures),
+      ...(task.task === 'diff' && { onItem: (item: unknown) => this.#add(item) }),
+      ...(rests !== null && { [RESTS]: rests }),
+    };
+    this.#ended = deps.paths.checkTask(task).then(() => runTask(deps.connection, task, work));
+    const end = (): void => {
+      this.#isDone = true;
+      rests?.close();
+      this.#onReady?.();
+    };
+    this.#ended.then(end, end);
+  }
+
+  async #add(item: unknown): Promise<boolean> {
+    if (this.#items.push(item) >= PAGE_ITEMS && !this.#isStopped) {
+      this.#onReady?.();
+      await new Promise<void>((resolve) => (this.#resume = resolve));
+    }
+    return !this.#isStopped;
+  }
+
+  /** Resolves when the task has ended, or has a full page of items. */
+  async whenReady(): Promise<void> {
+    if (this.#isDone || this.#items.length >= PAGE_ITEMS) return;
+    await new Promise<void>((resolve) => (this.#onReady = resolve));
+  }
+
+  /** Returns the task's state, with the items since the last call. Throws the task's error. */
+  async takeStep(): Promise<TaskStep> {
+    const [figures, items] = [this.#figures, this.#items.splice(0)];
+    this.#resume?.();
+    if (items.length > 0) return { figures, items, isDone: false, result: undefined };
+    return { figures, isDone: this.#isDone, result: this.#isDone ? await this.#ended : undefined };
   }
 
   /** Asks the task to stop. It undoes its partial work and fails with InterruptedIOException. */
   close(): void {
     this.#isStopped = true;
+    this.#resume?.();
   }
 }

@@ -8,7 +8,7 @@ import type { LocalCall } from '../../protocol/client/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { IoException, newHolderRecord } from '../../io/index.ts';
 import { removeHolderRecord, writeHolderRecord } from '../../io/index.ts';
-import type { HolderRecord } from '../../io/index.ts';
+import type { HolderKind, HolderRecord } from '../../io/index.ts';
 import type { LocalPurpose } from '../../protocol/wire/extension/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import { DirectSession } from '../extension/direct.ts';
@@ -23,6 +23,7 @@ import { RpcServer } from '../rpc/rpc_server.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import { serve } from '../start/services.ts';
 import { serveBackupRequest } from './backup_request.ts';
+import { checkCommandCall, checkCommandRoute } from './command_calls.ts';
 import { LocalListener } from './local_listener.ts';
 
 export interface LocalServerOptions {
@@ -32,6 +33,8 @@ export interface LocalServerOptions {
   readonly memory?: RequestMemory;
   /** Called when a server asks for the folder. Absent: the request is refused. */
   readonly onHandOver?: () => void;
+  /** The store's program is its only writer, and serves only commands that read or copy. */
+  readonly isForCommands?: boolean;
   /** Names the socket as on this platform. */
   readonly platform?: string;
 }
@@ -41,6 +44,7 @@ type Dependencies = Omit<ServerDependencies, 'systemRegions'>;
 export class LocalServer {
   readonly #deps: Dependencies;
   readonly #onHandOver: (() => void) | undefined;
+  readonly #kind: HolderKind;
   readonly #record: HolderRecord;
   readonly #listener: LocalListener;
   readonly #direct: DirectSession;
@@ -54,6 +58,7 @@ export class LocalServer {
   private constructor(deps: Dependencies, { onHandOver, platform }: LocalServerOptions) {
     this.#deps = deps;
     this.#onHandOver = onHandOver;
+    this.#kind = deps.checkCall === undefined ? 'holder' : 'program';
     this.#record = newHolderRecord(deps.connection.transactions.serverId, platform);
     this.#listener = new LocalListener(this.#record, deps.env, (purpose) => this.#admit(purpose));
     this.#direct = new DirectSession(deps);
@@ -78,6 +83,7 @@ export class LocalServer {
       logger,
       memory,
       isLocal: true,
+      ...(options.isForCommands === true && { checkCall: checkCommandCall }),
       place: new ServerPlace({ startCode: env.clock.nowMs(), clusterId, advertised: null }),
       // A caller connects when it opens the folder, and may make its first call much later.
       limits: { ...RPC_LIMITS, setupTimeoutMs: Infinity },
@@ -90,7 +96,7 @@ export class LocalServer {
     const server = new LocalServer(deps, options);
     try {
       await server.#listener.listen();
-      await writeHolderRecord(engine.layout.dir, server.#record);
+      await writeHolderRecord(engine.layout.dir, server.#record, server.#kind);
     } catch (error) {
       server.#listener.close();
       if (!(error instanceof IoException)) throw error;
@@ -110,7 +116,10 @@ export class LocalServer {
       const onHandOver = this.#onHandOver;
       return onHandOver === undefined ? null : (socket) => (socket.destroy(), onHandOver());
     }
-    if (purpose === 'backUp') return (socket) => void serveBackupRequest(socket, this.#deps);
+    if (purpose === 'backUp')
+      return this.#kind === 'program'
+        ? null
+        : (socket) => void serveBackupRequest(socket, this.#deps);
     const protocol = await (purpose === 'rpc'
       ? (this.#rpc ??= this.#startRpc())
       : (this.#http ??= this.#startHttp()));
@@ -131,11 +140,15 @@ export class LocalServer {
   #startHttp(): ProtocolServer {
     const { connection, env, memory, place, paths, requests } = this.#deps;
     const fixtures = new Fixtures(connection);
-    const limits = HTTP_LIMITS;
+    // A program's close does not wait for a command that follows its feed.
+    const forCommands = {
+      checkRoute: checkCommandRoute,
+      limits: { ...HTTP_LIMITS, closeTimeoutMs: 0 },
+    };
     return new LazyHttpServer({
       connection,
       env,
-      limits,
+      ...(this.#kind === 'program' ? forCommands : { limits: HTTP_LIMITS }),
       memory,
       advertiser: place,
       fixtures,
@@ -151,8 +164,10 @@ export class LocalServer {
 
   async #close(): Promise<void> {
     const { backupSchedule } = this.#deps.connection;
-    if (backupSchedule !== null) backupSchedule.hasSuccessor ||= this.#countCallers() > 0;
-    await removeHolderRecord(this.#deps.engine.layout.dir, this.#record);
+    // A command does not go on with the automatic backups.
+    if (backupSchedule !== null && this.#kind === 'holder')
+      backupSchedule.hasSuccessor ||= this.#countCallers() > 0;
+    await removeHolderRecord(this.#deps.engine.layout.dir, this.#record, this.#kind);
     this.#listener.close();
     const rpc = await this.#rpc?.catch(() => null);
     await Promise.all([rpc?.close(), this.#http?.close(), this.#direct.close()]);

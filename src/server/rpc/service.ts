@@ -113,6 +113,11 @@ export interface ServerDependencies {
   readonly requests: RequestLog;
   /** The clients come through a shared folder's socket, and have proved its secret. */
   readonly isLocal?: boolean;
+  /**
+   * Throws for a call of CellarService that the clients may not make. With it, they get none of
+   * HBase's services for rows and tables, and their tasks keep no process alive.
+   */
+  readonly checkCall?: (kind: unknown, method: unknown, args: readonly unknown[]) => void;
   /** The regions of hbase:meta and the other system tables. ClientService also serves these. */
   readonly systemRegions: readonly SystemRegion[];
 }

@@ -54,11 +54,11 @@ async function startServices(
   const cluster = await Cluster.start(bare.engine, bare.place);
   const deps: ServerDependencies = { ...bare, systemRegions: cluster.systemRegions };
   const services = [
-    clientService(deps),
     registryService(cluster),
     bootstrapNodeService(cluster),
-    ...masterServices(cluster, deps.files),
-    adminService(cluster, deps),
+    ...(deps.checkCall === undefined
+      ? [clientService(deps), ...masterServices(cluster, deps.files), adminService(cluster, deps)]
+      : []),
     extensionService(deps, auth),
   ];
   return {

@@ -15,10 +15,22 @@ export interface WorkOptions {
   readonly isStopped?: () => boolean;
 }
 
+/**
+ * The key of a further option, for work that must not keep its process alive. The work rests by these
+ * timers, which let a process exit that has nothing else to do.
+ */
+export const RESTS: unique symbol = Symbol('rests');
+
+export interface Rests {
+  /** Returns a promise to await after a step, or null. */
+  due(): Promise<void> | null;
+  sleep(ms: number): Promise<void>;
+}
+
 /** One run of long work. */
 export class Work {
   readonly env: Env;
-  readonly #options: WorkOptions;
+  readonly #options: WorkOptions & { readonly [RESTS]?: Rests };
   readonly #isAwaited: () => boolean;
   readonly #startMs: number;
   readonly #buffers: Uint8Array[] = [];
@@ -82,13 +94,15 @@ export class Work {
     this.#paced += count;
     this.tell();
     if (this.env.giveWay !== undefined) await this.env.giveWay();
+    const rests = this.#options[RESTS];
+    if (rests !== undefined) await rests.due();
     this.check();
     const rate = this.#options.bytesPerSecondMax ?? 0;
     if (rate === 0) return;
     while (!this.#isAwaited()) {
       const aheadMs = (this.#paced / rate) * 1000 - this.elapsedMs;
       if (aheadMs <= 1) return;
-      await this.env.timers.sleep(Math.min(aheadMs, CHECK_EVERY_MS));
+      await (rests ?? this.env.timers).sleep(Math.min(aheadMs, CHECK_EVERY_MS));
       this.check();
     }
   }

@@ -23,7 +23,7 @@ import {
   quickly,
   realEnv,
 } from '../../../io/index.ts';
-import type { Env, FolderLock } from '../../../io/index.ts';
+import type { Env, FolderLock, RoleNote } from '../../../io/index.ts';
 import {
   DataLayout,
   FolderClaim,
@@ -77,6 +77,7 @@ export async function openRegionServer(
   dir: string | undefined,
   options: OpenOptions = {},
   opener: Opener = 'program',
+  note: RoleNote = {},
 ): Promise<RegionServer> {
   const checked = settingsOf(options);
   const logger = options.logger ?? SILENT;
@@ -87,13 +88,14 @@ export async function openRegionServer(
   const env = options.env ?? realEnv();
   const settings = settingsOf(options, env.memoryBytes);
   const work = (): Promise<RegionServer> =>
-    lockAndOpen(env, dir, settings, logger, { opener, options });
+    lockAndOpen(env, dir, settings, logger, { opener, options, note });
   return settings.blockingSync ? quickly(env.fs, env.fs.absolute?.(dir) ?? dir, work) : work();
 }
 
 interface Caller {
   readonly opener: Opener;
   readonly options: OpenOptions;
+  readonly note: RoleNote;
 }
 
 async function lockAndOpen(
@@ -107,7 +109,7 @@ async function lockAndOpen(
   const folder = env.fs.absolute?.(dir) ?? dir;
   await refuseStoreInBucket(env.fs, dir);
   await prepareFolder(env, folder, settings.mustExist);
-  const lock = await env.fs.lockFolder(folder, { address: settings.address });
+  const lock = await env.fs.lockFolder(folder, { ...caller.note, address: settings.address });
   let claim: FolderClaim | null = null;
   try {
     claim = await FolderClaim.take(env.fs, new DataLayout(folder), () => readManifest(env, folder));

@@ -27,11 +27,18 @@ export interface RemoteBackups extends Record<'create' | 'restore' | 'fork', Fol
   import<T>(dir: string | readonly string[], options?: Callbacks): Promise<T>;
 }
 
-/** Runs a task on the server. The time limit applies to each poll, so a task may take any time. */
+/** The invoker of each connection's `backups`, through which a command runs its other tasks. */
+export const TASK_INVOKERS: WeakMap<object, Invoker> = new WeakMap();
+
+/**
+ * Runs a task on the server. The time limit applies to each poll, so a task may take any time.
+ * Returns null if `onItem` has stopped the task by returning false.
+ */
 export async function runServerTask<T>(
   invoker: Invoker,
   task: object,
   given: Callbacks = {},
+  onItem?: (item: never) => Promise<boolean>,
 ): Promise<T> {
   requireObject(given, 'options');
   const { onProgress, isStopped, ...options } = given;
@@ -44,6 +51,8 @@ export async function runServerTask<T>(
       const stop = isStopped?.() === true;
       const step = await invoker.write<TaskStep>(SESSION, 'taskNext', id, waitMs, stop);
       if (step.figures !== null) onProgress?.(step.figures as never);
+      for (const item of step.items ?? [])
+        if ((await onItem?.(item as never)) === false) return null as T;
       if (step.isDone) return step.result as T;
     }
   } finally {
@@ -56,7 +65,7 @@ export function serverBackups(invoker: Invoker): RemoteBackups {
   const run = <T>(task: object, given?: Callbacks): Promise<T> =>
     runServerTask(invoker, task, given);
   const pathOf = (path: string): string => invoker.pathOf(path);
-  return {
+  const backups: RemoteBackups = {
     export: (tables, out, options) =>
       run(
         { task: 'export', tables, out: pathOf(out) },
@@ -74,4 +83,6 @@ export function serverBackups(invoker: Invoker): RemoteBackups {
     sync: async () => void (await run({ task: 'backup-sync' })),
     fork: (dir, options) => run({ task: 'fork', dir: invoker.pathOf(dir) }, options),
   };
+  TASK_INVOKERS.set(backups, invoker);
+  return backups;
 }

@@ -105,6 +105,8 @@ export interface ReadyFeeds {
 /** The state of a task of `backups`: its latest progress and, once it is done, its result. */
 export interface TaskStep {
   readonly figures: object | null;
+  /** The differences that a diff has found since the last step. */
+  readonly items?: readonly unknown[];
   readonly isDone: boolean;
   readonly result: unknown;
 }

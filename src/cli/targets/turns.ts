@@ -1,0 +1,176 @@
+/**
+ * How a command takes turns on a folder. A job gives way to a program, waits for another job, and
+ * begins again when the folder changes hands.
+ */
+import { ConnectionException } from '../../protocol/client/index.ts';
+import { FolderLockedException, RealFs, toError } from '../../io/index.ts';
+import { clearMark, isMarked, readTerm, setMark, within } from '../../io/index.ts';
+import type { Env, HeldInRoleException } from '../../io/index.ts';
+import type { CliIo } from '../runtime/context.ts';
+
+/** How long a holder may take to respond, unless --timeout is given. */
+export const PROBE_TIMEOUT_MS = 10_000;
+/** The same for a job, which can afford to wait for a recovery or a slow disk. */
+const JOB_PATIENCE_MS = 120_000;
+const WATCH_MS = 100;
+export const POLL_MS = 50;
+/** A run of a program can cost two: one to give way, and one that its close ends. */
+const ATTEMPTS_MAX = 10;
+/** The errors of a holder that has closed or died. Over HTTP only their names arrive. */
+const LOST_HOLDER = /^(?:Connection|NoAnswer|OutcomeUnknown|StoreClosed|InterruptedIO)Exception$/;
+
+/** Work has failed because the folder changed hands. A job then begins again. */
+class TurnLost extends ConnectionException {}
+
+/** A command's use of a folder, while one process holds it. */
+export class Turn {
+  readonly #ended = new AbortController();
+  /** Aborted when a program needs the folder, or when its holder has gone. */
+  readonly ended: AbortSignal = this.#ended.signal;
+  #isClosed = false;
+  #wake: (() => void) | null = null;
+  #watching: Promise<void> = Promise.resolve();
+  #hasAdvanced = false;
+  #isFollowing = false;
+
+  /** Watches a folder that this job holds. One that may not write there shows no progress. */
+  hold(env: Env, folder: string, showsProgress: boolean = true): void {
+    const look = async (): Promise<string | null> => {
+      if (showsProgress && this.#hasAdvanced) await setMark(folder, 'progress');
+      this.#hasAdvanced = false;
+      return (await isMarked(folder, 'program')) ? `a program needed ${folder}` : null;
+    };
+    // Marks are real files, which a simulation cannot wait for.
+    if (!(env.fs instanceof RealFs)) return;
+    this.#watching = this.#watch(env, look).then(async () => {
+      if (showsProgress) await clearMark(folder, 'progress');
+    });
+  }
+
+  /** Watches a folder that another process holds. */
+  async follow(env: Env, folder: string): Promise<void> {
+    if (!(env.fs instanceof RealFs)) return;
+    this.#isFollowing = true;
+    // The holder has just been seen. If it is gone already, the first look finds no term either.
+    const term = await readTerm(folder).catch(() => null);
+    this.#watching = this.#watch(env, async () => {
+      const now = await readTerm(folder).catch(() => term);
+      return now !== null && now === term ? null : `the holder of ${folder} has gone`;
+    });
+  }
+
+  /** `look` returns the reason to end the turn, or null. */
+  async #watch({ timers }: Env, look: () => Promise<string | null>): Promise<void> {
+    while (!this.#isClosed) {
+      await within(timers, WATCH_MS, new Promise<void>((wake) => (this.#wake = wake)), undefined);
+      const reason = this.#isClosed ? null : await look();
+      if (reason !== null) this.#ended.abort(new TurnLost(reason));
+    }
+  }
+
+  /**
+   * Returns the result of `work`, which polls the function that it is given. That notes progress,
+   * and stops the work at Ctrl-C or at the end of the turn. Only Ctrl-C throws InterruptedIOException.
+   */
+  async run<T>(
+    isInterrupted: () => boolean,
+    work: (isStopped: () => boolean) => Promise<T>,
+  ): Promise<T> {
+    try {
+      return await work(() => {
+        this.#hasAdvanced = true;
+        return this.ended.aborted || isInterrupted();
+      });
+    } catch (error) {
+      if (isInterrupted()) throw error;
+      // A holder that closes fails its calls some time before it releases the lock.
+      const isLost = this.#isFollowing && LOST_HOLDER.test(toError(error).name);
+      if (!isLost && !this.ended.aborted) throw error;
+      throw new TurnLost(toError(this.ended.reason ?? error).message);
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#wake?.();
+    return this.#watching;
+  }
+}
+
+/** Bounds a command's wait for the holders of a folder. */
+export class Patience {
+  readonly #io: CliIo;
+  readonly #isJob: boolean;
+  readonly #timeoutMs: number | undefined;
+  #holderPid = 0;
+  #sinceMs: number;
+
+  constructor(io: CliIo, isJob: boolean, timeoutMs: number | undefined) {
+    this.#io = io;
+    this.#isJob = isJob;
+    this.#timeoutMs = timeoutMs;
+    this.#sinceMs = io.env.clock.monotonicMs();
+  }
+
+  /** Returns the milliseconds that are left for the holder to respond. */
+  leftMs({ holderAddress }: FolderLockedException): number {
+    const usualMs = this.#isJob && holderAddress === null ? JOB_PATIENCE_MS : PROBE_TIMEOUT_MS;
+    return this.#sinceMs + (this.#timeoutMs ?? usualMs) - this.#io.env.clock.monotonicMs();
+  }
+
+  /** Returns when it is worth trying the lock of another command again. Otherwise throws `locked`. */
+  async waitForCommand(locked: HeldInRoleException): Promise<void> {
+    const { path, holderPid, role } = locked;
+    // A holder has no name while it comes or goes.
+    if (!this.#isJob && holderPid !== 0) throw locked;
+    if (holderPid !== 0 && holderPid !== this.#holderPid) {
+      this.#holderPid = holderPid;
+      this.#io.progressStream?.write(`waiting for process ${holderPid}, which uses ${path}\n`);
+    }
+    if (role === 'job' && (await isMarked(path, 'progress')))
+      this.#sinceMs = this.#io.env.clock.monotonicMs();
+    if (this.leftMs(locked) > 0) return letProgramStart(this.#io.env, path);
+    if (role === 'job') locked.message += ', which has stopped making progress';
+    throw locked;
+  }
+}
+
+/** Returns whether the folder's holder goes within a few seconds. */
+export async function isReleasedSoon({ fs, timers }: Env, folder: string): Promise<boolean> {
+  if (!(fs instanceof RealFs)) return false;
+  const term = await readTerm(folder);
+  for (let ms = 0; ms < 3000; ms += POLL_MS) {
+    if (term === null || term !== (await readTerm(folder))) return true;
+    await timers.sleep(POLL_MS);
+  }
+  return false;
+}
+
+/** Waits a moment if a program is about to take the lock. */
+async function letProgramStart({ timers }: Env, folder: string): Promise<void> {
+  for (let ms = 0; ms < 2000 && (await isMarked(folder, 'program')); ms += POLL_MS)
+    await timers.sleep(POLL_MS);
+}
+
+/**
+ * Returns the result of the first attempt that does not throw TurnLost. An attempt must undo its
+ * work when it fails. Throws its other errors, and FolderLockedException after the last attempt.
+ */
+export async function inTurns<T>(env: Env, folder: string, attempt: () => Promise<T>): Promise<T> {
+  for (let count = 1; ; count++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof TurnLost)) throw error;
+      if (count === ATTEMPTS_MAX) {
+        throw new FolderLockedException(
+          `gave up after ${count} attempts, because ${folder} changed hands during each (${error.message}): run the command while the program stays running or stays stopped, or let the program use openShared beside 'cellar serve'`,
+          folder,
+          { pid: 0, address: null },
+        );
+      }
+    }
+    await env.timers.sleep(POLL_MS);
+    await letProgramStart(env, folder);
+  }
+}

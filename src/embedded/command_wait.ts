@@ -1,0 +1,35 @@
+/** How a program that starts gets its folder from a command. */
+import { HeldInRoleException, pause, setMark } from '../io/index.ts';
+
+const POLL_MS = 50;
+/** A job undoes its work and closes the store before it gives way. */
+const JOB_WAIT_MS = 60_000;
+/** Most reads end within this time. A scan cannot begin again, and may feed this very program. */
+const READER_WAIT_MS = 3_000;
+
+/**
+ * Returns the result of `open`. While that finds the folder held by a command that reads or copies,
+ * the command is asked to give way. Throws what `open` and `onWait` throw.
+ */
+export async function openAfterCommands<T>(
+  open: () => Promise<T>,
+  onWait?: () => Promise<void>,
+): Promise<T> {
+  // Pauses are counted, because a test may have faked the clocks.
+  for (let waitedMs = 0, limitMs = READER_WAIT_MS; ; waitedMs += POLL_MS) {
+    try {
+      return await open();
+    } catch (error) {
+      if (!(error instanceof HeldInRoleException) || error.role === 'program') throw error;
+      // A job that has given way has no name while it releases the lock.
+      if (error.role === 'job') limitMs = JOB_WAIT_MS;
+      if (waitedMs >= limitMs) {
+        if (error.role === 'job') error.message += ', which has not given way within a minute';
+        throw error;
+      }
+      await setMark(error.path, 'program');
+    }
+    await onWait?.();
+    await pause(POLL_MS);
+  }
+}
