@@ -14,8 +14,21 @@ export const TIME_FORMS =
 const MILLISECONDS_END = 100_000_000_000_000n;
 const TSO_END = 1n << 63n;
 
-const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
-const SPAN = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
+type DurationUnit = 'ms' | 's' | 'm' | 'h' | 'd' | 'w';
+
+/** The units of every duration. Months and years have no fixed length. */
+export const UNIT_MS: Readonly<Record<DurationUnit, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+};
+const SPAN = /(\d+(?:\.\d+)?) ?(ms|[smhdw])/gy;
+
+/** The forms of `parseDuration`, for help texts and error messages. */
+export const DURATION_FORMS = 'a duration such as 30d (ms, s, m for minutes, h, d, w)';
 
 /** A space may stand for the + of a zone: that is how it arrives if a URL does not escape it. */
 const ISO_TIME =
@@ -54,12 +67,17 @@ export function parseIsoTime(text: string, zone: DefaultZone): number | null {
 }
 
 function parseTimeAgo(text: string, nowMs: number): number | null {
-  if (text === '-' || text.replaceAll(SPAN, '') !== '-') return null;
-  let ms = nowMs;
-  for (const [, count, unit] of text.matchAll(SPAN)) {
-    ms -= Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
-  }
-  return Math.max(0, ms);
+  const ms = parseDuration(text.slice(1));
+  return ms === null ? null : Math.max(0, nowMs - ms);
+}
+
+/** Returns the whole milliseconds of a text such as `30d`, `1.5h` or `1h30m`; null for any other. */
+export function parseDuration(text: string): number | null {
+  const spans = [...text.matchAll(SPAN)];
+  if (text === '' || spans.map(([span]) => span).join('') !== text) return null;
+  let ms = 0;
+  for (const [, count, unit] of spans) ms += Number(count) * UNIT_MS[unit as DurationUnit];
+  return Math.round(ms);
 }
 
 /** As `Date.parse`, but returns null where that guesses. */
