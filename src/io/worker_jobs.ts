@@ -4,6 +4,7 @@ import { COLLECTED_BYTES_MIN, GarbageMeter, urgeCollection } from './collection.
 import { invariant } from './errors.ts';
 import { errorToData } from './job_errors.ts';
 import { realEnv } from './real/env.ts';
+import { setWitnesses } from './real/owners.ts';
 import { BUILD_ID, redirectWarnings } from './runtime.ts';
 import { OTHER_BUILD } from './worker_pool.ts';
 import type { FromWorker, JobAnswer, JobOrder, ToWorker } from './worker_pool.ts';
@@ -55,13 +56,14 @@ export function serveJobs({ modules, onAnswered }: WorkerOptions = {}): void {
     garbage.add(order.sharedBytes);
   }
 
-  port.on('message', ({ buildId, order }: ToWorker) => {
+  port.on('message', ({ buildId, order, witnesses }: ToWorker) => {
     // The modules of a checkout have no id, and work with the bundles beside them.
     if (buildId !== BUILD_ID && buildId !== '' && BUILD_ID !== '') {
       // Release 0.3.0 runs a job itself only if its worker dies of this system call.
       throw Object.assign(new Error(OTHER_BUILD), { syscall: 'uv_cwd' });
     }
     send('accepted');
+    setWitnesses(witnesses);
     void serve(order);
   });
 }

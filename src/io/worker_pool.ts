@@ -6,6 +6,7 @@ import { invariant, JobFailedException } from './errors.ts';
 import { errorFromData, type ErrorData } from './job_errors.ts';
 import { systemTimers } from './real/timers.ts';
 import { toError } from './realms.ts';
+import { type Witnesses, currentWitnesses } from './real/owners.ts';
 import { BUILD_ID, warnOfFallback } from './runtime.ts';
 
 /** A job as it goes to a worker. */
@@ -28,6 +29,7 @@ export interface JobAnswer {
 export interface ToWorker {
   readonly buildId: string;
   readonly order: JobOrder;
+  readonly witnesses?: Witnesses;
 }
 
 /** A message from a worker. It sends `accepted` before it starts a job. */
@@ -210,7 +212,12 @@ export class WorkerPool {
     let worker: PooledWorker | undefined;
     try {
       worker = chosen === 'new' ? this.#startWorker() : chosen;
-      worker.thread.postMessage({ buildId: BUILD_ID, order: job.order } satisfies ToWorker);
+      const witnesses = currentWitnesses();
+      worker.thread.postMessage({
+        buildId: BUILD_ID,
+        order: job.order,
+        witnesses,
+      } satisfies ToWorker);
     } catch (error) {
       // With a worker, the input cannot be cloned.
       if (worker === undefined) runWithoutWorker(job, toError(error));

@@ -13,6 +13,7 @@ import type { FolderLock } from '../env.ts';
 import { IoException, LockLostException } from '../errors.ts';
 import { inMicrotask } from '../microtask.ts';
 import { isDiskFull, systemCode, toIoException } from '../real/errors.ts';
+import { writeNewFileSync } from '../real/owners.ts';
 import { systemTimers } from '../real/timers.ts';
 import { renameWithRetries } from '../real/rename.ts';
 import type { KernelLock } from './kernel_lock.ts';
@@ -97,7 +98,7 @@ export class HeldLock implements FolderLock, Fence {
       this.#record = { ...this.#record, address };
       const temp = tempPathOf(this.#folder, this.#record.token);
       try {
-        await promises.writeFile(temp, JSON.stringify(this.#record));
+        writeNewFileSync(temp, JSON.stringify(this.#record));
         await renameWithRetries(temp, this.#file, () => this.check());
       } catch (error) {
         await promises.rm(temp, { force: true });

@@ -12,6 +12,7 @@ import type { FileHandle } from 'node:fs/promises';
 import * as path from 'node:path';
 import { IoException } from '../errors.ts';
 import { systemCode, toIoException } from '../real/errors.ts';
+import { giveFile, giveFolder } from '../real/owners.ts';
 import { folderIdOf } from './kernel_lock.ts';
 import { livenessOf, ownIdentity } from './process_identity.ts';
 import { readChain } from './record.ts';
@@ -63,11 +64,12 @@ async function writeFields(folder: string, record: object, kind: HolderKind): Pr
   }
   try {
     await promises.mkdir(path.dirname(file), { recursive: true });
+    giveFolder(path.dirname(file), false);
     await promises.rm(file, { force: true });
     const term = await readTerm(folder);
     const handle = await promises.open(file, 'wx', 0o600);
     try {
-      if (kind === 'holder') await admitWriters(handle, folder);
+      if (kind === 'holder') await admitWriters(handle, file, folder);
       await handle.writeFile(JSON.stringify({ version: VERSION, term, ...record }));
     } finally {
       await handle.close();
@@ -78,11 +80,12 @@ async function writeFields(folder: string, record: object, kind: HolderKind): Pr
 }
 
 /** Lets the folder's owner, group and others read the file if they may write the folder. */
-async function admitWriters(handle: FileHandle, folder: string): Promise<void> {
-  const { uid, gid, mode } = await promises.stat(folder);
-  // Only root can give a file away, and some disks have neither owners nor modes.
+async function admitWriters(handle: FileHandle, file: string, folder: string): Promise<void> {
+  const { gid, mode } = await promises.stat(folder);
+  giveFile(file, handle.fd);
+  // Some disks have neither owners nor modes.
   const attempt = (change: Promise<void>): Promise<unknown> => change.catch(() => null);
-  await attempt(handle.chown(uid, gid).catch(() => handle.chown(-1, gid)));
+  await attempt(handle.chown(-1, gid));
   const isGroupWriter = (mode & 0o020) !== 0 && (await handle.stat()).gid === gid;
   // In a sticky folder, others may add files but cannot touch the store's.
   const isOtherWriter = (mode & 0o1002) === 0o002;

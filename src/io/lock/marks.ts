@@ -4,6 +4,7 @@
  */
 import { promises } from 'node:fs';
 import * as path from 'node:path';
+import { keepStoreOwner, writeNewFileSync } from '../real/owners.ts';
 
 const FRESH_MS = 2000;
 
@@ -23,11 +24,13 @@ export type Mark = keyof typeof MARKS;
 /** Sets or renews a mark. A failure is ignored, because every wait for a holder has a bound. */
 export async function setMark(folder: string, mark: Mark): Promise<void> {
   const file = path.join(folder, MARKS[mark]);
+  keepStoreOwner({ hasSymbolicLinks: true }, folder);
   // Neither call follows a link. Another user's mark cannot be renewed, so the next call replaces it.
-  await promises
-    .writeFile(file, '', { flag: 'wx' })
-    .catch(() => promises.lutimes(file, new Date(), new Date()))
-    .catch(() => clearMark(folder, mark));
+  try {
+    writeNewFileSync(file, '');
+  } catch {
+    await promises.lutimes(file, new Date(), new Date()).catch(() => clearMark(folder, mark));
+  }
 }
 
 /** Removes a mark, and returns whether it was set. */

@@ -90,3 +90,15 @@ export function livenessOf(other: ProcessIdentity, own: ProcessIdentity): Livene
   if (startTime === '' || other.startTime === '') return 'alive';
   return startTime === other.startTime ? 'alive' : 'dead';
 }
+
+/** Returns this process and its user in words, as `process 12 of user shop`. */
+export function describeOwnProcess(): string {
+  let user: string;
+  try {
+    user = os.userInfo().username;
+  } catch {
+    // A container's user often has no name.
+    user = String(process.geteuid?.() ?? 'unknown');
+  }
+  return `process ${process.pid} of user ${user}`;
+}

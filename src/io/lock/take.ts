@@ -14,12 +14,13 @@
  * The few calls that take a free lock block the thread, as the kernel lock and the fence do.
  */
 import { randomBytes } from 'node:crypto';
-import { constants, linkSync, promises, readdirSync, writeFileSync } from 'node:fs';
+import { constants, linkSync, promises, readdirSync } from 'node:fs';
 import * as path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { FolderLock, LockHolder, LockNote } from '../env.ts';
 import { FolderLockedException, HeldInRoleException, IoException } from '../errors.ts';
 import { isDiskFull, systemCode } from '../real/errors.ts';
+import { giveFile, keepOwnerAtRealPath, writeNewFileSync } from '../real/owners.ts';
 import { realPath, realPathSync } from '../real/real_path.ts';
 import { renameWithRetries } from '../real/rename.ts';
 import { pause } from '../real/timers.ts';
@@ -69,6 +70,7 @@ export async function lockRealFolder(
   watchMs: number = WATCH_MS,
 ): Promise<HeldLock> {
   const folder = realPathSync(folderPath);
+  keepOwnerAtRealPath(folderPath, folder);
   const kernel = await waitForKernelLock(folder);
   if (kernel === null) throw lockedBy(folder, (await readChain(folder))?.record ?? null);
   const { role, onBeat } = note;
@@ -144,11 +146,12 @@ function ownRecord(folder: string, kernel: KernelLock, address: string | null): 
 /** Returns false if the disk is full: the file is empty then, and the kernel lock must do. */
 function writeTemp({ temp, record }: Taker): boolean {
   try {
-    writeFileSync(temp, JSON.stringify(record), { flag: 'wx' });
+    writeNewFileSync(temp, JSON.stringify(record));
     return true;
   } catch (error) {
     if (!isDiskFull(error) || record.means.length === 0 || record.disk === 'network') throw error;
-    writeFileSync(temp, '');
+    removeLockFile(temp);
+    writeNewFileSync(temp, '');
     return false;
   }
 }
@@ -160,7 +163,7 @@ async function tryToTake(taker: Taker, isBlank: boolean): Promise<boolean> {
   const end = await readChain(folder);
   if (end === null) return publish(temp, file);
   if (!(await isAbandoned(taker, end))) return false;
-  if (end.isForeign) await promises.copyFile(end.file, `${end.file}.kept-${record.token}`);
+  if (end.isForeign) await copyToNew(end.file, `${end.file}.kept-${record.token}`);
   const link = path.join(folder, `${LOCK_NAME}.${end.token}`);
   if (!(await publish(temp, link))) return false;
   const now = await readChain(folder);
@@ -193,11 +196,11 @@ async function isAbandoned(taker: Taker, end: LockFile): Promise<boolean> {
   if (verdict === 'alive' || (await changesWithin(end, watchMs))) {
     throw lockedBy(folder, end.record);
   }
-  await promises
-    .writeFile(path.join(folder, DISPLACED_NAME), '', { flag: 'wx' })
-    .catch((error: unknown) => {
-      if (!isDiskFull(error) && systemCode(error) !== 'EEXIST') throw error;
-    });
+  try {
+    writeNewFileSync(path.join(folder, DISPLACED_NAME), '');
+  } catch (error) {
+    if (!isDiskFull(error) && systemCode(error) !== 'EEXIST') throw error;
+  }
   return true;
 }
 
@@ -222,12 +225,17 @@ async function publish(temp: string, file: string): Promise<boolean> {
   }
   // Without hard links: as exclusive, but a reader may see the record half written.
   try {
-    await promises.copyFile(temp, file, constants.COPYFILE_EXCL);
+    await copyToNew(temp, file);
     return true;
   } catch (error) {
     if (systemCode(error) === 'EEXIST') return false;
     throw error;
   }
+}
+
+async function copyToNew(from: string, to: string): Promise<void> {
+  await promises.copyFile(from, to, constants.COPYFILE_EXCL);
+  giveFile(to);
 }
 
 function lockedBy(folder: string, record: LockRecord | null, remedy = ''): FolderLockedException {

@@ -51,10 +51,10 @@ export class FileCalls {
     }
   }
 
-  open(path: string, flags: number): Promise<number> {
-    if (this.mayBlock(path)) return this.block(() => openSync(path, flags, 0o644));
+  open(path: string, flags: number, mode?: number): Promise<number> {
+    if (this.mayBlock(path)) return this.block(() => openSync(path, flags, mode));
     return new Promise((resolve, reject) => {
-      open(path, flags, 0o644, (error, fd) => (error ? reject(error) : resolve(fd)));
+      open(path, flags, mode, (error, fd) => (error ? reject(error) : resolve(fd)));
     });
   }
 

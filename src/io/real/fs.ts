@@ -15,6 +15,7 @@ import type {
   OpenMode,
   SizedFile,
 } from '../env.ts';
+import { CrossDeviceException } from '../errors.ts';
 import { FileCalls } from './calls.ts';
 import { systemCode, toIoException } from './errors.ts';
 import { FilePool } from './file_pool.ts';
@@ -22,6 +23,7 @@ import { measureFreeBytes } from './free_space.ts';
 import { RealFileHandle } from './handle.ts';
 import type { Fence } from '../lock/held_lock.ts';
 import { lockRealFolder, lockRealFolderToRead, realLockHolder } from '../lock/take.ts';
+import { fileModeIn, giveFile, giveFolder, heirOf, isForeignLink } from './owners.ts';
 import { renameWithRetries } from './rename.ts';
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -61,16 +63,21 @@ async function ensureFolder(calls: FileCalls, folder: string): Promise<void> {
   if (await isMade(calls, folder)) return;
   const parent = path.dirname(folder);
   if (parent !== folder) await ensureFolder(calls, parent);
-  await calls.mkdir(folder).catch(async (error: unknown) => {
+  await makeFolder(calls, folder).catch(async (error: unknown) => {
     // Somebody else may have been quicker.
     if (!(await isMade(calls, folder))) throw error;
   });
 }
 
+async function makeFolder(calls: FileCalls, folder: string): Promise<void> {
+  await calls.mkdir(folder);
+  giveFolder(folder, true);
+}
+
 /** Whether the folder is there or could be made at once; false if its parent is missing. */
 async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
   try {
-    await calls.mkdir(folder);
+    await makeFolder(calls, folder);
     return true;
   } catch (error) {
     const code = systemCode(error);
@@ -79,8 +86,26 @@ async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
       (stat) => stat.isDirectory(),
       () => false,
     );
-    if (isThere) return true;
-    throw error;
+    if (!isThere) throw error;
+    // Another thread may have made it, and not yet given it away.
+    giveFolder(folder, false);
+    return true;
+  }
+}
+
+/** Returns the descriptor of a file to write. A new one gets the mode and owner of its place. */
+async function openToWrite(calls: FileCalls, file: string, kind: OpenMode): Promise<number> {
+  // The open reports what is wrong with the folder.
+  const mode = fileModeIn(await calls.stat(path.dirname(file)).catch(() => undefined));
+  if (heirOf(file) === null) return calls.open(file, OPEN_FLAGS[kind], mode);
+  try {
+    // Only an exclusive open proves that the file is new.
+    const fd = await calls.open(file, OPEN_FLAGS.create, mode);
+    giveFile(file, fd);
+    return fd;
+  } catch (error) {
+    if (kind === 'create' || systemCode(error) !== 'EEXIST') throw error;
+    return calls.open(file, OPEN_FLAGS.write | constants.O_NOFOLLOW, mode);
   }
 }
 
@@ -153,7 +178,7 @@ export class RealFs implements FileSystem {
         return this.#pool.open(path, () => this.calls.open(path, OPEN_FLAGS[mode]));
       const fence = this.#fenceOf(path);
       fence?.check();
-      const fd = await this.#pool.retrying(() => this.calls.open(path, OPEN_FLAGS[mode]));
+      const fd = await this.#pool.retrying(() => openToWrite(this.calls, path, mode));
       return new RealFileHandle(path, fd, fence, this.calls);
     });
   }
@@ -205,13 +230,19 @@ export class RealFs implements FileSystem {
   }
 
   link(from: string, to: string): Promise<void> {
-    return this.#change(`link as ${to} the file`, from, to, () => promises.link(from, to));
+    return this.#change(`link as ${to} the file`, from, to, async () => {
+      // Both names would have one owner. Callers copy a file that cannot be linked.
+      if (isForeignLink(from, to))
+        throw new CrossDeviceException(`cannot link ${from} as ${to}: it is another user's`, from);
+      await promises.link(from, to);
+    });
   }
 
   copy(from: string, to: string): Promise<void> {
     return this.#change(`copy to ${to} the file`, from, to, async () => {
       const { default: fsExtra } = await import('fs-extra');
       await fsExtra.copy(from, to);
+      giveFile(to);
     });
   }
 
@@ -220,6 +251,7 @@ export class RealFs implements FileSystem {
     return this.#change(`clone as ${to} the file`, from, to, async () => {
       try {
         await promises.copyFile(from, to, COPYFILE_EXCL | COPYFILE_FICLONE_FORCE);
+        giveFile(to);
         return true;
       } catch (error) {
         if (!CANNOT_CLONE.has(systemCode(error))) throw error;

@@ -51,6 +51,7 @@ export class LazyHttpServer implements ProtocolServer {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#retired;
-    await (await this.#server)?.close();
+    // A failed start was logged. It must not keep the store from closing.
+    await (await this.#server?.catch(() => null))?.close();
   }
 }

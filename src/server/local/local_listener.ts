@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import { readExactly } from '../../protocol/client/index.ts';
 import { IoException, connectionsAllowed, isAbstractName, socketPathsOf } from '../../io/index.ts';
-import { removeSocketAtExit } from '../../io/index.ts';
+import { keepSocketFile } from '../../io/index.ts';
 import type { Env, HolderRecord } from '../../io/index.ts';
 import { CHALLENGE_SIZE, LOCAL_PURPOSES, PROOF_SIZE } from '../../protocol/wire/extension/index.ts';
 import { isProof, proofOf } from '../../protocol/wire/extension/index.ts';
@@ -20,7 +20,9 @@ export type Admit = (purpose: LocalPurpose) => Promise<((socket: Socket) => void
 
 /** Neither the listener nor its sockets keep the process alive. */
 export class LocalListener {
-  readonly #servers: Server[] = [];
+  /** By their paths. */
+  readonly #servers = new Map<string, Server>();
+  readonly #stopKeeping: (() => void)[] = [];
   readonly #record: HolderRecord;
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #admit: Admit;
@@ -36,15 +38,22 @@ export class LocalListener {
 
   /** Throws IoException if none of the record's sockets can listen. */
   async listen(): Promise<void> {
-    const attempts = socketPathsOf(this.#record).map((path) => this.#listenAt(path));
+    const attempts = socketPathsOf(this.#record).map((path) => {
+      // A failure leaves the file missing, so the next attempt follows.
+      const listenAgain = (): void => void this.#listenAt(path).catch(() => undefined);
+      this.#stopKeeping.push(keepSocketFile(path, listenAgain));
+      return this.#listenAt(path);
+    });
     const outcomes = await Promise.allSettled(attempts);
     // Without a writable /tmp, the abstract name still serves callers in the same runtime.
     if (outcomes.every(({ status }) => status === 'rejected')) await attempts[0];
   }
 
   #listenAt(path: string): Promise<void> {
+    // First, because closing removes whatever file has the path. Its connections go on.
+    this.#servers.get(path)?.close();
     const server = createServer({ pauseOnConnect: true }, (one) => this.#accept(one));
-    this.#servers.push(server.once('close', removeSocketAtExit(path)));
+    this.#servers.set(path, server);
     return new Promise((resolve, reject) => {
       // The handler stays: without one, a failed accept would end the process.
       server.unref().on('error', (cause) => {
@@ -58,7 +67,8 @@ export class LocalListener {
 
   /** Stops listening and ends unfinished handshakes. */
   close(): void {
-    for (const server of this.#servers) server.close();
+    for (const server of this.#servers.values()) server.close();
+    for (const stop of this.#stopKeeping) stop();
     for (const socket of this.#handshakes) socket.destroy();
   }
 

@@ -13,7 +13,7 @@
  */
 import { DiskFullException, FolderLockedException, IoException } from '../../io/index.ts';
 import type { FileSystem, FolderLock } from '../../io/index.ts';
-import { ReadOnlyException, replaceFile } from '../../io/index.ts';
+import { ReadOnlyException, keepOwnerOfFile, replaceFile } from '../../io/index.ts';
 import { type DataLayout, OWNER_FOLDER } from './layout.ts';
 import { type Edit, type ManifestReader, put } from './state.ts';
 
@@ -166,6 +166,8 @@ export class FolderClaim {
 
   async #lock(shared: Shared): Promise<void> {
     const folder = `${shared.target}/${OWNER_FOLDER}`;
+    // Not the store's owner, who could point the link at any folder.
+    keepOwnerOfFile(this.#fs, shared.target, '.');
     try {
       await this.#fs.ensureFolder(folder);
       this.#locks.push(await this.#fs.lockFolder(folder, { address: null }));

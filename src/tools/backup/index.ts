@@ -35,7 +35,6 @@ export { planRestore } from './restore/dry_run.ts';
 export { keepLog } from './create/log_keeping.ts';
 export type { LogKeeping, SegmentSum } from './create/log_keeping.ts';
 export { BackupSchedule } from './schedule/schedule.ts';
-export { BACKUP_WARNING } from './schedule/job.ts';
 export { warnAtFirstWrite, warnOfNoSchedule } from './schedule/target.ts';
 export { hasHadSchedule, loadSchedule, saveSchedule } from './schedule/settings.ts';
 export type { ScheduleSettings } from './schedule/settings.ts';

@@ -20,6 +20,7 @@ import {
   CorruptionException,
   DiskFullException,
   isUnreadable,
+  keepStoreOwner,
   quickly,
   realEnv,
 } from '../../../io/index.ts';
@@ -108,6 +109,7 @@ async function lockAndOpen(
   // Resolved once, so that a later chdir cannot move the store.
   const folder = env.fs.absolute?.(dir) ?? dir;
   await refuseStoreInBucket(env.fs, dir);
+  keepStoreOwner(env.fs, folder);
   await prepareFolder(env, folder, settings.mustExist);
   const lock = await env.fs.lockFolder(folder, { ...caller.note, address: settings.address });
   let claim: FolderClaim | null = null;

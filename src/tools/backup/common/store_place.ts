@@ -1,11 +1,12 @@
 /**
  * Builds a new store beside its destination and renames it there when it is whole. A destination
- * that cannot be replaced (a mount point, a locked folder, one in a read-only parent) has the store
- * built inside and moved up, the manifest last.
+ * that exists must keep its owner and mode, and may be a mount point, so there the store is built
+ * inside and moved up, the manifest last.
  */
 import {
   FolderLockedException,
   IoException,
+  keepStoreOwner,
   listIfFolder,
   parentOf,
   removeIfEmpty,
@@ -24,7 +25,15 @@ import { newFoldersOf } from './new_folders.ts';
 
 /** An empty file that says that the store's entries in the folder above were moved from this one. */
 const MOVING_MARKER = '.cellar-moving';
-/** A fresh file system has it. */
+const SYSTEM_ENTRIES: ReadonlySet<string> = new Set([
+  'lost+found',
+  '.DS_Store',
+  'Thumbs.db',
+  'desktop.ini',
+]);
+
+/** Returns whether a fresh file system or a file manager puts this entry into an empty folder. */
+export const isSystemEntry = (name: string): boolean => SYSTEM_ENTRIES.has(name);
 export const LOST_AND_FOUND = 'lost+found';
 
 /** Returns whether `dir` is absent, or a folder with nothing but an unfinished store. */
@@ -32,7 +41,7 @@ export async function isVacant({ fs }: Env, dir: string): Promise<boolean> {
   const stat = await fs.stat(dir);
   if (stat === null) return true;
   if (!stat.isDirectory) return false;
-  return (await fs.list(dir)).every((name) => name === BUILDING || name === LOST_AND_FOUND);
+  return (await fs.list(dir)).every((name) => name === BUILDING || isSystemEntry(name));
 }
 
 /** As `isVacant`, after it has taken back an interrupted move. Throws FolderLockedException. */
@@ -80,19 +89,20 @@ export async function buildAside<T>(
   const dir = isThere ? await fs.realPath(place) : place.replace(/(?:[/\\]\.?)+$/, '');
   const [beside, inside] = [`${dir}${BUILDING}`, `${dir}/${BUILDING}`];
   for (const left of [beside, inside]) await removeAbandoned(env, left);
-  const building = !isThere || (await isReplaceable(env, dir)) ? beside : inside;
+  const building = isThere ? inside : beside;
+  keepStoreOwner(fs, dir);
   const removeParents = await newFoldersOf(env, parentOf(dir));
   try {
     return await buildMarked(env, building, build, async (move) => {
       if (!(await isVacant(env, dir))) throw new IoException(`${dir} is no longer empty`, dir);
-      if (building === inside) return withLock(env, dir, () => moveUp(env, building, dir, move));
+      if (isThere) return withLock(env, dir, () => moveUp(env, building, dir, move));
       await removeIfEmpty(fs, dir);
       await move(building, dir);
       await fs.syncFolder(parentOf(dir));
       await fs.remove(`${dir}/${BUILDING_MARKER}`);
     });
   } catch (error) {
-    await (isThere ? fs.ensureFolder(dir) : removeParents());
+    await removeParents();
     throw error;
   }
 }
@@ -169,20 +179,6 @@ async function removeMarked({ fs }: Env, building: string): Promise<void> {
   }
   await fs.syncFolder(building);
   await fs.remove(building);
-}
-
-/** Tries a move out of `dir`: device numbers do not reveal a bind mount. */
-async function isReplaceable({ fs }: Env, dir: string): Promise<boolean> {
-  if ((await fs.list(dir)).includes(LOST_AND_FOUND)) return false;
-  await fs.ensureFolder(`${dir}/${BUILDING}`);
-  try {
-    await fs.rename(`${dir}/${BUILDING}`, `${dir}${BUILDING}`);
-    await fs.syncFolder(parentOf(dir));
-    return true;
-  } catch (error) {
-    if (error instanceof IoException) return false;
-    throw error;
-  }
 }
 
 async function moveUp({ fs }: Env, building: string, dir: string, move: Move): Promise<void> {

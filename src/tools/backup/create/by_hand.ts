@@ -1,12 +1,16 @@
 /** Takes a backup that a program or an operator has asked for. */
-import type { RegionServer } from '../../../core/engine/index.ts';
-import { overriding } from '../../../io/index.ts';
+import { type RegionServer, warnOwner } from '../../../core/engine/index.ts';
+import { isBucketUrl, overriding } from '../../../io/index.ts';
+import { hasStore } from '../../../storage/manifest/index.ts';
 import type { Backup } from '../chain/format.ts';
+import { BACKUP_WARNING, namingWriter } from '../common/errors.ts';
 import { absoluteDest, resolveDest } from '../storage/index.ts';
 import { endsChain, takeBackup } from './create_backup.ts';
 import { expecting, readKey } from './destination.ts';
 import { findKnownKeys } from './known_folders.ts';
 import type { BackupOptions } from './take.ts';
+
+type TakenBackup = Backup & { readonly whyFull?: string };
 
 /**
  * Takes a backup into `dest/<id>` and returns its manifest, with the reason if it is a full one in
@@ -18,7 +22,21 @@ export async function createBackup(
   engine: RegionServer,
   dest: string,
   options: BackupOptions = {},
-): Promise<Backup & { readonly whyFull?: string }> {
+): Promise<TakenBackup> {
+  const { env, logger } = engine;
+  const backup = await namingWriter(env, () => takeInTurn(engine, dest, options));
+  if (!isBucketUrl(dest) && (await hasStore(env.fs, dest).catch(() => false))) {
+    const warning = `${dest} is the data folder of another store, and backups into it fail while that store is open: back up to a folder of its own`;
+    warnOwner(logger, BACKUP_WARNING, warning);
+  }
+  return backup;
+}
+
+async function takeInTurn(
+  engine: RegionServer,
+  dest: string,
+  options: BackupOptions,
+): Promise<TakenBackup> {
   const { env, backupTurns } = engine;
   const { incremental = false, isStopped } = options;
   const known = await findKnownKeys(engine, absoluteDest(env.fs, dest));

@@ -3,7 +3,7 @@
  * other processes that start at the same time.
  */
 import { type Logger, warnOwner } from '../../../core/engine/index.ts';
-import { IoException, listIfFolder, parentOf } from '../../../io/index.ts';
+import { IoException, keepStoreOwner, listIfFolder, parentOf } from '../../../io/index.ts';
 import type { Env, LockNote } from '../../../io/index.ts';
 import {
   BACKUP_ID,
@@ -13,8 +13,7 @@ import {
   refuseManagedPlace,
 } from '../../../storage/manifest/index.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
-import { BackupException } from '../common/errors.ts';
-import { BACKUP_WARNING } from '../schedule/job.ts';
+import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
 import { refuseUrlAsPath, storageOf } from '../storage/index.ts';
 import { Lease, canLease } from '../schedule/lease.ts';
 import type { ScheduleSettings } from '../schedule/settings.ts';
@@ -49,6 +48,7 @@ export async function restoreIfMissing(
 ): Promise<DisklessStart | null> {
   const dest = settings.to;
   if (await hasStore(env.fs, dir)) return null;
+  keepStoreOwner(env.fs, dir);
   // A target that cannot be listed fails the start before anything is written.
   await hasBackups(env, dest);
   await storageOf(env, dest).checkPlace(dir);

@@ -12,7 +12,7 @@ import { buildInside } from '../common/store_place.ts';
 import { recordOf } from '../create/classify.ts';
 import { locationOf } from '../create/own_backups.ts';
 import { readingBackups } from '../manage/readers.ts';
-import { BACKUP_WARNING } from '../schedule/job.ts';
+import { BACKUP_WARNING } from '../common/errors.ts';
 import type { Lease } from '../schedule/lease.ts';
 import { chooseForRestore } from './choose.ts';
 import { tablesAsOf } from './forgotten.ts';

@@ -3,6 +3,7 @@ import { asAutomatic, warnOwner } from '../../../core/engine/index.ts';
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { overriding, toError } from '../../../io/index.ts';
 import type { TargetAccess } from './target_io.ts';
+import { BACKUP_WARNING } from '../common/errors.ts';
 
 /** The context of one run. */
 export interface JobContext {
@@ -10,8 +11,6 @@ export interface JobContext {
   readonly engine: RegionServer;
   readonly isStopped: () => boolean;
 }
-
-export const BACKUP_WARNING = 'CellarBackupWarning';
 
 /** Returns the engine for a scheduled backup, which must not commit a wrong clock. */
 export function forAutomaticBackup(engine: RegionServer): RegionServer {

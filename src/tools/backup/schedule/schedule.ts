@@ -14,7 +14,7 @@ import {
 } from '../../../io/index.ts';
 import type { Timer } from '../../../io/index.ts';
 import type { BackupStatus } from '../../../base/model/index.ts';
-import { BackupException } from '../common/errors.ts';
+import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
 import { describeSpared, retainByExpiry } from '../manage/expiry.ts';
 import type { Expiry } from '../manage/expiry.ts';
 import { planPrune, prunedIds } from '../manage/prune_plan.ts';
@@ -22,7 +22,7 @@ import { deleteRetired } from '../manage/removal.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { Checker } from './checker.ts';
 import { Closing, settle } from './closing.ts';
-import { BACKUP_WARNING, Job } from './job.ts';
+import { Job } from './job.ts';
 import type { JobContext } from './job.ts';
 import { Lag } from './lag.ts';
 import { Lineage, describeBehind } from './lineage.ts';

@@ -12,7 +12,7 @@ import { hasStore, settingsUnder } from '../../../storage/manifest/index.ts';
 import type { BackupRecord, Manifest } from '../../../storage/manifest/index.ts';
 import { IllegalArgumentException } from '../../../base/model/index.ts';
 import { Work } from '../../work/index.ts';
-import { BACKUP_WARNING } from './job.ts';
+import { BACKUP_WARNING } from '../common/errors.ts';
 import { expectKeys, storageOf } from '../storage/index.ts';
 import { claimKey, newKey, readKey } from '../create/destination.ts';
 import { findInheritedKey } from '../create/known_folders.ts';

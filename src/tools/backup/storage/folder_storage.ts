@@ -3,7 +3,9 @@ import {
   CrossDeviceException,
   FileNotFoundException,
   IoException,
+  keepOwnerOfFile,
   parentOf,
+  shareStoreOwner,
 } from '../../../io/index.ts';
 import type { ChunkReader, Env, Sink, Versioned } from '../../../io/index.ts';
 import {
@@ -55,6 +57,7 @@ export class FolderStorage implements BackupStorage {
   constructor(env: Env, dir: string) {
     this.#env = env;
     this.folder = dir;
+    keepOwnerOfFile(env.fs, dir, BACKUPS_KEY_FILE);
   }
 
   async list(): Promise<string[] | null> {
@@ -125,6 +128,7 @@ export class FolderStorage implements BackupStorage {
       );
     }
     await refuseManagedPlace(fs, dest, 'back up to');
+    shareStoreOwner(fs, dest, storeDir);
   }
 
   async prepare(): Promise<() => Promise<void>> {

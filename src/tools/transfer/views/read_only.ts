@@ -12,7 +12,12 @@ import {
   viewEnv,
 } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
-import { DataLayout, STORE_ENTRIES, refuseBucket } from '../../../storage/manifest/index.ts';
+import {
+  DataLayout,
+  STORE_ENTRIES,
+  hasStore,
+  refuseBucket,
+} from '../../../storage/manifest/index.ts';
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import { BACKUP_MANIFEST } from '../../backup/chain/format.ts';
 import { holdsBackups } from '../../backup/chain/chains.ts';
@@ -142,6 +147,8 @@ async function backupAt(
       ? { dest: '.', id: dir }
       : { dest: dir.slice(0, at) || '/', id: dir.slice(at + 1) };
   }
+  // A data folder that has been given another store's backups still stands for its own rows.
+  if (id === null && (await hasStore(env.fs, dir))) return null;
   return (await holdsBackups(env, dir)) ? { dest: dir, id } : null;
 }
 

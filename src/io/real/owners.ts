@@ -1,0 +1,188 @@
+/**
+ * The owner and mode of new files. What root creates in a store or in its backups goes to the
+ * store's owner, whose program could otherwise no longer write there.
+ *
+ * That owner can replace any part of a path by a link at any time. So an entry is given away through
+ * its descriptor, and only if it is new, and its folder is the owner's or is reached without a link.
+ */
+import { closeSync, constants, existsSync, fchownSync, fstatSync, lstatSync } from 'node:fs';
+import { openSync, readdirSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
+import type { Stats } from 'node:fs';
+import * as path from 'node:path';
+import type { FileSystem } from '../env.ts';
+import { realPathSync } from './real_path.ts';
+
+const GROUP_WRITE = 0o020;
+const SHARED_WRITE = 0o022;
+const SET_GROUP_ID = 0o2000;
+const LINKS_MAX = 40;
+
+/** For each folder whose new entries are given away: the path of a file or folder of their owner. */
+export type Witnesses = ReadonlyMap<string, string>;
+
+type Heir = Pick<Stats, 'uid' | 'gid'>;
+
+/** Only a real disk has links, and owners. */
+type Disk = Pick<FileSystem, 'hasSymbolicLinks'>;
+
+/** Empty unless this is root. */
+const witnesses = new Map<string, string>();
+
+const isRoot = (): boolean => process.geteuid?.() === 0;
+
+/** Some disks have no owners, and a runtime's permissions may hide a path. Root then keeps it. */
+function orNull<T>(work: () => T): T | null {
+  try {
+    return work();
+  } catch {
+    return null;
+  }
+}
+
+function statUnlessRoots(entry: string): Stats | null {
+  const stat = orNull(() => statSync(entry, { throwIfNoEntry: false }));
+  return stat && stat.uid !== 0 ? stat : null;
+}
+
+/**
+ * From now on, what root creates in the data folder `dir` belongs to the folder's owner. If that is
+ * root, as for a volume that a group may write, it belongs to the owner of the store's manifest.
+ */
+export function keepStoreOwner(fs: Disk, dir: string): void {
+  if (!isRoot() || fs.hasSymbolicLinks !== true) return;
+  const folder = path.resolve(dir);
+  const witness = [folder, `${folder}/manifest`].find(statUnlessRoots);
+  if (witness === undefined) witnesses.delete(folder);
+  else witnesses.set(folder, witness);
+}
+
+/** Lets the rule of a folder also hold under its real path, by which its lock names it. */
+export function keepOwnerAtRealPath(folder: string, real: string): void {
+  const witness = witnesses.get(path.resolve(folder));
+  if (witness === undefined) return;
+  const isTrusted = (): boolean =>
+    followRootsLinks(path.resolve(folder)) === real ||
+    lstatSync(real).uid === statSync(witness).uid;
+  if (orNull(isTrusted)) witnesses.set(real, witness);
+}
+
+/** As `keepStoreOwner`, for a folder outside the store in `storeDir`, which need not exist yet. */
+export function shareStoreOwner(fs: Disk, folder: string, storeDir: string): void {
+  if (!isRoot() || fs.hasSymbolicLinks !== true) return;
+  const store = path.resolve(storeDir);
+  witnesses.set(path.resolve(folder), witnesses.get(store) ?? store);
+}
+
+/** As `shareStoreOwner`, for the owner of `folder/name`. A store that is known takes precedence. */
+export function keepOwnerOfFile(fs: Disk, folder: string, name: string): void {
+  if (!isRoot() || fs.hasSymbolicLinks !== true || witnesses.has(path.resolve(folder))) return;
+  witnesses.set(path.resolve(folder), path.resolve(folder, name));
+}
+
+/** Returns the folders of this thread, for a worker's `setWitnesses`. */
+export const currentWitnesses = (): Witnesses => witnesses;
+
+export function setWitnesses(given: Witnesses = new Map()): void {
+  witnesses.clear();
+  for (const [folder, witness] of given) witnesses.set(folder, witness);
+}
+
+/** Returns the user and group to whom a new entry at this path goes, or null if it stays. */
+export function heirOf(entry: string): Heir | null {
+  if (witnesses.size === 0 || !isRoot()) return null;
+  let folder = path.dirname(path.resolve(entry));
+  for (; !witnesses.has(folder); folder = path.dirname(folder)) {
+    if (folder === path.dirname(folder)) return null;
+  }
+  const witness = witnesses.get(folder)!;
+  const heir = statUnlessRoots(witness);
+  if (heir === null || witness === folder) return heir;
+  // Backups in a folder that only root may write stay out of the program's reach.
+  const stat = orNull(() => statSync(folder));
+  return stat !== null && (stat.uid === heir.uid || (stat.mode & SHARED_WRITE) !== 0) ? heir : null;
+}
+
+/**
+ * Gives a file that the caller has just created to its heir, if any. `fd` is from an exclusive open;
+ * without it the file is opened here.
+ */
+export function giveFile(file: string, fd?: number): void {
+  const heir = heirOf(file);
+  if (heir !== null) orNull(() => give(file, heir, fd));
+}
+
+/**
+ * Gives an empty folder of root's to its heir, if any. `isNew`: the caller has just created it, so
+ * it also goes if it is a folder of backups, or a parent of one.
+ */
+export function giveFolder(folder: string, isNew: boolean): void {
+  if (witnesses.size === 0 || !isRoot()) return;
+  const prefix = `${path.resolve(folder)}/`;
+  const below = isNew
+    ? [...witnesses].findLast(([one]) => `${one}/`.startsWith(prefix))
+    : undefined;
+  const heir = (below && statUnlessRoots(below[1])) ?? heirOf(folder);
+  if (heir !== null) orNull(() => give(folder, heir));
+}
+
+function give(entry: string, heir: Heir, given?: number): void {
+  const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK } = constants;
+  const folder = path.dirname(path.resolve(entry));
+  const opened = [openSync(folder, O_RDONLY | O_DIRECTORY)];
+  try {
+    const parent = fstatSync(opened[0]!);
+    // Linux resolves this path to the open folder itself, whatever is renamed meanwhile.
+    const pin = `/proc/self/fd/${opened[0]}`;
+    const pinned = existsSync(pin) ? pin : realPathSync(folder);
+    if (parent.uid !== heir.uid) {
+      if ((pinned === pin ? readlinkSync(pin) : pinned) !== followRootsLinks(folder)) return;
+    }
+    const name = `${pinned}/${path.basename(entry)}`;
+    if (given === undefined) opened.push(openSync(name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
+    const fd = given ?? opened[1]!;
+    const [own, named] = [fstatSync(fd), lstatSync(name)];
+    if (own.ino !== named.ino || own.dev !== named.dev) return;
+    const isNew = named.isDirectory()
+      ? own.uid === 0 && readdirSync(pinned === pin ? `/proc/self/fd/${fd}` : name).length === 0
+      : named.isFile() && named.nlink === 1;
+    if (isNew) fchownSync(fd, heir.uid, (parent.mode & SET_GROUP_ID) === 0 ? heir.gid : parent.gid);
+  } finally {
+    for (const fd of opened) closeSync(fd);
+  }
+}
+
+/** Resolves only the links that nobody but root can have made, such as /var on macOS. */
+function followRootsLinks(entry: string, linksLeft: number = LINKS_MAX): string {
+  if (entry === path.dirname(entry)) return entry;
+  const folder = followRootsLinks(path.dirname(entry), linksLeft);
+  const place = path.join(folder, path.basename(entry));
+  const [parent, own] = [lstatSync(folder), lstatSync(place)];
+  const isRoots = parent.uid === 0 && own.uid === 0 && parent.isDirectory();
+  if (!isRoots || !own.isSymbolicLink() || linksLeft === 0) return place;
+  return followRootsLinks(path.resolve(folder, readlinkSync(place)), linksLeft - 1);
+}
+
+/** Returns whether root's hard link would put a file of another user among those of a heir. */
+export function isForeignLink(from: string, to: string): boolean {
+  const heir = heirOf(to);
+  if (heir === null || heirOf(from)?.uid === heir.uid) return false;
+  return (orNull(() => statSync(from).uid) ?? heir.uid) !== heir.uid;
+}
+
+/** Returns the mode of a new file in this folder, from which the system takes the umask. */
+export const fileModeIn = (folder: Stats | undefined): number =>
+  0o644 | ((folder?.mode ?? 0) & GROUP_WRITE);
+
+/**
+ * Creates a small file with the mode and owner of its place. Throws the system's errors, EEXIST also
+ * for a link.
+ */
+export function writeNewFileSync(file: string, text: string): void {
+  const fd = openSync(file, 'wx', fileModeIn(statSync(path.dirname(file))));
+  try {
+    giveFile(file, fd);
+    writeFileSync(fd, text);
+  } finally {
+    closeSync(fd);
+  }
+}
