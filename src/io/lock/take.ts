@@ -20,7 +20,7 @@ import { performance } from 'node:perf_hooks';
 import type { FolderLock, LockHolder, LockNote } from '../env.ts';
 import { FolderLockedException, HeldInRoleException, IoException } from '../errors.ts';
 import { isDiskFull, systemCode } from '../real/errors.ts';
-import { giveFile, keepOwnerAtRealPath, writeNewFileSync } from '../real/owners.ts';
+import { giveFile, keepOwnerForLock, writeNewFileSync } from '../real/owners.ts';
 import { realPath, realPathSync } from '../real/real_path.ts';
 import { renameWithRetries } from '../real/rename.ts';
 import { pause } from '../real/timers.ts';
@@ -70,7 +70,7 @@ export async function lockRealFolder(
   watchMs: number = WATCH_MS,
 ): Promise<HeldLock> {
   const folder = realPathSync(folderPath);
-  keepOwnerAtRealPath(folderPath, folder);
+  keepOwnerForLock(folderPath, folder);
   const kernel = await waitForKernelLock(folder);
   if (kernel === null) throw lockedBy(folder, (await readChain(folder))?.record ?? null);
   const { role, onBeat } = note;

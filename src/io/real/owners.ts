@@ -56,8 +56,11 @@ export function keepStoreOwner(fs: Disk, dir: string): void {
   else witnesses.set(folder, witness);
 }
 
-/** Lets the rule of a folder also hold under its real path, by which its lock names it. */
-export function keepOwnerAtRealPath(folder: string, real: string): void {
+/** Precedes the lock of a folder, which may be a store's, and which is written at the real path. */
+export function keepOwnerForLock(folder: string, real: string): void {
+  if (!isRoot()) return;
+  if (orNull(() => existsSync(`${real}/manifest/CURRENT`)))
+    keepStoreOwner({ hasSymbolicLinks: true }, folder);
   const witness = witnesses.get(path.resolve(folder));
   if (witness === undefined) return;
   const isTrusted = (): boolean =>
