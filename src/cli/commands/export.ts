@@ -9,16 +9,19 @@ import type {
   ImportedTable,
   ImportOptions,
 } from '../../tools/transfer/index.ts';
-import { parseTime } from '../../base/model/index.ts';
+import { parseTime, readSavedTypes } from '../../base/model/index.ts';
+import { requestExport } from '../../base/model/export_request.ts';
 import { realEnv } from '../../io/index.ts';
 import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
-import type { TargetOptions } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseColumn, parseCount, parseVersions } from '../options/arguments.ts';
-import { UsageError } from '../runtime/context.ts';
+import { readBounds } from '../targets/export_bounds.ts';
+import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
-import type { Printer } from '../runtime/output.ts';
-import { indexLines } from '../targets/table_types.ts';
+import { escapeControls, type Printer } from '../runtime/output.ts';
+import { describe, indexLines, unbuiltWarnings } from '../targets/table_types.ts';
+import type { Task } from '../../tools/tasks/index.ts';
 import { runOrAsk } from '../targets/task.ts';
 
 const EXPORT_HELP = `
@@ -26,6 +29,8 @@ All tables are exported as of one TSO: that of the start, or --as-of. sequencefi
 its Import reads (one folder a table, OUT/<namespace>/<table>); hfile is a folder for a bulk load; jsonl and csv
 hold a cell a line. OUT/_cellar.json has counts and checksums: cellar verify OUT checks them.
 On Apache HBase the limit is a timestamp: --end-time, by default the start of the export.
+With a disabled table, --all exports the others and exits with 1.
+  cellar export --all /exports/shop --incremental-or-full
   cellar export people orders /backup/monday
   cellar export people orders /backup/tuesday --since /backup/monday
   cellar export people /tmp/people --format jsonl --versions ALL --raw`;
@@ -33,8 +38,10 @@ On Apache HBase the limit is a timestamp: --end-time, by default the start of th
 const IMPORT_HELP = `
 Reads what cellar export or HBase's Export wrote. A folder that names no tables (HBase's) needs one: --table.
 DIR may also be a table's folder of HBase, or the target of ExportSnapshot.
+Of a folder that export --incremental-or-full has filled, the newest chain is imported.
 Give several exports with the oldest first: a gap or a wrong order is refused.
 An interrupted import resumes when it is run again; with an hbase+… URL it starts from the beginning.
+  cellar import /exports/shop --create
   cellar import /backup/monday /backup/tuesday --create
   cellar import /tmp/from-hbase --table people --rename-family old=new`;
 
@@ -42,6 +49,7 @@ interface ExportFlags extends TargetOptions {
   readonly all?: boolean;
   readonly format: ExportFormat;
   readonly versions?: number;
+  readonly incrementalOrFull?: boolean;
   readonly since?: string;
   readonly startTime?: bigint;
   readonly endTime?: bigint;
@@ -120,6 +128,12 @@ export function addExportCommands(program: Command, context: CliContext): void {
       'maximum versions of each column, or ALL; default 1, with --raw ALL',
       parseVersions,
     )
+    .addOption(
+      new Option(
+        '--incremental-or-full',
+        'add the next export to OUT: the changes since its last one, or else a full export',
+      ).conflicts(['since', 'startTime', 'versions', 'asOf', 'skipDamaged']),
+    )
     .option('--since <EARLIER>', 'only the changes since this export, with their deletes')
     .option(
       '--start-time <TIME>',
@@ -134,7 +148,7 @@ export function addExportCommands(program: Command, context: CliContext): void {
     .option('--raw', 'include delete markers and hidden cells')
     .option('--skip-damaged', 'leave out, and list, the rows that damaged files make unreadable')
     .option('--columns <COLUMN,...>', 'families or columns, fam or fam:qual')
-    .option('--prefix <BYTES>', 'rows that begin with these bytes')
+    .option('--prefix <BYTES>', 'rows that begin with these bytes, or with these parts of a key')
     .option('--start <ROW>', 'first row')
     .option('--stop <ROW>', 'row to stop before')
     .option('--filter <TEXT>', "a filter in HBase's filter language")
@@ -144,37 +158,56 @@ export function addExportCommands(program: Command, context: CliContext): void {
       'none or gz; for hfile and sequencefile also snappy, lz4, zstd; for sequencefile also deflate',
     )
     .addHelpText('after', EXPORT_HELP)
-    .action(async (words: string[], _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<ExportFlags>();
-      const out = words.at(-1)!;
-      const tables = words.slice(0, -1);
-      if (flags.all === true && tables.length > 0) throw new UsageError('--all takes OUT only');
-      if (flags.all !== true && tables.length === 0) {
-        throw new UsageError('name tables and OUT, or --all and OUT');
-      }
-      const options = exportOptions(flags);
-      const names = flags.all === true ? null : tables;
-      const task = { task: 'export', tables: names, out, options } as const;
-      const manifest = await runOrAsk(context, flags, task, 'exporting');
-      if (manifest === null) return;
-      const printer = context.printer(flags);
-      printExport(manifest, out, printer);
-      await printer.flush();
-      for (const text of manifest.warnings ?? []) {
-        await context.io.stderr.write(`warning: ${text}\n`);
-      }
-    });
+    .action((words: string[], _: unknown, command: Command) =>
+      runExport(context, command.optsWithGlobals<ExportFlags>(), words.slice(0, -1), words.at(-1)!),
+    );
   addImport(program, context);
+}
+
+async function runExport(
+  context: CliContext,
+  flags: ExportFlags,
+  named: readonly string[],
+  out: string,
+): Promise<void> {
+  if (flags.all === true && named.length > 0) throw new UsageError('--all takes OUT only');
+  if (flags.all !== true && named.length === 0) {
+    throw new UsageError('name tables and OUT, or --all and OUT');
+  }
+  const tables = flags.all === true ? null : named;
+  let isOutTable = false;
+  const manifest = await requestExport(out, exportOptions(flags), (options) => {
+    const taskOn = async (target: Target): Promise<Task<'export'>> => {
+      const mayBeTable = tables !== null && !tables.includes(out) && !/[/\\]/.test(out);
+      isOutTable = mayBeTable && (await describe(target, out).catch(() => null)) !== null;
+      const bounds = await readBounds(context, target, tables, flags);
+      return { task: 'export', tables, out, options: { ...options, ...bounds } };
+    };
+    return runOrAsk(context, flags, taskOn, 'exporting');
+  });
+  if (manifest === null) return;
+  const printer = context.printer(flags);
+  printExport(manifest, manifest.dir ?? out, printer);
+  await printer.flush();
+  const slip = `table ${out} was not exported, because the last argument is the folder: add OUT, or write ./${out}`;
+  await warn(context, [...(isOutTable ? [slip] : []), ...(manifest.warnings ?? [])]);
+  if (manifest.disabled !== undefined) context.exitStatus = EXIT_FAILED;
+  const declared = manifest.tables.find(({ schema }) => readSavedTypes(schema).isDeclared);
+  // Cron would mail the hint each night.
+  if (flags.format === 'csv' && declared !== undefined && context.io.progressStream !== null) {
+    await context.io.stderr.write(
+      `hint: this CSV has a cell on each line; for records, use cellar scan ${declared.name} --format csv --typed\n`,
+    );
+  }
+}
+
+async function warn({ io }: CliContext, warnings: readonly string[]): Promise<void> {
+  for (const text of new Set(warnings)) await io.stderr.write(`warning: ${escapeControls(text)}\n`);
 }
 
 function exportOptions(flags: ExportFlags): ExportOptions {
   const { versions, since, startTime, endTime, asOf, compress, bandwidth } = flags;
-  const bytes = (text: string | undefined): Uint8Array | undefined =>
-    text === undefined ? undefined : fromStringBinary(text);
-  const prefix = bytes(flags.prefix);
-  const start = bytes(flags.start);
-  const stop = bytes(flags.stop);
-  const filter = bytes(flags.filter);
+  const { prefix, start, stop, filter } = flags;
   if (prefix !== undefined && (start !== undefined || stop !== undefined)) {
     throw new UsageError('--prefix and --start or --stop exclude each other');
   }
@@ -183,15 +216,14 @@ function exportOptions(flags: ExportFlags): ExportOptions {
     raw: flags.raw === true,
     skipDamaged: flags.skipDamaged === true,
     parallel: flags.parallel,
+    ...(flags.all === true && { skipDisabled: true }),
+    ...(flags.incrementalOrFull === true && { incremental: 'or-full' }),
     ...(versions === undefined ? {} : { versions }),
     ...(since === undefined ? {} : { since }),
     ...(startTime === undefined ? {} : { startTime }),
     ...(endTime === undefined ? {} : { endTime }),
     ...(flags.columns === undefined ? {} : { columns: flags.columns.split(',').map(parseColumn) }),
-    ...(prefix === undefined ? {} : { prefix }),
-    ...(start === undefined ? {} : { start }),
-    ...(stop === undefined ? {} : { stop }),
-    ...(filter === undefined ? {} : { filter }),
+    ...(filter === undefined ? {} : { filter: fromStringBinary(filter) }),
     ...(asOf === undefined ? {} : { asOf }),
     ...(compress === undefined ? {} : { compress }),
     ...(bandwidth === undefined ? {} : { bytesPerSecondMax: bandwidth }),
@@ -199,7 +231,7 @@ function exportOptions(flags: ExportFlags): ExportOptions {
 }
 
 function printExport(manifest: ExportManifest, out: string, printer: Printer): void {
-  const { tables, tso, time, notes, warnings, exportFormat } = manifest;
+  const { tables, tso, time, notes, warnings, exportFormat, disabled, whyFull } = manifest;
   // Apache HBase has no TSOs: the export's time range is its moment.
   const isTimed = tso === '0';
   const { startTime, endTime } = manifest.options as Readonly<Record<string, string | undefined>>;
@@ -226,6 +258,8 @@ function printExport(manifest: ExportManifest, out: string, printer: Printer): v
         files: files.length,
         bytes: bytes(files),
       })),
+      ...(disabled && { disabled }),
+      ...(whyFull !== undefined && { whyFull }),
       notes,
       ...(warnings && { warnings }),
     },
@@ -235,6 +269,7 @@ function printExport(manifest: ExportManifest, out: string, printer: Printer): v
           `${name}: ${rows} row(s), ${cells} cell(s), ${deletes} marker(s), ${files.length} file(s), ${bytes(files)} bytes`,
       ),
       `Exported ${tables.length} table(s) ${moment} to ${out}`,
+      ...(whyFull === undefined ? [] : [`It is a full export and begins a chain: ${whyFull}`]),
       ...(range === null ? [] : [`range: from ${timeText(startMs)} to ${timeText(endMs)}`]),
       ...notes.map((note) => `note: ${note}`),
     ],
@@ -281,6 +316,11 @@ function addImport(program: Command, context: CliContext): void {
       const printer = context.printer(flags);
       for (const table of done ?? []) printImport(table, printer);
       await printer.flush();
+      const warnings = (done ?? []).flatMap((one) => [
+        ...unbuiltWarnings(one.table, one.unbuiltIndexes),
+        ...(one.warnings ?? []),
+      ]);
+      await warn(context, warnings);
     });
 }
 
@@ -308,7 +348,6 @@ function printImport(done: ImportedTable, printer: Printer): void {
   ].filter((text) => text !== '');
   printer.either({ ...done }, [
     `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
-    ...indexLines(table, done),
-    ...(done.warnings ?? []).map((text) => `warning: ${text}`),
+    ...indexLines(table, { builtIndexes: done.builtIndexes ?? [] }),
   ]);
 }

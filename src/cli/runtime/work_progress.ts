@@ -1,4 +1,4 @@
-/** Progress of long work on standard error: a bar with rate and time left on a terminal, a plain line now and then elsewhere. */
+/** Progress of long work on standard error: a bar with rate and time left, or plain lines. */
 import { SingleBar } from 'cli-progress';
 import { Mutex } from '../../io/index.ts';
 import type { Clock } from '../../io/index.ts';
@@ -30,9 +30,13 @@ export function quietProgress(context: CliContext): WorkProgress {
   return interruptible(context, null, () => undefined);
 }
 
-/** `verb` begins the lines: `exporting`. */
+/**
+ * `verb` begins the lines: `exporting`. Without a terminal there are lines only with --json, because
+ * cron mails whatever a job prints.
+ */
 export function workProgress(context: CliContext, verb: string): WorkProgress {
   const { env, stderr, progressStream } = context.io;
+  if (progressStream === null && !context.isJson) return quietProgress(context);
   const beganMs = env.clock.monotonicMs();
   const display = progressDisplay(env.clock, stderr, progressStream, {
     format: `${verb} {what} {bar} {figures} | {rate} MiB/s | {eta_formatted} left`,

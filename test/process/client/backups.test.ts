@@ -20,6 +20,9 @@ test('backups and settings', async () => {
   await db.backups.export(['t'], at('export'), { onProgress: ({ what }) => seen.push(what) });
   expect(seen.join()).toContain('t');
   await db.backups.import(at('export'), { create: true, rename: { t: 'imported' } });
+  const night = () => db.backups.export(['t'], at('nightly'), { incremental: 'or-full' });
+  expect((await night()).whyFull).toMatch(/has no export yet/);
+  expect((await night()).dir).toMatch(/nightly.0001-000002-/);
   await db.backups.create(at('backups'));
   await db.backups.restore(at('backups'), { tables: ['t'], rename: { t: 'restored' } });
   expect((await db.backups.fork(at('fork'))).tables).toEqual(

@@ -199,10 +199,11 @@ export class Compaction {
     const change = { place, output, flush: null, inputs: chosen, isSynced: true, flags, level };
     const named = { kind: 'compact', ...names } as const;
     const control = this.#isAutomatic ? asAutomatic(named) : named;
-    const edits = (): Edit[] =>
-      table.holdsEntries(family.settings.name)
-        ? []
-        : [raisePurgedTso(this.#deps.manifest, table, findPurgedTso(input, output))];
+    // Exports have no index entries. But without a record, the file would pass for one of 0.6.0.
+    const isIndex = table.holdsEntries(family.settings.name);
+    const edits = (): Edit[] => [
+      raisePurgedTso(this.#deps.manifest, table, isIndex ? 0n : findPurgedTso(input, output)),
+    ];
     const installed = [{ ...change, historyFlags, waiver, edits }];
     return (await switchFiles(this.#deps, control, installed)) > 0;
   }

@@ -1,5 +1,5 @@
 /** Exports, imports, backups, restores and forks that a Cellar server runs for its client. */
-import { withOption } from '../../../base/model/argument_copy.ts';
+import { requestExport } from '../../../base/model/export_request.ts';
 import { requireObject } from '../../../base/model/index.ts';
 import type { TaskStep } from '../../wire/extension/index.ts';
 import type { Invoker } from './invoker.ts';
@@ -66,12 +66,12 @@ export function serverBackups(invoker: Invoker): RemoteBackups {
     runServerTask(invoker, task, given);
   const pathOf = (path: string): string => invoker.pathOf(path);
   const backups: RemoteBackups = {
-    export: (tables, out, options) =>
-      run(
-        { task: 'export', tables, out: pathOf(out) },
-        options?.since === undefined
-          ? options
-          : withOption(options, 'since', pathOf(options.since)),
+    export: (tables, out, options = {}) =>
+      requestExport(out, options, (sent) =>
+        run(
+          { task: 'export', tables, out: pathOf(out) },
+          sent?.since === undefined ? sent : ({ ...sent, since: pathOf(sent.since) } as Callbacks),
+        ),
       ),
     import: (dir, options) =>
       run(

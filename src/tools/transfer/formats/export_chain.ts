@@ -65,6 +65,8 @@ export async function readEarlierExport(env: Env, dir: string): Promise<ExportMa
 interface ChainLink {
   readonly dir: string;
   readonly manifest: ExportManifest | null;
+  /** The export has the table whole, because the one before it lacks the table. */
+  readonly isNew: boolean;
 }
 
 /**
@@ -76,10 +78,10 @@ export function checkChain(table: string, links: readonly ChainLink[]): void {
   const refuse = (why: string): never => {
     throw new IllegalArgumentException(`cannot import table ${table}: ${why}`);
   };
-  const ranges = links.map(({ dir, manifest }) =>
+  const ranges = links.map(({ dir, manifest, isNew }) =>
     manifest === null
       ? refuse(`${dir} has no manifest that gives its range; import it by itself`)
-      : { dir, tso: BigInt(manifest.tso), ...rangeOfExport(manifest) },
+      : { dir, isNew, tso: BigInt(manifest.tso), ...rangeOfExport(manifest) },
   );
   const pairs = ranges.slice(1).map((next, i) => [ranges[i]!, next] as const);
   // Exports in a wrong order have gaps too, so the order is checked first.
@@ -93,7 +95,7 @@ export function checkChain(table: string, links: readonly ChainLink[]): void {
         `${next.dir} is a full export, and lacks the deletes since ${last.dir}; begin with it`,
       );
     }
-    if (hasGap(last, next)) {
+    if (!next.isNew && hasGap(last, next)) {
       refuse(
         `${last.dir} ends at ${timeText(last.endMs)}, and ${next.dir} begins at ${timeText(next.startMs)}; an export between them is missing`,
       );

@@ -10,10 +10,12 @@
  *     options        what was asked for; the range is startTime, sinceTso, endTime (export_chain.ts)
  *     tables         name, dir, schema, rows, cells, puts, deletes, isIncremental, isNew,
  *                    files: path, sizeBytes, crc32, rows, cells
+ *     disabled       the tables that are left out because they were disabled
  *     notes          remarks for the reader
  *     warnings       what the export lacks
  *
- * Releases up to 0.6.0 ignore storeId, sinceTso, isIncremental, isNew and warnings.
+ * Releases up to 0.6.0 ignore storeId, sinceTso, isIncremental, isNew and warnings, and 0.7.0 also
+ * ignores disabled.
  */
 import type { Env } from '../../../io/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
@@ -69,10 +71,26 @@ export interface ExportManifest {
   readonly compress: string;
   readonly options: Readonly<Record<string, unknown>>;
   readonly tables: readonly ExportedTable[];
+  /** The tables that the option `skipDisabled` has left out, if any. */
+  readonly disabled?: readonly string[];
   readonly notes: readonly string[];
   /** Why a copy may differ from the tables, if there is a reason. An import repeats them. */
   readonly warnings?: readonly string[];
+  /** In the result of an export with the option `incremental`: the new export's folder. */
+  readonly dir?: string;
+  /** In such a result: why the export is a full one, if it is. */
+  readonly whyFull?: string;
 }
+
+/** Returns the names of the tables that an export has, or has left out as disabled. */
+export const tablesKnownTo = ({ tables, disabled = [] }: ExportManifest): string[] => [
+  ...tables.map(({ name }) => name),
+  ...disabled,
+];
+
+/** Returns the warning that an export records for a table in `disabled`. */
+export const disabledWarning = (table: string): string =>
+  `table ${table} is disabled, and was not exported: enable it, drop it, or name the other tables`;
 
 /** Returns the folder of `table` in an output that holds the tables `all`. */
 export function tableDir(table: string, all: readonly string[]): string {
@@ -122,11 +140,18 @@ export async function readExportManifest(env: Env, dir: string): Promise<ExportM
 }
 
 function isManifest(body: unknown): body is ExportManifest {
-  const { tables, exportFormat, notes, warnings = [] } = body as Readonly<Record<string, unknown>>;
+  const {
+    tables,
+    exportFormat,
+    notes,
+    warnings = [],
+    disabled = [],
+  } = body as Readonly<Record<string, unknown>>;
   return (
     Array.isArray(tables) &&
     Array.isArray(notes) &&
     Array.isArray(warnings) &&
+    Array.isArray(disabled) &&
     EXPORT_FORMATS.some((format) => format === exportFormat) &&
     (tables as readonly unknown[]).every(isTable)
   );

@@ -14,6 +14,7 @@ import { ExportFormatException } from '../../backup/common/errors.ts';
 import { BlockBuilder, cellsIn } from './cell_block.ts';
 import { readExportManifest } from './export_manifest.ts';
 import type { ExportFormat, ExportManifest } from './export_manifest.ts';
+import { readNewestChain, readSeries } from './export_series.ts';
 import { MessageFault, ResultReader } from './result_message.ts';
 import { readSequenceFile } from './sequence_file.ts';
 import { readTextCells } from './text_source.ts';
@@ -43,26 +44,38 @@ export interface ImportSource {
   readonly id: string;
   readonly manifest: ExportManifest | null;
   readonly tables: readonly SourceTable[];
+  /** Set for an export that was found in a series. `skipped` is its unfinished last export. */
+  readonly series?: { readonly skipped: string | null };
 }
+
+/** As `openSource`, but returns the exports of the newest chain if the folder is a series. */
+export async function openSources(env: Env, dir: string): Promise<ImportSource[]> {
+  await requireFolder(env, dir);
+  const found = await readSeries(env, dir);
+  if (found === null) return [await openSource(env, dir)];
+  const series = { skipped: found.unfinished?.dir ?? null };
+  const chain = await readNewestChain(env, found);
+  return chain.map((one) => ({ ...sourceOf(one.dir, one.manifest), series }));
+}
+
+const sourceOf = (dir: string, manifest: ExportManifest): ImportSource => ({
+  dir,
+  id: manifest.id,
+  manifest,
+  tables: manifest.tables.map((table) => ({
+    name: table.name,
+    schema: table.schema,
+    dir: `${dir}/${table.dir}`,
+    format: manifest.exportFormat,
+    files: table.files.map(({ path }) => ({ path: `${dir}/${path}` })),
+  })),
+});
 
 /** Looks at a folder. Throws FileNotFoundException, ExportFormatException, CorruptionException. */
 export async function openSource(env: Env, dir: string): Promise<ImportSource> {
   await requireFolder(env, dir);
   const manifest = await readExportManifest(env, dir);
-  if (manifest !== null) {
-    return {
-      dir,
-      id: manifest.id,
-      manifest,
-      tables: manifest.tables.map((table) => ({
-        name: table.name,
-        schema: table.schema,
-        dir: `${dir}/${table.dir}`,
-        format: manifest.exportFormat,
-        files: table.files.map(({ path }) => ({ path: `${dir}/${path}` })),
-      })),
-    };
-  }
+  if (manifest !== null) return sourceOf(dir, manifest);
   const unfinished = await describeUnfinishedExport(env.fs, dir);
   if (unfinished !== null) throw new ExportFormatException(unfinished);
   const table = await foreignTable(env, dir);

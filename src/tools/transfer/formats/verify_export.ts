@@ -5,11 +5,15 @@ import { entryFault, requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { readExportManifest } from './export_manifest.ts';
 import type { ExportManifest } from './export_manifest.ts';
+import { readNewestChain, readSeries } from './export_series.ts';
 import { readCells } from './import_source.ts';
 import { Work } from '../../work/index.ts';
 import type { Fault, VerifyOptions, VerifyReport } from '../../backup/common/verification.ts';
 
-/** Throws CorruptionException for a damaged manifest and ExportFormatException where there is none. */
+/**
+ * Verifies an export, or the newest chain of a series, whose last manifest it then returns. Throws
+ * CorruptionException for a damaged manifest and ExportFormatException where there is none.
+ */
 export async function verifyExport(
   env: Env,
   dir: string,
@@ -17,6 +21,20 @@ export async function verifyExport(
 ): Promise<VerifyReport & { readonly manifest: ExportManifest }> {
   const work = new Work(env, options);
   await requireFolder(env, dir);
+  const series = await readSeries(env, dir);
+  if (series !== null) {
+    const reports = [];
+    for (const one of await readNewestChain(env, series)) {
+      reports.push(await verifyExport(env, one.dir, options));
+    }
+    return reports.reduce((sum, { manifest, files, bytes, cells, faults }) => ({
+      manifest,
+      files: sum.files + files,
+      bytes: sum.bytes + bytes,
+      cells: sum.cells + cells,
+      faults: [...sum.faults, ...faults],
+    }));
+  }
   const manifest = await readExportManifest(env, dir);
   if (manifest === null) {
     throw new ExportFormatException(`${dir} holds no export, or one that was not finished`);

@@ -18,6 +18,7 @@ import {
   DoNotRetryIOException,
   IllegalArgumentException,
   SYSTEM_NAMESPACE,
+  TableNotEnabledException,
   canonicalTableName,
   familySettings,
   isOnHBase,
@@ -34,10 +35,13 @@ import type {
   PortableConnection,
   ScanOptions,
   TableDescription,
+  Timestamp,
 } from '../../../base/model/index.ts';
+import { withExportTimes } from '../../../base/model/export_request.ts';
 import { syncFolders } from '../../backup/common/checked_file.ts';
 import { rangeOfExport, readEarlierExport, selectionIn } from '../formats/export_chain.ts';
 import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
+import { disabledWarning, tablesKnownTo } from '../formats/export_manifest.ts';
 import type {
   ExportedFile,
   ExportedTable,
@@ -52,6 +56,8 @@ import type { ExportMoment, MomentOptions } from './export_moment.ts';
 import { planScans } from './increment.ts';
 import type { RangedScan, TableScan } from './increment.ts';
 import { keepsMarkers } from './markers.ts';
+import { checkNextOptions, exportNext } from './next_export.ts';
+import type { PlannedExport } from './next_export.ts';
 import { findSkippedRows, without } from './skip_damage.ts';
 import type { SkippedRange, SkippedRows } from './skip_damage.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
@@ -60,7 +66,21 @@ import { scanFor, sideBySide, Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
 /** The options of {@link Backups.export}. Rows and columns are selected as in a scan. */
-export interface ExportOptions extends WorkOptions, MomentOptions {
+export interface ExportOptions extends WorkOptions, Omit<MomentOptions, 'startTime' | 'endTime'> {
+  /** Exports only cells with this timestamp or a later one. A negative value counts as 0. */
+  readonly startTime?: Timestamp;
+  /**
+   * Exports only cells with an earlier timestamp. On Cellar it is never after the export's point in
+   * time. On Apache HBase it defaults to the time at which the export starts.
+   */
+  readonly endTime?: Timestamp;
+  /**
+   * Adds a raw export to the folder: the changes since its last one, or else a full export, whose
+   * `whyFull` has the reason. It excludes `since`, `startTime`, `versions`, `asOf` and `skipDamaged`.
+   */
+  readonly incremental?: 'or-full';
+  /** An export of all tables leaves out the disabled ones, and warns. By default it throws. */
+  readonly skipDisabled?: boolean;
   /**
    * The folder of an earlier export. Exports what has changed since that one ended, as `raw` does.
    * It excludes `startTime` and `versions`, and needs the earlier export's rows and columns.
@@ -86,6 +106,9 @@ export interface ExportOptions extends WorkOptions, MomentOptions {
   readonly parallel?: number;
 }
 
+/** The options after `withExportTimes`. */
+type TimedOptions = ExportOptions & MomentOptions;
+
 const VERSIONS_ALL = 0x7fffffff;
 const BATCH_ROWS = 500;
 /**
@@ -106,7 +129,8 @@ interface Plan {
 
 /**
  * Exports the tables (null: all) into `out`, which must be empty or absent, or hold an unfinished
- * export. Returns the manifest. After a failure or a stop, what it wrote is removed. Throws
+ * export; with `incremental`, into a new folder in `out`. Returns the manifest. After a failure or
+ * a stop, what it wrote is removed. Throws
  * InterruptedIOException, IllegalArgumentException, IoException and what scans throw.
  */
 export async function exportTables(
@@ -118,29 +142,60 @@ export async function exportTables(
 ): Promise<ExportManifest> {
   const work = new Work(env, given);
   if (tables?.length === 0) throw new IllegalArgumentException('name a table to export, or all');
-  const earlier = await readSince(env, given);
+  const options = withExportTimes(given) as TimedOptions;
+  if (options.incremental === undefined) {
+    const earlier = await readSince(env, options);
+    return withPlan(store, work, tables, options, earlier, (planned) => planned.write(out));
+  }
+  checkNextOptions(out, options);
+  const { since: _, ...full } = { ...options, raw: true };
+  return exportNext(work, out, (earlier, use) =>
+    withPlan(store, work, tables, earlier === null ? full : { ...full, since: out }, earlier, use),
+  );
+}
+
+/** Plans an export, and holds its TSO while `use` runs. */
+async function withPlan<T>(
+  store: Connection | RemoteConnection,
+  work: Work,
+  tables: readonly string[] | null,
+  given: TimedOptions,
+  earlier: ExportManifest | null,
+  use: (planned: PlannedExport) => Promise<T>,
+): Promise<T> {
   const options =
     earlier === null ? given : { ...given, raw: true, startTime: rangeOfExport(earlier).endMs };
-  const moment = await holdMoment(store, env, options);
+  const moment = await holdMoment(store, work.env, options);
   try {
     const plan = planOf(options, moment, earlier);
-    const described = await tablesAt(store, tables, moment.tso);
+    const skipsDisabled = tables === null && options.skipDisabled === true;
+    const { described, disabled } = await tablesAt(store, tables, moment.tso, skipsDisabled);
     for (const table of described) refuseRaw(table, plan);
     const names = described.map(({ name }) => name);
     const skipped =
       options.skipDamaged === true ? await findSkippedRows(store, names, moment.tso, options) : [];
     const scans = await planScans(store, described, plan.scan, earlier);
-    const dropped = (tables === null ? (earlier?.tables ?? []) : [])
-      .filter(({ name }) => !names.includes(name))
-      .map(({ name }) => `table ${name} was dropped since the earlier export: drop its copy too`);
+    const dropped = (tables === null && earlier !== null ? tablesKnownTo(earlier) : [])
+      .filter((name) => !names.includes(name) && !disabled.includes(name))
+      .map((name) => `table ${name} was dropped since the earlier export: drop its copy too`);
     const narrowed = selectionIn(plan.options)
       .filter(([name]) => earlier !== null && !(name in earlier.options))
       .map(
         ([name]) => `the option ${name} leaves out changes of cells that the earlier export has`,
       );
-    const warnings = [...dropped, ...narrowed];
-    const run = { store, work, out, plan, moment, skipped, scans, warnings };
-    return await writeOut(work, out, () => exportAll(run, described, options.parallel ?? 2));
+    const warnings = [...disabled.map(disabledWarning), ...dropped, ...narrowed];
+    const storeId = scans.find((scan) => scan.storeId !== undefined)?.storeId;
+    const run = { store, work, plan, moment, skipped, scans, warnings, storeId, disabled };
+    return await use({
+      storeId,
+      options: plan.options,
+      isOfAll: tables === null,
+      tables: names,
+      disabled,
+      lostDeletes: scans.find(({ lost }) => lost !== null)?.lost?.text ?? null,
+      write: (out) =>
+        writeOut(work, out, () => exportAll({ ...run, out }, described, options.parallel ?? 2)),
+    });
   } finally {
     await moment.release();
   }
@@ -159,7 +214,8 @@ async function tablesAt(
   store: PortableConnection,
   tables: readonly string[] | null,
   tso: bigint,
-): Promise<TableDescription[]> {
+  skipsDisabled: boolean,
+): Promise<{ described: TableDescription[]; disabled: string[] }> {
   const isBackup = store instanceof ReadOnlyConnection && store.moment !== null;
   const past = store instanceof EmbeddedConnection && !isBackup ? store.engine.past : null;
   const isOwn = (name: string): boolean => parseTableName(name).namespace !== SYSTEM_NAMESPACE;
@@ -167,12 +223,18 @@ async function tablesAt(
     tables?.map(canonicalTableName) ??
     (past?.namesAt(tso) ?? (await store.admin.listTables())).filter(isOwn);
   const described: TableDescription[] = [];
+  const disabled: string[] = [];
   for (const name of new Set(names)) {
-    described.push(
-      withoutEntries(past?.describeAt(name, tso) ?? (await store.admin.describeTable(name))),
-    );
+    try {
+      const table = past?.describeAt(name, tso) ?? (await store.admin.describeTable(name));
+      if (skipsDisabled && !table.enabled) disabled.push(name);
+      else described.push(withoutEntries(table));
+    } catch (error) {
+      if (!skipsDisabled || !(error instanceof TableNotEnabledException)) throw error;
+      disabled.push(name);
+    }
   }
-  return described;
+  return { described, disabled };
 }
 
 function planOf(
@@ -304,6 +366,8 @@ interface ExportContext {
   /** One for each table. */
   readonly scans: readonly TableScan[];
   readonly warnings: readonly string[];
+  readonly storeId: string | undefined;
+  readonly disabled: readonly string[];
 }
 
 async function exportAll(
@@ -311,7 +375,7 @@ async function exportAll(
   tables: readonly TableDescription[],
   parallel: number,
 ): Promise<ExportManifest> {
-  const { work, out, plan, moment } = run;
+  const { work, out, plan, moment, storeId, disabled } = run;
   const { env } = work;
   const id = Buffer.from(env.random.bytes(8)).toString('hex');
   const names = tables.map(({ name }) => name);
@@ -325,13 +389,12 @@ async function exportAll(
   await syncFolders(env, paths.map(parentOf), out);
   const deletes = exported.reduce((sum, table) => sum + table.deletes, 0);
   const warnings = run.scans
-    .flatMap(({ warning, warningIfEmpty }, i) => [
-      warning,
+    .flatMap(({ lost, warningIfEmpty }, i) => [
+      lost && `the export of ${lost.text}: ${lost.remedy}`,
       exported[i]!.cells === 0 ? warningIfEmpty : null,
     ])
     .filter((warning) => warning !== null)
     .concat(run.warnings);
-  const storeId = run.scans.find((scan) => scan.storeId !== undefined)?.storeId;
   return writeExportManifest(env, out, {
     id,
     ...(storeId !== undefined && { storeId }),
@@ -342,6 +405,7 @@ async function exportAll(
     compress: plan.compress,
     options: plan.options,
     tables: exported,
+    ...(disabled.length > 0 && { disabled }),
     notes: [
       ...plan.notes,
       ...(plan.raw ? [`${deletes} delete markers are included`] : []),

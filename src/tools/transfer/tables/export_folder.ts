@@ -1,5 +1,5 @@
 /** Locks, prepares and cleans up the destination folder of an export. */
-import { IoException, isLockFileName, removeIfEmpty } from '../../../io/index.ts';
+import { IoException, parentOf, removeIfEmpty } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import {
   EXPORT_DEPTH_MAX,
@@ -9,8 +9,9 @@ import {
 } from '../../../storage/manifest/index.ts';
 import { ensureDurableFolder } from '../../backup/common/checked_file.ts';
 import { withLock } from '../../backup/common/folder_lock.ts';
-import { LOST_AND_FOUND } from '../../backup/common/store_place.ts';
+import { isSystemEntry } from '../../backup/common/store_place.ts';
 import type { Work } from '../../work/index.ts';
+import { isIgnored } from '../formats/export_series.ts';
 
 /** Another export into the same folder may have been stopped and be about to end. */
 const LOCK_WAIT_MS = 3_000;
@@ -18,8 +19,6 @@ const LOCK_WAIT_MS = 3_000;
 /** The paths that an export writes: parts or HFiles below `<namespace>/<table>`, and its manifest. */
 const OWN_PATH =
   /^(?:[^/]+\/[^/]+\/(?:part-m-\d+|part-\d+\.\w+(?:\.gz)?|[^/]+\/[0-9a-f]{32})|_cellar\.json(?:\.new)?)$/;
-
-const isIgnored = (name: string): boolean => isLockFileName(name) || name === LOST_AND_FOUND;
 
 /**
  * Runs `write` in the locked and emptied folder, and removes its files if it fails. Throws
@@ -47,6 +46,22 @@ export async function writeOut<T>(work: Work, out: string, write: () => Promise<
   });
 }
 
+/** Removes an unfinished export with its folder. Throws as `writeOut` does. */
+export async function removeUnfinished(work: Work, out: string): Promise<void> {
+  const { fs } = work.env;
+  await writeOut(work, out, () => Promise.resolve());
+  await fs.remove(out);
+  await fs.syncFolder(parentOf(out));
+}
+
+/** Returns the bytes that the export in `out` has written so far. Throws IoException. */
+export async function measureOut(env: Env, out: string): Promise<number> {
+  let bytes = 0;
+  for (const path of (await survey(env, out)).own)
+    bytes += (await env.fs.stat(path))?.sizeBytes ?? 0;
+  return bytes;
+}
+
 /** Empties the locked folder and marks it as unfinished. */
 async function prepareOut(env: Env, out: string): Promise<void> {
   // Another export may have finished while the lock was awaited.
@@ -67,6 +82,7 @@ async function emptyOut(env: Env, out: string): Promise<void> {
   const { own, folders } = await survey(env, out);
   for (const path of own) await env.fs.remove(path);
   for (const folder of folders) await removeIfEmpty(env.fs, folder);
+  if (folders.length > 0) await env.fs.syncFolder(out).catch(() => undefined);
   await env.fs.remove(`${out}/${EXPORT_MARKER}`);
 }
 
@@ -93,7 +109,10 @@ async function survey(
       if (isFolder && depth < EXPORT_DEPTH_MAX) {
         await visit(`${prefix}${name}/`, depth + 1);
         found.folders.push(path);
-      } else found[!isFolder && OWN_PATH.test(prefix + name) ? 'own' : 'foreign'].push(path);
+      } else {
+        const isOwn = !isFolder && (isSystemEntry(name) || OWN_PATH.test(prefix + name));
+        found[isOwn ? 'own' : 'foreign'].push(path);
+      }
     }
   };
   await visit('', 0);

@@ -35,23 +35,26 @@ import type {
   Durability,
   FilterInput,
   TableDescription,
+  TableSchema,
 } from '../../../base/model/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
 import { SKIP_WAL } from '../../../base/mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { DeferredRows } from './deferred_rows.ts';
+import { beginChain, type ChainImport } from './import_chain.ts';
 import { advancePosition } from './import_position.ts';
 import { chooseTables, createTable, describeGaps, isSameImport } from './import_targets.ts';
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen, TargetOptions } from './import_targets.ts';
 import { LeftOutMarkers } from './markers.ts';
 import { commitPlainPuts } from './plain_puts.ts';
+import { describeSchemaDrift } from './schema_drift.ts';
 import { entryFault } from '../../backup/common/checked_file.ts';
 import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import { checkExportPart } from '../formats/export_part.ts';
 import { cellsIn, isSameRow } from '../formats/cell_block.ts';
-import { openSource, readBlocks, readCells, shortDigest } from '../formats/import_source.ts';
+import { openSources, readBlocks, readCells, shortDigest } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
@@ -92,7 +95,8 @@ const BATCH_CELLS = 2000;
 const NOTE_EVERY = 50_000;
 
 /**
- * Imports a folder, or several exports with the oldest first. Throws TableNotFoundException,
+ * Imports a folder, the newest chain of a series, or several exports with the oldest first. Throws
+ * TableNotFoundException,
  * IllegalArgumentException for a gap or a wrong order, CorruptionException (all before anything is
  * written, unless `skipVerify`), ExportFormatException, InterruptedIOException, and what writing
  * throws.
@@ -105,7 +109,7 @@ export async function importTables(
 ): Promise<ImportedTable[]> {
   const work = new Work(env, options);
   const sources: ImportSource[] = [];
-  for (const dir of [dirs].flat()) sources.push(await openSource(env, dir));
+  for (const dir of [dirs].flat()) sources.push(...(await openSources(env, dir)));
   if (sources.length === 0) throw new IllegalArgumentException('name a folder to import');
   const warnings = new Map<ImportSource, string[]>();
   for (const source of sources) {
@@ -114,22 +118,24 @@ export async function importTables(
   const chosen = chooseTables(sources, options);
   const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) for (const source of sources) await checkFiles(work, source);
-  // An export may predate a schema check, or name a class that only its cluster has.
-  const isCellar = !isOnHBase(store);
-  const specs = [...missing].map(([name, schema]) =>
-    specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
-  );
-  for (const spec of specs) parseTable(spec, isCellar ? {} : BY_SERVER);
   const context: ImportContext = { store, work, options, deferred: new Map(), written: new Map() };
-  for (const one of chosen)
-    if (!missing.has(one.target)) await new TableImport(context, one).check();
-  for (const spec of specs) await createTable(store, spec);
+  await prepareTargets(context, chosen, missing);
   // The tables of several exports are reported once, with the sums of their counts.
   const entryOf = (one: Chosen): Chosen => chosen.find((other) => isSameImport(one, other))!;
   const entries = [...new Set(chosen.map(entryOf))];
+  const chainOf = (entry: Chosen): Chosen[] => chosen.filter((one) => isSameImport(one, entry));
   const done = new Map(entries.map((one) => [one, NOTHING]));
+  const chains = new Map<Chosen, ChainImport>();
+  for (const entry of entries) {
+    if (entry.source.series === undefined || !(store instanceof EmbeddedConnection)) continue;
+    const chain = await beginChain(store.engine, chainOf(entry), choiceOf(entry.table, options));
+    chains.set(entry, chain);
+    const resumed = chain.imported.reduce((sum, one) => sum + exportedOf(one)!.cells, 0);
+    done.set(entry, { ...NOTHING, resumed });
+  }
+  const imported = new Set([...chains.values()].flatMap((chain) => chain.imported));
   for (const source of sources) {
-    const own = chosen.filter((one) => one.source === source);
+    const own = chosen.filter((one) => one.source === source && !imported.has(one));
     await writeSource(context, own, (one, counts) =>
       done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),
     );
@@ -137,9 +143,8 @@ export async function importTables(
   const targets = entries.map(({ target }) => target);
   const skipped = new Map<Chosen, string>();
   if (store instanceof EmbeddedConnection) {
-    // A position that outlived its cells would hide their loss from the next import.
-    for (const target of new Set(targets)) await makeDurable(store, target, options);
-    for (const one of chosen) await store.engine.manifest.saveSetting(settingOf(one), null);
+    await endImport(store, chosen, options);
+    for (const chain of chains.values()) await chain.finish();
     for (const one of chosen) {
       const gap = await advancePosition(store.engine, one);
       // The exports after a gap lie behind that same gap.
@@ -149,20 +154,72 @@ export async function importTables(
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {
     isStrict: true,
   });
-  return entries.map((entry) => {
-    const chain = chosen.filter((one) => isSameImport(one, entry));
-    const all = chain.flatMap((one, i) => [
-      ...warnings.get(one.source)!,
-      ...describeGaps(one, sources.at(-1)!, i === 0, missing.has(one.target)),
-    ]);
-    if (skipped.has(entry)) all.unshift(skipped.get(entry)!);
-    return {
-      table: entry.target,
-      ...done.get(entry)!,
-      ...indexes.get(entry.target),
-      ...(all.length > 0 && { warnings: all }),
-    };
-  });
+  const results: ImportedTable[] = [];
+  for (const entry of entries) {
+    const { target } = entry;
+    const all = [
+      ...[skipped.get(entry), chains.get(entry)?.warning].filter(
+        (text) => typeof text === 'string',
+      ),
+      ...(await describeChain(context, chainOf(entry), warnings, missing.has(target))),
+    ];
+    const counts = { ...done.get(entry)!, ...indexes.get(target) };
+    results.push({ table: target, ...counts, ...(all.length > 0 && { warnings: all }) });
+  }
+  return results;
+}
+
+/** Returns the warnings about one table's exports. `checked` has those of each source, in order. */
+async function describeChain(
+  { store, options }: ImportContext,
+  chain: readonly Chosen[],
+  checked: ReadonlyMap<ImportSource, readonly string[]>,
+  isCreated: boolean,
+): Promise<string[]> {
+  const unfinished = chain[0]!.source.series?.skipped;
+  const last = [...checked.keys()].at(-1)!;
+  return [
+    unfinished && `${unfinished} is left out, because that export is running or was killed`,
+    ...chain.flatMap((one, i) => [
+      ...checked.get(one.source)!,
+      ...describeGaps(one, last, i === 0, isCreated),
+    ]),
+    isCreated ? null : await describeSchemaDrift(store, chain.at(-1)!, options),
+  ].filter((text) => typeof text === 'string');
+}
+
+/** Creates the missing tables, once every target has passed its checks. */
+async function prepareTargets(
+  context: ImportContext,
+  chosen: readonly Chosen[],
+  missing: ReadonlyMap<string, TableSchema>,
+): Promise<void> {
+  const { store, options } = context;
+  // An export may predate a schema check, or name a class that only its cluster has.
+  const isCellar = !isOnHBase(store);
+  const specs = [...missing].map(([name, schema]) =>
+    specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
+  );
+  for (const spec of specs) parseTable(spec, isCellar ? {} : BY_SERVER);
+  for (const one of chosen)
+    if (!missing.has(one.target)) await new TableImport(context, one).check();
+  for (const spec of specs) await createTable(store, spec);
+}
+
+/** Makes the imported cells durable, and removes the progress of the import. */
+async function endImport(
+  store: EmbeddedConnection,
+  chosen: readonly Chosen[],
+  options: ImportOptions,
+): Promise<void> {
+  const { manifest } = store.engine;
+  // A position that outlived its cells would hide their loss from the next import.
+  for (const target of new Set(chosen.map((one) => one.target))) {
+    await makeDurable(store, target, options);
+  }
+  for (const name of chosen.map(settingOf)) {
+    if (manifest.get('setting', name) !== undefined) await manifest.saveSetting(name, null);
+  }
 }
 
 /** Writes the chosen tables of one source, and reports the counts of each part. */
@@ -221,6 +278,18 @@ interface ImportContext {
 }
 
 const settingOf = ({ source, target }: Chosen): string => `import.${source.id}.${target}`;
+
+/** Returns a digest of the source table, the filter and the renames. */
+function choiceOf({ name }: SourceTable, { filter, renameFamilies = {} }: ImportOptions): string {
+  const whole = {
+    depth: null,
+    maxArrayLength: null,
+    maxStringLength: null,
+    sorted: true,
+    customInspect: false,
+  };
+  return shortDigest(inspect([name, filter, renameFamilies], whole));
+}
 
 /** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
 function skipsLog({ engine }: EmbeddedConnection, target: string, options: ImportOptions): boolean {
@@ -427,19 +496,6 @@ class TableImport {
     await write();
   }
 
-  get #choice(): string {
-    const { filter, renameFamilies = {} } = this.#options;
-    const whole = {
-      depth: null,
-      maxArrayLength: null,
-      maxStringLength: null,
-      sorted: true,
-      customInspect: false,
-    };
-    const text = inspect([this.#from.name, filter, renameFamilies], whole);
-    return shortDigest(text);
-  }
-
   /** Where an earlier run stopped. */
   #progress(): { readonly file: number; readonly cells: number } {
     const none = { file: 0, cells: 0 };
@@ -450,7 +506,7 @@ class TableImport {
     const match = /^(\d+):(\d+):(\d+):(\w+)$/.exec(value ?? '');
     // A table that was dropped or truncated since has lost the imported cells.
     if (match === null || Number(match[3]) !== this.#tableId) return none;
-    if (match[4] !== this.#choice) return none;
+    if (match[4] !== choiceOf(this.#from, this.#options)) return none;
     return { file: Number(match[1]), cells: Number(match[2]) };
   }
 
@@ -462,7 +518,7 @@ class TableImport {
     // than it gains, so only the last progress is saved.
     if (!isLast && skipsLog(this.#store, this.#target, this.#options)) return;
     await makeDurable(this.#store, this.#target, this.#options);
-    const value = `${file}:${cells}:${this.#tableId}:${this.#choice}`;
+    const value = `${file}:${cells}:${this.#tableId}:${choiceOf(this.#from, this.#options)}`;
     await this.#store.engine.manifest.saveSetting(this.#setting, value);
   }
 

@@ -17,22 +17,12 @@ import { exportedOf, type Chosen } from './import_targets.ts';
  * position, which then stays, so that each import warns until the gap is filled.
  */
 export async function advancePosition(
-  { manifest, catalog }: RegionServer,
+  engine: RegionServer,
   imported: Chosen,
 ): Promise<string | null> {
   const range = rangeOf(imported);
   if (range === null) return null;
-  const { id } = catalog.get(imported.target);
-  const name = settingOf(imported, selectionIn(imported.source.manifest?.options ?? {}));
-  const positionAt = (setting: string): ExportEnd | null => {
-    const saved = /^(\d+):(\d+):(\d*)$/.exec(manifest.get('setting', setting)?.value ?? '');
-    // A truncation or a drop has removed the imported cells, and changed the id.
-    if (saved === null || Number(saved[1]) !== id) return null;
-    return { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null };
-  };
-  // The exports of the whole table hold every part of it.
-  const [own, whole] = [positionAt(name), positionAt(settingOf(imported, []))];
-  const position = own === null || (whole !== null && reaches(whole, own)) ? whole : own;
+  const position = readPosition(engine, imported);
   if (
     position !== null &&
     exportedOf(imported)?.isIncremental === true &&
@@ -40,15 +30,43 @@ export async function advancePosition(
   ) {
     return `${imported.source.dir}: table ${imported.target} has the exports up to ${timeText(position.endMs)}, and this one begins at ${timeText(range.startMs)}; an export between them is missing: import it with the later ones`;
   }
-  if (position === null || !reaches(position, range))
-    await manifest.saveSetting(name, `${id}:${range.endMs}:${range.endTso ?? ''}`);
+  if (position === null || !reaches(position, range)) {
+    const { id } = engine.catalog.get(imported.target);
+    const value = `${id}:${range.endMs}:${range.endTso ?? ''}`;
+    await engine.manifest.saveSetting(settingOf(imported), value);
+  }
   return null;
+}
+
+/** Returns whether the table has an export of the chain's origin that is not of this chain. */
+export function isPositionOutside(engine: RegionServer, chain: readonly Chosen[]): boolean {
+  const position = readPosition(engine, chain[0]!);
+  return (
+    position !== null &&
+    !chain.map(rangeOf).some((end) => end && reaches(end, position) && reaches(position, end))
+  );
+}
+
+function readPosition({ manifest, catalog }: RegionServer, imported: Chosen): ExportEnd | null {
+  const { id } = catalog.get(imported.target);
+  const positionAt = (setting: string): ExportEnd | null => {
+    const saved = /^(\d+):(\d+):(\d*)$/.exec(manifest.get('setting', setting)?.value ?? '');
+    // A truncation or a drop has removed the imported cells, and changed the id.
+    if (saved === null || Number(saved[1]) !== id) return null;
+    return { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null };
+  };
+  // The exports of the whole table hold every part of it.
+  const [own, whole] = [positionAt(settingOf(imported)), positionAt(settingOf(imported, []))];
+  return own === null || (whole !== null && reaches(whole, own)) ? whole : own;
 }
 
 const reaches = (a: ExportEnd, b: ExportEnd): boolean =>
   a.endMs === b.endMs ? (a.endTso ?? 0n) >= (b.endTso ?? 0n) : a.endMs > b.endMs;
 
-function settingOf({ source: { manifest }, table, target }: Chosen, selection: unknown[]): string {
+function settingOf(
+  { source: { manifest }, table, target }: Chosen,
+  selection: unknown[] = selectionIn(manifest?.options ?? {}),
+): string {
   const origin = [manifest?.storeId, table.name, selection];
   return `imported.${shortDigest(JSON.stringify(origin))}.${target}`;
 }

@@ -9,6 +9,7 @@ import {
 } from '../../../base/model/index.ts';
 import type { PortableConnection, TableSchema, TableSpec } from '../../../base/model/index.ts';
 import { checkChain } from '../formats/export_chain.ts';
+import { disabledWarning, tablesKnownTo } from '../formats/export_manifest.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import type { ImportSource, SourceTable } from '../formats/import_source.ts';
 
@@ -80,7 +81,7 @@ export function chooseTables(sources: readonly ImportSource[], options: TargetOp
     );
     checkChain(
       one.target,
-      chain.map(({ source }) => source),
+      chain.map((link) => ({ ...link.source, isNew: exportedOf(link)?.isNew === true })),
     );
   }
   // A whole table replaces its earlier exports: it may lack the deletes of their rows.
@@ -115,14 +116,18 @@ export function describeGaps(
   if (manifest === null || exported === undefined) return [];
   const others = manifest.tables.filter((other) => other !== exported);
   // A warning names its table. One about a table that was dropped applies to the whole export.
+  // A later export has the table that was disabled, or reports it again.
+  const outdated = one.source === last ? [] : (manifest.disabled ?? []).map(disabledWarning);
   const recorded = (manifest.warnings ?? []).filter(
-    (text) => !others.some(({ name }) => text.includes(`table ${name} `)),
+    (text) =>
+      !outdated.includes(text) && !others.some(({ name }) => text.includes(`table ${name} `)),
   );
   if (isFirst && isCreated && exported.isIncremental === true) {
     recorded.push(`it has only changes of table ${exported.name}: import the full export with it`);
   }
   // An export reports only the drop of a table that its earlier export has.
-  if (exported.isNew === true && exportedOf({ ...one, source: last }) === undefined) {
+  const isListed = last.manifest !== null && tablesKnownTo(last.manifest).includes(exported.name);
+  if (exported.isNew === true && !isListed) {
     recorded.push(
       `table ${exported.name} is missing from ${last.dir}: if it was dropped, drop its copy too`,
     );

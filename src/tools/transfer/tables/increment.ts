@@ -19,6 +19,12 @@ const REMEDY = 'take a full export, and import that into a new table';
 
 export type RangedScan = Omit<ScanOptions, 'timeRange'> & { readonly timeRange?: TimeBounds };
 
+export interface LostDeletes {
+  /** Begins with "table NAME may lack deletes", and gives the cause. */
+  readonly text: string;
+  readonly remedy: string;
+}
+
 export interface TableScan {
   readonly scan: ExportScanOptions;
   /** Selects among the scan's cells; null to take all. */
@@ -28,7 +34,7 @@ export interface TableScan {
   /** The earlier export lacks the table. */
   readonly isNew: boolean;
   readonly storeId: string | undefined;
-  readonly warning: string | null;
+  readonly lost: LostDeletes | null;
   /** Applies if the scan finds no cell. */
   readonly warningIfEmpty: string | null;
 }
@@ -88,16 +94,16 @@ function planScan(
   const { min, max } = scan.timeRange ?? { min: 0n, max: LATEST };
   const unbounded = { ...scan, timeRange: { min: 0n, max } };
   if (min === 0n || isNew) {
-    return { scan: isNew ? unbounded : scan, changes: null, isIncremental: false, warning: null };
+    return { scan: isNew ? unbounded : scan, changes: null, isIncremental: false, lost: null };
   }
   const plain = { scan, changes: null, isIncremental: true };
-  if (scan.raw !== true || min >= max) return { ...plain, warning: null };
+  if (scan.raw !== true || min >= max) return { ...plain, lost: null };
   const endTso = earlier === null ? null : rangeOfExport(earlier).endTso;
   const fromTso = endTso === null ? firstTsoOf(min) : endTso + 1n;
-  const warning = describeLostDeletes(source, fromTso);
+  const lost = describeLostDeletes(source, fromTso);
   // A filter would see the older cells too, and Apache HBase does not say when a cell was written.
   const addsMarkers = readSavedTypes(table).isDeclared && scan.filter === undefined;
-  if (isHBase || (earlier === null && !addsMarkers)) return { ...plain, warning };
+  if (isHBase || (earlier === null && !addsMarkers)) return { ...plain, lost };
   return {
     scan: history === null ? unbounded : { ...unbounded, changedFrom: fromTso },
     changes: {
@@ -107,7 +113,7 @@ function planScan(
       takesOlderPuts: earlier !== null,
     },
     isIncremental: true,
-    warning,
+    lost,
   };
 }
 
@@ -115,25 +121,34 @@ function planScan(
 const firstTsoOf = (ms: bigint): bigint =>
   ms > physicalMsOf(LATEST) ? LATEST : tsoFrom(Number(ms));
 
-/** Returns a warning if deletes from this TSO on may have left no marker, or null. */
+/** Returns why deletes from this TSO on may have left no marker, or null. */
 function describeLostDeletes(
   { isHBase, table, history, earlier }: Source,
   fromTso: bigint,
-): string | null {
-  const lacks = `the export of table ${table.name} may lack deletes`;
+): LostDeletes | null {
+  const lacks = `table ${table.name} may lack deletes`;
   if (history === null) {
     const isKept = table.families.every((one) => familySettings(one).keepDeletedCells === 'TRUE');
     if (isKept) return null;
     const server = isHBase ? 'Apache HBase' : 'this release of the server';
-    return `${lacks}, because ${server} does not report purged markers: set KEEP_DELETED_CELLS => true on its families`;
+    return {
+      text: `${lacks}, because ${server} does not report purged markers`,
+      remedy: 'set KEEP_DELETED_CELLS => true on its families',
+    };
   }
   if ((earlier?.storeId ?? history.storeId) !== history.storeId) {
-    return `${lacks} and rows, because the earlier export is of another store: ${REMEDY}`;
+    return {
+      text: `${lacks} and rows, because the earlier export is of another store`,
+      remedy: REMEDY,
+    };
   }
   const tso =
     earlier !== null && history.createdTso > history.purgedTso
       ? history.createdTso
       : history.purgedTso;
   if (tso < fromTso) return null;
-  return `${lacks} up to ${timeText(physicalMsOf(tso))}, because a compaction, a truncation or a drop left no marker of them: ${REMEDY}`;
+  return {
+    text: `${lacks} up to ${timeText(physicalMsOf(tso))}, because a compaction, a truncation or a drop left no marker of them`,
+    remedy: REMEDY,
+  };
 }

@@ -44,7 +44,7 @@ const restart: Event = async (cron) => {
 const compactOnRequest: Event = async (cron) => {
   await work(cron);
   await cron.shop.drive(cron.shop.db.admin.compact('sessions', { major: true }));
-  cron.exports.mayWarn = true;
+  cron.exports.mayBeFull = true;
 };
 
 /** Cron does not run for some days, or for more than a week. */
@@ -63,7 +63,7 @@ const night: Event = async ({ shop, exports, backups }) => {
 };
 
 const overlap: Event = async ({ shop, exports, backups }) => {
-  await shop.drive(Promise.all([exports.run(), backups.overlap()]));
+  await shop.drive(Promise.all([exports.run(), exports.run(), backups.overlap()]));
 };
 
 const diskAway: Event = async ({ shop, exports, backups }) => {
@@ -94,7 +94,7 @@ const loseStore: Event = async (cron) => {
   await site.remove(site.production.dir);
   shop.rewind((await shop.drive(restoreBackup(site.envOf(), site.to, site.production.dir))).tso);
   backups.hasChain = false;
-  exports.mayWarn = true;
+  exports.mayBeFull = true;
   if (site.random.chance(0.7)) await backups.runWithoutDisk();
   await shop.open();
   await night(cron);

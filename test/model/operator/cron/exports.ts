@@ -1,6 +1,7 @@
 /**
- * The nightly export, which keeps a copy of the table. The copy equals the source as of the export,
- * unless the export and the import have both warned. A warning needs a reason.
+ * The nightly export of the manual, which keeps a copy of the table. The copy equals the source as
+ * of the last export, unless the import has warned of a new chain. A new chain needs a reason, and
+ * no export warns.
  */
 import { open } from '../../../../src/embedded/index.ts';
 import type { ExportManifest } from '../../../../src/tools/transfer/index.ts';
@@ -9,59 +10,59 @@ import { check } from '../world.ts';
 import type { Shop } from './shop.ts';
 
 const COPY = '/copy';
-
-interface Export {
-  readonly dir: string;
-  readonly manifest: ExportManifest;
-  readonly atMs: number;
-}
+const SERIES = '/exports';
 
 export class ExportJob {
   /** Set by an operator's step after which the store may lack deletes. */
-  mayWarn = false;
+  mayBeFull = true;
   readonly #shop: Shop;
-  #last: Export | null = null;
-  #unimported: Export[] = [];
-  #count = 0;
+  #last: ExportManifest | null = null;
+  #lastMs = 0;
+  #copy: 'none' | 'of this chain' | 'of an older chain' = 'none';
 
   constructor(shop: Shop) {
     this.#shop = shop;
   }
 
-  async run() {
-    const { db, site } = this.#shop;
-    const [last, dir, atMs] = [this.#last, `/exports/${++this.#count}`, site.nowMs];
-    const options = last === null ? { raw: site.random.chance(0.5) } : { since: last.dir };
-    const manifest = await db.backups.export(['sessions'], dir, options);
-    const { warnings = [] } = manifest;
-    site.journal.answer(() => `  exported ${dir} ${warnings.join('; ')}`);
-    const hasReason = last !== null && (this.mayWarn || atMs - last.atMs > 7 * DAY);
-    check(warnings.length === 0 || hasReason, `an export warns without a reason: ${warnings[0]}`);
-    this.mayWarn = false;
-    this.#last = { dir, manifest, atMs };
-    this.#unimported.push(this.#last);
+  /** Starts the job of the manual's crontab. */
+  start() {
+    const options = { incremental: 'or-full', skipDisabled: true } as const;
+    return this.#shop.db.backups.export(null, SERIES, options);
   }
 
-  /** Imports the new exports in one command, and judges the copy. */
-  async updateCopy() {
+  async run() {
+    const { site } = this.#shop;
+    const atMs = site.nowMs;
+    const manifest = await this.start();
+    const { dir, whyFull, warnings = [] } = manifest;
+    site.journal.answer(() => `  exported ${dir} ${whyFull ?? ''}`);
+    check(warnings.length === 0, `an export warns: ${warnings[0]}`);
+    const hasReason = this.mayBeFull || atMs - this.#lastMs > 7 * DAY;
+    check(whyFull === undefined || hasReason, `a chain ends without a reason: ${whyFull}`);
+    if (whyFull !== undefined && this.#copy !== 'none') this.#copy = 'of an older chain';
+    [this.mayBeFull, this.#last, this.#lastMs] = [false, manifest, atMs];
+  }
+
+  /** Imports the folder of exports into the copy, and judges it. */
+  async updateCopy(): Promise<void> {
     const shop = this.#shop;
     const { site } = shop;
-    const exports = this.#unimported.splice(0);
-    if (exports.length === 0) return;
     const env = site.envOf();
     const copy = await open(COPY, { ...OPTIONS, env });
-    const dirs = exports.map(({ dir }) => dir);
-    const [imported] = await copy.backups.import(dirs, { create: true });
+    const { warnings = [] } = (await copy.backups.import(SERIES, { create: true }))[0]!;
     await copy.close();
-    if (exports.every(({ manifest }) => manifest.warnings === undefined)) {
-      await shop.expectEqual(env, COPY, BigInt(exports.at(-1)!.manifest.tso), 'the copy');
+    if (this.#copy !== 'of an older chain') {
+      check(warnings.length === 0, `an import warns without a reason: ${warnings[0]}`);
+      await shop.expectEqual(env, COPY, BigInt(this.#last!.tso), 'the copy');
+      this.#copy = 'of this chain';
       return site.journal.count('copied');
     }
-    check(imported!.warnings !== undefined, 'an import does not repeat the warning of its export');
+    check(warnings.length > 0, 'an import of a new chain into an old copy does not warn');
     site.journal.count('warned');
-    // The remedy is a whole export into a new copy.
-    this.#last = null;
+    // The remedy is a new copy.
+    this.#copy = 'none';
     await env.fs.remove(COPY);
     await env.fs.syncFolder('/');
+    return this.updateCopy();
   }
 }

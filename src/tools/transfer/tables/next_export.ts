@@ -1,0 +1,215 @@
+/** Adds the next export to a series: an increment of its newest chain, or else a full export. */
+import { isDeepStrictEqual } from 'node:util';
+import { IllegalArgumentException, shown } from '../../../base/model/index.ts';
+import { CorruptionException, FolderLockedException, IoException } from '../../../io/index.ts';
+import type { Env, FolderLock } from '../../../io/index.ts';
+import { refuseManagedPlace } from '../../../storage/manifest/index.ts';
+import { ensureDurableFolder, lengthFault } from '../../backup/common/checked_file.ts';
+import { ExportFormatException } from '../../backup/common/errors.ts';
+import { lockWithin } from '../../backup/common/folder_lock.ts';
+import type { Work } from '../../work/index.ts';
+import { selectionIn } from '../formats/export_chain.ts';
+import { readExportManifest, tablesKnownTo } from '../formats/export_manifest.ts';
+import type { ExportManifest } from '../formats/export_manifest.ts';
+import { entryName, isIgnored, isSeries } from '../formats/export_series.ts';
+import { readNewestChain, readSeries } from '../formats/export_series.ts';
+import type { ChainExport, Series } from '../formats/export_series.ts';
+import { measureOut, removeUnfinished } from './export_folder.ts';
+
+/** A job waits for another one until that has written nothing for so long. */
+const STALL_MS = 10 * 60_000;
+const OWN_FOLDER = 'import takes only the newest chain, so give each job a folder of its own';
+const EXCLUDED = ['since', 'startTime', 'versions', 'asOf', 'skipDamaged'];
+
+/** An export whose TSO is held, and which has written nothing yet. */
+export interface PlannedExport {
+  readonly storeId: string | undefined;
+  readonly options: ExportManifest['options'];
+  /** No tables were named. */
+  readonly isOfAll: boolean;
+  readonly tables: readonly string[];
+  readonly disabled: readonly string[];
+  /** Names a table whose increment may lack deletes, and the cause; or null. */
+  readonly lostDeletes: string | null;
+  write(out: string): Promise<ExportManifest>;
+}
+
+/** Plans an export that continues `earlier`, or a full one, and holds its TSO while `use` runs. */
+export type Planner = <T>(
+  earlier: ExportManifest | null,
+  use: (planned: PlannedExport) => Promise<T>,
+) => Promise<T>;
+
+/** The reason for a new chain. With a remedy, it is also a warning. */
+interface Break {
+  readonly why: string;
+  readonly remedy?: string;
+}
+
+/** Throws IllegalArgumentException for options with which a chain would not give its tables back. */
+export function checkNextOptions(dir: string, given: object): void {
+  const options = given as Readonly<Record<string, unknown>>;
+  if (options['incremental'] !== 'or-full') {
+    throw new IllegalArgumentException(
+      `incremental must be 'or-full', not ${shown(options['incremental'])}; since names an earlier export`,
+    );
+  }
+  // `requestExport` sends the folder itself as `since`.
+  const name = EXCLUDED.find((one) => ![undefined, false, dir].includes(options[one] as string));
+  if (name === undefined) return;
+  throw new IllegalArgumentException(`an incremental-or-full export excludes the option ${name}`);
+}
+
+/**
+ * Returns the manifest of the new export, with its `dir` and `whyFull`. Throws IoException if `dir`
+ * holds something else, FolderLockedException if another job is stalled, and what an export throws.
+ */
+export async function exportNext(work: Work, dir: string, plan: Planner): Promise<ExportManifest> {
+  const { env } = work;
+  await refuseManagedPlace(env.fs, dir, 'export to');
+  await refuseOtherContent(env, dir);
+  await ensureDurableFolder(env, dir);
+  // The TSO is taken under the lock, so that overlapping jobs continue each other.
+  const lock = await lockSeries(work, dir);
+  try {
+    const found = (await readSeries(env, dir)) ?? { entries: [], unfinished: null };
+    if (found.unfinished !== null) await removeUnfinished(work, found.unfinished.dir);
+    return await addExport(work, dir, { ...found, unfinished: null }, plan);
+  } finally {
+    await lock.release();
+  }
+}
+
+async function addExport(
+  work: Work,
+  dir: string,
+  series: Series,
+  plan: Planner,
+): Promise<ExportManifest> {
+  const { env } = work;
+  const write = async (
+    planned: PlannedExport,
+    chain: number,
+    number: number,
+  ): Promise<ExportManifest> => {
+    const out = `${dir.replace(/\/$/, '')}/${entryName(chain, number, env.clock.nowMs())}`;
+    try {
+      return { ...(await planned.write(out)), dir: out };
+    } catch (error) {
+      // Otherwise the next job removes it.
+      await removeUnfinished(work, out).catch(() => undefined);
+      throw error;
+    }
+  };
+  const chain = await readChain(env, dir, series);
+  const tryIncrement = async (full: PlannedExport): Promise<ExportManifest | Break> => {
+    if ('why' in chain) return chain;
+    const last = chain.at(-1)!;
+    if ((full.storeId ?? last.manifest.storeId) !== (last.manifest.storeId ?? full.storeId)) {
+      // A restored store has a new id too. But then the old one does not come back.
+      const isShared = await hasChainOf(env, series, full.storeId);
+      const why = `${last.dir} is of another store, or this one was restored`;
+      return isShared ? { why: `two stores export to ${dir}`, remedy: OWN_FOLDER } : { why };
+    }
+    return (
+      findBreak(chain, full) ??
+      plan<ExportManifest | Break>(
+        last.manifest,
+        async (next) => findBreak(chain, next) ?? write(next, last.chain, last.number + 1),
+      )
+    );
+  };
+  return plan(null, async (full) => {
+    const outcome = await tryIncrement(full);
+    if (!('why' in outcome)) return outcome;
+    const manifest = await write(full, (series.entries.at(-1)?.chain ?? 0) + 1, 1);
+    const { why, remedy } = outcome;
+    // This warning is not recorded, because the new chain lacks nothing.
+    const warnings = [
+      ...(manifest.warnings ?? []),
+      `a new chain was begun, because ${why}: ${remedy}`,
+    ];
+    return { ...manifest, whyFull: why, ...(remedy !== undefined && { warnings }) };
+  });
+}
+
+/** Returns why a copy would differ from its source if `next` continued the chain, or null. */
+function findBreak(chain: readonly ChainExport[], next: PlannedExport): Break | null {
+  const { dir, manifest } = chain.at(-1)!;
+  if (!isDeepStrictEqual(selectionIn(manifest.options), selectionIn(next.options))) {
+    return { why: `${dir} has other rows or columns`, remedy: OWN_FOLDER };
+  }
+  const known = [...next.tables, ...next.disabled];
+  const gone = tablesKnownTo(manifest).find((name) => !known.includes(name));
+  if (gone !== undefined) {
+    if (next.isOfAll) return { why: `table ${gone} was dropped` };
+    return { why: `${dir} has table ${gone}, which is not named now`, remedy: OWN_FOLDER };
+  }
+  const isInChain = (name: string): boolean =>
+    chain.some((one) => one.manifest.tables.some((table) => table.name === name));
+  const back = manifest.disabled?.find((name) => next.tables.includes(name) && isInChain(name));
+  if (back !== undefined) return { why: `${dir} lacks table ${back}, which was disabled then` };
+  return next.lostDeletes === null ? null : { why: `an increment of ${next.lostDeletes}` };
+}
+
+/** Returns the newest chain, or why no import could take it. Checksums are left to `verify`. */
+async function readChain(env: Env, dir: string, series: Series): Promise<ChainExport[] | Break> {
+  if (series.entries.length === 0) return { why: `${dir} has no export yet` };
+  const remedy = 'check the disk, and remove the damaged chain';
+  const chain = await readNewestChain(env, series).catch((error: unknown) => {
+    if (isDamage(error)) return { why: error.message, remedy };
+    throw error;
+  });
+  for (const { dir: out, manifest } of 'why' in chain ? [] : chain) {
+    for (const file of manifest.tables.flatMap(({ files }) => files)) {
+      const path = `${out}/${file.path}`;
+      const fault = lengthFault((await env.fs.stat(path))?.sizeBytes ?? null, file);
+      if (fault !== null) return { why: `${path} is damaged (${fault})`, remedy };
+    }
+  }
+  return chain;
+}
+
+const isDamage = (error: unknown): error is Error =>
+  error instanceof CorruptionException || error instanceof ExportFormatException;
+
+async function hasChainOf(env: Env, { entries }: Series, storeId?: string): Promise<boolean> {
+  for (const { dir } of entries.filter(({ number }) => number === 1)) {
+    const manifest = await readExportManifest(env, dir).catch(() => null);
+    if (manifest !== null && manifest.storeId === storeId) return true;
+  }
+  return false;
+}
+
+async function refuseOtherContent(env: Env, dir: string): Promise<void> {
+  const stat = await env.fs.stat(dir);
+  if (stat === null) return;
+  if (!stat.isDirectory) throw new IoException(`${dir} is a file`, dir);
+  const names = await env.fs.list(dir);
+  if (names.every(isIgnored) || isSeries(names)) return;
+  throw new IoException(
+    `cannot add an export to ${dir}: it holds ${names.find((name) => !isIgnored(name))}, and no chain of exports; choose a new or empty folder`,
+    dir,
+  );
+}
+
+/** Waits for the lock while its holder's export grows. Throws as `lockWithin` does. */
+async function lockSeries(work: Work, dir: string): Promise<FolderLock> {
+  const { env } = work;
+  for (let before = ''; ;) {
+    try {
+      return await lockWithin(work, dir, before === '' ? 0 : STALL_MS);
+    } catch (error) {
+      if (!(error instanceof FolderLockedException)) throw error;
+      // The other job may remove its files while they are measured.
+      const now = await readSeries(env, dir)
+        .then(async (series) => {
+          const running = series?.unfinished?.dir;
+          return `${series?.entries.length} ${running && (await measureOut(env, running))}`;
+        })
+        .catch(() => 'unreadable');
+      if (now === before) throw error;
+      before = now;
+    }
+  }
+}

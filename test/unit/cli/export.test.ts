@@ -1,0 +1,77 @@
+/** What `export` and `import` print where, and how they read their words. */
+import { expect, test } from 'vitest';
+import { codecs, declareTable, open, orderedKey } from '../../../src/index.ts';
+import { CliContext } from '../../../src/cli/runtime/context.ts';
+import type { CliIo } from '../../../src/cli/runtime/context.ts';
+import { workProgress } from '../../../src/cli/runtime/work_progress.ts';
+import { simEnv } from '../../../src/io/index.ts';
+import { CliHarness, words } from '../../support/cli.ts';
+
+/** Returns a runner of commands on a store with a typed table `orders` and a plain table `notes`. */
+async function shop() {
+  const cli = new CliHarness(open);
+  await using db = await open('store', { env: cli.env });
+  const key = orderedKey('text', 'int');
+  const orders = await declareTable(db, { name: 'orders', key, fields: { item: codecs.text } });
+  await orders.put(['acme', 1], { item: 'tea' });
+  await orders.put(['acme', 2], { item: 'tea' });
+  await orders.put(['zeta', 1], { item: 'tea' });
+  await db.admin.createTable({ name: 'notes', families: ['f'] });
+  return (line: string) => cli.run(words(line));
+}
+
+test('a nightly export says why it is full, and only what is wrong goes to standard error', async () => {
+  const run = await shop();
+  const night = () => run('export --all out --incremental-or-full');
+  const load = () => run('import out --create --data copy');
+  const why = expect.stringMatching(/to out\/0001-000001-.*begins a chain: out has no export/s);
+  expect(await night()).toEqual({ status: 0, stdout: why, stderr: '' });
+  expect(await load()).toMatchObject({ status: 0, stderr: '' });
+  await run('disable notes');
+  expect(await night()).toEqual({
+    status: 1,
+    stdout: expect.stringMatching(/Exported 1 table.* to out\/0001-000002-/),
+    stderr: expect.stringMatching(/^warning: table notes is disabled[^\n]*\n$/),
+  });
+  expect(await load()).toEqual({
+    status: 0,
+    stdout: expect.not.stringContaining('warning'),
+    stderr: expect.stringMatching(/^warning: \S+ table notes is disabled[^\n]*\n$/),
+  });
+  expect((await run('export --all out --incremental-or-full --since out')).status).toBe(2);
+});
+
+test('a bound is read as a typed key', async () => {
+  const run = await shop();
+  const bounds = ['--prefix [acme]', '--stop [zeta]', '--start [acme,2]'];
+  for (const [i, flags] of bounds.entries()) {
+    expect((await run(`export orders out${i} ${flags}`)).stdout).toContain('orders: 2 row(s)');
+  }
+  expect(await run('export --all out --prefix [acme]')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('export them separately'),
+  });
+});
+
+test('a table in the place of OUT causes a warning', async () => {
+  const run = await shop();
+  expect((await run('export orders notes')).stderr).toMatch(/^warning: table notes was not exp/);
+  expect((await run('export orders orders')).stderr).toBe('');
+  expect((await run('export notes ./copy')).stderr).toBe('');
+});
+
+test.each([
+  [false, /^$/],
+  [true, /^exporting t: /],
+])('progress without a terminal, with --json %s', async (isJson, wanted) => {
+  const env = simEnv({ seed: 1 });
+  let text = '';
+  const stderr = { write: async (more: string) => Boolean((text += more)) };
+  const io = { env, stderr, progressStream: null, onInterrupt: () => () => undefined };
+  const context = Object.assign(new CliContext(io as unknown as CliIo), { isJson });
+  const progress = workProgress(context, 'exporting');
+  await env.drive(env.timers.sleep(6000));
+  progress.options.onProgress({ what: 't', bytes: 1, bytesTotal: 2, rows: 1, cells: 1 });
+  await progress.stop();
+  expect(text).toMatch(wanted);
+});

@@ -1,0 +1,344 @@
+/** A folder of incremental-or-full exports gives its source back, whatever happens between two nights. */
+import { describe, expect, test } from 'vitest';
+import { codecs, declareTable, open } from '../../../../src/index.ts';
+import type { StoreConnection } from '../../../../src/embedded/index.ts';
+import { simEnv } from '../../../../src/io/index.ts';
+import type { SimEnv } from '../../../../src/io/index.ts';
+import { requestExport } from '../../../../src/base/model/export_request.ts';
+import { exportTables, importTables, verifyExport } from '../../../../src/tools/transfer/index.ts';
+import type { ExportOptions } from '../../../../src/tools/transfer/index.ts';
+import { SMALL, contentOf } from '../../../support/transactions.ts';
+
+const NIGHTLY = { incremental: 'or-full', skipDisabled: true } as const;
+const USERS = { name: 'users', fields: { email: codecs.text } };
+
+class Scene {
+  readonly env: SimEnv = simEnv({ seed: 1 });
+  readonly #stores: StoreConnection[] = [];
+  db!: StoreConnection;
+
+  async open() {
+    const store = await open(`/store${this.#stores.length}`, { ...SMALL, env: this.env });
+    this.#stores.push(store);
+    return store;
+  }
+
+  night(options: ExportOptions = {}, tables: string[] | null = null, db = this.db) {
+    return exportTables(db, this.env, tables, '/out', { ...NIGHTLY, ...options });
+  }
+
+  /** Returns the warnings of the import. */
+  async load(copy: StoreConnection, dirs: string | string[] = '/out') {
+    const tables = await importTables(copy, this.env, dirs, { create: true });
+    return [...new Set(tables.flatMap(({ warnings = [] }) => warnings))];
+  }
+
+  async expectEqual(copy: StoreConnection) {
+    const tables = await this.db.admin.listTables();
+    expect(await copy.admin.listTables()).toEqual(tables);
+    for (const name of tables) {
+      expect(await contentOf(copy, name)).toEqual(await contentOf(this.db, name));
+    }
+  }
+
+  async expectWholeImport() {
+    const copy = await this.open();
+    expect(await this.load(copy)).toEqual([]);
+    await this.expectEqual(copy);
+  }
+
+  /** Returns the chain and number of each export. */
+  async numbers() {
+    return (await this.env.fs.list('/out')).flatMap((name) => /^\d+-\d+/.exec(name) ?? []);
+  }
+
+  async touch(path: string) {
+    await (await this.env.fs.open(path, 'write')).close();
+  }
+
+  async close() {
+    for (const store of this.#stores) await store.close();
+  }
+}
+
+/** Runs `work` on the tables t and u, each with the rows a and b. */
+function onStore(work: (scene: Scene) => Promise<void>) {
+  const scene = new Scene();
+  const life = async () => {
+    const db = (scene.db = await scene.open());
+    for (const name of ['t', 'u']) {
+      await db.admin.createTable({ name, families: ['f'] });
+      for (const row of ['a', 'b']) await db.table(name).put(row, { 'f:q': row });
+    }
+    await work(scene);
+    await scene.close();
+  };
+  return scene.env.drive(life());
+}
+
+async function compact({ admin }: StoreConnection, table: string) {
+  await admin.flush(table);
+  await admin.compact(table, { major: true });
+}
+
+async function drop({ admin }: StoreConnection, table: string) {
+  await admin.disableTable(table);
+  await admin.dropTable(table);
+}
+
+describe('the next export', () => {
+  test('continues the chain, also with a new table and with overlapping jobs', () =>
+    onStore(async (scene) => {
+      await scene.env.fs.ensureFolder('/out');
+      await scene.touch('/out/.DS_Store');
+      expect((await scene.night()).whyFull).toMatch(/has no export yet/);
+      await scene.db.table('t').delete('a');
+      await scene.db.admin.createTable({ name: 'v', families: ['f'] });
+      await scene.db.table('v').put('a', { 'f:q': 'v'.repeat(100) });
+      const both = await Promise.all([scene.night({ bytesPerSecondMax: 20 }), scene.night()]);
+      expect(both.flatMap(({ whyFull, warnings }) => whyFull ?? warnings ?? [])).toEqual([]);
+      expect(await scene.numbers()).toEqual(['0001-000001', '0001-000002', '0001-000003']);
+      await scene.expectWholeImport();
+    }));
+
+  test.each<[RegExp, (scene: Scene) => Promise<unknown>]>([
+    [/table t may lack deletes/, ({ db }) => compact(db, 't')],
+    [/table u was dropped/, ({ db }) => drop(db, 'u')],
+    [
+      /lacks table u, which was disabled/,
+      async (scene) => {
+        await scene.db.admin.disableTable('u');
+        await scene.night();
+        await scene.db.admin.enableTable('u');
+      },
+    ],
+    [
+      /another store, or this one was restored/,
+      async (scene) => {
+        await scene.db.backups.fork('/store1');
+        scene.db = await scene.open();
+      },
+    ],
+  ])('is a full one without a warning: %s', (why, change) =>
+    onStore(async (scene) => {
+      await scene.night();
+      const copy = await open('/copy', { ...SMALL, env: scene.env });
+      await scene.load(copy);
+      await scene.db.table('t').delete('a');
+      await change(scene);
+      const { whyFull, warnings } = await scene.night();
+      expect([whyFull, warnings]).toEqual([expect.stringMatching(why), undefined]);
+      await scene.expectWholeImport();
+      for (let i = 0; i < 2; i++) {
+        expect((await scene.load(copy))[0]).toMatch(/table t was filled by another chain/);
+      }
+      for (const table of ['t', 'u']) await drop(copy, table);
+      expect(await scene.load(copy)).toEqual([]);
+      await scene.expectEqual(copy);
+      await copy.close();
+    }),
+  );
+
+  test('warns if jobs of other tables, rows or stores share the folder', () =>
+    onStore(async (scene) => {
+      const shared = [expect.stringMatching(/give each job a folder of its own/)];
+      await scene.night({}, ['t']);
+      expect((await scene.night({}, ['u'])).warnings).toEqual(shared);
+      expect((await scene.night({ prefix: 'a' }, ['u'])).warnings).toEqual(shared);
+      const other = await scene.open();
+      await other.admin.createTable({ name: 'v', families: ['f'] });
+      await scene.night({}, null, other);
+      expect((await scene.night()).warnings).toEqual(shared);
+      await scene.expectWholeImport();
+    }));
+
+  test('refuses other content and options, and leaves nothing after a stop', () =>
+    onStore(async (scene) => {
+      await expect(scene.night({ startTime: 1n })).rejects.toThrow(/excludes the option startTime/);
+      await expect(scene.night({ incremental: true as never })).rejects.toThrow(/'or-full'/);
+      await expect(scene.night({ isStopped: () => true })).rejects.toThrow(/interrupted/);
+      expect(await scene.numbers()).toEqual([]);
+      await scene.touch('/out/notes.txt');
+      await expect(scene.night()).rejects.toThrow(/holds notes.txt, and no chain/);
+    }));
+
+  test('waits for another job only while that one writes', () =>
+    onStore(async (scene) => {
+      await scene.night();
+      const lock = await scene.env.fs.lockFolder('/out', { address: null });
+      await expect(scene.night()).rejects.toMatchObject({ code: 'FolderLockedException' });
+      await lock.release();
+    }));
+
+  test('is refused by a server that would ignore the option', () =>
+    onStore(async ({ db, env }) => {
+      const asBefore = ({ since }: ExportOptions) =>
+        exportTables(db, env, null, '/out', since === undefined ? {} : { since });
+      const ask = () => requestExport<ExportOptions, unknown>('/out', NIGHTLY, asBefore);
+      await expect(ask()).rejects.toThrow(/held by release 0.7.0 or earlier/);
+      await env.fs.ensureFolder('/out');
+      await expect(ask()).rejects.toThrow(/held by release 0.7.0 or earlier/);
+      expect(await env.fs.list('/out')).toEqual([]);
+    }));
+});
+
+describe('the import of a series', () => {
+  test('writes only the new exports, so that no deleted record returns', () =>
+    onStore(async (scene) => {
+      const indexes = { byEmail: { on: ['email'], unique: true } } as const;
+      const users = await declareTable(scene.db, { ...USERS, indexes });
+      const copy = await scene.open();
+      await users.put('ada', { email: 'x' });
+      await scene.night();
+      await users.delete('ada');
+      await users.put('bo', { email: 'x' });
+      await scene.night();
+      expect(await scene.load(copy)).toEqual([]);
+      await compact(copy, 'users');
+      await users.put('cy', { email: 'y' });
+      await scene.night();
+      const done = await importTables(copy, scene.env, '/out', { tables: ['users'] });
+      expect(done).toMatchObject([{ puts: 1, deletes: 0 }]);
+      expect(done[0]!.warnings).toBeUndefined();
+      expect(
+        (
+          await copy
+            .table('users')
+            .scan({ columns: ['d'] })
+            .toArray()
+        ).map((r) => r.rowText),
+      ).toEqual(['bo', 'cy']);
+    }));
+
+  test('warns of a table that an earlier export has filled, unless that is of the chain', () =>
+    onStore(async (scene) => {
+      const [older, same] = [await scene.open(), await scene.open()];
+      await exportTables(scene.db, scene.env, null, '/old');
+      await scene.load(older, '/old');
+      await scene.db.table('t').delete('a');
+      await scene.load(same, (await scene.night()).dir);
+      expect((await scene.load(older))[0]).toMatch(/filled by another chain/);
+      expect(await scene.load(same)).toEqual([]);
+    }));
+
+  test('skips an unfinished last export, which the next job replaces', () =>
+    onStore(async (scene) => {
+      await scene.night();
+      await scene.db.table('t').delete('a');
+      const { dir } = await scene.night();
+      await scene.env.fs.rename(`${dir}/_cellar.json`, `${dir}/_cellar.partial`);
+      await scene.touch(`${dir}/default/.DS_Store`);
+      const copy = await scene.open();
+      expect(await scene.load(copy)).toEqual([expect.stringMatching(/running or was killed/)]);
+      expect(await copy.table('t').count()).toBe(2);
+      await scene.night();
+      expect(await scene.numbers()).toEqual(['0001-000001', '0001-000002']);
+      expect(await scene.load(copy)).toEqual([]);
+      await scene.expectEqual(copy);
+    }));
+
+  test.each([
+    [0, '', /export number 1 is missing/],
+    [1, '', /export number 2 is missing/],
+    [1, '/_cellar.json', /has no _cellar.json/],
+    [2, '/_cellar.json', /has no _cellar.json/],
+    [2, '/default/t', /it is missing/],
+  ])('refuses export %i without "%s", and the next job begins anew', (i, path, error) =>
+    onStore(async (scene) => {
+      const dirs = [];
+      for (const row of ['c', 'd', 'e']) {
+        await scene.db.table('t').put(row, { 'f:q': row });
+        dirs.push((await scene.night()).dir);
+      }
+      await scene.env.fs.remove(dirs[i] + path);
+      const copy = await scene.open();
+      await expect(scene.load(copy)).rejects.toThrow(error);
+      expect(await copy.admin.listTables()).toEqual([]);
+      const verified = verifyExport(scene.env, '/out').then(
+        ({ faults }) => faults[0]?.what,
+        String,
+      );
+      expect(await verified).toMatch(error);
+      expect((await scene.night()).warnings).toEqual([expect.stringMatching(error)]);
+      await scene.expectWholeImport();
+    }),
+  );
+
+  test.each([
+    ['TTL', { ttl: 86_400_000 }],
+    ['types', { fields: { ...USERS.fields, age: codecs.int } }],
+    ['indexes', { indexes: { byEmail: { on: ['email'] as const } } }],
+  ])('warns of other %s until the copy is declared alike', (word, change) =>
+    onStore(async (scene) => {
+      const copy = await scene.open();
+      await declareTable(scene.db, { ...USERS, ttl: 60_000 });
+      await scene.night();
+      await scene.load(copy);
+      await declareTable(scene.db, { ...USERS, ttl: 60_000, ...change });
+      await scene.night();
+      const differs = new RegExp(`users differs from the export's \\(${word}.*declare or alter`);
+      expect(await scene.load(copy)).toEqual([expect.stringMatching(differs)]);
+      await declareTable(copy, { ...USERS, ttl: 60_000, ...change });
+      expect(await scene.load(copy)).toEqual([]);
+    }),
+  );
+});
+
+test('a disabled table is left out only on request, and is never called dropped', () =>
+  onStore(async (scene) => {
+    const { db, env } = scene;
+    const save = (out: string, since: string) =>
+      exportTables(db, env, null, out, { since, skipDisabled: true });
+    await exportTables(db, env, ['t'], '/0');
+    await save('/1', '/0');
+    await db.admin.disableTable('u');
+    await expect(exportTables(db, env, null, '/refused')).rejects.toThrow(/disabled/);
+    const { disabled, warnings } = await save('/2', '/1');
+    expect([disabled, warnings]).toEqual([['u'], [expect.stringMatching(/^table u is disabled/)]]);
+    expect(await scene.load(await scene.open(), ['/0', '/1', '/2'])).toEqual([
+      `/2: ${warnings![0]}`,
+    ]);
+    await db.admin.enableTable('u');
+    await db.table('u').delete('a');
+    await save('/3', '/2');
+    const copy = await scene.open();
+    expect(await scene.load(copy, ['/0', '/1', '/2', '/3'])).toEqual([]);
+    await scene.expectEqual(copy);
+    await drop(db, 'u');
+    expect((await save('/4', '/2')).warnings).toEqual([expect.stringMatching(/u was dropped/)]);
+  }));
+
+test('an export between two Dates can be continued', () =>
+  onStore(async (scene) => {
+    const { db, env } = scene;
+    await env.timers.sleep(10);
+    const range = { startTime: new Date(0), endTime: new Date(env.clock.nowMs()) };
+    await exportTables(db, env, null, '/0', range);
+    await env.timers.sleep(10);
+    await db.table('t').put('late', { 'f:q': '' });
+    await exportTables(db, env, null, '/1', { since: '/0' });
+    const copy = await scene.open();
+    await scene.load(copy, ['/0', '/1']);
+    await scene.expectEqual(copy);
+    const invalid = exportTables(db, env, null, '/2', { endTime: new Date(NaN) });
+    await expect(invalid).rejects.toThrow(/endTime is an invalid Date/);
+  }));
+
+test("a table's first compaction does not end a chain if it is that of an index", () =>
+  onStore(async (scene) => {
+    const { db, env } = scene;
+    const fields = { ...USERS.fields, notes: codecs.text };
+    const users = await declareTable(db, {
+      ...USERS,
+      fields,
+      indexes: { byEmail: { on: ['email'] } },
+    });
+    await scene.night();
+    for (let i = 0; i < 4; i++) {
+      await users.put(`k${i}`, { email: `${i}`, notes: 'n'.repeat(20_000) });
+      await db.admin.flush('users');
+    }
+    await env.timers.sleep(1000);
+    expect((await db.files('users')).some(({ level }) => level > 0)).toBe(true);
+    expect((await scene.night()).whyFull).toBeUndefined();
+  }));
