@@ -8,7 +8,12 @@
  * 4. The log is salvaged in place. The manifest then forgets how far the log once reached.
  * 5. Damaged files, and at last the report, move to `lost+found`.
  */
-import { CorruptionException, FileNotFoundException, type Hole } from '../../../io/index.ts';
+import {
+  CorruptionException,
+  FileNotFoundException,
+  type Hole,
+  keepStoreOwner,
+} from '../../../io/index.ts';
 import { type Env, isUnreadable, readingAround } from '../../../io/index.ts';
 import { acceptChangedRows, acceptLogLoss, copySynced, DataLayout } from '../../manifest/index.ts';
 import { floorSetting, FolderClaim, namedFiles, ONLY, put, remove } from '../../manifest/index.ts';
@@ -60,6 +65,7 @@ export async function repairFolder(
   { dryRun, onReport }: RepairOptions,
 ): Promise<RepairReport> {
   const { env } = context.work;
+  keepStoreOwner(env.fs, dir);
   const layout = new DataLayout(dir);
   const found = await findManifest(env, layout);
   const readState = (): Promise<typeof found.state> => Promise.resolve(found.state);
