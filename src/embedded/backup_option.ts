@@ -4,12 +4,19 @@ import { absoluteDest } from '../tools/backup/index.ts';
 import type { ScheduleSettings } from '../tools/backup/index.ts';
 import { isBucketUrl } from '../io/index.ts';
 import type { FileSystem, S3Options } from '../io/index.ts';
-import { IllegalArgumentException, checkOptionNames, shown } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  checkOptionNames,
+  shown,
+  DURATION_FORMS,
+  isDaysInSeconds,
+  parseDuration,
+} from '../base/model/index.ts';
 import { parseAmount } from './named_options.ts';
 
 /**
  * The option `backup` of {@link open}, which keeps a store backed up while it is open. A duration
- * is a number of milliseconds, or a text with a unit: `30s`, `5m`, `12h`, `7d`.
+ * is a number of milliseconds, or a text with a unit: `30s`, `5m`, `12h`, `7d`, `4w`.
  */
 export interface BackupScheduleOptions {
   /**
@@ -73,6 +80,7 @@ export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem):
     to: parseDestination(to, fs),
     everyMs: parseAtLeast('every', 'ms', every, EVERY_MS_MIN),
     keepMs: parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN),
+    ...(isDaysInSeconds(keep) && { isKeepDoubtful: true }),
     closeTimeoutMs: parseAtLeast('closeTimeout', 'ms', closeTimeout, 0),
     logBytesMax:
       logBytesMax === undefined
@@ -111,9 +119,9 @@ function parseDestination(to: unknown, fs: FileSystem): string {
 }
 
 function parseAtLeast(name: string, unit: string, given: number | string, least: number): number {
-  if (unit === 'ms' && typeof given === 'string' && !/^\d+ ?(?:ms|[smhd])$/.test(given)) {
+  if (unit === 'ms' && typeof given === 'string' && parseDuration(given) === null) {
     throw new IllegalArgumentException(
-      `backup.${name} must be a duration such as 30s, 5m, 12h or 7d, not ${shown(given)}`,
+      `backup.${name} must be ${DURATION_FORMS}, not ${shown(given)}`,
     );
   }
   const amount = typeof given === 'string' ? parseAmount(`backup.${name}`, unit, given) : given;

@@ -32,7 +32,7 @@ export async function inheritBackups(store: Holder, isTakeover: boolean): Promis
  */
 export async function grantBackups(store: Holder, settings: ScheduleSettings): Promise<void> {
   if (store.backupSchedule === null) {
-    await BackupSchedule.checkFolder(store.engine, settings.to);
+    await BackupSchedule.checkFolder(store.engine, settings);
     await store.engine.track(() => adopt(store, settings));
   }
   const { to } = store.backupSchedule!.settings;

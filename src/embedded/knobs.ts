@@ -2,7 +2,7 @@
  * The settings of the oracle and of transactions in one list. docs/settings.md has their sources
  * and is generated from it.
  */
-import { IllegalArgumentException, shown } from '../base/model/index.ts';
+import { IllegalArgumentException, shown, resolveSettingUnit } from '../base/model/index.ts';
 import { MASTER_ONLY_KNOBS, TSO_KNOB_DEFAULTS, checkKnobs } from '../storage/tso/index.ts';
 import type { TsoKnobs } from '../storage/tso/index.ts';
 import { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from '../core/txn/index.ts';
@@ -120,7 +120,10 @@ export function knobValue(name: string, given: unknown): boolean | number {
     if (given === false || given === 'false' || given === '0') return false;
     throw new IllegalArgumentException(`${name} is true or false, not ${shown(given)}`);
   }
-  const number = typeof given === 'string' && /^-?\d{1,15}$/.test(given) ? Number(given) : given;
+  const number =
+    typeof given === 'string' && /^-?\d{1,15}$/.test(given)
+      ? Number(given)
+      : resolveSettingUnit(name, given);
   if (typeof number === 'number' && Number.isSafeInteger(number)) return number;
   throw new IllegalArgumentException(`${name} is a whole number, not ${shown(given)}`);
 }

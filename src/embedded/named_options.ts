@@ -4,7 +4,14 @@
  */
 import { settingsOf } from '../core/engine/index.ts';
 import type { OpenOptions, Settings } from '../core/engine/index.ts';
-import { IllegalArgumentException, shown } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  shown,
+  UNIT_MS,
+  formatDuration,
+  isDaysInSeconds,
+  parseDuration,
+} from '../base/model/index.ts';
 
 /** `oracle` holds knobs, a server sets `address` itself, and the other two are objects. */
 export type NamedOption = Exclude<
@@ -72,7 +79,7 @@ const KEPT: ReadonlySet<NamedOption> = new Set(['historyRetentionMs', 'historyBy
 
 const FACTORS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   bytes: { k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40 },
-  ms: { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 },
+  ms: UNIT_MS,
 };
 
 /** Every option of `open` that can be written as text. */
@@ -138,7 +145,13 @@ function parseValue({ name, option, type, unit }: OptionDescription, given: unkn
     if (!/^(?:true|false|1|0)$/.test(given)) throw refusal('true or false');
     return given === 'true' || given === '1';
   }
-  if (type === 'int') return parseAmount(name, unit, given);
+  if (type === 'int') {
+    const amount = parseAmount(name, unit, given);
+    // With its unit, it cannot be taken for days in seconds.
+    const keepsUnit =
+      option === 'historyRetentionMs' && isDaysInSeconds(amount) && /[a-z]/i.test(given);
+    return keepsUnit ? formatDuration(amount) : amount;
+  }
   if (option === 'tsoFloor') {
     if (!/^\d+$/.test(given)) throw refusal('a TSO');
     return BigInt(given);
@@ -156,6 +169,8 @@ function parseValue({ name, option, type, unit }: OptionDescription, given: unkn
 
 /** Parses a whole number, with a suffix if its unit is `bytes` or `ms`. Throws IllegalArgumentException. */
 export function parseAmount(name: string, unit: string, text: string): number {
+  const ms = unit === 'ms' ? parseDuration(text) : null;
+  if (ms !== null) return ms;
   const factors = FACTORS[unit] ?? {};
   const [, digits, suffix] = /^(\d{1,16}) ?(?:(ms|[a-z])(?:i?b)?)?$/.exec(text.toLowerCase()) ?? [];
   const factor = suffix === undefined ? 1 : factors[suffix];

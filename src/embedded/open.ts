@@ -258,7 +258,7 @@ export async function openStore(
       if (!Object.hasOwn(engineOptions.oracle ?? {}, name)) engine.oracle.setKnob(name, value);
     }
     const knobs = { ...kept.transactions, ...transactions };
-    if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule.to);
+    if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule);
     const store = new StoreConnection(engine, await TransactionManager.open(engine, { knobs }));
     // Most stores have no archive, and their opens are spared the look at its folder.
     if (user === 'tool' || engine.archive.isWanted || !engine.recovery.cleanClose) {

@@ -15,6 +15,7 @@ export * from './names.ts';
 export * from './values.ts';
 export * from './mistakes.ts';
 export * from './times.ts';
+export * from './durations.ts';
 export * from './descriptors/attributes.ts';
 export * from './descriptors/sanity.ts';
 export * from './descriptors/table_defaults.ts';

@@ -25,8 +25,8 @@ export interface CellInput {
   readonly value: Value;
   /** Default: the time of the commit. */
   readonly ts?: Timestamp;
-  /** The cell's time to live in milliseconds. It can only shorten the family's TTL. */
-  readonly ttl?: number;
+  /** The cell's time to live, as in `MutationOptions`. It can only shorten the family's TTL. */
+  readonly ttl?: number | string;
 }
 
 /** The cells of a write: values by `family:qualifier`, or a list of cells. */
@@ -40,8 +40,8 @@ export interface AmountInput {
   readonly amount: bigint | number;
   /** Timestamp of the cell if the column has none yet; see `IncrementOptions`. */
   readonly ts?: Timestamp;
-  /** The new cell's time to live in milliseconds. */
-  readonly ttl?: number;
+  /** The new cell's time to live, as in `MutationOptions`. */
+  readonly ttl?: number | string;
 }
 
 /** The amounts of an increment: by `family:qualifier`, or as a list. */
@@ -51,8 +51,8 @@ export type Amounts = Readonly<Record<string, bigint | number>> | readonly Amoun
 export interface MutationOptions {
   /** The timestamp of cells that have none. Default: the time of the commit. */
   readonly ts?: Timestamp;
-  /** The time to live of all cells, in milliseconds. */
-  readonly ttl?: number;
+  /** The time to live of all cells: milliseconds, or a text with a unit, such as `'30d'`. */
+  readonly ttl?: number | string;
   /** Overrides the durability of the family, table and store. */
   readonly durability?: Durability;
   /** Makes the write idempotent: a repeat within 30 minutes returns the first result. */

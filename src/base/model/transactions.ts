@@ -92,7 +92,7 @@ export type LoadOperation =
       readonly table?: string;
       readonly put: Bytes;
       readonly values: Values;
-      readonly options?: { readonly ts?: Timestamp; readonly ttl?: number };
+      readonly options?: { readonly ts?: Timestamp; readonly ttl?: number | string };
     }
   | { readonly table?: string; readonly delete: Bytes; readonly spec?: DeleteSpec };
 

@@ -23,6 +23,8 @@ import {
   shown,
   splitColumn,
   toTimestamp,
+  DURATION_FORMS,
+  toMs,
 } from '../model/index.ts';
 import type { Timestamp } from '../model/index.ts';
 import type {
@@ -205,14 +207,15 @@ function toCellTimestamp(ts: Timestamp | undefined): bigint | null {
   return ts === undefined ? null : toTimestamp(ts, 'ts');
 }
 
-function toTtlMs(ttl: number | undefined): number {
+function toTtlMs(ttl: number | string | undefined): number {
   if (ttl === undefined) return 0;
-  if (!Number.isSafeInteger(ttl) || ttl <= 0) {
+  const ms = toMs(ttl);
+  if (!Number.isSafeInteger(ms) || ms <= 0) {
     throw new IllegalArgumentException(
-      `ttl must be a positive number of milliseconds, not ${shown(ttl)}`,
+      `ttl must be a positive number of milliseconds or ${DURATION_FORMS}, not ${shown(ttl)}`,
     );
   }
-  return ttl;
+  return ms;
 }
 
 function toAmount(amount: bigint | number): bigint {

@@ -18,6 +18,7 @@ import {
   requireObject,
   shown,
   isOnHBase,
+  mistakesOf,
 } from '../model/index.ts';
 import type {
   Bytes,
@@ -53,7 +54,7 @@ import { alwaysRequired } from './record_presence.ts';
 import { RecordSchema } from './record_schema.ts';
 import { watchRecords } from './record_watch.ts';
 import { recordsOf } from './records.ts';
-import { familyChanges, retentionOf } from './retention.ts';
+import { familyChanges, refuseShorterTtl, retentionOf } from './retention.ts';
 import { tableView } from './typed_table.ts';
 
 /** The argument of {@link declareTable}. */
@@ -68,10 +69,10 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
   /** The versions to keep of each value. If omitted, the table's setting stays; a new table keeps 1. */
   readonly versions?: number;
   /**
-   * The time after which a value or a record expires, in milliseconds: a multiple of 1000, or
-   * Infinity. If omitted, the table's setting stays.
+   * The time after which a value or a record expires, in whole seconds: a text with a unit, such as
+   * `'30d'`, a number of milliseconds, or Infinity. If omitted, the table's setting stays.
    */
-  readonly ttl?: number;
+  readonly ttl?: number | string;
   /**
    * With `'value'`, each value expires alone. With `'record'`, a record has one deadline, which `put`
    * and `replace` set, and which `update` and `increment` keep unless they are given a `ttl`. If
@@ -143,12 +144,12 @@ export async function declareTable(
 ): Promise<unknown> {
   checkConnection(db);
   checkOptionNames(declaration, MEMBERS, 'declareTable');
-  const { name, key, fields, family = 'd', versions, ttl, expiry } = declaration;
+  const { name, key, fields, family = 'd', versions, expiry } = declaration;
   checkFamilyName(family);
   checkFieldNames(fields, name);
   const schema = new RecordSchema(fields, key, family);
   checkMapNames(schema, name, family);
-  const retention = retentionOf(declaration);
+  const { retention, ttl } = retentionOf(declaration, mistakesOf(db));
   const isHBase = isOnHBase(db);
   const declared = parseIndexes(name, schema, declaration.indexes);
   const signal = checkSignal(declaration.signal);
@@ -181,6 +182,7 @@ export async function declareTable(
   }
   const indexNames = declared.map((index) => index.name);
   const planChange = async (found: TableSchema): Promise<TypesChange> => {
+    await refuseShorterTtl(db, found, family, declaration.ttl);
     const { table, always } = planPresence(found, schema, request);
     const types = await checkDeclaration(db, table, { family, schema, always, signal });
     signal?.throwIfAborted();

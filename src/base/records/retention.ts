@@ -6,30 +6,37 @@ import {
   mapsOfFamily,
   readSavedTypes,
   shown,
+  isDaysInSeconds,
+  refuseShortening,
+  reportDaysInSeconds,
+  toMs,
 } from '../model/index.ts';
-import type { FamilySpec, TableSchema } from '../model/index.ts';
+import type { FamilySpec, Mistakes, PortableConnection, TableSchema } from '../model/index.ts';
+import { familyTtlMs } from './expiry/expiry_rule.ts';
 
 const VERSIONS_MAX = 0x7fffffff;
 
 /** The attributes of a family that a declaration sets, as text. */
 type Retention = Partial<Record<'VERSIONS' | 'TTL', string>>;
 
-/** Throws IllegalArgumentException. */
-export function retentionOf({
-  name,
-  versions,
-  ttl,
-}: {
-  name: string;
-  versions?: number;
-  ttl?: number;
-}): Retention {
-  const text = (value: unknown, unit: number, most: number, rule: string): string => {
+interface Declared {
+  readonly name: string;
+  readonly versions?: number;
+  readonly ttl?: number | string;
+}
+
+/** Returns the attributes, and the `ttl` in milliseconds. Throws IllegalArgumentException. */
+export function retentionOf(
+  { name, versions, ttl }: Declared,
+  mistakes: Mistakes,
+): { retention: Retention; ttl: number | undefined } {
+  const text = (given: unknown, unit: number, most: number, rule: string): string => {
+    const value = unit > 1 && typeof given === 'string' ? toMs(given) : given;
     const count = typeof value === 'number' ? value / unit : NaN;
     if (count >= 1 && (Number.isInteger(count) || count === Infinity))
       return String(Math.min(count, most));
     throw new IllegalArgumentException(
-      `Cannot declare table ${name}: ${rule}, not ${shown(value)}`,
+      `Cannot declare table ${name}: ${rule}, not ${shown(given)}`,
     );
   };
   const retention: Retention = {};
@@ -41,9 +48,24 @@ export function retentionOf({
       ttl,
       1000,
       TTL_FOREVER,
-      'ttl is in milliseconds, and must be a multiple of 1000',
+      "ttl is in milliseconds, and must be a multiple of 1000, or whole seconds with a unit, such as '30d'",
     );
-  return retention;
+  reportDaysInSeconds(mistakes, 'ttl', ttl, name);
+  return { retention, ttl: ttl === undefined ? ttl : toMs(ttl) };
+}
+
+/** Throws IllegalArgumentException if a `ttl` that seems to be in seconds would end records sooner. */
+export async function refuseShorterTtl(
+  db: PortableConnection,
+  table: TableSchema,
+  family: string,
+  ttl: unknown,
+): Promise<void> {
+  if (!isDaysInSeconds(ttl)) return;
+  const { expiry } = readSavedTypes(table);
+  const keptMs = expiry?.family === family ? expiry.ttlMs : familyTtlMs(table, family);
+  if (ttl < keptMs && (await db.table(table.name).count({ limit: 1 })) > 0)
+    refuseShortening('ttl', ttl, keptMs, table.name);
 }
 
 /**

@@ -8,6 +8,9 @@ import {
   checkTableDefaults,
   requireObject,
   shown,
+  DURATION_FORMS,
+  resolveSettingUnit,
+  toMs,
 } from '../../base/model/index.ts';
 import type { Durability, TableDefaults } from '../../base/model/index.ts';
 import type { OffPeakHours } from '../../storage/region/index.ts';
@@ -66,10 +69,10 @@ export interface OpenOptions {
   /** Whether a table may be given a coprocessor, which does not run. Default true. */
   readonly acceptCoprocessors?: boolean;
   /**
-   * How long overwritten, deleted and dropped data stays readable with `asOf`. The store remembers
-   * it; initially one hour.
+   * How long overwritten, deleted and dropped data stays readable with `asOf`: milliseconds, or a
+   * text with a unit, such as `'7d'`. The store remembers it; initially one hour.
    */
-  readonly historyRetentionMs?: number;
+  readonly historyRetentionMs?: number | string;
   /**
    * The maximum size of a table's history files. The oldest are deleted first. The store remembers
    * the value; initially it is the larger of 256 MiB and a tenth of the table.
@@ -107,7 +110,10 @@ export interface OpenOptions {
   /** Makes the open fail if the folder holds no store, instead of creating one. */
   readonly mustExist?: boolean;
   /** Settings of the timestamp oracle; see docs/settings.md. */
-  readonly oracle?: Partial<TsoKnobs>;
+  readonly oracle?: Partial<Omit<TsoKnobs, 'binlog_ttl_seconds'>> & {
+    /** Seconds, or a text with a unit, such as `'7d'`. */
+    readonly binlog_ttl_seconds?: number | string;
+  };
   /** The address shown to a process that finds the folder locked. */
   readonly address?: string;
   /** Receives log messages. Without a logger, the store logs nothing. */
@@ -249,9 +255,9 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     keepsMarkers: false,
     tableDefaults: defaultsOf(options.tableDefaults),
     acceptCoprocessors: flagOf('acceptCoprocessors', options.acceptCoprocessors, true),
-    historyRetentionMs: countOf('historyRetentionMs', options.historyRetentionMs, HOUR_MS, 0),
+    historyRetentionMs: retentionOf(options.historyRetentionMs) ?? HOUR_MS,
     givenHistory: {
-      historyRetentionMs: options.historyRetentionMs,
+      historyRetentionMs: retentionOf(options.historyRetentionMs),
       historyBytesMax: options.historyBytesMax,
     },
     historyFilesMax: countOf('historyFilesMax', options.historyFilesMax, 8, 2),
@@ -308,9 +314,20 @@ function defaultsOf(defaults: TableDefaults = {}): TableDefaults {
   return { ...defaults };
 }
 
-function knobsOf(knobs: Partial<TsoKnobs> | undefined): Partial<TsoKnobs> {
-  if (knobs === undefined) return {};
-  requireObject(knobs, 'oracle');
+function retentionOf(given: number | string | undefined): number | undefined {
+  const ms = given === undefined ? given : toMs(given);
+  if (ms === undefined || (Number.isSafeInteger(ms) && ms >= 0)) return ms;
+  throw new IllegalArgumentException(
+    `historyRetentionMs must be an integer of at least 0 or ${DURATION_FORMS}, not ${shown(given)}`,
+  );
+}
+
+function knobsOf(given: OpenOptions['oracle']): Partial<TsoKnobs> {
+  if (given === undefined) return {};
+  requireObject(given, 'oracle');
+  const knobs: Partial<TsoKnobs> = Object.fromEntries(
+    Object.entries(given).map(([name, value]) => [name, resolveSettingUnit(name, value)]),
+  );
   checkKnobs(knobs);
   return knobs;
 }

@@ -9,7 +9,9 @@ import {
 import { parseDeadline } from '../../../src/base/model/column_types/deadline_cell.ts';
 import {
   Result,
+  formatDuration,
   lapsedTypesText,
+  parseDuration,
   readSavedTypes,
   withCurrentTypes,
   codecs,
@@ -49,6 +51,16 @@ export const values: FuzzTarget = {
     for (const value of found ?? []) {
       if (value instanceof Result) assert.equal(value.cells.length, value.size);
     }
+  },
+};
+
+export const durations: FuzzTarget = {
+  seeds: async () => ['30d', '1.5h', '1w2d3h4m5s6ms', '7 d'].map((text) => Buffer.from(text)),
+  async run(input) {
+    const ms = parseDuration(input.toString('latin1'));
+    if (ms === null) return;
+    assert.ok(ms >= 0);
+    if (Number.isSafeInteger(ms)) assert.equal(parseDuration(formatDuration(ms)), ms);
   },
 };
 

@@ -75,6 +75,19 @@ test('a prune through a server of an earlier release names the way out', async (
   expect(await run(`${prune} --all-stores`)).toContain('Would delete');
 });
 
+test('a prune by age prints its cut-off, and warns of minutes', async () => {
+  const { run, ids } = await site();
+  const weeks = await run('backup prune ~/b --keep 4w');
+  const cutOffMs = Date.parse(/since (\S+)/.exec(weeks)![1]!);
+  expect(Math.round((Date.now() - cutOffMs) / 3_600_000)).toBe(28 * 24);
+  expect(weeks).not.toContain('warning');
+  expect(await run('backup prune ~/b --keep 6m')).toContain(
+    'warning: --keep 6m is less than an hour',
+  );
+  expect(await run('backup prune ~/b --keep 6M', 2)).toContain('m for minutes');
+  expect(ids()).toHaveLength(2);
+});
+
 test('a store that was renamed prunes its earlier chains', async () => {
   const { dir, run, ids } = await site();
   renameSync(`${dir}/db`, `${dir}/moved`);

@@ -13,6 +13,12 @@ import type {
   PruneRule,
   SparedChain,
 } from '../../../tools/backup/index.ts';
+import {
+  DURATION_FORMS,
+  UNIT_MS,
+  formatDuration,
+  parseDuration,
+} from '../../../base/model/index.ts';
 import { ApiException } from '../../../protocol/client/txn/index.ts';
 import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
@@ -42,12 +48,18 @@ interface PruneFlags extends DeleteFlags {
 
 /** `3`: so many chains; `30d`, `12h`: those that reach into that time. */
 function parseKeep(text: string): PruneRule {
-  const match = /^(\d{1,6})([dhm]?)$/.exec(text);
-  if (match === null)
-    throw new UsageError(`'${text}' is neither a count of chains nor an age such as 30d`);
-  const count = Number(match[1]);
-  const unit = { '': 0, d: 86_400_000, h: 3_600_000, m: 60_000 }[match[2]!]!;
-  return unit === 0 ? { chains: count } : { ageMs: count * unit };
+  if (/^\d{1,6}$/.test(text)) return { chains: Number(text) };
+  const ageMs = parseDuration(text);
+  if (ageMs !== null) return { ageMs };
+  throw new UsageError(`'${text}' is neither a count of chains nor ${DURATION_FORMS}`);
+}
+
+/** Other programs read `6m` as six months. */
+async function warnOfShortAge({ io }: CliContext, rule: PruneRule): Promise<void> {
+  if (!('ageMs' in rule) || rule.ageMs >= UNIT_MS.h) return;
+  await io.stderr.write(
+    `warning: --keep ${formatDuration(rule.ageMs)} is less than an hour: m stands for minutes, so write months as days or weeks, such as 180d\n`,
+  );
 }
 
 /** Adds the two commands to `cellar backup`. */
@@ -65,17 +77,26 @@ export function addDeleteAndPrune(group: Command, context: CliContext): void {
     });
   addTargetOptions(addBandwidth(group.command('prune <BACKUPS>')))
     .description('delete old chains: a full backup with its incremental ones')
-    .requiredOption('--keep <N>', 'chains to keep, or an age: 3, 30d, 12h', parseKeep)
+    .requiredOption(
+      '--keep <N>',
+      'chains to keep, as 3, or an age, as 30d: in s, m (minutes), h, d or w',
+      parseKeep,
+    )
     .option('--all-stores', 'prune every store in BACKUPS, even with --data or --server')
     .option('--dry-run', DRY_RUN)
     .addHelpText('after', PRUNE_HELP)
     .action(async (dest: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<PruneFlags>();
+      await warnOfShortAge(context, flags.keep);
       await releasingWal(context, flags, dest, async (printer) => {
         const owner = await findOwner(context, flags, dest);
         if (owner === null) return;
         const plan = await prune(context, flags, dest, owner);
         if (plan === null) return;
+        if (plan.cutOffMs !== undefined) {
+          const cutOff = new Date(plan.cutOffMs).toISOString();
+          printer.either({ cutOff }, `Keeping the chains that have a backup since ${cutOff}`);
+        }
         if (plan.pruned.length === 0 && !printer.json) {
           printer.line(await explainEmptyPlan(context, dest, owner));
         }

@@ -9,7 +9,7 @@ import {
 import type { WatchedRows } from '../../../base/records/index.ts';
 import { withOption } from '../../../base/model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../../base/model/change.ts';
-import { DoNotRetryIOException } from '../../../base/model/index.ts';
+import { DoNotRetryIOException, resolveSettingUnit } from '../../../base/model/index.ts';
 import type {
   Admin,
   Connection,
@@ -235,7 +235,13 @@ export class ExtensionConnection {
   }
 
   setKnob(name: string, value: unknown, options?: { keep?: boolean }): Promise<void> {
-    return this.#invoker.write(CONNECTION, 'setKnob', name, value, options);
+    return this.#invoker.write(
+      CONNECTION,
+      'setKnob',
+      name,
+      resolveSettingUnit(name, value),
+      options,
+    );
   }
 
   sync(): Promise<void> {

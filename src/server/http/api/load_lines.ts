@@ -6,10 +6,10 @@
  *     {"row":"cjE=","put":[{"family":"d","qualifier":"/w==","value":"YQ==","ts":5,"ttl":1000}]}
  *     {"row":"cjM=","delete":[{"family":"d","qualifier":""},{"family":"e","version":true}],"ts":5}
  * Rows, values and the qualifiers of the long form are base64, or text where asked for. A line may
- * also have `table`, and `ttl` in milliseconds.
+ * also have `table`, and `ttl` in milliseconds or with a unit.
  */
 import { isUtf8 } from 'node:buffer';
-import { TransactionException } from '../../../base/model/index.ts';
+import { TransactionException, DURATION_FORMS, parseDuration } from '../../../base/model/index.ts';
 import type { CellInput, Column, DeleteSpec, LoadOperation } from '../../../base/model/index.ts';
 import {
   UnreadableFileException,
@@ -185,8 +185,10 @@ function checkLongForm(
 
 function parseTimes(members: Members, bad: Refuse): { ts?: bigint; ttl?: number } {
   const ts = timestampOf(members['ts'], bad);
-  const ttl = members['ttl'];
-  if (ttl !== undefined && typeof ttl !== 'number') return bad('ttl is a number of milliseconds');
+  const given = members['ttl'];
+  const ttl = typeof given === 'string' ? parseDuration(given) : given;
+  if (ttl !== undefined && typeof ttl !== 'number')
+    return bad(`ttl is a number of milliseconds or ${DURATION_FORMS}`);
   return { ...(ts === null ? {} : { ts }), ...(ttl === undefined ? {} : { ttl }) };
 }
 

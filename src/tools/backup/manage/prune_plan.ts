@@ -57,6 +57,8 @@ export interface PrunePlan {
   readonly spared: readonly SparedChain[];
   /** The damaged backups that stay. */
   readonly damaged: readonly BrokenBackup[];
+  /** For a rule with an age: a chain with a backup since this time stays. */
+  readonly cutOffMs?: number | undefined;
 }
 
 /** A chain that the rule has no place for. */
@@ -71,6 +73,7 @@ interface Due {
 
 /** What one kind of prune keeps. */
 export interface Retention {
+  readonly cutOffMs?: number | undefined;
   /** The backups that it judges. */
   readonly backups: readonly Backup[];
   /** The store's backups whose manifests cannot be read. */
@@ -106,7 +109,7 @@ export function planPrune(retention: Retention, readers: Readers): PrunePlan {
     for (const backup of backups) settled.add(backup);
     return { backups, replacedBy };
   });
-  return { pruned, spared, damaged: retention.listDamage(whole) };
+  return { pruned, spared, damaged: retention.listDamage(whole), cutOffMs: retention.cutOffMs };
 }
 
 /** Returns the ids of the backups that a plan deletes, in the order of their deletion. */
@@ -177,6 +180,7 @@ export function retainByRule(facts: PruneFacts, rule: PruneRule): Retention {
   };
   return {
     backups: set.backups.filter(({ storeId }) => storeId === (owner?.storeId ?? storeId)),
+    cutOffMs: 'ageMs' in rule ? Math.max(0, oldestMs) : undefined,
     unreadable,
     judge,
     split: (chain) => splitByPlace(vacated, chain),

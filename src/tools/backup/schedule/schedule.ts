@@ -30,7 +30,7 @@ import { planAfterBackup, planPoll } from './plan.ts';
 import type { JobName, ScheduleState } from './plan.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
-import { Target, checkTarget } from './target.ts';
+import { Target, checkTarget, refuseShorterKeep } from './target.ts';
 import { type Role, type TargetAccess, TargetIo } from './target_io.ts';
 import { BucketLockedException } from '../storage/bucket_lock.ts';
 import { resumedOf } from '../chain/origin.ts';
@@ -80,14 +80,19 @@ export class BackupSchedule {
   #closedTso: bigint | null = null;
 
   /**
-   * Throws if `to` is a place that can never take the store's backups. A folder that fails or does
-   * not respond is left to the schedule's warnings, because the store must open without it.
+   * Throws if `to` is a place that can never take the store's backups, or if a doubtful `keep` would
+   * erase some. A folder that fails or does not respond is left to the schedule's warnings, because
+   * the store must open without it.
    */
-  static async checkFolder(engine: RegionServer, to: string): Promise<void> {
+  static async checkFolder(engine: RegionServer, settings: ScheduleSettings): Promise<void> {
+    const { to } = settings;
     const { env, abandon } = new TargetIo(engine.env, engine.layout.dir).access();
-    const checked = checkTarget(overriding(engine, { env }), to).catch((error: unknown) => {
-      if (!(error instanceof IoException) || error instanceof UnusableBucketException) throw error;
-    });
+    const checked = checkTarget(overriding(engine, { env }), to)
+      .then(() => refuseShorterKeep(env, settings))
+      .catch((error: unknown) => {
+        if (!(error instanceof IoException) || error instanceof UnusableBucketException)
+          throw error;
+      });
     await within(engine.env.timers, OPEN_WAIT_MS, checked, undefined);
     abandon(`${to} does not respond`);
   }
@@ -422,8 +427,8 @@ export class BackupSchedule {
     const { timeline, storeDir } = this.#lineage;
     if (timeline === null || confirmedClock.isInDoubt) return null;
     const isRecorded = (id: string): boolean => manifest.get('backup', id) !== undefined;
-    const { keepMs } = this.settings;
-    return { nowMs: this.#confirmedMs(), keepMs, timeline, storeDir, isRecorded };
+    const { keepMs, isKeepDoubtful } = this.settings;
+    return { nowMs: this.#confirmedMs(), keepMs, isKeepDoubtful, timeline, storeDir, isRecorded };
   }
 
   async #findExpired(): Promise<ScheduleState['expired']> {

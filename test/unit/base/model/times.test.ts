@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseTime } from '../../../../src/base/model/index.ts';
+import { parseDuration, parseTime } from '../../../../src/base/model/index.ts';
 
 const NOON = Date.UTC(2024, 4, 31, 12);
 const HOUR = 3_600_000;
@@ -41,4 +41,11 @@ test.each([
   ...['30 February 2024', 'Feb 30, 2024 10:30 GMT', '2024/2/30', '4/31/2024', '2024-2-30'],
 ])('%j is no time', (text) => {
   expect([parseTime(text, NOON, 'local'), parseTime(text, NOON, 'utc')]).toEqual([null, null]);
+});
+
+test('a duration needs a unit for each number', () => {
+  const good = ['250ms', '90s', '6m', '1.5h', '1h30m', '30 d', '4w', '0s'];
+  expect(good.map(parseDuration)).toEqual([250, 90e3, 360e3, 5400e3, 5400e3, 2592e6, 24192e5, 0]);
+  const bad = ['', '30', 'd', '-1d', '6M', '6mo', '1y', '1h30', ' 1d', '30 days', '1e3s'];
+  expect(bad.filter((text) => parseDuration(text) !== null)).toEqual([]);
 });
