@@ -17,53 +17,14 @@ import type {
   ReadOnlyConnection,
   ReadOnlyOptions,
 } from '../tools/transfer/index.ts';
-import { isDate, isPlainObject } from '../io/index.ts';
+import { OPTION_RULES, checkRestoreOptions } from '../base/front/index.ts';
 import type { Env } from '../io/index.ts';
 import { DataLayout } from '../storage/manifest/index.ts';
-import { IllegalArgumentException, shown } from '../base/model/index.ts';
+import { IllegalArgumentException, Mistakes, isTexts, shown } from '../base/model/index.ts';
 import { callWithEnv, folderParameter, optionsParameter } from './optional_env.ts';
-import type { OptionRule } from './optional_env.ts';
 
-const isTexts = (value: unknown): value is string[] =>
-  Array.isArray(value) && value.every((item) => typeof item === 'string');
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
-const ofType = (type: string): OptionRule => [`a ${type}`, (value) => typeof value === type];
-const atLeast = (least: number): OptionRule => [
-  `a number of at least ${least}`,
-  (value) => typeof value === 'number' && value >= least,
-];
-
-const WORK_RULES = {
-  bytesPerSecondMax: atLeast(0),
-  onProgress: ofType('function'),
-  isStopped: ofType('function'),
-};
-const READ_ONLY_RULES: Record<keyof ReadOnlyOptions, OptionRule> = {
-  ...WORK_RULES,
-  asOf: [
-    'a TSO (bigint) or a valid Date',
-    (value) => typeof value === 'bigint' || (isDate(value) && !Number.isNaN(value.getTime())),
-  ],
-  id: ofType('string'),
-  store: ofType('string'),
-  logger: ['a logger', isObject],
-};
 const BACKUPS_FOLDER = folderParameter('a folder of backups');
-const VERIFY_OPTIONS = optionsParameter<VerifyOptions>({ ...WORK_RULES, quick: ofType('boolean') });
-const RESTORE_OPTIONS = optionsParameter<RestoreOptions>({
-  ...READ_ONLY_RULES,
-  tables: ['an array of table names', isTexts],
-  rename: [
-    'an object of new names by old name',
-    (value) => isObject(value) && isPlainObject(value) && isTexts(Object.values(value)),
-  ],
-  parallel: atLeast(1),
-  overwrite: ofType('boolean'),
-  restamp: ofType('boolean'),
-  transactions: ["'restore' or 'leave'", (value) => value === 'restore' || value === 'leave'],
-  link: ofType('boolean'),
-  gatherBytes: atLeast(1),
-});
+const VERIFY_OPTIONS = optionsParameter<VerifyOptions>(OPTION_RULES.verify);
 
 function checkIds(given: unknown, operation: string): readonly string[] {
   if (isTexts(given)) return given;
@@ -101,10 +62,14 @@ export function restoreBackup(
   options?: RestoreOptions,
 ): Promise<RestoreReport>;
 export function restoreBackup(...given: unknown[]): Promise<RestoreReport> {
-  return callWithEnv('restoreBackup', backup.restoreBackup, given, [
+  const restore: typeof backup.restoreBackup = (env, backups, target, options) => {
+    checkRestoreOptions({ mistakes: Mistakes.OF_PROCESS, operation: 'restoreBackup' }, options);
+    return backup.restoreBackup(env, backups, target, options);
+  };
+  return callWithEnv('restoreBackup', restore, given, [
     BACKUPS_FOLDER,
     folderParameter('the target folder'),
-    RESTORE_OPTIONS,
+    optionsParameter<RestoreOptions>(OPTION_RULES.restore),
   ]);
 }
 
@@ -128,7 +93,7 @@ export function openReadOnly(...given: unknown[]): Promise<ReadOnlyConnection> {
   const open = typeof given[0] === 'string' ? openWithoutIgnoring : transfer.openReadOnly;
   return callWithEnv('openReadOnly', open, given, [
     folderParameter('a data folder or of backups'),
-    optionsParameter<ReadOnlyOptions>(READ_ONLY_RULES),
+    optionsParameter<ReadOnlyOptions>(OPTION_RULES.openReadOnly),
   ]);
 }
 

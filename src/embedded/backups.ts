@@ -18,6 +18,8 @@ import type {
   ImportedTable,
 } from '../tools/transfer/index.ts';
 import type { EmbeddedConnection } from '../core/engine/index.ts';
+import { BACKUPS_CHECKS, withChecks } from '../base/front/index.ts';
+import type { Mistakes } from '../base/model/index.ts';
 import { machineOf } from '../io/index.ts';
 
 /**
@@ -26,11 +28,20 @@ import { machineOf } from '../io/index.ts';
  * or is stopped leaves its target unchanged; an import may have written some of its cells.
  */
 export class Backups {
+  static {
+    withChecks(this.prototype, BACKUPS_CHECKS);
+  }
+
   readonly #connection: EmbeddedConnection;
 
   /** @internal */
   constructor(connection: EmbeddedConnection) {
     this.#connection = connection;
+  }
+
+  /** @internal See `mistakesOf`. */
+  get mistakes(): Mistakes {
+    return this.#connection.mistakes;
   }
 
   /**

@@ -20,7 +20,15 @@ import {
   transact,
 } from '../core/engine/index.ts';
 import type { OpenOptions, RegionServer } from '../core/engine/index.ts';
-import { CONNECTION_LOGGERS, toTransact } from '../base/front/index.ts';
+import {
+  CONNECTION_CHECKS,
+  CONNECTION_LOGGERS,
+  TRANSACTIONS_CHECKS,
+  XA_CHECKS,
+  checkChanges,
+  toTransact,
+  withChecks,
+} from '../base/front/index.ts';
 import type { WatchedRows } from '../base/records/index.ts';
 import {
   FolderLockedException,
@@ -31,8 +39,9 @@ import {
 } from '../io/index.ts';
 import type { RoleNote } from '../io/index.ts';
 import { settingsUnder } from '../storage/manifest/index.ts';
-import { IllegalArgumentException, requireObject, shown } from '../base/model/index.ts';
+import { IllegalArgumentException } from '../base/model/index.ts';
 import type {
+  Mistakes,
   Nonce,
   StoreStatus,
   Table,
@@ -51,6 +60,7 @@ import { Backups } from './backups.ts';
 import { openAfterCommands } from './command_wait.ts';
 import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './knobs.ts';
 import type { KnobSet, KnobValue } from './knobs.ts';
+import { checkOpen } from './open_checks.ts';
 import { TransactionHandle, TransactionManager, XaVerbs } from '../core/txn/index.ts';
 import type { TransactionKnobs } from '../core/txn/index.ts';
 
@@ -65,6 +75,10 @@ export interface StoreOptions extends OpenOptions {
    * see docs/shared.md. Default true.
    */
   readonly answerCommands?: boolean;
+  /** Throws for a call that is probably a mistake, instead of warning. Default false. */
+  readonly strict?: boolean;
+  /** Says that the store is meant to have no folder, and to keep nothing after its close. */
+  readonly inMemory?: boolean;
 }
 
 /** The server of a store's commands, which closes before the store does. */
@@ -75,6 +89,10 @@ export const BEFORE_CLOSE: WeakMap<StoreConnection, { close(): Promise<void> }> 
  * tables, and `close` when you are done.
  */
 export class StoreConnection extends EmbeddedConnection implements TransactionalConnection {
+  static {
+    withChecks(this.prototype, { setKnob: CONNECTION_CHECKS['setKnob']! });
+  }
+
   /** The operations of two-phase transactions, which {@link Transactions} describes. */
   readonly transactions: TransactionManager;
   /** Backs up, restores, exports, imports and forks this store. */
@@ -87,11 +105,25 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   declare readonly onReplaced?: Set<() => Promise<void>>;
 
   /** @internal */
-  constructor(engine: RegionServer, transactions: TransactionManager) {
-    super(engine);
+  constructor(engine: RegionServer, transactions: TransactionManager, mistakes?: Mistakes) {
+    super(engine, mistakes);
     this.transactions = transactions;
     if (engine.logger !== SILENT) CONNECTION_LOGGERS.set(this, engine.logger);
     engine.env.dueWork?.add(this.#runDue);
+  }
+
+  /** @internal Returns the connection of an open engine, with its manager of transactions. */
+  static async of(
+    engine: RegionServer,
+    knobs: Partial<TransactionKnobs>,
+    mistakes: Mistakes,
+  ): Promise<StoreConnection> {
+    const manager = await TransactionManager.open(engine, { knobs });
+    return new StoreConnection(
+      engine,
+      withChecks(manager, TRANSACTIONS_CHECKS, mistakes),
+      mistakes,
+    );
   }
 
   readonly #runDue = async (): Promise<void> => {
@@ -120,7 +152,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     const engine = this.engine;
     const caller = { durability: engine.durability, client: null };
     const run = (): Promise<TransactResult<T>> =>
-      transact(engine, toTransact(work, options), caller, (tx) => work(tx));
+      transact(engine, toTransact(work, options, this.mistakes), caller, (tx) => work(tx));
     return engine.track(() => engine.slowCalls?.time(null, 'transact', run) ?? run());
   }
 
@@ -143,7 +175,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 
   /** The XA interface to two-phase transactions. */
   get xa(): XaResource {
-    return new XaVerbs(this.transactions);
+    return withChecks(new XaVerbs(this.transactions), XA_CHECKS, this.mistakes);
   }
 
   /**
@@ -151,6 +183,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
    * Leaving the loop closes it. Throws SnapshotTooOld.
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
+    checkChanges(this.mistakes, options);
     return changesOf(this.engine, options);
   }
 
@@ -206,7 +239,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 
 /** As the public `open` (shared/open.ts), for a store that answers no commands. */
 export function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
-  return openStore(dir, options, 'program');
+  return openStore(dir, arguments.length === 0 ? { inMemory: true } : options, 'program');
 }
 
 /**
@@ -222,13 +255,9 @@ export async function openStore(
   onWait?: LeaseWait,
   note?: RoleNote,
 ): Promise<StoreConnection> {
-  requireObject(options, 'Options of open');
-  const { transactions, backup, answerCommands = true, ...engineOptions } = options;
-  if (typeof answerCommands !== 'boolean') {
-    throw new IllegalArgumentException(
-      `answerCommands must be true or false, not ${shown(answerCommands)}`,
-    );
-  }
+  const mistakes = checkOpen(dir, options, user);
+  const { transactions, backup } = options;
+  const engineOptions = withoutStoreOptions(options);
   const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
   if (backup?.s3 !== undefined) {
     const env = realEnv({ s3: backup.s3 });
@@ -259,7 +288,7 @@ export async function openStore(
     }
     const knobs = { ...kept.transactions, ...transactions };
     if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule);
-    const store = new StoreConnection(engine, await TransactionManager.open(engine, { knobs }));
+    const store = await StoreConnection.of(engine, knobs, mistakes);
     // Most stores have no archive, and their opens are spared the look at its folder.
     if (user === 'tool' || engine.archive.isWanted || !engine.recovery.cleanClose) {
       await engine.archive
@@ -283,6 +312,13 @@ export async function openStore(
     await engine.close();
     throw error;
   }
+}
+
+function withoutStoreOptions(options: StoreOptions): {
+  -readonly [N in keyof OpenOptions]: OpenOptions[N];
+} {
+  const { transactions, backup, answerCommands, strict, inMemory, ...engineOptions } = options;
+  return engineOptions;
 }
 
 function parseSchedule(

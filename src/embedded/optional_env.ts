@@ -1,7 +1,8 @@
 /** Lets users call a function without its first argument, the `Env`. */
-import { isDate, realEnv } from '../io/index.ts';
+import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
-import { IllegalArgumentException, checkOptionNames, shown } from '../base/model/index.ts';
+import { IllegalArgumentException, checkOptions, shown } from '../base/model/index.ts';
+import type { OptionRules } from '../base/model/index.ts';
 
 /** Checks one argument of `operation` and returns it, or its default. */
 export type Parameter<T> = (given: unknown, operation: string) => T;
@@ -47,24 +48,10 @@ export function folderParameter(what: string): Parameter<string> {
   };
 }
 
-/** The values that an option accepts, and their description for an error. */
-export type OptionRule = readonly [expected: string, accepts: (value: unknown) => boolean];
-
-/** Returns the check of an optional object. The compiler demands a rule for each option of `T`. */
-export function optionsParameter<T>(rules: Readonly<Record<keyof T, OptionRule>>): Parameter<T> {
+/** Returns the check of an optional object. */
+export function optionsParameter<T>(rules: OptionRules): Parameter<T> {
   return (given = {}, operation) => {
-    // A Date has no keys, so a restore would take it for no options and ignore the time.
-    if (isDate(given)) {
-      throw new IllegalArgumentException(`Options of ${operation} must be an object, not a Date`);
-    }
-    const options = given as Readonly<Record<string, unknown>>;
-    checkOptionNames(options, new Set(Object.keys(rules)), operation);
-    for (const [name, [expected, accepts]] of Object.entries<OptionRule>(rules)) {
-      if (options[name] === undefined || accepts(options[name])) continue;
-      throw new IllegalArgumentException(
-        `Option '${name}' of ${operation} must be ${expected}, not ${shown(options[name])}`,
-      );
-    }
-    return options as T;
+    checkOptions(given as object, rules, operation);
+    return given as T;
   };
 }

@@ -7,9 +7,9 @@ import { LocalServer } from '../server/index.ts';
 
 /**
  * Opens the store in the folder `dir`, creating it if absent, and returns its connection. Without
- * `dir` it opens a new store in memory. Close the connection when you are done. The program is the
- * folder's only writer, and answers the commands that read or copy. To write from several
- * processes, see {@link openShared}.
+ * arguments, or with the option `inMemory`, it opens a new store in memory. Close the connection when
+ * you are done. The program is the folder's only writer, and answers the commands that read or copy.
+ * To write from several processes, see {@link openShared}.
  *
  * Throws FolderLockedException if the folder is in use, CorruptionException if it is damaged,
  * NewerVersionException if it has a newer format, and IllegalArgumentException for a bad option.
@@ -23,6 +23,7 @@ import { LocalServer } from '../server/index.ts';
  * ```
  */
 export async function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
+  if (arguments.length === 0) return openStore(undefined, { inMemory: true }, 'program');
   if (dir === undefined || options?.answerCommands === false)
     return openStore(dir, options, 'program');
   let answerer: Answerer | null = null;

@@ -1,7 +1,7 @@
 /** `openShared`: one folder for several processes. */
 import { FolderConnection, parseTimeout } from '../protocol/client/index.ts';
 import type { SharedConnection } from '../protocol/client/index.ts';
-import { parseBackupOption } from '../embedded/index.ts';
+import { checkOpenMistakes, parseBackupOption } from '../embedded/index.ts';
 import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../core/engine/index.ts';
 import { realEnv } from '../io/index.ts';
@@ -13,7 +13,14 @@ import { Membership } from './membership.ts';
 import { refuseStoreInBucket } from '../storage/manifest/index.ts';
 
 /** They describe one open, and a takeover could come at any time. */
-const ONLY_FOR_OPEN = ['address', 'answerCommands', 'env', 'salvage', 'tsoFloor'] as const;
+const ONLY_FOR_OPEN = [
+  'address',
+  'answerCommands',
+  'env',
+  'inMemory',
+  'salvage',
+  'tsoFloor',
+] as const;
 
 /**
  * The options of {@link openShared}. `durability` and `strict` apply to this caller, whoever holds
@@ -22,8 +29,6 @@ const ONLY_FOR_OPEN = ['address', 'answerCommands', 'env', 'salvage', 'tsoFloor'
 export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)[number]> {
   /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */
   readonly timeoutMs?: number;
-  /** Throws for a call that is probably a mistake, instead of warning. Default false. */
-  readonly strict?: boolean;
 }
 
 /**
@@ -44,6 +49,7 @@ export async function openShared(
   const mistakes = new Mistakes({ strict, logger: options.logger });
   const timeoutMs = parseTimeout(given);
   checkStoreOptions(storeOptions);
+  checkOpenMistakes(folder, options, mistakes);
   const env = realEnv({ workersMax: 0 });
   // The path is resolved now, because the working directory may change before a takeover.
   const to = backup === undefined ? null : parseBackupOption(backup, env.fs).to;

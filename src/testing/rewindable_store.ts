@@ -1,10 +1,9 @@
 /** The connection of `storeFixture`. Its handles outlive the engines that resets replace. */
-import { afterQueuedWrites, toChanges } from '../base/front/index.ts';
+import { afterQueuedWrites, checkChanges, toChanges } from '../base/front/index.ts';
 import { StoreClosedException } from '../base/model/index.ts';
 import type { Change, ChangesOptions } from '../base/model/change.ts';
 import { MemoryImage } from '../core/engine/index.ts';
 import type { RegionService } from '../core/engine/index.ts';
-import { TransactionManager } from '../core/txn/index.ts';
 import { StoreConnection } from '../embedded/index.ts';
 import { forwarding, interruptible, nextTurn } from '../io/index.ts';
 
@@ -21,6 +20,7 @@ export class RewindableStore extends StoreConnection {
     super(
       forwarding(() => now.store.engine),
       forwarding(() => now.store.transactions),
+      first.mistakes,
     );
     this.#now = now;
   }
@@ -42,9 +42,8 @@ export class RewindableStore extends StoreConnection {
         isFirst = false;
       }
       if (version === old.transactions.version && image.rewind(old.engine)) return;
-      this.#now.store = await image.open(
-        async (engine) =>
-          new StoreConnection(engine, await TransactionManager.open(engine, { knobs })),
+      this.#now.store = await image.open((engine) =>
+        StoreConnection.of(engine, knobs, this.mistakes),
       );
       version = this.transactions.version;
       for (const renew of this.onReplaced) await renew();
@@ -64,6 +63,7 @@ export class RewindableStore extends StoreConnection {
 
   /** A reader that is open during a reset gets a gap, and then the commits that follow the reset. */
   override changes(given: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
+    checkChanges(this.mistakes, given);
     const options = toChanges(given);
     return interruptible(options.signal, (signal) => this.#follow({ ...options, signal }));
   }

@@ -8,7 +8,7 @@ import { RewindableStore } from './rewindable_store.ts';
 import { TestClock } from './test_clock.ts';
 
 /** The options of {@link storeFixture}. */
-export interface StoreFixtureOptions<T = unknown> extends Omit<StoreOptions, 'env'> {
+export interface StoreFixtureOptions<T = unknown> extends Omit<StoreOptions, 'env' | 'inMemory'> {
   /** Runs once, and makes the tables and rows that every test begins with. */
   readonly setUp?: (db: StoreConnection) => Promise<T>;
   /** The store's clock; by default the real one. Each test begins at the time that `setUp` left. */
@@ -44,7 +44,9 @@ export function storeFixture<T = undefined>(
   hooks.beforeAll(async () => {
     // In a nested `describe`, the clock is where the last test of an outer fixture left it.
     for (const [setBack, other] of RUNNING) if (other === clock) setBack();
-    db = new RewindableStore(await open(undefined, { ...store, env: folderlessEnv(clock) }));
+    db = new RewindableStore(
+      await open(undefined, { ...store, inMemory: true, env: folderlessEnv(clock) }),
+    );
     const value = (await setUp?.(db)) as T;
     ready = { value, rewind: await db.mark() };
     startMs = clock?.nowMs() ?? 0;

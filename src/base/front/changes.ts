@@ -1,23 +1,16 @@
 /** The options of `changes`, and the selection of rows by their prefix. */
 import { equalBytes } from '../cell/index.ts';
-import { warnOfFallback } from '../../io/index.ts';
 import type { Change, ChangeCell, ChangesOptions } from '../model/change.ts';
-import { closest, toArgumentBytes } from '../model/index.ts';
+import { toArgumentBytes } from '../model/index.ts';
 
 const PASSED_ON = ['from', 'to', 'tables', 'follow', 'signal', 'heartbeatMs'] as const;
-const NAMES: readonly string[] = [...PASSED_ON, 'table', 'prefix'];
+export const CHANGES_OPTIONS: readonly string[] = [...PASSED_ON, 'table', 'prefix'];
 
 /**
- * Returns a copy of the known options, with `table` among `tables`. Released programs may pass
- * others, so those only cause a warning. Throws IllegalArgumentException for a wrong prefix.
+ * Returns a copy of the known options, with `table` among `tables`. Throws
+ * IllegalArgumentException for a wrong prefix.
  */
 export function toChanges(given: ChangesOptions): ChangesOptions {
-  for (const name of Object.keys(given).filter((one) => !NAMES.includes(one))) {
-    const hint = closest(name, NAMES);
-    warnOfFallback(
-      `changes ignores the unknown option '${name}'${hint === null ? '' : ` (did you mean '${hint}'?)`}`,
-    );
-  }
   const { table = null, tables, prefix = null } = given;
   const passed = PASSED_ON.filter((name) => given[name] !== undefined);
   return {

@@ -5,6 +5,7 @@
  * everywhere.
  */
 export * from './batch.ts';
+export * from './call_checks.ts';
 export * from './changes.ts';
 export * from './delete_range.ts';
 export * from './loads.ts';
@@ -13,7 +14,10 @@ export * from './reads.ts';
 export * from './record_operations.ts';
 export * from './row_keys.ts';
 export * from './scanner.ts';
+export * from './selectors.ts';
+export * from './summary.ts';
 export * from './table_operations.ts';
+export * from './task_options.ts';
 export * from './transact_options.ts';
 export * from './transaction_backend.ts';
 export * from './transaction_table.ts';

@@ -12,7 +12,16 @@ import type { LoadOperation } from '../model/index.ts';
 import { addDeleteCells, addPutCells, needsNewest } from '../mutation/index.ts';
 import type { CellSink } from '../mutation/index.ts';
 
-const OF_ANY = ['ts', 'timestamp', 'increment', 'append', 'replace', 'condition', 'mutations'];
+const OF_ANY = [
+  'ts',
+  'timestamp',
+  'increment',
+  'append',
+  'replace',
+  'condition',
+  'conditions',
+  'mutations',
+];
 const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'];
 
 /**

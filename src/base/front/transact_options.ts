@@ -2,6 +2,7 @@
 import { isBytes } from '../../io/index.ts';
 import {
   IllegalArgumentException,
+  Mistakes,
   TransactionConflictException,
   checkOptionNames,
   requireText,
@@ -35,11 +36,16 @@ export interface TransactRequest {
    * lost response.
    */
   readonly nonce: Uint8Array | null;
+  /** Those of the connection whose caller runs the work. */
+  readonly mistakes: Mistakes;
 }
 
 /** Returns the request of `connection.transact`. */
-export const toTransact = (work: unknown, options: WorkOptions = {}): TransactRequest =>
-  toRequest(null, work, options);
+export const toTransact = (
+  work: unknown,
+  options: WorkOptions = {},
+  mistakes: Mistakes = Mistakes.IGNORED,
+): TransactRequest => toRequest(null, work, options, mistakes);
 
 /** Returns the request of `table.transact`. */
 export function toRegionTransact(
@@ -47,8 +53,9 @@ export function toRegionTransact(
   target: TransactTarget,
   work: unknown,
   options: TransactOptions = {},
+  mistakes: Mistakes = Mistakes.IGNORED,
 ): TransactRequest & { readonly region: TransactRegion } {
-  return toRequest({ table, target: toTarget(target) }, work, options);
+  return toRequest({ table, target: toTarget(target) }, work, options, mistakes);
 }
 
 function toTarget(target: TransactTarget): TransactRegion['target'] {
@@ -64,6 +71,7 @@ function toRequest<Region extends TransactRegion | null>(
   region: Region,
   work: unknown,
   options: WorkOptions & { readonly nonce?: Nonce },
+  mistakes: Mistakes,
 ): TransactRequest & { readonly region: Region } {
   if (typeof work !== 'function') {
     throw new IllegalArgumentException(`transact takes a function, not ${shown(work)}`);
@@ -86,6 +94,7 @@ function toRequest<Region extends TransactRegion | null>(
     attemptsMax: toAttempts(options.attemptsMax ?? ATTEMPTS_MAX),
     label,
     nonce: nonce === undefined ? null : nonceBytes(nonce),
+    mistakes,
   };
 }
 

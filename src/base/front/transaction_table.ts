@@ -1,10 +1,12 @@
 /** A table as the work of a transaction sees it, on every kind of connection. */
-import { IllegalArgumentException } from '../model/index.ts';
+import { IllegalArgumentException, Mistakes } from '../model/index.ts';
 import type { Amounts, Bytes, IncrementOptions, TransactTable, Values } from '../model/index.ts';
+import { checkDelete } from './call_checks.ts';
 import type { OperationList } from './operation_list.ts';
 import type { PrefixScope } from './prefix_scan.ts';
 import { RecordOperations } from './record_operations.ts';
 import type { GuardedWrite } from './record_operations.ts';
+import { checkCondition } from './selectors.ts';
 import { toSum } from './table_operations.ts';
 import type { TransactionBackend } from './transaction_backend.ts';
 
@@ -18,6 +20,7 @@ export const LACKS_STORE_TIME: unique symbol = Symbol('lacks store time');
 type Methods = Pick<TransactTable, 'get' | 'scan' | 'put'>;
 
 export interface GuardingTable extends TransactTable {
+  readonly mistakes: Mistakes;
   readonly [PARTS]: RecordOperations;
   readonly [OWN_METHODS]: Methods;
   /** As `RecordOperations#writeIfFound`. Views that check or rewrite the writes replace it. */
@@ -46,6 +49,7 @@ export function transactionTable(
   list: OperationList,
   backend: TransactionBackend,
   prefix: PrefixScope | null = null,
+  mistakes: Mistakes = Mistakes.IGNORED,
 ): GuardingTable {
   const parts = new RecordOperations(list, backend, prefix);
   const table: TransactTable = {
@@ -53,10 +57,17 @@ export function transactionTable(
     get: (row, options) => parts.get(row, options),
     exists: (row, options) => parts.exists(row, options),
     scan: (options) => parts.scan(options, null),
-    check: (row, condition) => parts.check(row, condition),
+    check(row, condition) {
+      checkCondition({ mistakes, operation: 'check', table: backend.name }, condition);
+      return parts.check(row, condition);
+    },
     put: (row, values, options) => parts.write({ put: row, values, options }),
     replace: (row, values, options) => parts.replace(row, values, options),
-    delete: (row, spec) => parts.write({ delete: row, spec }),
+    delete(...args) {
+      if (args.length > 1)
+        checkDelete({ mistakes, operation: 'delete', table: backend.name }, args);
+      parts.write({ delete: args[0], spec: args[1] });
+    },
     increment: (row: Bytes, amounts: Amounts, options?: IncrementOptions) =>
       parts.change({ increment: row, amounts, options }, amounts, toSum),
     append: (row: Bytes, values: Values, options?: IncrementOptions) =>
@@ -64,6 +75,7 @@ export function transactionTable(
   };
   // V8 builds a literal with computed keys several times as slowly.
   const guarding = table as { -readonly [K in keyof GuardingTable]: GuardingTable[K] };
+  guarding.mistakes = mistakes;
   guarding[PARTS] = parts;
   guarding[OWN_METHODS] = { get: guarding.get, scan: guarding.scan, put: guarding.put };
   guarding[WRITE_IF_FOUND] = (write) => parts.writeIfFound(write);

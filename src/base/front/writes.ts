@@ -1,10 +1,8 @@
 /** The requests of writes. Every function throws as `toByteMutation` does. */
 import { mapKeyOf, toStringBinary } from '../cell/index.ts';
-import { warnOfFallback } from '../../io/index.ts';
 import {
   IllegalArgumentException,
   checkOptionNames,
-  closest,
   requireArray,
   requireObject,
 } from '../model/index.ts';
@@ -109,7 +107,7 @@ function toRowConditions(options: MutateRowsOptions | undefined): CallerConditio
   // As the callback of `map`, the method gets an index here.
   if (typeof options !== 'object' || options === null) return undefined;
   const { conditions } = options;
-  if (conditions === undefined) return void checkIgnoredOptions(options);
+  if (conditions === undefined) return undefined;
   checkOptionNames(options, ROWS_OPTIONS, 'mutateRows');
   requireArray(conditions, 'conditions');
   return Array.from(conditions, (given: RowCondition) => {
@@ -119,22 +117,12 @@ function toRowConditions(options: MutateRowsOptions | undefined): CallerConditio
   });
 }
 
-/**
- * Released programs may pass any options, so those only cause a warning. Throws
- * IllegalArgumentException for misspelt or misplaced conditions, without which the call would write.
- */
-function checkIgnoredOptions(options: object): void {
+/** Throws IllegalArgumentException for misplaced conditions, without which the call would write. */
+export function refuseMisplacedConditions(options: unknown): void {
   const isCondition = (one: unknown): boolean =>
     typeof one === 'object' && one !== null && 'row' in one && ('column' in one || 'filter' in one);
   if ([options].flat().some(isCondition))
     throw new IllegalArgumentException('mutateRows takes its conditions as { conditions: [...] }');
-  if (Symbol.iterator in options) return;
-  for (const [name, value] of Object.entries(options) as [string, unknown][]) {
-    if (value === undefined) continue;
-    if (closest(name, ROWS_OPTIONS) !== null)
-      checkOptionNames({ [name]: value }, ROWS_OPTIONS, 'mutateRows');
-    warnOfFallback(`mutateRows ignores the unknown option '${name}'`);
-  }
 }
 
 /**

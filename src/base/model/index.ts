@@ -14,6 +14,7 @@ export * from './transactions.ts';
 export * from './names.ts';
 export * from './values.ts';
 export * from './mistakes.ts';
+export * from './option_rules.ts';
 export * from './times.ts';
 export * from './durations.ts';
 export * from './descriptors/attributes.ts';

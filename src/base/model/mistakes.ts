@@ -7,11 +7,13 @@ import { shown } from './values.ts';
 
 /** The code of each probable mistake, with its remedy. docs/troubleshooting.md explains each. */
 export const MISTAKES = {
-  CELLAR_UNKNOWN_OPTION: 'Correct or remove it',
+  CELLAR_BAD_OPTION: 'Correct or remove it',
   CELLAR_EMPTY_SELECTOR: 'Skip the call if nothing is selected, or omit the option to select all',
   CELLAR_UNSET_FOLDER: 'Pass a folder, or the option inMemory: true',
   CELLAR_DURATION_IN_SECONDS: "Write the duration with its unit, such as '30d'",
   CELLAR_HIDDEN_PUT: 'To overwrite a row, use replace(row, values) or a transaction',
+  CELLAR_REPEATED_FLAG: 'Give the flag once; a list takes commas',
+  CELLAR_EMPTY_PATH: 'Name the folder, or write . for the working directory',
 } as const;
 
 export type MistakeCode = keyof typeof MISTAKES;
@@ -35,6 +37,23 @@ const REMEMBERED_MAX = 1000;
 export class Mistakes {
   /** For the calls that Cellar makes itself, or runs for a client. It reports nothing. */
   static readonly IGNORED: Mistakes = new Mistakes();
+  /** For the calls that have no connection, and so cannot be strict. */
+  static readonly OF_PROCESS: Mistakes = new Mistakes();
+  static #isServing = false;
+
+  /**
+   * Returns what `call` returns. It is a client's call on the server's connection, which must report
+   * nothing: the checks of a method run before that returns.
+   */
+  static serving<T>(call: () => T): T {
+    const was = Mistakes.#isServing;
+    Mistakes.#isServing = true;
+    try {
+      return call();
+    } finally {
+      Mistakes.#isServing = was;
+    }
+  }
 
   readonly isStrict: boolean;
   readonly #logger: MistakeOptions['logger'];
@@ -54,7 +73,7 @@ export class Mistakes {
    * says what is wrong; the remedy is appended. The error's `mistake` is the code.
    */
   report(code: MistakeCode, text: string, { table, option }: MistakeSubject = {}): void {
-    if (this === Mistakes.IGNORED) return;
+    if (this === Mistakes.IGNORED || Mistakes.#isServing) return;
     const message = `${text}. ${MISTAKES[code]}`;
     if (this.isStrict) {
       throw Object.assign(new IllegalArgumentException(`${message} (${code})`), { mistake: code });
@@ -67,9 +86,7 @@ export class Mistakes {
   }
 }
 
-const OF_FOREIGN_CONNECTIONS = new Mistakes();
-
-/** Returns the reporter of a connection of any kind. A program's own wrapper of one only warns. */
-export function mistakesOf(connection: object): Mistakes {
-  return (connection as { readonly mistakes?: Mistakes }).mistakes ?? OF_FOREIGN_CONNECTIONS;
+/** Returns the reporter of a connection or a table. A program's own wrapper of one only warns. */
+export function mistakesOf(owner: object): Mistakes {
+  return (owner as { readonly mistakes?: Mistakes }).mistakes ?? Mistakes.OF_PROCESS;
 }

@@ -146,7 +146,8 @@ export function closest(name: string, known: Iterable<string>): string | null {
   return best;
 }
 
-function editDistance(a: string, b: string): number {
+/** Returns the number of insertions, deletions and changes that turn one text into the other. */
+export function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 1; i <= a.length; i++) {
     const row = [i];

@@ -5,7 +5,7 @@ export * from './copied_cells.ts';
 export * from './delete_order.ts';
 export * from './durability.ts';
 export * from './from_values.ts';
-export * from './lost_put_warning.ts';
+export * from './lost_put.ts';
 export * from './mutation.ts';
 export * from './replacement.ts';
 export * from './table_shape.ts';

@@ -11,6 +11,7 @@ import {
   changedTypesText,
   checkFamilyName,
   checkOptionNames,
+  mistakesOf,
   checkSignal,
   coprocessorsOf,
   readIndexes,
@@ -37,6 +38,7 @@ import type {
   TableSchema,
   TypesChange,
 } from '../model/index.ts';
+import { DECLARED_CHECKS, withChecks } from '../front/call_checks.ts';
 import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
 import {
@@ -203,10 +205,11 @@ export async function declareTable(
     expiry: rule?.family === family ? rule : null,
     lapsed: await LapsedFields.of(db, name, described, family, schema),
   });
-  return Object.assign(tableView(db.table(name) as Table, records), {
+  const view = Object.assign(tableView(db.table(name) as Table, records), {
     watch: (options?: object) => watchRecords(db, name, records, options),
     dropIndex: (index: string) => dropIndex(db, name, index),
   });
+  return withChecks(view, DECLARED_CHECKS, mistakesOf(db));
 }
 
 /**

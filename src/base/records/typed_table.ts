@@ -1,13 +1,13 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
 import { toError } from '../../io/index.ts';
-import type { CheckAndMutateResult, GroupTransaction } from '../model/api.ts';
+import type { CheckAndMutateResult, GroupTransaction, OperationOutcome } from '../model/api.ts';
 import type { PortableConnection, Table, TransactTarget } from '../model/api.ts';
 import { saveColumnTypes } from '../model/column_types/save.ts';
 import { batchWith } from '../model/conveniences.ts';
 import { IllegalArgumentException } from '../model/errors.ts';
 import { canonicalTableName } from '../model/names.ts';
 import { normalizeRead } from '../model/read_spec.ts';
-import type { Bytes, Mutation } from '../model/requests.ts';
+import type { Bytes, DeleteSpec, Mutation, Operation } from '../model/requests.ts';
 import type { TransactTable, WideTransaction } from '../model/transactions.ts';
 import { checkOptionNames, requireObject, toArgumentBytes } from '../model/values.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
@@ -28,6 +28,10 @@ import { tableReader, transactionReader } from './record_reader.ts';
 import { RecordSchema } from './record_schema.ts';
 import { notFound } from './record_writes.ts';
 import { recordsOf, type Records } from './records.ts';
+import { mistakesOf } from '../model/mistakes.ts';
+import { checkDelete } from '../front/call_checks.ts';
+import { checkSelectorsIn } from '../front/selectors.ts';
+import { withSummary } from '../front/summary.ts';
 import { PARTS, WRITE_IF_FOUND, partsOf, shortcutOf } from '../front/transaction_table.ts';
 import type { GuardedWrite, GuardingTable } from '../front/index.ts';
 
@@ -103,7 +107,8 @@ export function tableView(table: Table, records: Records): TableMethods {
       writable().replace(schema.row(row), writes.replacing(values), writes.replaceOptions(options)),
     deleteRange: async (range, ...rest: []) =>
       writable().deleteRange(schema.withBounds(range)!, ...rest),
-    delete: async (row, spec) => writable().delete(schema.row(row), writes.deleteSpec(spec)),
+    delete: async (row, ...rest) =>
+      writable().delete(schema.row(row), deleteSpecOf(table, records, rest)),
     async increment(given, record, options) {
       const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
       const { result } = await (schema.required.length === 0
@@ -113,21 +118,9 @@ export function tableView(table: Table, records: Records): TableMethods {
     },
     batch: (operations, options = {}) =>
       batchWith(options, () =>
-        runBatch(records, operations, (all) => withLaterMapsEmpty(writable(), schema).batch(all)),
+        runBatch(records, operations, (all) => sendBatch(table, records, all)),
       ),
-    transact(given, work, options) {
-      try {
-        const isRegion = typeof given === 'object' && given !== null && 'region' in given;
-        const target = isRegion ? (given as TransactTarget) : schema.bound(given, 'start');
-        // The table refuses work that is no function.
-        if (typeof work !== 'function') return writable().transact(target, work, options);
-        const typed = (tx: GroupTransaction): Promise<unknown> =>
-          work(transactionView(tx, records) as Transaction);
-        return writable().transact(target, typed, options);
-      } catch (error) {
-        return Promise.reject(toError(error));
-      }
-    },
+    transact: (target, work, options) => transactOn(table, records, target, work, options),
     within(scope: object) {
       const source = tableIn(scope, table.name);
       const own = 'admin' in scope ? indexes?.on(scope as PortableConnection) : undefined;
@@ -135,9 +128,54 @@ export function tableView(table: Table, records: Records): TableMethods {
     },
     saveTypes: async (admin) => saveColumnTypes(admin, table.name, new Map(), schema.types()),
   };
+  withSummary(view, 'TypedTable', () => ({ name: table.name, fields: [...schema.fields.keys()] }));
   return awaitingLapses(view, records, (result, noted) =>
     (result as Promise<unknown>).finally(() => noted),
   );
+}
+
+function sendBatch(
+  table: Table,
+  records: Records,
+  operations: readonly Operation[],
+): Promise<OperationOutcome[]> {
+  // The views for indexes and deadlines would report each operation only when it runs.
+  checkSelectorsIn(
+    { mistakes: mistakesOf(table), operation: 'batch', table: table.name },
+    operations,
+  );
+  return withLaterMapsEmpty(writableTable(table, records), records.schema).batch(operations);
+}
+
+function transactOn(
+  table: Table,
+  records: Records,
+  ...[given, work, options]: Parameters<TableMethods['transact']>
+): Promise<unknown> {
+  try {
+    const isRegion = typeof given === 'object' && given !== null && 'region' in given;
+    const target = isRegion ? (given as TransactTarget) : records.schema.bound(given, 'start');
+    // The table refuses work that is no function.
+    if (typeof work !== 'function')
+      return writableTable(table, records).transact(target, work, options);
+    const typed = (tx: GroupTransaction): Promise<unknown> =>
+      work(transactionView(tx, records) as Transaction);
+    return writableTable(table, records).transact(target, typed, options);
+  } catch (error) {
+    return Promise.reject(toError(error));
+  }
+}
+
+/** Returns the checked spec of a delete. The views for indexes and deadlines may not pass it on. */
+function deleteSpecOf(
+  table: object,
+  { writes }: Records,
+  [given, ...rest]: readonly [spec?: DeleteSpec | undefined, ...unknown[]],
+): DeleteSpec | undefined {
+  const spec = writes.deleteSpec(given);
+  const call = { mistakes: mistakesOf(table), operation: 'delete', table: (table as Table).name };
+  checkDelete(call, [null, spec, ...rest]);
+  return spec;
 }
 
 /** Returns the table whose writes keep indexes and deadlines. Throws IllegalArgumentException on a pin. */
@@ -178,7 +216,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
   };
   view.replace = (row, values, options) =>
     tx.replace(schema.row(row), writes.replacing(values), writes.replaceOptions(options));
-  view.delete = (row, spec) => tx.delete(schema.row(row), writes.deleteSpec(spec));
+  view.delete = (row, ...rest) => tx.delete(schema.row(row), deleteSpecOf(raw, records, rest));
   view.increment = (given, record, options) => {
     const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
     const own = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));

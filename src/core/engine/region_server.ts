@@ -15,8 +15,7 @@ import type { Catalog } from './state/catalog.ts';
 import { CommitQueue } from './commit/commit_queue.ts';
 import { Turns } from './commit/turns.ts';
 import type { BackupHost, MigrationHost, TransactionHost } from './hosts.ts';
-import { LostPutWarning } from '../../base/mutation/index.ts';
-import { SILENT, type Logger } from './logger.ts';
+import type { Logger } from './logger.ts';
 import { Installer } from './install/installer.ts';
 import { LateSyncs } from './install/late_sync.ts';
 import { BackupTurns } from './admin/backup_turns.ts';
@@ -87,7 +86,6 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly layout: DataLayout;
   readonly settings: Settings;
   readonly logger: Logger;
-  readonly lostPuts: LostPutWarning;
   readonly manifest: Manifest;
   readonly readPoint: ReadPoint;
   readonly oracle: Oracle;
@@ -145,7 +143,6 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.layout = deps.layout;
     this.settings = deps.settings;
     this.logger = deps.logger;
-    this.lostPuts = new LostPutWarning(deps.logger === SILENT ? null : deps.logger);
     this.manifest = deps.manifest;
     this.readPoint = deps.readPoint;
     this.oracle = deps.oracle;

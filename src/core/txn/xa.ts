@@ -68,8 +68,9 @@ export class XaVerbs implements XaResource {
   commit(xid: Xid, options: { readonly onePhase?: boolean } = {}): Promise<TransactionAnswer> {
     return asXa(async () => {
       const label = labelOfXid(xid);
-      if (options.onePhase === true) await this.#mustBeIdle(label);
-      return this.#orRollBack(label, this.#manager.commit({ label }, options, 'xa'));
+      const { onePhase = false } = options;
+      if (onePhase === true) await this.#mustBeIdle(label);
+      return this.#orRollBack(label, this.#manager.commit({ label }, { onePhase }, 'xa'));
     }, 'decision');
   }
 

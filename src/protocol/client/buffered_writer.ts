@@ -2,10 +2,12 @@
  * Collects puts and deletes into batches, as HBase's BufferedMutator does. One batch is in flight
  * while the next fills, so the writes of a row keep their order and memory is bounded.
  */
+import { checkSelectorsIn } from '../../base/front/index.ts';
 import { NO_SCOPE, StoreException, realEnv, isBytes, runInScope } from '../../io/index.ts';
 import {
   IllegalArgumentException,
   StoreClosedException,
+  Mistakes,
   checkOptionNames,
   shown,
 } from '../../base/model/index.ts';
@@ -110,6 +112,12 @@ export class BufferedWriter implements AsyncDisposable {
   async write(mutation: Mutation): Promise<void> {
     if (this.#isClosed) throw new StoreClosedException('the buffered writer is closed');
     this.#throwFailures();
+    // Under `strict`, the table would refuse the whole batch, with the writes of other callers.
+    const { name: table, mistakes = Mistakes.IGNORED } = this.#table as {
+      name: string;
+      mistakes?: Mistakes;
+    };
+    checkSelectorsIn({ mistakes, operation: 'delete', table }, mutation);
     const copy = copyArgument(mutation);
     this.#bytes += sizeOf(copy);
     this.#buffer.push(copy);

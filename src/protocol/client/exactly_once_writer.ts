@@ -13,7 +13,12 @@
 import { toLoadOperation } from '../../base/front/index.ts';
 import type { Env } from '../../io/index.ts';
 import { Mutex, StoreException, realEnv } from '../../io/index.ts';
-import { IllegalArgumentException, TransactionException } from '../../base/model/index.ts';
+import {
+  Mistakes,
+  checkIgnoredOptions,
+  IllegalArgumentException,
+  TransactionException,
+} from '../../base/model/index.ts';
 import type { LoadOperation, TransactionName, Transactions } from '../../base/model/index.ts';
 import { sizeOf } from './buffered_writer.ts';
 import { retrying } from './txn/retry.ts';
@@ -87,6 +92,23 @@ export class ExactlyOnceException extends StoreException {
   readonly retryable: boolean = false;
 }
 
+const OPTION_NAMES = Object.keys({
+  servers: 0,
+  connect: 0,
+  prefix: 0,
+  subtask: 0,
+  parallelism: 0,
+  namespace: 0,
+  restored: 0,
+  writeMode: 0,
+  timeoutMs: 0,
+  preparedTimeoutMs: 0,
+  batchRows: 0,
+  retryForMs: 0,
+  commitForMs: 0,
+  allowsReplay: 0,
+  env: 0,
+} satisfies Record<keyof ExactlyOnceOptions, 0>);
 const BATCH_ROWS = 1000;
 const BATCH_BYTES: number = 4 * 1024 * 1024;
 const RETRY_MS = 30_000;
@@ -143,6 +165,9 @@ export class ExactlyOnceWriter {
    * transactions. An unreachable server is handled at its first use. Throws ExactlyOnceException.
    */
   static async open(options: ExactlyOnceOptions): Promise<ExactlyOnceWriter> {
+    // Without its `restored`, a job rolls back the transactions of its last checkpoint.
+    const call = { mistakes: Mistakes.OF_PROCESS, operation: 'ExactlyOnceWriter.open' };
+    checkIgnoredOptions(call, options, OPTION_NAMES, ['restored', 'dryRun']);
     if (options.servers.length === 0) throw new IllegalArgumentException('name a server');
     const { subtask = 0, parallelism = 1 } = options;
     if (!Number.isInteger(subtask) || subtask < 0 || subtask >= parallelism) {

@@ -1,5 +1,5 @@
 /** Calls methods by name, from a fixed list. */
-import { IllegalArgumentException, shown } from '../../base/model/index.ts';
+import { IllegalArgumentException, Mistakes, shown } from '../../base/model/index.ts';
 
 export const methodNames = (names: string): ReadonlySet<unknown> => new Set(names.split(/\s+/));
 
@@ -18,5 +18,8 @@ export function callMethod(
     throw new IllegalArgumentException(`the method ${shown(method)} is unknown`);
   // A name of its own makes earlier releases refuse the call, whose conditions they would ignore.
   const name = method === 'mutateRowsIf' ? 'mutateRows' : (method as string);
-  return Reflect.apply(Reflect.get(object, name) as () => unknown, object, args);
+  const call = Reflect.get(object, name) as () => unknown;
+  // The tables of a `Caller` report nothing anyway.
+  if (allowed === TABLE) return Reflect.apply(call, object, args);
+  return Mistakes.serving((): unknown => Reflect.apply(call, object, args));
 }

@@ -1,4 +1,7 @@
 /** The gateways that a server or `cellar gateway` can open. Flags and the banner come from this list. */
+import { Mistakes } from '../../base/model/index.ts';
+import type { PortableTable } from '../../base/model/index.ts';
+import { overriding } from '../../io/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
 import type { GatewayContext } from './context.ts';
 import { RestServer } from './rest/rest_server.ts';
@@ -18,26 +21,35 @@ export interface GatewayKind {
   open(context: GatewayContext): ProtocolServer;
 }
 
+/** HBase's clients keep HBase's rules, so none of their requests is a mistake of the connection. */
+function forClients(context: GatewayContext): GatewayContext {
+  const table = (name: string): PortableTable => {
+    const own = context.connection.table(name);
+    return 'mistakes' in own ? Object.assign(own, { mistakes: Mistakes.IGNORED }) : own;
+  };
+  return { ...context, connection: overriding(context.connection, { table }) };
+}
+
 export const GATEWAYS: readonly GatewayKind[] = [
   {
     name: 'thrift',
     title: 'Thrift 1',
     defaultPort: 9090,
     isHttp: false,
-    open: (context) => new ThriftServer('thrift', context),
+    open: (context) => new ThriftServer('thrift', forClients(context)),
   },
   {
     name: 'thrift2',
     title: 'Thrift 2',
     defaultPort: 9091,
     isHttp: false,
-    open: (context) => new ThriftServer('thrift2', context),
+    open: (context) => new ThriftServer('thrift2', forClients(context)),
   },
   {
     name: 'rest',
     title: 'REST',
     defaultPort: 8080,
     isHttp: true,
-    open: (context) => new RestServer(context),
+    open: (context) => new RestServer(forClients(context)),
   },
 ];

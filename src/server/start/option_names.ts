@@ -1,8 +1,13 @@
 /**
- * Refuses a misspelt option of `startServer`, which could leave a guard off. Other unknown keys are
- * ignored, because programs pass objects that also hold their own settings.
+ * Refuses a misspelt option of `startServer`, which could leave a guard off. Other unknown keys only
+ * warn, because programs pass objects that also hold their own settings.
  */
-import { IllegalArgumentException, closest } from '../../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  checkIgnoredOptions,
+  closest,
+  mistakesOf,
+} from '../../base/model/index.ts';
 import type { ServerOptions } from './server_api.ts';
 
 const NAMES = Object.keys({
@@ -49,4 +54,8 @@ export function checkOptionNames(options: ServerOptions): void {
       `Unknown option '${key}' of startServer (did you mean '${meant}'?)`,
     );
   }
+  // The variables of an environment are no options.
+  const takes = [...NAMES, ...Object.keys(options).filter((key) => key === key.toUpperCase())];
+  const mistakes = mistakesOf(options.connection ?? {});
+  checkIgnoredOptions({ mistakes, operation: 'startServer' }, options, takes);
 }

@@ -3,11 +3,11 @@ import type { Socket } from 'node:net';
 import type { RequestMemory } from '../../protocol/budget/index.ts';
 import { Fixtures, StoreConnection, open } from '../../embedded/index.ts';
 import type { Logger } from '../../core/engine/index.ts';
-import { checkSlowRequestMs } from '../../base/front/index.ts';
+import { SERVER_CHECKS, checkSlowRequestMs, withChecks } from '../../base/front/index.ts';
 import { checkGatewayLimits, resolveGatewayLimits } from '../../protocol/gateway/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
-import { IllegalArgumentException } from '../../base/model/index.ts';
+import { IllegalArgumentException, mistakesOf } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import type { UserClasses } from '../../protocol/wire/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
@@ -79,7 +79,7 @@ export async function startServerWithin(
   checkSlowRequestMs(options.slowRequestMs);
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
   // Without an `env`, the store gets a file system of its own, and refuses backups and forks.
-  const own = options.env === undefined ? {} : { env };
+  const own = { inMemory: true, ...(options.env && { env }) };
   const connection = options.connection ?? (await open(undefined, own));
   const server = new Server(connection, env, memory, options, lasting);
   try {
@@ -142,6 +142,7 @@ class Server implements KillableServer {
     lasting: LastingState,
   ) {
     this.connection = connection;
+    withChecks(this, SERVER_CHECKS, mistakesOf(connection));
     this.#fixtures = lasting.fixtures ?? new Fixtures(connection);
     this.#lasting = lasting;
     const store = connection instanceof StoreConnection ? connection.service : null;

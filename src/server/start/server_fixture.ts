@@ -1,6 +1,7 @@
 /** A server for the tests of one file, under any runner that has hooks. */
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
+import { open } from '../../embedded/index.ts';
 import { startServer } from './server.ts';
 import type { RunningServer, ServerOptions } from './server_api.ts';
 
@@ -13,6 +14,11 @@ export type TestHooks = Readonly<
 export interface ServerFixtureOptions extends ServerOptions {
   /** Runs once, and creates the tables and rows that every test begins with. */
   readonly setUp?: (connection: Connection) => Promise<unknown>;
+  /**
+   * As the option of `open`, for the server's own `connection`. A client has that of its `connect`,
+   * and a connection that is passed in has that of its `open`.
+   */
+  readonly strict?: boolean;
 }
 
 /** Gives tests the server that {@link serverFixture} manages. */
@@ -28,14 +34,24 @@ const FIXTURE = 'setUp';
  * `setUp` left, and close it after all. The tests must not run concurrently.
  */
 export function serverFixture(hooks: TestHooks, options: ServerFixtureOptions = {}): ServerFixture {
+  const { setUp, strict = false, ...given } = options;
+  let own: Connection | undefined;
   let server: RunningServer | null = null;
   hooks.beforeAll(async () => {
-    server = await startServer(options);
-    await options.setUp?.(server.connection);
+    if (strict && given.connection === undefined)
+      own = await open(undefined, { strict, inMemory: true, ...(given.env && { env: given.env }) });
+    server = await startServer({ ...given, ...(own && { connection: own }) });
+    await setUp?.(server.connection);
     await server.keepFixture(FIXTURE);
   });
   hooks.beforeEach(async () => server?.reset(FIXTURE));
-  hooks.afterAll(async () => server?.close());
+  hooks.afterAll(async () => {
+    try {
+      await server?.close();
+    } finally {
+      await own?.close();
+    }
+  });
   return {
     get server(): RunningServer {
       if (server !== null) return server;

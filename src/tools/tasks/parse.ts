@@ -2,12 +2,14 @@
  * Checks the members of tasks that came from outside, and returns them. The work itself checks most
  * options. All throw IllegalArgumentException.
  */
+import { BACKUPS_CHECKS } from '../../base/front/index.ts';
 import {
   IllegalArgumentException,
-  requireObject,
+  Mistakes,
+  checkOptions,
   requireText,
-  shown,
 } from '../../base/model/index.ts';
+import type { OptionRules } from '../../base/model/index.ts';
 
 export type Members = Readonly<Record<string, unknown>>;
 
@@ -58,17 +60,19 @@ export function checkSnapshotName({ snapshot }: Members): void {
   if (typeof snapshot !== 'string') throw new IllegalArgumentException('snapshot must be a name');
 }
 
-/** Returns the parser of a push or pull task. `types` has the `typeof` of each allowed option. */
-export function parseMigration(types: Members, required?: 'url'): (given: Members) => object {
+/** Returns the parser of a task of `push` or `pull`, which refuses unknown options. */
+export function parseWith(rules: OptionRules, required?: 'url'): (given: Members) => object {
   return ({ task, url, options = {} }) => {
     if (required !== undefined) requireText(required, url);
-    requireObject(options, 'options');
-    for (const [name, value] of Object.entries(options)) {
-      const isTyped = value !== null && typeof value === types[name];
-      if (isTyped && (name !== 'tables' || Array.isArray(value))) continue;
-      const refusal = `${task as string} does not take ${shown(value)} as option ${name}`;
-      throw new IllegalArgumentException(refusal);
-    }
+    checkOptions(options as object, rules, task as string);
     return { url, options };
+  };
+}
+
+/** Returns the check of a task that a method of `db.backups` sends. Its caller gets the warnings. */
+export function checkAs(operation: keyof typeof BACKUPS_CHECKS): (given: Members) => void {
+  return ({ tables, options }) => {
+    const args = [...(operation === 'export' ? [tables] : []), null, options ?? {}];
+    BACKUPS_CHECKS[operation]!({ mistakes: Mistakes.IGNORED, operation }, args);
   };
 }

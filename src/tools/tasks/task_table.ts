@@ -8,6 +8,7 @@ import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import { cancelPush, pushStatus, pushStore } from '../migration/index.ts';
 import { pullStatus, pullTables, unfollow } from '../migration/index.ts';
+import { OPTION_RULES } from '../../base/front/index.ts';
 import { isOnHBase, requireText } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { diffMoments, exportSnapshot, exportTables, forkStore } from '../transfer/index.ts';
@@ -15,8 +16,8 @@ import { importTables, replayInto, replayToHFiles, withLogSource } from '../tran
 import { TransactionManager } from '../../core/txn/index.ts';
 import { Work, scanBytes } from '../work/index.ts';
 import { checkServer } from './check_task.ts';
-import { parseArchive, parseDiff, parseMigration, parseRead, parseTable } from './parse.ts';
-import { checkSnapshotName } from './parse.ts';
+import { parseArchive, parseDiff, parseRead, parseTable, parseWith } from './parse.ts';
+import { checkAs, checkSnapshotName } from './parse.ts';
 import type { Members } from './parse.ts';
 import { readFor } from './read_task.ts';
 import { snapshotActionOf, snapshotFor } from './snapshot_task.ts';
@@ -54,29 +55,23 @@ const NAME_THE_STORE = 'give the Cellar store as --data or --server, and the clu
 const PUSH = ['push', NAME_THE_STORE] as const;
 const PULL = ['pull', NAME_THE_STORE] as const;
 
-const COPYING = {
-  tables: 'object',
-  replace: 'boolean',
-  dryRun: 'boolean',
-  bytesPerSecondMax: 'number',
-  connection: 'object',
-};
-const PEER = { url: 'string', connection: 'object' };
-
 export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   export: {
+    parse: checkAs('export'),
     folder: 'out',
     isPolled: true,
     runAnywhere: (store, { tables, out, options }, work, env) =>
       exportTables(store, env, tables, out, { ...options, ...work }),
   },
   import: {
+    parse: checkAs('import'),
     folder: 'dir',
     isPolled: true,
     runAnywhere: (store, { dir, options }, work, env) =>
       importTables(store, env, dir, { ...options, ...work }),
   },
   backup: {
+    parse: checkAs('create'),
     folder: 'dest',
     isPolled: true,
     onHBase: BACKUP,
@@ -87,6 +82,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     },
   },
   restore: {
+    parse: checkAs('restore'),
     folder: 'dest',
     isPolled: true,
     onHBase: ['restore', USE_SNAPSHOTS],
@@ -94,6 +90,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
       restoreIntoServer(store.engine, dest, { ...options, ...work }, managerOf(store)),
   },
   fork: {
+    parse: checkAs('fork'),
     folder: 'dir',
     isPolled: true,
     onHBase: ['fork', 'use cellar snapshot clone'],
@@ -167,32 +164,32 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     },
   },
   push: {
-    parse: parseMigration({ ...COPYING, cutover: 'boolean', transactionWaitMs: 'number' }, 'url'),
+    parse: parseWith(OPTION_RULES.push, 'url'),
     onHBase: PUSH,
     run: (store, { url, options }, work) => pushStore(store, url, { ...options, ...work }),
   },
   'push-status': {
-    parse: parseMigration({}),
+    parse: parseWith({}),
     onHBase: PUSH,
     run: (store) => ({ push: pushStatus(store) }),
   },
   'push-cancel': {
-    parse: parseMigration({}),
+    parse: parseWith({}),
     onHBase: PUSH,
     run: async (store) => ({ push: await cancelPush(store) }),
   },
   pull: {
-    parse: parseMigration({ ...COPYING, range: 'object', follow: 'string' }, 'url'),
+    parse: parseWith(OPTION_RULES.pull, 'url'),
     onHBase: PULL,
     run: (store, { url, options }, work) => pullTables(store, url, { ...options, ...work }),
   },
   'pull-status': {
-    parse: parseMigration(PEER),
+    parse: parseWith(OPTION_RULES.pullStatus),
     onHBase: PULL,
     run: (store, { options }, work) => pullStatus(store, { ...options, ...work }),
   },
   unfollow: {
-    parse: parseMigration({ ...PEER, force: 'boolean' }),
+    parse: parseWith(OPTION_RULES.unfollow),
     onHBase: PULL,
     run: async (store, { options }, work) => ({
       following: await unfollow(store, { ...options, ...work }),

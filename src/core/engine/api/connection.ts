@@ -1,5 +1,11 @@
 /** The connection of an embedded store. */
-import { afterQueuedWrites } from '../../../base/front/index.ts';
+import {
+  ADMIN_CHECKS,
+  CONNECTION_CHECKS,
+  afterQueuedWrites,
+  withChecks,
+  withSummary,
+} from '../../../base/front/index.ts';
 import { Mistakes } from '../../../base/model/index.ts';
 import type {
   Admin,
@@ -29,6 +35,15 @@ import type { RegionService } from '../region_service.ts';
  * {@link StoreConnection}.
  */
 export class EmbeddedConnection implements Connection {
+  static {
+    withChecks(this.prototype, CONNECTION_CHECKS);
+    withSummary(this.prototype, 'Connection', ({ engine, service, mistakes }) => ({
+      folder: service.isInMemory ? null : engine.layout.dir,
+      strict: mistakes.isStrict,
+      closed: engine.isClosed,
+    }));
+  }
+
   readonly admin: Admin;
   /** @internal The engine, for Cellar's own layers. It may change in any release. */
   readonly engine: RegionServer;
@@ -42,7 +57,7 @@ export class EmbeddedConnection implements Connection {
     this.mistakes = mistakes;
     this.engine = engine;
     this.service = createRegionService(engine);
-    this.admin = new EmbeddedAdmin(engine);
+    this.admin = withChecks(new EmbeddedAdmin(engine), ADMIN_CHECKS, mistakes);
   }
 
   /** @internal The released name of `engine`. */
@@ -51,7 +66,9 @@ export class EmbeddedConnection implements Connection {
   }
 
   table(name: string): Table {
-    return new EmbeddedTable(this.engine, name);
+    const table = new EmbeddedTable(this.engine, name);
+    table.mistakes = this.mistakes;
+    return table;
   }
 
   /** The summary of the WAL recovery that ran when the store was opened. */

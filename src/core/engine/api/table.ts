@@ -4,6 +4,7 @@
  */
 import {
   PagedScanner,
+  TABLE_CHECKS,
   checkAndMutateAll,
   deleteRange,
   mutateRows,
@@ -16,10 +17,12 @@ import {
   toRows,
   toScan,
   toWrite,
+  withChecks,
+  withSummary,
 } from '../../../base/front/index.ts';
 import type { ReadRequest, WriteRequest } from '../../../base/front/index.ts';
 import { paced, toError } from '../../../io/index.ts';
-import { requireArray } from '../../../base/model/index.ts';
+import { Mistakes, requireArray } from '../../../base/model/index.ts';
 import { copyArgument } from '../../../base/model/argument_copy.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
 import { preparedSpecOf } from '../../../base/model/read_spec.ts';
@@ -67,6 +70,7 @@ import type {
 } from '../../../base/model/index.ts';
 import {
   FSYNC_WAL,
+  checkLostPut,
   checkOperation,
   isBlind,
   needsNewest,
@@ -93,7 +97,14 @@ import { ReadPointReads } from './index_host.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
 export class EmbeddedTable implements Table, IndexHost {
+  static {
+    withChecks(this.prototype, TABLE_CHECKS);
+    withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
+  }
+
   readonly name: string;
+  /** @internal See `mistakesOf`. */
+  mistakes: Mistakes = Mistakes.IGNORED;
   readonly #engine: RegionServer;
   readonly #durability: number;
   readonly #encoder: CellEncoder = new CellEncoder();
@@ -242,7 +253,7 @@ export class EmbeddedTable implements Table, IndexHost {
     if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
       return this.#paced(this.#byteRows.write(name, first));
     }
-    this.#engine.lostPuts.check(name, mutations);
+    checkLostPut(this.mistakes, name, mutations);
     const answer =
       kind === 'mutateRows'
         ? this.#byteRows.mutateRows(name, mutations, conditions)
@@ -328,7 +339,7 @@ export class EmbeddedTable implements Table, IndexHost {
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
     return this.#engine.track(() => {
-      const request = toRegionTransact(this.name, target, work, options);
+      const request = toRegionTransact(this.name, target, work, options, this.mistakes);
       const caller = { durability: this.#durability, client: null };
       return transact(this.#engine, request, caller, (tx) => work(tx));
     });

@@ -196,7 +196,7 @@ export class Attempt {
     this.#views.push(view);
     const { region } = this.#request;
     const prefix = region && { table: table.name, target: region.target, bounds };
-    this.#tables.push(transactionTable(this.#operations, view, prefix));
+    this.#tables.push(transactionTable(this.#operations, view, prefix, this.#request.mistakes));
     return this.#tables.at(-1)!;
   }
 

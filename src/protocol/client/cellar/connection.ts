@@ -1,10 +1,18 @@
 /** A connection to a Cellar server: the asynchronous methods of the embedded API. */
 import {
+  ADMIN_CHECKS,
+  BACKUPS_CHECKS,
+  CONNECTION_CHECKS,
+  TRANSACTIONS_CHECKS,
+  XA_CHECKS,
   afterQueuedWrites,
+  checkChanges,
   sharingWriteQueue,
   toRead,
   toScan,
   toTransact,
+  withChecks,
+  withSummary,
 } from '../../../base/front/index.ts';
 import type { WatchedRows } from '../../../base/records/index.ts';
 import { withOption } from '../../../base/model/argument_copy.ts';
@@ -154,6 +162,18 @@ const XA_METHODS = {
 
 /** The methods that a connection to a server and one to a shared folder have in common. */
 export class ExtensionConnection {
+  static {
+    withChecks(this.prototype, CONNECTION_CHECKS);
+    withSummary(this.prototype, 'Connection', (self) => {
+      const { folder, session } = self.#invoker;
+      return {
+        ...(folder === null ? { kind: 'cellar' } : { kind: 'shared', folder: folder.path }),
+        strict: self.mistakes.isStrict,
+        closed: session.isClosing,
+      };
+    });
+  }
+
   readonly admin: Admin;
   readonly xa: XaResource;
   readonly transactions: ReadableTransactions;
@@ -203,6 +223,10 @@ export class ExtensionConnection {
           },
         }),
     };
+    withChecks(this.admin, ADMIN_CHECKS, this.mistakes);
+    withChecks(this.backups, BACKUPS_CHECKS, this.mistakes);
+    withChecks(this.transactions, TRANSACTIONS_CHECKS, this.mistakes);
+    withChecks(this.xa, XA_CHECKS, this.mistakes);
   }
 
   /** @internal See `mistakesOf`. */
@@ -279,13 +303,14 @@ export class ExtensionConnection {
       const pins = await this.listPins();
       if (pins.some((pin) => pin.name === name && pin.tso === tso)) await this.releasePin(name);
     };
-    return {
+    const snapshot: ServerSnapshot = {
       tso,
       name,
       table: (table) => serverReads(this.#invoker, table, asOf),
       release,
       [Symbol.asyncDispose]: async () => (name === null ? release() : undefined),
     };
+    return withSummary(snapshot, 'Snapshot', () => ({ tso, name }));
   }
 
   transaction(options: TransactionOptions): Transaction {
@@ -296,10 +321,11 @@ export class ExtensionConnection {
     work: (tx: WideTransaction) => Promise<T>,
     options?: WorkOptions,
   ): Promise<TransactResult<T>> {
-    return this.#transactor.run(this.#invoker, toTransact(work, options), work);
+    return this.#transactor.run(this.#invoker, toTransact(work, options, this.mistakes), work);
   }
 
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
+    checkChanges(this.mistakes, options);
     return changesRemotely(this.#invoker, options);
   }
 

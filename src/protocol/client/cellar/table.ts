@@ -1,6 +1,7 @@
 /** A table on a Cellar server. Each method is the embedded table's, run there. */
 import { mapKeyOf } from '../../../base/cell/index.ts';
 import {
+  TABLE_CHECKS,
   checkAndMutateAll,
   checkExplainTarget,
   deleteRange,
@@ -16,12 +17,14 @@ import {
   toRows,
   toScan,
   toWrite,
+  withChecks,
+  withSummary,
 } from '../../../base/front/index.ts';
 import { steadyReadsOf } from '../../../base/records/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
 import { toError } from '../../../io/index.ts';
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
-import type { IndexHost } from '../../../base/model/index.ts';
+import type { IndexHost, Mistakes } from '../../../base/model/index.ts';
 import type {
   Bytes,
   MutateRowsOptions,
@@ -34,7 +37,7 @@ import type {
 } from '../../../base/model/index.ts';
 import type { ScanOptions } from '../../../base/model/index.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
-import { cellKeysOf, ownRow } from '../../../base/mutation/index.ts';
+import { cellKeysOf, checkLostPut, ownRow } from '../../../base/mutation/index.ts';
 import type { HiddenReport } from '../../wire/extension/index.ts';
 import { UnsupportedOperationException, lacksReplace } from '../errors.ts';
 import {
@@ -77,7 +80,7 @@ export function serverReads(
       const call = { target, method, args: args(), isRepeatable: true };
       return invoker.withSignal(scan?.signal).invoke(call);
     });
-  return {
+  const reads: ServerSnapshotTable = {
     name,
     get: (row, options) => read('get', () => [ofRow(row), ofRead(options)]),
     getMany: (rows, options) => read('getMany', () => [toRows(rows), ofRead(options)]),
@@ -95,6 +98,7 @@ export function serverReads(
         (given as { scan?: ScanOptions } | undefined)?.scan,
       ),
   };
+  return withSummary(reads, 'Table', () => ({ name }));
 }
 
 export function serverTable(
@@ -106,7 +110,7 @@ export function serverTable(
   const send = <T>(request: () => WriteRequest): Promise<T> =>
     whileOpen(invoker, () => {
       const write = new RemoteWrite(invoker, name);
-      return write.send(write.call(request()));
+      return write.send(write.call(checked(table, request())));
     });
   // In a folder's holder, the embedded table makes the request itself.
   const write = <T>(method: string, args: unknown[], request: () => WriteRequest): Promise<T> =>
@@ -117,22 +121,11 @@ export function serverTable(
       throwExplained,
     );
   const batch = (operations: readonly Operation[]): Promise<OperationOutcome[]> =>
-    whileOpen(invoker, () => {
-      if (invoker.isDirect && Array.isArray(operations) && operations.every(hasNoFilter)) {
-        return invoker.write(target, 'batch', operations);
-      }
-      const write = new RemoteWrite(invoker, name);
-      const accept = (one: Operation): unknown => write.operation(toRequest(one));
-      return sendBatch(operations, accept, async (accepted) => {
-        const outcomes = await write.send<OperationOutcome[]>(['batch', accepted]);
-        for (const [index, request] of write.refused ?? [])
-          outcomes[index] = failed(await write.explainRefusal(request));
-        return outcomes.map((one) => (one.ok ? one : failed(explained(one.error))));
-      });
-    });
+    whileOpen(invoker, () => runBatch(invoker, table, operations));
   const reads = serverReads(invoker, name);
-  const table: ServerTable & IndexHost = {
+  const table: ServerTable & IndexHost & { mistakes: Mistakes } = {
     ...reads,
+    mistakes: invoker.session.settings.mistakes,
     noteUniqueIndex: () => void invoker.conditions.uniqueTables.add(name),
     fillIndex: (family) => invoker.read(target, 'fillIndex', family),
     refreshIndex: (family, from) => invoker.read(target, 'refreshIndex', family, from),
@@ -155,18 +148,50 @@ export function serverTable(
       ),
     append: (row, values, options) =>
       write('append', [row, values, options], () => toWrite({ append: row, values, options })),
-    mutateRow: (row, list) => write('mutateRow', [row, list], () => toRowWrite(row, list)),
+    mutateRow: (row, list) =>
+      invoker.isDirect && !mayHidePut(list)
+        ? invoker.write(target, 'mutateRow', row, list)
+        : send(() => toRowWrite(row, list)),
     mutateRows: ((list: readonly Mutation[], options?: MutateRowsOptions) =>
-      invoker.isDirect && options === undefined
+      invoker.isDirect && options === undefined && !mayHidePut(list)
         ? invoker.write(target, 'mutateRows', list)
         : whileOpen(invoker, () => mutateRows(list, options, sendRows))) as Table['mutateRows'],
     checkAndMutate: (row, condition, action) => send(() => toCheckedWrite(row, condition, action)),
     batch: (operations, options = {}) => batchWith(options, () => batch(operations)),
     checkAndMutateAll: (checks) => checkAndMutateAll(checks, batch),
     transact: async (region, work, options) =>
-      transactor.run(invoker, toRegionTransact(name, region, work, options), work),
+      transactor.run(invoker, toRegionTransact(name, region, work, options, table.mistakes), work),
   };
-  return table;
+  return withChecks(table, TABLE_CHECKS);
+}
+
+interface Reporting {
+  readonly name: string;
+  readonly mistakes: Mistakes;
+}
+
+/** Returns the request, after reporting a put that it would hide. */
+function checked<R extends BatchRequest>({ name, mistakes }: Reporting, request: R): R {
+  if (request.kind !== 'get') checkLostPut(mistakes, name, request.mutations);
+  return request;
+}
+
+function runBatch(
+  invoker: Invoker,
+  table: Reporting,
+  operations: readonly Operation[],
+): Promise<OperationOutcome[]> {
+  if (invoker.isDirect && Array.isArray(operations) && operations.every(isSimple)) {
+    return invoker.write(['table', table.name], 'batch', operations);
+  }
+  const write = new RemoteWrite(invoker, table.name);
+  const accept = (one: Operation): unknown => write.operation(checked(table, toRequest(one)));
+  return sendBatch(operations, accept, async (accepted) => {
+    const outcomes = await write.send<OperationOutcome[]>(['batch', accepted]);
+    for (const [index, request] of write.refused ?? [])
+      outcomes[index] = failed(await write.explainRefusal(request));
+    return outcomes.map((one) => (one.ok ? one : failed(explained(one.error))));
+  });
 }
 
 /** The released servers announce no features. They refuse a replace, alone or in a batch, like this. */
@@ -197,9 +222,22 @@ function whileOpen<T>(invoker: Invoker, call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** A holder refuses filters that are code too, because its role may change at any time. */
-const hasNoFilter = (one: unknown): boolean =>
-  typeof one === 'object' && one !== null && !('get' in one || 'checkAndMutate' in one);
+/** Whether a list has a delete before another write. Only its request shows if that is hidden. */
+function mayHidePut(list: readonly Mutation[]): boolean {
+  if (!Array.isArray(list)) return false;
+  const isDelete = (one: unknown): boolean => 'delete' in Object(one);
+  const first = list.findIndex(isDelete);
+  return first >= 0 && first < list.findLastIndex((one) => !isDelete(one));
+}
+
+/**
+ * Whether an operation has no filter and hides no put. A holder refuses filters that are code too,
+ * because its role may change at any time.
+ */
+const isSimple = (one: unknown): boolean =>
+  typeof one === 'object' &&
+  one !== null &&
+  !('get' in one || 'checkAndMutate' in one || 'mutateRow' in one);
 
 /** One call of a table's method that writes. */
 class RemoteWrite {

@@ -168,7 +168,8 @@ export class RemoteAttempt {
     const table = (given: string): TransactTable => {
       const name = canonicalTableName(given);
       const known =
-        this.#tables.get(name) ?? transactionTable(this.#operations, this.#backend(name), prefix);
+        this.#tables.get(name) ??
+        transactionTable(this.#operations, this.#backend(name), prefix, this.#request.mistakes);
       this.#tables.set(name, known);
       return known;
     };

@@ -1,5 +1,4 @@
 /** Calls to the server of a region and to the master, with relocation and retries. */
-import { LostPutWarning } from '../../../base/mutation/index.ts';
 import type { RpcRequest } from '../../wire/client/index.ts';
 import type { Address } from '../options.ts';
 import type { Decode } from '../rpc/channel.ts';
@@ -25,7 +24,6 @@ export class Cluster {
   readonly session: Session;
   readonly locator: Locator;
   readonly work: RunningWork;
-  readonly lostPuts: LostPutWarning = new LostPutWarning(null);
   /** Whether the server is Cellar. */
   isCellar: boolean = false;
   /** The addresses of the servers whose MultiRowMutationEndpoint is known to check conditions. */

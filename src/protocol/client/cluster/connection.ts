@@ -1,5 +1,12 @@
 /** A connection over HBase's native protocol alone. */
-import { afterQueuedWrites, sharingWriteQueue } from '../../../base/front/index.ts';
+import {
+  ADMIN_CHECKS,
+  CONNECTION_CHECKS,
+  afterQueuedWrites,
+  sharingWriteQueue,
+  withChecks,
+  withSummary,
+} from '../../../base/front/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
 import { canonicalTableName } from '../../../base/model/index.ts';
 import type {
@@ -97,6 +104,12 @@ export class HBaseConnection implements ClusterConnection {
   readonly #limits: Limits;
 
   static {
+    withChecks(this.prototype, CONNECTION_CHECKS);
+    withSummary(this.prototype, 'Connection', (self) => ({
+      kind: self.kind,
+      strict: self.mistakes.isStrict,
+      closed: self.#cluster.session.isClosing,
+    }));
     for (const [name, remedy] of Object.entries(CELLAR_METHODS)) {
       const value = (): Promise<never> => Promise.reject(notOnHBase(name, remedy));
       Object.defineProperty(this.prototype, name, { value });
@@ -112,7 +125,7 @@ export class HBaseConnection implements ClusterConnection {
   constructor(cluster: Cluster, limits: Limits) {
     this.#cluster = cluster;
     this.#limits = limits;
-    this.admin = new HBaseAdmin(cluster, limits);
+    this.admin = withChecks(new HBaseAdmin(cluster, limits), ADMIN_CHECKS, this.mistakes);
     this.peers = new ReplicationPeers(cluster, limits);
   }
 

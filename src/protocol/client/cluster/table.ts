@@ -1,5 +1,6 @@
 /** A table over HBase's native protocol. */
 import {
+  TABLE_CHECKS,
   FIRST_KEY,
   checkAndMutateAll,
   deleteRange,
@@ -14,6 +15,8 @@ import {
   toRows,
   toScan,
   toWrite,
+  withChecks,
+  withSummary,
 } from '../../../base/front/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
@@ -31,6 +34,7 @@ import type {
   DeleteSpec,
   FilterSpec,
   IncrementOptions,
+  Mistakes,
   MutateRowsOptions,
   MutateRowsResult,
   Mutation,
@@ -52,7 +56,7 @@ import type {
   Values,
   WithOptionalTso,
 } from '../../../base/model/index.ts';
-import { isBlind, ownRow } from '../../../base/mutation/index.ts';
+import { checkLostPut, isBlind, ownRow } from '../../../base/mutation/index.ts';
 import {
   encodeScanOptions,
   readRowResponse,
@@ -93,7 +97,14 @@ const MUTATE: Uint8Array = Buffer.from('Mutate');
 type Changed = WithOptionalTso<MutationResult>;
 
 export class HBaseTable implements PortableTable {
+  static {
+    withChecks(this.prototype, TABLE_CHECKS);
+    withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
+  }
+
   readonly name: string;
+  /** @internal See `mistakesOf`. */
+  mistakes: Mistakes;
   readonly #cluster: Cluster;
   readonly #limits: Limits;
   #canonical: string | null = null;
@@ -102,6 +113,7 @@ export class HBaseTable implements PortableTable {
     this.#cluster = cluster;
     this.#limits = limits;
     this.name = name;
+    this.mistakes = cluster.session.settings.mistakes;
   }
 
   /** An illegal name fails the first operation, as it does on an embedded store. */
@@ -159,7 +171,7 @@ export class HBaseTable implements PortableTable {
   #toAction(request: BatchRequest): Action {
     const action = toAction(request);
     this.#cluster.work.check(this.#table, action.mutations);
-    this.#cluster.lostPuts.check(this.#table, action.mutations);
+    checkLostPut(this.mistakes, this.#table, action.mutations);
     return action;
   }
 
@@ -258,7 +270,7 @@ export class HBaseTable implements PortableTable {
       const plain = actions.flatMap(({ isAtomic, mutations }) => (isAtomic ? [] : mutations));
       // Any other action may divide the batch into calls with different timestamps.
       if (plain.length === actions.length && plain.every(isBlind))
-        this.#cluster.lostPuts.check(this.name, plain);
+        checkLostPut(this.mistakes, this.name, plain);
       return this.#run('batch', actions);
     });
   }
@@ -327,7 +339,7 @@ export class HBaseTable implements PortableTable {
     work: (tx: PortableTransaction) => Promise<T>,
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
-    const request = toRegionTransact(this.#table, target, work, options);
+    const request = toRegionTransact(this.#table, target, work, options, this.mistakes);
     const context = {
       cluster: this.#cluster,
       limits: this.#limits,

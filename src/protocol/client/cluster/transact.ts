@@ -54,7 +54,7 @@ export async function transact<T>(
       });
     const list = new OperationList();
     const outcome = await cluster.work.run(outside, () =>
-      list.runWork(() => work(transactionTable(list, tx))),
+      list.runWork(() => work(transactionTable(list, tx, null, request.mistakes))),
     );
     // An error that the work derived from inconsistent reads is not the caller's to see.
     const writes = 'error' in outcome ? [] : await tx.writes(durability);

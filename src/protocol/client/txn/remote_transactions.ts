@@ -17,12 +17,17 @@ import type {
   TransactionStatus,
   Transactions,
 } from '../../../base/model/index.ts';
+import { TRANSACTIONS_CHECKS, withChecks } from '../../../base/front/index.ts';
 import { statusOfJson } from './api_client.ts';
 import type { ApiClient, ApiJson } from './api_client.ts';
 import { encodeLine } from './load_line.ts';
 
 /** The two-phase transactions of a Cellar server, reached through its HTTP API. */
 export class RemoteTransactions implements Transactions {
+  static {
+    withChecks(this.prototype, TRANSACTIONS_CHECKS);
+  }
+
   readonly serverId: string;
   readonly #client: ApiClient;
   readonly #decision: ApiJson;

@@ -93,7 +93,9 @@ describe('cellar push and pull', TIMEOUT, () => {
 
   test('options from outside are checked', () => {
     for (const options of [{ cutover: 'false' }, { tables: {} }, { cutOver: false }]) {
-      expect(() => taskOf({ task: 'push', url: 'u', options })).toThrow('does not take');
+      expect(() => taskOf({ task: 'push', url: 'u', options })).toThrow(
+        /ption '(cutover|tables|cutOver)' of push/,
+      );
     }
   });
 });

@@ -1,0 +1,196 @@
+/**
+ * The checks for probable mistakes and ignored options that run before a public method, with one
+ * table for each interface. Every kind of connection uses the same tables.
+ */
+import { toError } from '../../io/index.ts';
+import { checkIgnoredOptions, mistakesOf } from '../model/index.ts';
+import type { Admin, CheckedCall, Mistakes, Transactions, XaResource } from '../model/index.ts';
+import { CHANGES_OPTIONS } from './changes.ts';
+import { checkCondition, checkDeleteSpec, checkSelector, checkSelectorsIn } from './selectors.ts';
+import { refuseMisplacedConditions } from './writes.ts';
+
+/** Throws IllegalArgumentException, or reports to the call's `mistakes`. */
+export type CallCheck = (call: CheckedCall, args: readonly unknown[]) => void;
+/** Null for a method that needs no check here, because it refuses every unknown option itself. */
+export type CallChecks<Name extends string = string> = Readonly<Record<Name, CallCheck | null>>;
+
+/**
+ * Makes the methods of `target`, an object or a prototype, run their checks first and reject if one
+ * throws. Returns `target`. Without `mistakes`, a call uses those of its receiver.
+ */
+export function withChecks<T extends object>(
+  target: T,
+  checks: CallChecks,
+  mistakes?: Mistakes,
+): T {
+  const methods = target as Record<string, ((...args: unknown[]) => unknown) | undefined>;
+  for (const operation in checks) {
+    const [check, method] = [checks[operation], methods[operation]];
+    if (!check || method === undefined) continue;
+    const checked = function (this: { name?: string } | undefined, ...args: unknown[]): unknown {
+      const self: { name?: string } = this ?? target;
+      try {
+        check({ mistakes: mistakes ?? mistakesOf(self), operation, table: self.name }, args);
+      } catch (error) {
+        return Promise.reject(toError(error));
+      }
+      return method.apply(this, args);
+    };
+    // An inherited method must not become enumerable.
+    if (Object.hasOwn(target, operation)) methods[operation] = checked;
+    else
+      Object.defineProperty(target, operation, {
+        value: checked,
+        writable: true,
+        configurable: true,
+      });
+  }
+  return target;
+}
+
+const DRY_RUN = ['dryRun'];
+const WRITE_GUARDS = [...DRY_RUN, 'conditions'];
+const DELETE_GUARDS = [...WRITE_GUARDS, 'ts', 'columns', 'families', 'family', 'versions'];
+
+/** Returns the check of the argument at `index`. See `checkIgnoredOptions` for the names. */
+const optionsAt =
+  (index: number, takes: readonly string[] = [], guards: readonly string[] = []): CallCheck =>
+  (call, args) =>
+    checkIgnoredOptions(call, args[index], takes, guards);
+
+/** As `optionsAt`, for a method that takes no options, and whose first argument names a table. */
+const onTable =
+  (index: number, guards: readonly string[] = []): CallCheck =>
+  (call, args) => {
+    const table = typeof args[0] === 'string' ? args[0] : undefined;
+    checkIgnoredOptions({ ...call, table }, args[index], [], guards);
+  };
+
+/** Checks a delete of a table or of a transaction's table. */
+export const checkDelete: CallCheck = (call, args) => {
+  checkIgnoredOptions(call, args[2], [], DELETE_GUARDS);
+  checkDeleteSpec(call, args[1]);
+};
+
+export const TABLE_CHECKS: CallChecks = {
+  delete: checkDelete,
+  deleteRange(call, [range]) {
+    checkSelector(call, range, 'limit', 'the whole range is deleted');
+    checkSelector(call, range, 'asOf', 'the rows of today are deleted');
+  },
+  batch: (call, [operations]) => checkSelectorsIn(call, operations),
+  mutateRow(call, [, mutations, surplus]) {
+    checkIgnoredOptions(call, surplus, [], WRITE_GUARDS);
+    checkSelectorsIn(call, mutations);
+  },
+  mutateRows(call, [mutations, options]) {
+    checkSelectorsIn(call, mutations);
+    const conditions = (options as { conditions?: unknown } | null | undefined)?.conditions;
+    // With conditions, the method refuses every unknown option itself.
+    if (conditions === undefined && options !== undefined) {
+      refuseMisplacedConditions(options);
+      checkIgnoredOptions(call, options, ['conditions'], WRITE_GUARDS);
+    }
+    checkSelector(call, options, 'conditions', 'the write has no condition');
+    if (Array.isArray(conditions)) for (const one of conditions) checkCondition(call, one);
+  },
+  checkAndMutate(call, [, condition, action, surplus]) {
+    checkIgnoredOptions(call, surplus, [], WRITE_GUARDS);
+    checkCondition(call, condition);
+    checkSelectorsIn(call, action);
+  },
+  checkAndMutateAll(call, [checks, surplus]) {
+    checkIgnoredOptions(call, surplus, [], WRITE_GUARDS);
+    checkSelectorsIn(call, checks);
+  },
+  writeCells: optionsAt(1, [], WRITE_GUARDS),
+};
+
+/** The methods that a declared table has beyond those. */
+export const DECLARED_CHECKS: CallChecks = { dropIndex: optionsAt(1, [], DRY_RUN) };
+
+export const ADMIN_CHECKS: CallChecks<keyof Admin> = {
+  createNamespace: optionsAt(2),
+  dropNamespace: optionsAt(1, [], DRY_RUN),
+  listNamespaces: null,
+  describeNamespace: optionsAt(1),
+  alterNamespace: optionsAt(2, [], DRY_RUN),
+  createTable: null,
+  alterTable: optionsAt(1, [], DRY_RUN),
+  addFamily: onTable(2),
+  modifyFamily: onTable(2, DRY_RUN),
+  dropFamily: null,
+  enableTable: onTable(1),
+  disableTable: onTable(1),
+  isEnabled: onTable(1),
+  truncateTable: null,
+  dropTable: null,
+  tableExists: onTable(1),
+  describeTable: onTable(1),
+  listTables: null,
+  flush: onTable(1),
+  compact: null,
+  maintain: null,
+  vacuum: onTable(1, [...DRY_RUN, 'asOf']),
+  snapshot: null,
+  listSnapshots: optionsAt(0, ['pattern']),
+  deleteSnapshot: optionsAt(1, [], DRY_RUN),
+  cloneSnapshot: optionsAt(2),
+  restoreSnapshot: optionsAt(1, [], [...DRY_RUN, 'table', 'tables', 'asOf']),
+  bulkLoad: null,
+  split: onTable(2),
+  mergeRegions: onTable(3),
+  isSwitchOn: optionsAt(1),
+  setSwitch: optionsAt(2),
+  normalize: onTable(1),
+};
+
+/** Checks the options of `changes`, which returns no promise. */
+export const checkChanges = (mistakes: Mistakes, options: unknown): void =>
+  checkIgnoredOptions({ mistakes, operation: 'changes' }, options, CHANGES_OPTIONS);
+
+export const CONNECTION_CHECKS: CallChecks = {
+  files: onTable(1),
+  regions: onTable(1),
+  openSnapshot: optionsAt(1),
+  releasePin: optionsAt(1, [], DRY_RUN),
+  setKnob: optionsAt(2, ['keep']),
+};
+
+/** A handle passes its option `seq` on. */
+const checkLoad: CallCheck = (call, [, , operations, options]) => {
+  checkIgnoredOptions(call, options, ['table', 'abortOnError', 'epoch', 'seq'], WRITE_GUARDS);
+  const table = (options as { table?: string } | null | undefined)?.table;
+  checkSelectorsIn({ ...call, table }, operations);
+};
+
+export const TRANSACTIONS_CHECKS: CallChecks<Exclude<keyof Transactions, 'serverId'>> = {
+  begin: null,
+  load: checkLoad,
+  prepare: optionsAt(1, ['preparedTimeoutMs', 'expect', 'epoch']),
+  commit: optionsAt(1, ['onePhase'], WRITE_GUARDS),
+  rollback: optionsAt(1, ['tombstone'], DRY_RUN),
+  status: optionsAt(1),
+  list: optionsAt(0, ['namespace', 'state', 'prefix', 'limit', 'after']),
+  fence: optionsAt(1, [], DRY_RUN),
+};
+
+export const XA_CHECKS: CallChecks<keyof XaResource> = {
+  start: null,
+  end: optionsAt(1, ['resume']),
+  load: checkLoad,
+  prepare: optionsAt(1),
+  commit: TRANSACTIONS_CHECKS.commit,
+  rollback: optionsAt(1, [], DRY_RUN),
+  forget: optionsAt(1, [], DRY_RUN),
+  recover: optionsAt(0, ['prefix', 'limit', 'after']),
+};
+
+export const SERVER_CHECKS: CallChecks = {
+  keepFixture: optionsAt(1, [], DRY_RUN),
+  reset(call, args) {
+    checkIgnoredOptions(call, args[1], [], [...DRY_RUN, 'table', 'tables']);
+    if (args.length === 0) return;
+    checkSelector(call, { fixture: args[0] }, 'fixture', 'all tables and fixtures are deleted');
+  },
+};

@@ -1,0 +1,64 @@
+/**
+ * Reports the selectors that are named but empty or unset, and so widen a delete or a condition.
+ * The arguments are the caller's and still unchecked: whatever is malformed fails later.
+ */
+import type { CheckedCall } from '../model/index.ts';
+
+type Members = Readonly<Record<string, unknown>>;
+
+const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'];
+
+const isObject = (value: unknown): value is Members => typeof value === 'object' && value !== null;
+const isEmpty = (value: unknown): boolean =>
+  value === undefined || value === null || (Array.isArray(value) && value.length === 0);
+
+/** Reports an option that is present without a value. `effect` says what the call does instead. */
+export function checkSelector(
+  { mistakes, operation, table }: CheckedCall,
+  options: unknown,
+  option: string,
+  effect: string,
+): void {
+  if (!isObject(options) || !(option in options) || !isEmpty(options[option])) return;
+  const value = Array.isArray(options[option]) ? 'empty' : String(options[option]);
+  const text = `The option ${option} of ${operation}${table === undefined ? '' : ` on table ${table}`} is ${value}, so ${effect}`;
+  mistakes.report('CELLAR_EMPTY_SELECTOR', text, { table, option });
+}
+
+export function checkDeleteSpec(call: CheckedCall, spec: unknown): void {
+  if (!isObject(spec)) return;
+  if (DELETE_LISTS.every((list) => isEmpty(spec[list]))) {
+    for (const list of DELETE_LISTS) checkSelector(call, spec, list, 'the whole row is deleted');
+  }
+  checkSelector(call, spec, 'ts', 'the current values are deleted too');
+}
+
+export function checkCondition(call: CheckedCall, condition: unknown): void {
+  if (!isObject(condition)) return;
+  // A list of no filters passes every cell, as no filter does.
+  const { filter } = condition;
+  const isList = isObject(filter) && filter['type'] === 'FilterList';
+  const given = isList ? { filter: filter['filters'] } : condition;
+  checkSelector(call, given, 'filter', 'the condition holds for any row that exists');
+  checkSelector(call, condition, 'timeRange', 'the condition sees cells of any time');
+}
+
+/** Checks one operation of a batch or a load, or a list of them. */
+export function checkSelectorsIn(call: CheckedCall, given: unknown): void {
+  if (!Array.isArray(given)) return checkOperationSelectors(call, given, true);
+  for (const one of given) checkOperationSelectors(call, one, true);
+}
+
+function checkOperationSelectors(call: CheckedCall, one: unknown, isOuter: boolean): void {
+  if (!isObject(one) || 'put' in one) return;
+  if (one['spec'] !== undefined) {
+    checkDeleteSpec(
+      typeof one['table'] === 'string' ? { ...call, table: one['table'] } : call,
+      one['spec'],
+    );
+  }
+  const inner = isOuter ? (one['mutations'] ?? one['action']) : undefined;
+  if (inner === undefined) return;
+  checkCondition(call, one['condition']);
+  for (const mutation of [inner].flat()) checkOperationSelectors(call, mutation, false);
+}

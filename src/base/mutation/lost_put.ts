@@ -1,0 +1,32 @@
+/** A delete and a later put in one commit, which is mostly meant as a `replace`. */
+import { mapKeyOf } from '../cell/index.ts';
+import type { Mistakes } from '../model/index.ts';
+import { DeletedScope } from './delete_order.ts';
+import { MUTATE_DELETE } from './mutation.ts';
+import type { ByteMutation } from './mutation.ts';
+
+/** Reports a delete that hides a later write among these mutations, which share a timestamp. */
+export function checkLostPut(
+  mistakes: Mistakes,
+  table: string,
+  mutations: readonly ByteMutation[],
+): void {
+  if (mutations.length < 2 || !hasLostPut(mutations)) return;
+  const text = `a delete on table ${table} hides the put after it: as in HBase, the writes of this call share a timestamp`;
+  mistakes.report('CELLAR_HIDDEN_PUT', text, { table });
+}
+
+/** Returns whether a delete would hide a later write, if these mutations shared a timestamp. */
+export function hasLostPut(mutations: readonly ByteMutation[]): boolean {
+  const last = mutations.findLastIndex(({ type }) => type !== MUTATE_DELETE);
+  let deletedByRow: Map<string, DeletedScope> | undefined;
+  for (let i = 0; i <= last; i++) {
+    const mutation = mutations[i]!;
+    const deleted = deletedByRow?.get(mapKeyOf(mutation.row));
+    if (deleted?.hidesAny(mutation) === true) return true;
+    if (mutation.type !== MUTATE_DELETE) continue;
+    deletedByRow ??= new Map();
+    deletedByRow.set(mapKeyOf(mutation.row), (deleted ?? new DeletedScope()).add(mutation));
+  }
+  return false;
+}
