@@ -11,7 +11,6 @@ import {
   changedTypesText,
   checkFamilyName,
   checkOptionNames,
-  mistakesOf,
   checkSignal,
   coprocessorsOf,
   readIndexes,
