@@ -22,6 +22,18 @@ started() {
 printed() { grep -qF -- "$1" .output || { echo "no '$1' in:" >&2; cat .output >&2; exit 1; }; }
 `;
 
+/**
+ * Loaded by every Node process of a page. It saves the warnings of probable mistakes, also those of
+ * a program whose output is hidden. The option `strict` throws for exactly those calls.
+ */
+const SAVE_MISTAKES = `const { emitWarning } = process;
+process.emitWarning = (...args) => {
+  if (args[1]?.code?.startsWith('CELLAR_'))
+    require('node:fs').appendFileSync(__dirname + '/.mistakes', args[0] + '\\n');
+  emitWarning(...args);
+};
+`;
+
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
 /** Returns a block's commands, with checks of their output and a wait after each server's start. */
@@ -118,10 +130,14 @@ test.skipIf(process.platform === 'win32').each(runnable)(
     const withPorts = (text: string): string => text.replaceAll(PORTS, (port) => ports.get(port)!);
     for (const [name, text] of files) writeFileSync(path.join(dir, name), withPorts(text));
 
+    const [preload, mistakes] = [path.join(dir, '.preload.cjs'), path.join(dir, '.mistakes')];
+    writeFileSync(preload, SAVE_MISTAKES);
+    writeFileSync(mistakes, '');
+
     const PATH = `${dir}/node_modules/.bin:${process.env['PATH']}`;
     const bash = spawn('bash', ['-c', PRELUDE + withPorts(script)], {
       cwd: dir,
-      env: { PATH, HOME: process.env['HOME'] },
+      env: { PATH, HOME: process.env['HOME'], NODE_OPTIONS: `--require ${preload}` },
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     });
@@ -136,6 +152,7 @@ test.skipIf(process.platform === 'win32').each(runnable)(
     for (const stream of [bash.stdout, bash.stderr]) stream.on('data', (text) => (output += text));
     const [status] = await once(bash, 'close');
     expect(status, output).toBe(0);
+    expect(readFileSync(mistakes, 'utf8')).toBe('');
 
     for (const [name, wanted] of outputs) {
       expect(readFileSync(path.join(dir, name), 'utf8')).toMatch(patternOf(withPorts(wanted)));

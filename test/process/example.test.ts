@@ -16,7 +16,11 @@ test('it ends when the whole file is committed, a line longer than one read too'
     await server.connection.admin.createTable({ name: 'lines', families: ['l'] });
     writeFileSync(path.join(dir, 'input'), `first\n${'x'.repeat(1_100_000)}\nlast\n`);
     const args = [EXAMPLE, 'input', 'state', server.addresses.http!, '0'];
-    await promisify(execFile)(process.execPath, args, { cwd: dir, timeout: 50_000 });
+    const { stderr } = await promisify(execFile)(process.execPath, args, {
+      cwd: dir,
+      timeout: 50_000,
+    });
+    expect(stderr).not.toContain('CellarWarning');
     expect(await server.connection.table('lines').count()).toBe(3);
   } finally {
     await server.close();

@@ -28,17 +28,19 @@ beforeAll(async () => {
 
 const closing = (resource) => (onTestFinished(() => resource.close()), resource);
 
+const STRICT = { strict: true };
+
 /** Each returns two connections to one store. */
 const PAIRS = {
-  open: async (dir) => Array(2).fill(closing(await cellar.open(dir))),
+  open: async (dir) => Array(2).fill(closing(await cellar.open(dir, STRICT))),
   openShared: async (dir) => [
-    closing(await cellar.openShared(dir)),
-    closing(await cellar.openShared(dir)),
+    closing(await cellar.openShared(dir, STRICT)),
+    closing(await cellar.openShared(dir, STRICT)),
   ],
   async connect(dir) {
     const connection = closing(await cellar.open(dir));
     const url = `hbase+rpc://${closing(await cellar.startServer({ connection })).addresses.rpc}`;
-    return [closing(await cellar.connect(url)), closing(await cellar.connect(url))];
+    return [closing(await cellar.connect(url, STRICT)), closing(await cellar.connect(url, STRICT))];
   },
 };
 

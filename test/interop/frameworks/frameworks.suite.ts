@@ -214,7 +214,7 @@ test('the example for express-session keeps, renews, ends and destroys sessions'
     import express from 'express';
     import session from 'express-session';
     import { openSessionStore } from './session_store.mjs';
-    const db = await open('sessions');
+    const db = await open('sessions', { strict: true });
     const store = await openSessionStore(db);
     const options = { secret: 's', resave: false, saveUninitialized: false, cookie: { maxAge: 4000 } };
     const server = express()
@@ -263,7 +263,7 @@ test("the example for Keyv passes Keyv's test suite", async () => {
     import Keyv from 'keyv';
     import * as test from 'vitest';
     import { KeyvStore, declareKeyvTable } from './keyv_store.mjs';
-    const db = await open('keyv');
+    const db = await open('keyv', { strict: true });
     const table = await declareKeyvTable(db);
     test.afterAll(() => db.close());
     keyvTestSuite(test, Keyv, () => new KeyvStore(table));

@@ -325,7 +325,7 @@ const WIDENED: Readonly<Record<string, (world: Any) => unknown>> = {
 };
 
 const LACKS_ON_HBASE =
-  /^(backups|xa|transactions|handle|db\.(?!regions)|admin\.(vacuum|bulkLoad)|table: no filter$)/;
+  /^(backups|xa|transactions|handle|db\.(?!regions)|admin\.(vacuum|bulkLoad)|table: (no filter|a check)$)/;
 const entriesFor = <T>(kind: Kind, calls: Readonly<Record<string, T>>): [string, T][] =>
   Object.entries(calls).filter(([name]) =>
     kind === 'hbase' ? !LACKS_ON_HBASE.test(name) : name !== 'table.writeCells',
