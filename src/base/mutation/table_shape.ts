@@ -13,6 +13,7 @@ import {
   DoNotRetryIOException,
   NoSuchColumnFamilyException,
   WrongRegionException,
+  listFamilies,
 } from '../model/index.ts';
 import { isReplacement, limitedSizeAt } from './mutation.ts';
 import type { ByteMutation } from './mutation.ts';
@@ -118,7 +119,9 @@ export function familyIndexAt(table: TableShape, cells: Uint8Array, at: number):
 }
 
 function noSuchFamily(table: TableShape, family: string): NoSuchColumnFamilyException {
-  const known = table.families.map(({ settings }) => toStringBinary(settings.nameBytes)).join(', ');
+  const known = listFamilies(
+    table.families.map(({ settings }) => toStringBinary(settings.nameBytes)),
+  );
   return new NoSuchColumnFamilyException(
     `Column family ${family} does not exist in table ${table.name}; it has ${known}`,
   );

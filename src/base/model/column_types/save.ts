@@ -3,6 +3,7 @@ import { Mutex, StoreException } from '../../../io/index.ts';
 import type { Admin } from '../api.ts';
 import type { FamilySpec, TableDescription } from '../descriptors/schema.ts';
 import { IllegalArgumentException, NoSuchColumnFamilyException } from '../errors.ts';
+import { listFamilies } from '../indexes/definition.ts';
 import { closest, shown } from '../values.ts';
 import {
   IF_TYPES,
@@ -62,7 +63,7 @@ export async function saveColumnTypes(
       if (isNameOf(table, column)) continue;
       throw new NoSuchColumnFamilyException(
         `Cannot set the type of ${column}: table ${name} has no family ${familyOfName(column)}; ` +
-          `it has ${table.families.map((family) => family.name).join(', ')}`,
+          `it has ${listFamilies(table.families.map((family) => family.name))}`,
       );
     }
     return { METADATA: { [TYPES_ATTRIBUTE]: changedTypesText(table, changes, record) } };

@@ -71,6 +71,10 @@ export const entryFamilyOf = (id: string): string => `_x${id}`;
 export const isEntryFamily = (name: string): boolean =>
   name.startsWith('_x') && ID.test(name.slice(2));
 
+/** Returns the names of families as an error offers them: without those of indexes. */
+export const listFamilies = (names: readonly string[]): string =>
+  names.filter((name) => !isEntryFamily(name)).join(', ');
+
 /** Returns the state of the index whose entries a family holds; null for any other family. */
 export function indexStateOf({ name, attributes }: Family): IndexState | null {
   const word = attributes?.[INDEX_ATTRIBUTE];

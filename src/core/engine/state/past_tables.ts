@@ -12,6 +12,7 @@ import {
   NoSuchColumnFamilyException,
   TableNotFoundException,
   canonicalTableName,
+  listFamilies,
 } from '../../../base/model/index.ts';
 import type { FamilySettings, TableDescription, TableSettings } from '../../../base/model/index.ts';
 import { Region, Store } from '../../../storage/region/index.ts';
@@ -215,7 +216,7 @@ class PastTable implements ReadableTable {
   familyIndex(name: string): number {
     const index = this.#families.findIndex(({ settings }) => settings.name === name);
     if (index >= 0) return index;
-    const names = this.#families.map(({ settings }) => settings.name).join(', ');
+    const names = listFamilies(this.#families.map(({ settings }) => settings.name));
     throw new NoSuchColumnFamilyException(
       `Column family ${name} did not exist in table ${this.name} then; it had ${names}`,
     );

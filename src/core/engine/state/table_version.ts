@@ -4,7 +4,11 @@
  * Bulk loads and staged commits therefore install a new version too: they add cells that such a
  * write has not seen. Flushes and compactions replace only a `RegionVersion`.
  */
-import { NoSuchColumnFamilyException, splitColumn } from '../../../base/model/index.ts';
+import {
+  NoSuchColumnFamilyException,
+  listFamilies,
+  splitColumn,
+} from '../../../base/model/index.ts';
 import type {
   Column,
   FamilySettings,
@@ -100,7 +104,7 @@ export class TableVersion {
   familyIndex(name: string): number {
     const index = this.#indexByName.get(name);
     if (index !== undefined) return index;
-    const names = this.families.map((family) => family.settings.name).join(', ');
+    const names = listFamilies(this.families.map((family) => family.settings.name));
     throw new NoSuchColumnFamilyException(
       `Column family ${name} does not exist in table ${this.schema.name}; it has ${names}`,
     );
