@@ -32,6 +32,7 @@ import { addFilesCommands } from './commands/files.ts';
 import { addForkCommands } from './commands/fork.ts';
 import { addLoadCommand } from './commands/load.ts';
 import { addNamespaceCommands } from './commands/namespace.ts';
+import { checkFlags } from './options/flag_rules.ts';
 import { groupCommands, groupItems, subcommandTerm } from './help_groups.ts';
 import { errorText, guardTerminal, toJson } from './runtime/output.ts';
 import { addPullCommand } from './commands/migration/pull.ts';
@@ -93,6 +94,7 @@ export async function runCli(argv: readonly string[], given: CliIo): Promise<num
       write(json ? `${usageJson(text)}\n` : text);
     },
   });
+  checkFlags(program, context, argv);
   try {
     await program.parseAsync(argv, { from: 'user' });
     return context.exitStatus;

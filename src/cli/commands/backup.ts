@@ -32,7 +32,7 @@ import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { addDeleteAndPrune } from './backup/prune.ts';
 import { addBandwidth, addParallel, parsePairs } from './export.ts';
-import { type Printer, escapeControls } from '../runtime/output.ts';
+import type { Printer } from '../runtime/output.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { printFaults } from './verify.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
@@ -42,7 +42,8 @@ A full backup copies the store files as of one TSO; an incremental one takes the
 backup in BACKUPS from the log, which the store keeps for it. Writers continue meanwhile.
   cellar backup create /backups
   cellar backup create /backups --incremental
---incremental-or-full suits cron: it also takes the first backup, and fails if the disk of BACKUPS is absent.
+--incremental-or-full suits cron: it also takes the first backup. Take that one with the disk of BACKUPS
+mounted, two levels below its mount point. Later backups then fail while the disk is absent.
 --standalone takes a full backup on which no incremental one can follow: the store need not keep its log.
 --link makes links to the store's files instead of copies: quick, but what damages one damages both.`;
 
@@ -73,9 +74,7 @@ export async function runAndWarn<T extends Task<'backup' | 'archive'>>(
     return Promise.resolve(task);
   };
   const result = await runOrAsk<T>(context, flags, noteTarget, verb);
-  for (const warning of isServed ? (result?.warnings ?? []) : []) {
-    await context.io.stderr.write(`warning: ${escapeControls(warning)}\n`);
-  }
+  for (const warning of isServed ? (result?.warnings ?? []) : []) context.warn(warning);
   return result;
 }
 
@@ -104,7 +103,11 @@ interface CreateFlags extends TargetOptions {
 function addCreate(group: Command, context: CliContext): void {
   addTargetOptions(addParallel(addBandwidth(group.command('create <BACKUPS>')), 'files copied'))
     .description('take a backup into BACKUPS: a folder, or s3://BUCKET/PREFIX')
-    .option('--tables <TABLE,...>', 'only these tables; default: all, including later ones')
+    .option(
+      '--tables <TABLE,...>',
+      'only these tables; repeatable; default: all, including later ones',
+      (text: string, earlier?: string) => (earlier === undefined ? text : `${earlier},${text}`),
+    )
     .option('--incremental', 'only the commits since the newest backup in BACKUPS')
     .option('--incremental-or-full', 'an incremental backup if possible, and otherwise a full one')
     .option('--link', 'full only: link store files instead of copying them')
@@ -120,7 +123,7 @@ function addCreate(group: Command, context: CliContext): void {
         standalone: flags.standalone === true,
         ...(flags.promote === true ? { promote: true } : {}),
         parallel: flags.parallel,
-        ...(tables === undefined ? {} : { tables: tables.split(',') }),
+        ...(tables === undefined ? {} : { tables: [...new Set(tables.split(','))] }),
         ...(bandwidth === undefined ? {} : { bytesPerSecondMax: bandwidth }),
       };
       const summary = await runAndWarn(

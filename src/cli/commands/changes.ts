@@ -48,9 +48,10 @@ export function addChangesCommand(program: Command, context: CliContext): void {
     .option('--table <NAMES>', 'only these tables, separated by commas')
     .option('--follow', 'keep printing new commits until Ctrl-C')
     .addOption(
-      new Option('--typed', "show keys and values in the tables' saved types").conflicts(
-        'encoding',
-      ),
+      new Option(
+        '--typed',
+        "show keys and values in the tables' saved types, as on a terminal",
+      ).conflicts('encoding'),
     )
     .addOption(new Option('--format <F>', 'output format').choices(FEED_FORMATS).default('cell'))
     .addOption(
@@ -65,7 +66,10 @@ export function addChangesCommand(program: Command, context: CliContext): void {
     const flags = self.optsWithGlobals<ChangesFlags>();
     const wantsRows =
       flags.mode === 'MIN_DELTA' && self.getOptionValueSource('format') === 'default';
-    await changes(wantsRows ? { ...flags, format: 'debezium' } : flags, context);
+    const format = wantsRows ? 'debezium' : flags.format;
+    const mayBeTyped = format !== 'doris' && self.getOptionValueSource('encoding') === 'default';
+    const typed = flags.typed ?? (mayBeTyped && context.printer(flags).isForPerson);
+    await changes({ ...flags, format, typed }, context);
   });
 }
 

@@ -17,7 +17,7 @@ import { addTargetOptions, type TargetOptions } from '../targets/target.ts';
 import { parseInteger } from '../options/arguments.ts';
 import { type CliContext, EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
-import { indexLines } from '../targets/table_types.ts';
+import { builtLines, unbuiltWarnings } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { POLL_MS, Patience, Turn, inTurns } from '../targets/turns.ts';
 import { guarded, type WorkProgress, workProgress } from '../runtime/work_progress.ts';
@@ -148,8 +148,10 @@ async function buildIndexes(
   const built = await guarded(context, progress, () =>
     buildUnready(store, tables, work, 'The files are repaired'),
   );
-  for (const [table, indexes] of built ?? [])
-    printer.either({ table, ...indexes }, indexLines(table, indexes));
+  for (const [table, indexes] of built ?? []) {
+    for (const text of unbuiltWarnings(table, indexes.unbuiltIndexes)) context.warn(text);
+    printer.either({ table, ...indexes }, builtLines(indexes));
+  }
 }
 
 /** A real repair mends the oracle by opening the store, which a dry run must not do. */

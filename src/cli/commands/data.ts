@@ -3,10 +3,15 @@ import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import { splitColumn } from '../../base/model/index.ts';
 import type { DeleteSpec, Durability, MutationOptions } from '../../base/model/index.ts';
-import { parseColumn, parseCount, parseInteger } from '../options/arguments.ts';
+import { parseColumn, parseCount, parseInteger, parseTtl } from '../options/arguments.ts';
 import { CellStyle } from '../results/cell_output.ts';
 import { EXIT_OK, UsageError, type CliContext } from '../runtime/context.ts';
-import { addOutputOptions, resultPrinter, type OutputFlags } from '../results/output_options.ts';
+import {
+  addOutputOptions,
+  hintAtTyped,
+  resultPrinter,
+  type OutputFlags,
+} from '../results/output_options.ts';
 import {
   addReadOptions,
   addScanOptions,
@@ -33,7 +38,7 @@ export const DURABILITIES: readonly string[] = [
 
 const BYTES_HELP = `
 Bytes that are not printable are written as \\xNN, as they are shown. In a typed table, a key of
-several parts is written as '[acme, 2024-05-01, 7]'.`;
+several parts is written as '[acme, 2024-05-01, 7]', and a field's name stands for its column.`;
 
 const COUNTER_HELP = `
 An absent cell counts as 0. To subtract:
@@ -75,7 +80,11 @@ function addPut(program: Command, context: CliContext): void {
   targetCommand(program, 'put <TABLE> <ROW> <COLUMN> <VALUE> [MORE...]')
     .description('write cells of one row; MORE are further columns and values')
     .option('--ts <MS>', "timestamp of the cells, by default the server's", parseInteger)
-    .option('--ttl <MS>', 'time to live of the cells', (text: string) => parseCount(text, 1))
+    .option(
+      '--ttl <TIME>',
+      'time to live of the cells: milliseconds, or with a unit, as 30d',
+      parseTtl,
+    )
     .addOption(durabilityOption())
     .addHelpText('after', BYTES_HELP)
     .action(
@@ -119,16 +128,19 @@ function addIncrement(program: Command, context: CliContext): void {
       async (
         table: string,
         row: string,
-        column: string,
+        word: string,
         amount: string | undefined,
         _: unknown,
         command: Command,
       ) => {
         const flags = command.optsWithGlobals<WriteFlags>();
-        const amounts = { [textColumn(column)]: parseInteger(amount ?? '1') };
+        requireText(word);
+        const step = parseInteger(amount ?? '1');
         await withStore(context, flags, async (store, printer) => {
           const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
+          const column = types.column(word);
+          const amounts = { [column]: step };
           types.checkUpdate(key, column, 'increment');
           await types.checkRequired(store.table(table), key, [splitColumn(column)]);
           const records = await types.writable(store, table);
@@ -149,16 +161,18 @@ function addAppend(program: Command, context: CliContext): void {
       async (
         table: string,
         row: string,
-        column: string,
+        word: string,
         text: string,
         _: unknown,
         command: Command,
       ) => {
         const flags = command.optsWithGlobals<WriteFlags>();
-        const values = { [textColumn(column)]: fromStringBinary(text) };
+        requireText(word);
         await withStore(context, flags, async (store, printer) => {
           const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
+          const column = types.column(word);
+          const values = { [column]: fromStringBinary(text) };
           types.checkUpdate(key, column, 'append to');
           await types.checkRequired(store.table(table), key, [splitColumn(column)]);
           const records = await types.writable(store, table);
@@ -170,26 +184,24 @@ function addAppend(program: Command, context: CliContext): void {
     );
 }
 
-/** A column as increments and appends take them: by name, so its qualifier is text. */
-function textColumn(word: string): string {
+/** Increments and appends take a column by name, so its qualifier must be text. */
+function requireText(word: string): void {
   if (word.includes('\\x')) throw new UsageError(`the qualifier of ${word} must be text here`);
-  return word;
 }
 
 function addGet(program: Command, context: CliContext): void {
   const get = program
     .command('get <TABLE> <ROW> [COLUMN...]')
-    .description('print a row, or some of its families (fam) or columns (fam:qual)');
+    .description('print a row, or some of its families (fam), columns (fam:qual) or fields');
   addTargetOptions(addOutputOptions(addReadOptions(get)))
     .addHelpText('after', BYTES_HELP)
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<ReadFlags & OutputFlags & TargetOptions>();
-      const options = readOptionsOf(flags, columns);
       await printRead(context, { ...flags, columns }, { table, read: 'get' }, (types) => ({
         task: 'read',
         table,
         get: types.row(row),
-        options,
+        options: readOptionsOf(flags, columns.map(types.column)),
       }));
     });
 }
@@ -203,7 +215,7 @@ async function printRead(
 ): Promise<void> {
   const printer = context.printer(flags);
   const style = new CellStyle(printer, flags.as);
-  const results = resultPrinter(printer, read, style, flags);
+  let results = resultPrinter(printer, read, style, flags);
   results.begin();
   const shown = { isRead: true };
   const prepare = async (target: Target): Promise<ReadTask> => {
@@ -211,6 +223,10 @@ async function printRead(
     const { typed = false } = flags;
     style.useTypes(typed ? types.require('--typed') : types.saved, flags.format, typed);
     style.expiry = types.expiry;
+    // The headings of the columns depend on which words are fields.
+    const columns = (flags.columns ?? []).map(types.column);
+    results = resultPrinter(printer, read, style, { ...flags, columns });
+    hintAtTyped(context, types.saved, flags);
     return buildTask(types);
   };
   const done = await runOrAsk(
@@ -231,15 +247,13 @@ async function printRead(
   results.end(done?.rows ?? null);
   await printer.flush();
   if (style.emptyFields.size > 0) {
-    await context.io.stderr.write(
-      `warning: ${[...style.emptyFields].join(', ')} has empty values, which CSV shows like absent ones; --format jsonl keeps them\n`,
+    context.warn(
+      `${[...style.emptyFields].join(', ')} has empty values, which CSV shows like absent ones; --format jsonl keeps them`,
     );
   }
   const unused = style.unusedNames();
   if (unused.length > 0 && (done?.rows ?? 0) > 0) {
-    await context.io.stderr.write(
-      `warning: --as ${unused.join(', ')} matched no cell; name a family, or family:qualifier\n`,
-    );
+    context.warn(`--as ${unused.join(', ')} matched no cell; name a family, or family:qualifier`);
   }
 }
 
@@ -263,7 +277,7 @@ function addScan(program: Command, context: CliContext): void {
         task: 'read',
         table,
         scan: types.ofRecords(
-          types.where({ ...scanOptionsOf(flags, types.row), ...batch }, flags.where),
+          types.where({ ...scanOptionsOf(flags, types), ...batch }, flags.where),
         ),
       }));
     });
@@ -282,7 +296,7 @@ function addCount(program: Command, context: CliContext): void {
         return {
           task: 'read',
           table,
-          count: types.ofRecords(types.where(scanOptionsOf(flags, types.row), flags.where)),
+          count: types.ofRecords(types.where(scanOptionsOf(flags, types), flags.where)),
         };
       };
       const done = await runOrAsk(context, flags, task, 'counting');
@@ -295,7 +309,7 @@ function addCount(program: Command, context: CliContext): void {
 
 function addDelete(program: Command, context: CliContext): void {
   targetCommand(program, 'delete <TABLE> <ROW> [COLUMN...]')
-    .description('delete a row, or some of its families (fam) or columns (fam:qual)')
+    .description('delete a row, or some of its families (fam), columns (fam:qual) or fields')
     .option(
       '--ts <MS>',
       'only cells up to this timestamp (with --one-version: of it)',
@@ -306,10 +320,11 @@ function addDelete(program: Command, context: CliContext): void {
     .addHelpText('after', BYTES_HELP)
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<WriteFlags & { oneVersion?: boolean }>();
-      const spec = deleteSpecOf(flags, columns);
       await withStore(context, flags, async (store, printer) => {
         const types = await TableTypes.read(context, store, table);
-        types.checkDelete(columns);
+        const named = columns.map(types.column);
+        const spec = deleteSpecOf(flags, named);
+        types.checkDelete(named);
         const records = await types.writable(store, table);
         const tso = await records.delete(types.row(row), spec);
         const what = columns.length === 0 ? '' : `${columns.join(', ')} of `;

@@ -6,12 +6,13 @@ import type { Difference, TableDifference } from '../../tools/transfer/index.ts'
 import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
-import type { TargetOptions } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseVersions } from '../options/arguments.ts';
-import { CellStyle } from '../results/cell_output.ts';
+import { differenceLine, sideOf, type Sides } from '../results/differences.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
-import { cellJson, toJson, type Printer } from '../runtime/output.ts';
+import type { Printer } from '../runtime/output.ts';
+import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 import type { WorkProgress } from '../runtime/work_progress.ts';
@@ -28,7 +29,7 @@ interface DiffFlags extends TargetOptions {
   readonly raw?: boolean;
   readonly visible?: boolean;
   readonly versions?: number;
-  readonly prefix?: string;
+  readonly typed?: boolean;
 }
 
 /** Adds the command to the program. */
@@ -40,6 +41,7 @@ export function addDiffCommand(program: Command, context: CliContext): void {
     .option('--raw', 'with --from: include delete markers and hidden cells')
     .option('--visible', 'for two stores: compare only visible cells')
     .option('--versions <N>', 'maximum versions of each column; default all', parseVersions)
+    .option('--typed', "show keys, fields and values in the tables' saved types, as on a terminal")
     .addHelpText('after', DIFF_HELP)
     .action(async (first: string, second: string | undefined, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<DiffFlags>();
@@ -47,6 +49,12 @@ export function addDiffCommand(program: Command, context: CliContext): void {
       else await diffFolders(first, second, flags, context);
     });
 }
+
+const isTyped = (flags: DiffFlags, printer: Printer): boolean =>
+  flags.typed === true || printer.isForPerson;
+
+const typesOfSide = async (...given: Parameters<typeof TableTypes.read>): Promise<Sides[0]> =>
+  sideOf((await TableTypes.read(...given)).saved);
 
 async function diffTable(table: string, flags: DiffFlags, context: CliContext): Promise<void> {
   const { from, to = 'now', versions } = flags;
@@ -58,15 +66,21 @@ async function diffTable(table: string, flags: DiffFlags, context: CliContext): 
   const task = { task: 'diff', table, from, to, options } as const;
   const printer = context.printer(flags);
   const shown = { isRead: true };
+  let sides: Sides = [null, null];
+  const prepare = async (target: Target): Promise<typeof task> => {
+    const types = isTyped(flags, printer) ? await typesOfSide(context, target, table) : null;
+    sides = [types, types];
+    return task;
+  };
   const done = await runOrAsk(
     context,
     flags,
-    task,
+    prepare,
     'comparing',
     { mustExist: true },
     async (item, progress) => {
       if ('results' in item) return true; // Of reads.
-      shown.isRead = await show(item, printer, context, progress);
+      shown.isRead = await show(item, sides, printer, context, progress);
       return shown.isRead;
     },
   );
@@ -106,11 +120,12 @@ async function diffFolders(
 /** Gives the count of differences. */
 async function compare(
   [before, after]: readonly [EmbeddedConnection, EmbeddedConnection],
-  { visible, versions }: DiffFlags,
+  flags: DiffFlags,
   context: CliContext,
   progress: WorkProgress,
   printer: Printer,
 ): Promise<number> {
+  const { visible, versions } = flags;
   const work = new Work(context.io.env, progress.options);
   for (const side of [before, after]) {
     work.bytesTotal += scanBytes(side, await side.admin.listTables());
@@ -121,9 +136,16 @@ async function compare(
     ...(versions === undefined ? {} : { versions }),
   };
   let count = 0;
+  let typedTable: string | null = null;
+  let sides: Sides = [null, null];
   for await (const difference of diffStores(before, after, options)) {
     count++;
-    if (!(await show(difference, printer, context, progress))) break;
+    const { table } = difference;
+    if (table !== typedTable && isTyped(flags, printer)) {
+      typedTable = table;
+      sides = [await typesOfSide(context, before, table), await typesOfSide(context, after, table)];
+    }
+    if (!(await show(difference, sides, printer, context, progress))) break;
   }
   return count;
 }
@@ -131,11 +153,12 @@ async function compare(
 /** False: nobody reads any more. */
 async function show(
   difference: Difference | TableDifference,
+  sides: Sides,
   printer: Printer,
   context: CliContext,
   progress: WorkProgress,
 ): Promise<boolean> {
-  printer.line(printer.json ? differenceJson(difference) : differenceText(difference, printer));
+  printer.line(differenceLine(difference, sides, printer));
   if (context.io.progressStream === null) return printer.flushIfFull();
   // Both may be on one terminal.
   progress.clear();
@@ -146,29 +169,4 @@ async function finish(count: number, printer: Printer, context: CliContext): Pro
   if (count > 0) context.exitStatus = EXIT_FAILED;
   if (!printer.json) printer.line(`${count} difference(s)`);
   await printer.flush();
-}
-
-const SIGNS = { added: '+', removed: '-', changed: '~' } as const;
-
-function differenceText(difference: Difference | TableDifference, printer: Printer): string {
-  const { kind, table } = difference;
-  if (!('before' in difference)) return `${SIGNS[kind]} table ${table}`;
-  const { before, after } = difference;
-  const cell = after ?? before!;
-  const style = new CellStyle(printer);
-  const was = kind === 'changed' ? ` was ${style.cell(before!)}` : '';
-  return `${SIGNS[kind]} ${table} ${style.key(cell.row)} ${style.column(cell)} ${style.cell(cell)}${was}`;
-}
-
-function differenceJson(difference: Difference | TableDifference): string {
-  const { kind, table } = difference;
-  if (!('before' in difference)) return toJson({ kind, table });
-  const { before, after } = difference;
-  const members = [
-    `"kind":"${kind}"`,
-    `"table":${JSON.stringify(table)}`,
-    ...(before === null ? [] : [`"before":${cellJson(before)}`]),
-    ...(after === null ? [] : [`"after":${cellJson(after)}`]),
-  ];
-  return `{${members.join(',')}}`;
 }

@@ -68,11 +68,11 @@ function targetOf(
   flags: ExplainFlags,
   types: TableTypes,
 ): ExplainTarget {
-  if (row === undefined) return { scan: scanOptionsOf(flags, types.row) };
+  if (row === undefined) return { scan: scanOptionsOf(flags, types) };
   const ofScans = ['start', 'stop', 'prefix', 'reversed', 'limit', 'raw', 'columns'] as const;
   const wrong = ofScans.find((name) => flags[name] !== undefined);
   if (wrong !== undefined) throw new UsageError(`--${wrong} applies to scans: leave the row out`);
-  return { get: types.row(row), options: readOptionsOf(flags, columns) };
+  return { get: types.row(row), options: readOptionsOf(flags, columns.map(types.column)) };
 }
 
 /** An explanation for people. */

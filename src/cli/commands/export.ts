@@ -19,8 +19,8 @@ import { parseAsOf, parseColumn, parseCount, parseVersions } from '../options/ar
 import { readBounds } from '../targets/export_bounds.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
-import { escapeControls, type Printer } from '../runtime/output.ts';
-import { describe, indexLines, unbuiltWarnings } from '../targets/table_types.ts';
+import type { Printer } from '../runtime/output.ts';
+import { describe, builtLines, unbuiltWarnings } from '../targets/table_types.ts';
 import type { Task } from '../../tools/tasks/index.ts';
 import { runOrAsk } from '../targets/task.ts';
 
@@ -190,7 +190,7 @@ async function runExport(
   printExport(manifest, manifest.dir ?? out, printer);
   await printer.flush();
   const slip = `table ${out} was not exported, because the last argument is the folder: add OUT, or write ./${out}`;
-  await warn(context, [...(isOutTable ? [slip] : []), ...(manifest.warnings ?? [])]);
+  warn(context, [...(isOutTable ? [slip] : []), ...(manifest.warnings ?? [])]);
   if (manifest.disabled !== undefined) context.exitStatus = EXIT_FAILED;
   const declared = manifest.tables.find(({ schema }) => readSavedTypes(schema).isDeclared);
   // Cron would mail the hint each night.
@@ -201,8 +201,8 @@ async function runExport(
   }
 }
 
-async function warn({ io }: CliContext, warnings: readonly string[]): Promise<void> {
-  for (const text of new Set(warnings)) await io.stderr.write(`warning: ${escapeControls(text)}\n`);
+function warn(context: CliContext, warnings: readonly string[]): void {
+  for (const text of new Set(warnings)) context.warn(text);
 }
 
 function exportOptions(flags: ExportFlags): ExportOptions {
@@ -320,7 +320,7 @@ function addImport(program: Command, context: CliContext): void {
         ...unbuiltWarnings(one.table, one.unbuiltIndexes),
         ...(one.warnings ?? []),
       ]);
-      await warn(context, warnings);
+      warn(context, warnings);
     });
 }
 
@@ -348,6 +348,6 @@ function printImport(done: ImportedTable, printer: Printer): void {
   ].filter((text) => text !== '');
   printer.either({ ...done }, [
     `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
-    ...indexLines(table, { builtIndexes: done.builtIndexes ?? [] }),
+    ...builtLines(done),
   ]);
 }

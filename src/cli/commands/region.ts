@@ -5,6 +5,7 @@ import type { ClusterRegion } from '../../protocol/client/index.ts';
 import type { PortableRegion, RegionDescription } from '../../base/model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { normalize } from '../targets/hbase.ts';
+import { splitPoint } from '../targets/table_types.ts';
 import { targetCommand, withStore } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 
@@ -20,7 +21,11 @@ function addSplit(program: Command, context: CliContext): void {
     .description('split a region at ROW; without ROW, split each region in its middle')
     .action(async (target: string, row: string | undefined, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
-        await store.admin.split(target, row === undefined ? undefined : fromStringBinary(row));
+        const at =
+          row === undefined
+            ? undefined
+            : ((await splitPoint(context, store, target, row)) ?? fromStringBinary(row));
+        await store.admin.split(target, at);
         printer.either({ split: true, target, row }, `Split ${target}`);
       });
     });

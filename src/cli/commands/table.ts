@@ -18,6 +18,7 @@ import type { ValueType } from '../../base/model/index.ts';
 import type { PortableConnection, FamilySpec, TableDescription } from '../../base/model/index.ts';
 import { parseDescription } from './table_description.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../runtime/context.ts';
+import { describeRecords } from '../results/typed_description.ts';
 import { readSplitKeys } from '../options/split_file.ts';
 import { targetCommand, withStore } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
@@ -103,10 +104,17 @@ function addList(program: Command, context: CliContext): void {
 function addDescribe(program: Command, context: CliContext): void {
   targetCommand(program, 'describe <TABLE>')
     .description('print a table, its families and attributes')
+    .option('--typed', "show a typed table's key, fields and indexes, as on a terminal")
     .action(async (table: string, _: unknown, command: Command) => {
-      await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
+      const flags = command.optsWithGlobals<TargetOptions & { typed?: boolean }>();
+      await withStore(context, flags, async (store, printer) => {
         const description = await store.admin.describeTable(table);
-        printer.either(descriptionJson(description), describeLines(description));
+        const isTyped = flags.typed === true || printer.isForPerson;
+        const records = isTyped ? describeRecords(description) : null;
+        printer.either(
+          { ...descriptionJson(description), ...records?.members },
+          records?.lines ?? describeLines(description),
+        );
       });
     });
 }
@@ -155,9 +163,8 @@ function addTypes(program: Command, context: CliContext): void {
         }
         const description = await admin.describeTable(table);
         if (hasUnreadableTypes(description)) {
-          await context.io.stderr.write(
-            `warning: the attribute ${TYPES_ATTRIBUTE} of table ${table} cannot be read; ` +
-              '--clear removes it\n',
+          context.warn(
+            `the attribute ${TYPES_ATTRIBUTE} of table ${table} cannot be read; --clear removes it`,
           );
         }
         const { columns, key, isDeclared } = readSavedTypes(description);

@@ -1,7 +1,7 @@
 /** Words of the command line as values: numbers, columns, times and time ranges. */
 import { fromStringBinary } from '../../base/cell/index.ts';
 import { realEnv } from '../../io/index.ts';
-import { TIME_FORMS, parseTime } from '../../base/model/index.ts';
+import { TIME_FORMS, parseDuration, parseTime } from '../../base/model/index.ts';
 import type { AsOf, Column, TimeRange } from '../../base/model/index.ts';
 import { UsageError } from '../runtime/context.ts';
 
@@ -18,6 +18,13 @@ export function parseCount(text: string, min: number = 0): number {
     throw new UsageError(`'${text}' is not an integer of at least ${min}`);
   }
   return number;
+}
+
+/** Parses a positive duration with a unit, or else in milliseconds. Throws UsageError. */
+export function parseTtl(text: string): number {
+  const ms = /^\d{1,15}$/.test(text) ? Number(text) : parseDuration(text);
+  if (ms !== null && ms > 0) return ms;
+  throw new UsageError(`'${text}' is not a time to live: give milliseconds, or a time such as 30d`);
 }
 
 /** `ALL` or an integer from 1 up. */

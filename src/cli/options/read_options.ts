@@ -54,9 +54,10 @@ export function addReadOptions(command: Command): Command {
 export function addScanOptions(command: Command): Command {
   return addReadOptions(command)
     .addOption(
-      new Option('--columns <COLUMN,...>', 'families or columns, fam or fam:qual').argParser(
-        (text: string) => text.split(','),
-      ),
+      new Option(
+        '--columns <COLUMN,...>',
+        'families (fam), columns (fam:qual) or fields',
+      ).argParser((text: string) => text.split(',')),
     )
     .option('--start <ROW>', 'first row')
     .option('--start-exclusive', 'exclude the row of --start')
@@ -81,10 +82,16 @@ export function readOptionsOf(flags: ReadFlags, columns: readonly string[]): Rea
   };
 }
 
-/** Returns the flags as options of a scan. `parseRow` converts the prefix and the bounds. */
+/** Converts the words for the rows and the columns of one table. */
+interface TableWords {
+  readonly row: (text: string, role: KeyRole, sides: BoundSides) => Uint8Array;
+  readonly column: (word: string) => string;
+}
+
+/** Returns the flags as options of a scan. */
 export function scanOptionsOf(
   flags: ScanFlags,
-  parseRow: (text: string, role: KeyRole, sides: BoundSides) => Uint8Array,
+  { row: parseRow, column }: TableWords,
 ): ScanOptions {
   const sides = {
     ...(flags.startExclusive === true ? { startInclusive: false } : {}),
@@ -92,7 +99,7 @@ export function scanOptionsOf(
     ...(flags.reversed === true ? { reversed: true } : {}),
   };
   return {
-    ...readOptionsOf(flags, flags.columns ?? []),
+    ...readOptionsOf(flags, (flags.columns ?? []).map(column)),
     ...sides,
     ...(flags.start === undefined ? {} : { start: parseRow(flags.start, 'start', sides) }),
     ...(flags.stop === undefined ? {} : { stop: parseRow(flags.stop, 'stop', sides) }),

@@ -89,6 +89,10 @@ function parseCondition(
   return { name, column, ranges: toRanges(type, operator.trim().replace('==', '='), operand) };
 }
 
+/** Returns those of the canonical names of columns that have this qualifier. */
+export const findQualified = (qualifier: string, columns: readonly string[]): string[] =>
+  columns.filter((one) => one === canonicalName(`${familyOfName(one)}:${qualifier}`));
+
 function findColumn(given: string, { fields, maps, columns }: SavedTypes): string {
   if (given.includes(':')) {
     const name = canonicalName(given);
@@ -100,7 +104,7 @@ function findColumn(given: string, { fields, maps, columns }: SavedTypes): strin
   const typed = [...new Set([...fields.keys(), ...columns.keys()])].filter((one) =>
     one.includes(':'),
   );
-  const found = typed.filter((one) => one === canonicalName(`${familyOfName(one)}:${given}`));
+  const found = findQualified(given, typed);
   if (found.length === 1) return found[0]!;
   if (found.length > 1) throw new RangeError(`${given} may be ${found.join(' or ')}`);
   const hint = closest(

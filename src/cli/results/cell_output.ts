@@ -109,8 +109,9 @@ export class CellStyle {
   }
 
   /** Returns `timestamp=5, value=v`, or `timestamp=5, type=DeleteColumn` for a marker. */
-  cell(cell: Cell): string {
-    const content = cell.type === 'Put' ? `value=${this.value(cell)}` : `type=${cell.type}`;
+  cell(cell: Cell, value?: string): string {
+    const content =
+      cell.type === 'Put' ? `value=${value ?? this.value(cell)}` : `type=${cell.type}`;
     return `timestamp=${this.#printer.time(cell.ts)}, ${content}`;
   }
 }

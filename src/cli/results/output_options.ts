@@ -1,10 +1,10 @@
 /** `--format`, `--typed` and `--as` of `get` and `scan`. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary, reversibleText } from '../../base/cell/index.ts';
-import { VALUE_TYPES, type ValueType } from '../../base/model/index.ts';
+import { VALUE_TYPES, type SavedTypes, type ValueType } from '../../base/model/index.ts';
 import { FORMATS, cellPrinter } from './cell_output.ts';
 import type { CellPrinter, CellStyle, Format } from './cell_output.ts';
-import { UsageError } from '../runtime/context.ts';
+import { UsageError, type CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import type { ScanFlags } from '../options/read_options.ts';
 import { rowPrinter, typedPrinter } from './row_output.ts';
@@ -29,6 +29,12 @@ export function addOutputOptions(command: Command): Command {
       `show a column or a family as ${VALUE_TYPES.join(', ')}`,
       (text: string, earlier?: Map<string, ValueType>) => parseTypes(text, earlier),
     );
+}
+
+/** Names --typed on standard error if a CSV would show the records of a declared table as bytes. */
+export function hintAtTyped({ io }: CliContext, saved: SavedTypes, flags: OutputFlags): void {
+  if (!saved.isDeclared || flags.format !== 'csv' || flags.typed === true) return;
+  void io.stderr.write('hint: this CSV has the stored bytes; --typed shows fields and values\n');
 }
 
 /** Returns the printer that the flags ask for. Throws UsageError if they contradict each other. */

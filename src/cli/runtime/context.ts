@@ -2,8 +2,8 @@
 import type { OpenOptions } from '../../core/engine/index.ts';
 import type { RemoteConnection } from '../../protocol/client/index.ts';
 import type { Env, HolderRole } from '../../io/index.ts';
-import type { Connection } from '../../base/model/index.ts';
-import { Printer, type Output } from './output.ts';
+import { Mistakes, type Connection } from '../../base/model/index.ts';
+import { Printer, escapeControls, type Output } from './output.ts';
 import type { ServeHost } from './host.ts';
 
 /** A connection to a folder, a server or a cluster. */
@@ -70,9 +70,18 @@ export class CliContext {
   exitStatus: number = EXIT_OK;
   /** The command line has --json. */
   isJson: boolean = false;
+  /** Prints each probable mistake as a warning, with its code. */
+  readonly mistakes: Mistakes = new Mistakes({
+    logger: { warn: ({ code }: { code?: string }, text) => this.warn(`${text} (${code})`) },
+  });
 
   constructor(io: CliIo) {
     this.io = io;
+  }
+
+  /** Writes a warning to standard error, which cron mails even if the output is discarded. */
+  warn(text: string): void {
+    void this.io.stderr.write(`warning: ${escapeControls(text)}\n`);
   }
 
   printer(options: GlobalOptions): Printer {

@@ -46,6 +46,11 @@ export interface ConfigSources {
 
 /** Returns the settings; flags override the environment, which overrides the file. Throws IllegalArgumentException. */
 export async function readConfig(sources: ConfigSources): Promise<Config> {
+  if (sources.file === '') {
+    throw new IllegalArgumentException(
+      '--config is empty, so no users or settings would be read: name the file, or omit the flag',
+    );
+  }
   const path = sources.file ?? sources.variables['CELLAR_CONFIG'];
   const file = path === undefined || path === '' ? {} : await readFile(sources.env, path);
   const { http, ...named } = file;

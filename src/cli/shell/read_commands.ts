@@ -14,6 +14,7 @@ import {
   type ShellCommand,
   type ShellSession,
 } from './session.ts';
+import { rowArgument, typedRange } from './typed_rows.ts';
 
 const DATA = 'data';
 const SCAN_BATCH = 500;
@@ -47,7 +48,7 @@ async function* scanBatches(
     yield await scanMeta(session.store, options);
     return;
   }
-  await using scanner = session.store.table(table).scan(options);
+  await using scanner = session.store.table(table).scan(await typedRange(session, table, options));
   while (!session.isStopped) {
     const results = await scanner.nextBatch(SCAN_BATCH);
     if (results.length === 0) return;
@@ -64,7 +65,7 @@ const get: ShellCommand = {
     const { store, printer } = session;
     requireArgumentCount(args, 2, 100);
     const table = textArgument(args, 0, 'table');
-    const row = bytesArgument(args, 1, 'row');
+    const row = await rowArgument(session, args);
     const read = parseGet(args.slice(2));
     const cells = cellPrinter(printer, 'get', await styleOf(session, table, read));
     const [result = null] =
@@ -117,7 +118,7 @@ const count: ShellCommand = {
     const interval = numberOf(hash, 'INTERVAL') ?? Infinity;
     let rows = 0;
     if (interval === Infinity && table !== META_TABLE) {
-      rows = await store.table(table).count(options);
+      rows = await store.table(table).count(await typedRange(session, table, options));
     } else {
       for await (const results of scanBatches(session, table, options)) {
         for (const { row, partial } of results) {
@@ -137,12 +138,13 @@ const getCounter: ShellCommand = {
   name: 'get_counter',
   group: DATA,
   usage: "get_counter 't', 'r', 'f:q'",
-  async run({ store, printer }, args) {
+  async run(session, args) {
+    const { store, printer } = session;
     requireArgumentCount(args, 3, 3);
     const { options } = parseGet([bytesArgument(args, 2, 'column')]);
     const result = await store
       .table(textArgument(args, 0, 'table'))
-      .get(bytesArgument(args, 1, 'row'), options);
+      .get(await rowArgument(session, args), options);
     const value = result?.int64(options.columns![0]!) ?? null;
     printer.either(
       { value },

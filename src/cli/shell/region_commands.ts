@@ -3,7 +3,9 @@ import { toStringBinary } from '../../base/cell/index.ts';
 import { IllegalArgumentException, UnknownRegionException } from '../../base/model/index.ts';
 import type { RegionSwitch } from '../../base/model/index.ts';
 import { normalize as normalizeOnce } from '../targets/hbase.ts';
+import { splitPoint } from '../targets/table_types.ts';
 import { bytesArgument, requireArgumentCount, textArgument, type ShellCommand } from './session.ts';
+import { keyOrBytes } from './typed_rows.ts';
 
 const TOOLS = 'tools';
 
@@ -11,10 +13,14 @@ const split: ShellCommand = {
   name: 'split',
   group: TOOLS,
   usage: "split 't'\nsplit 't', 'row'\nsplit 'ENCODED_REGIONNAME', 'row'",
-  async run({ store }, args) {
+  async run(session, args) {
     requireArgumentCount(args, 1, 2);
-    const row = args.length === 1 ? undefined : bytesArgument(args, 1, 'split row');
-    await store.admin.split(textArgument(args, 0, 'table or region'), row);
+    const target = textArgument(args, 0, 'table or region');
+    if (args.length === 1) return session.store.admin.split(target);
+    const row = await keyOrBytes(session, bytesArgument(args, 1, 'split row'), (context, text) =>
+      splitPoint(context, session.store, target, text),
+    );
+    await session.store.admin.split(target, row);
   },
 };
 

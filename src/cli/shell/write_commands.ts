@@ -4,6 +4,7 @@ import { InterruptedIOException } from '../../tools/work/index.ts';
 import { deleteScanned } from '../../base/front/index.ts';
 import { maintaining } from '../../base/records/index.ts';
 import { IllegalArgumentException, isOnHBase } from '../../base/model/index.ts';
+import { CliContext } from '../runtime/context.ts';
 import { describe } from '../targets/table_types.ts';
 import type { Column, DeleteSpec, PortableTable, MutationOptions } from '../../base/model/index.ts';
 import { parseScan, parseShellColumn, parseShellColumns } from './read_arguments.ts';
@@ -19,6 +20,7 @@ import {
   type ShellCommand,
   type ShellSession,
 } from './session.ts';
+import { rowArgument, typedRange } from './typed_rows.ts';
 
 const DATA = 'data';
 
@@ -48,7 +50,8 @@ const put: ShellCommand = {
   group: DATA,
   usage:
     "put 't', 'r', 'f:q', 'value'\nput 't', 'r', 'f:q', 'value', 1700000000000\nput 't', 'r', 'f:q', 'value', {TTL => 60000}\nput 't', 'r', 'f:n', Bytes.toBytes(7)",
-  async run({ store, printer }, args) {
+  async run(session, args) {
+    const { store, printer } = session;
     requireArgumentCount(args, 4, 6);
     if (isHash(args[3])) throw new IllegalArgumentException('argument 4 must be the value');
     const { family, qualifier } = parseShellColumn(bytesArgument(args, 2, 'column'));
@@ -56,7 +59,7 @@ const put: ShellCommand = {
     const { number: ts, hash } = trailingArguments(args, 4, 'timestamp');
     const options = { ...mutationOptions(hash, 'put'), ...(ts === undefined ? {} : { ts }) };
     const table = await writable(store, textArgument(args, 0, 'table'));
-    const tso = await table.put(bytesArgument(args, 1, 'row'), [cell], options);
+    const tso = await table.put(await rowArgument(session, args), [cell], options);
     if (printer.json) printer.either({ tso }, '');
   },
 };
@@ -78,12 +81,30 @@ function deletion(name: 'delete' | 'deleteall', usage: string): ShellCommand {
       requireArgumentCount(args, name === 'deleteall' ? 2 : 3, 5);
       const table = textArgument(args, 0, 'table');
       const spec = deleteSpec(args, name);
+      reportEmptySelectors(session, args, name);
       if (isHash(args[1])) return deleteRows(session, table, args[1], spec);
       const target = await writable(session.store, table);
-      const tso = await target.delete(bytesArgument(args, 1, 'row'), spec);
+      const tso = await target.delete(await rowArgument(session, args), spec);
       if (session.printer.json) session.printer.either({ tso }, '');
     },
   };
+}
+
+/** Warns of each argument of a delete that is given, but empty or nil, and so limits nothing. */
+function reportEmptySelectors({ io }: ShellSession, args: ShellArguments, command: string): void {
+  const [, rows, columns, ts] = args;
+  const prefix = isHash(rows) ? (rows.get('ROWPREFIXFILTER') ?? null) : null;
+  // An empty column is how `deleteall` takes a timestamp for the whole row.
+  const isPlaceholder = command === 'deleteall' && ts !== undefined && ts !== null;
+  const isEmpty = columns === '' || parseShellColumns(columns).length === 0;
+  const { mistakes } = new CliContext(io);
+  const report = (option: string, text: string): void =>
+    mistakes.report('CELLAR_EMPTY_SELECTOR', `${command}: ${option} ${text}`, { option });
+  if (prefix !== null && rubyString(prefix).length === 0)
+    report('ROWPREFIXFILTER', 'is empty, so it selects every row');
+  if (columns !== undefined && isEmpty && !isPlaceholder)
+    report('the column', 'is empty, so it selects the whole row');
+  if (ts === null) report('the timestamp', 'is nil, so it does not limit the delete');
 }
 
 function deleteSpec(args: ShellArguments, command: 'delete' | 'deleteall'): DeleteSpec {
@@ -119,7 +140,7 @@ async function deleteRows(
   if ((rows.get('ROWPREFIXFILTER') ?? null) === null) {
     throw new IllegalArgumentException('a hash in place of the row needs ROWPREFIXFILTER');
   }
-  const { options } = parseScan(rows, 'deleteall');
+  const options = await typedRange(session, table, parseScan(rows, 'deleteall').options);
   const count = await deleteScanned(
     { table: await writable(session.store, table), regions: null },
     options,
@@ -144,14 +165,15 @@ const incr: ShellCommand = {
   name: 'incr',
   group: DATA,
   usage: "incr 't', 'r', 'f:q'\nincr 't', 'r', 'f:q', 10",
-  async run({ store, printer }, args) {
+  async run(session, args) {
+    const { store, printer } = session;
     requireArgumentCount(args, 3, 5);
     const column = columnName(args);
     const { number: amount = 1n, hash } = trailingArguments(args, 3, 'amount');
     const options = mutationOptions(hash, 'incr');
     const table = await writable(store, textArgument(args, 0, 'table'));
     const { result } = await table.increment(
-      bytesArgument(args, 1, 'row'),
+      await rowArgument(session, args),
       { [column]: amount },
       options,
     );
@@ -164,13 +186,14 @@ const append: ShellCommand = {
   name: 'append',
   group: DATA,
   usage: "append 't', 'r', 'f:q', 'more'",
-  async run({ store, printer }, args) {
+  async run(session, args) {
+    const { store, printer } = session;
     requireArgumentCount(args, 4, 5);
     const column = columnName(args);
     const values = { [column]: bytesArgument(args, 3, 'value') };
     const options = mutationOptions(hashArgument(args, 4), 'append');
     const table = await writable(store, textArgument(args, 0, 'table'));
-    const { result } = await table.append(bytesArgument(args, 1, 'row'), values, options);
+    const { result } = await table.append(await rowArgument(session, args), values, options);
     const value = result?.value(column) ?? new Uint8Array(0);
     printer.either({ value }, `CURRENT VALUE = ${printer.bytes(value)}`);
   },

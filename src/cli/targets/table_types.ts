@@ -6,11 +6,14 @@ import { openToolTable, readExpiryRule } from '../../base/records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   canonicalName,
+  codecs,
   columnName,
   encodeShown,
+  familyOfName,
   fieldTypeIn,
   hasCodecs,
   fitsType,
+  isOnlyEscapes,
   readIndexes,
   readSavedTypes,
   scanOfRecords,
@@ -22,6 +25,7 @@ import {
 import type {
   BoundSides,
   CellInput,
+  FieldType,
   KeyRole,
   SavedTypes,
   TypesHolder,
@@ -29,13 +33,14 @@ import type {
 import type { IndexHolder, PortableTable, ScanOptions } from '../../base/model/index.ts';
 import { parseColumn } from '../options/arguments.ts';
 import { RecordCheck, checkKey, lacksField } from '../options/record_check.ts';
-import { withConditions } from '../options/where.ts';
+import { findQualified, withConditions } from '../options/where.ts';
 import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
-import { escapeControls } from '../runtime/output.ts';
 import type { Target } from './target.ts';
 
 /** HBase serves rows without its master, which has the descriptors. */
 const MASTER_TIMEOUT_MS = 5000;
+
+export const isInBrackets = (text: string): boolean => /^\[.*\]$/s.test(text);
 
 export class TableTypes {
   readonly saved: SavedTypes;
@@ -77,11 +82,13 @@ export class TableTypes {
   /** Returns the bytes of a row, a prefix or a bound. Throws UsageError for a wrong part. */
   readonly row = (text: string, role: KeyRole = 'row', sides?: BoundSides): Uint8Array => {
     const { key } = this.saved;
-    if (this.#failure !== null && /^\[.*\]$/s.test(text)) throw this.#failure;
+    if (this.#failure !== null && isInBrackets(text)) throw this.#failure;
     if (key === null) return fromStringBinary(text);
     const isBytes = !key.namesParts(text, role) || (role === 'prefix' && this.#isPrefixBytes);
     if (isBytes && text !== '' && !text.includes('\\x')) {
-      this.#warn(`'${text}' is read as bytes; give the parts of the key in brackets: ${key.name}`);
+      this.#context.warn(
+        `'${text}' is read as bytes; give the parts of the key in brackets: ${key.name}`,
+      );
     }
     if (isBytes) return fromStringBinary(text);
     try {
@@ -92,32 +99,66 @@ export class TableTypes {
   };
 
   /**
-   * Returns a cell of `put`. A declared number, boolean or date is encoded, unless it has `\xNN`.
+   * Returns the bytes of a text in brackets, for a command whose scripts may give raw keys: null if
+   * the table has no key of parts, or a row begins with the text. Throws UsageError for a wrong part.
+   */
+  static async readParts(
+    context: CliContext,
+    store: TargetConnection,
+    table: string,
+    text: string,
+    role: KeyRole,
+    sides?: BoundSides,
+  ): Promise<Uint8Array | null> {
+    if (!isInBrackets(text)) return null;
+    const types = await TableTypes.read(context, store, table);
+    // A user of HBase may be allowed to write a table, but not to read it.
+    if (types.saved.key === null || (await hasRows(store, table, text).catch(() => false)))
+      return null;
+    return types.row(text, role, sides);
+  }
+
+  /**
+   * Returns `family:qualifier` for the name of a field that no family has, and any other word as it
+   * is. Throws UsageError if fields of several families have the name.
+   */
+  readonly column = (word: string): string => {
+    if (word.includes(':') || this.#table?.families.some(({ name }) => name === word)) return word;
+    const found = findQualified(word, [...this.saved.fields.keys()]);
+    if (found.length > 1) throw new UsageError(`${word} may be ${found.join(' or ')}`);
+    return found.length === 0 ? word : `${familyOfName(found[0]!)}:${word}`;
+  };
+
+  /**
+   * Returns a cell of `put`. A declared number, boolean or date is encoded, and so is the value of
+   * any field that is given by its name, unless it is written as `\xNN`.
    * Throws UsageError or IllegalArgumentException if the table's program could not read the cell.
    */
-  cell(row: Uint8Array, column: string, text: string): CellInput {
+  cell(row: Uint8Array, word: string, text: string): CellInput {
+    const column = this.column(word);
+    const isByName = column !== word;
     const { family, qualifier } = splitColumn(parseColumn(column));
-    const type = shownTypeOf(fieldTypeIn(this.saved, columnName(family, qualifier)) ?? 'binary');
+    const codec = fieldTypeIn(this.saved, columnName(family, qualifier)) ?? 'binary';
+    const type = shownTypeOf(codec);
     const isWord = sizeOfType(type) !== null && !text.includes('\\x');
     // Scripts pass the bytes that `scan` printed, such as ABCD for an int, to a table of `saveTypes`.
-    const isBytes = !isWord || !this.saved.isDeclared;
+    const isBytes = !isWord || !(this.saved.isDeclared || isByName);
     let value: Uint8Array;
     try {
-      value = isBytes ? fromStringBinary(text) : encodeShown(text, type);
+      if (!isBytes) value = encodeShown(text, type);
+      else value = isByName ? encodeUnsized(text, codec) : fromStringBinary(text);
     } catch (cause) {
-      throw new UsageError(`column ${column}: ${(cause as Error).message}`, { cause });
+      throw new UsageError(`column ${word}: ${(cause as Error).message}`, { cause });
     }
     const cell = { family, qualifier, value };
     const remedy = isWord && isBytes ? '; write its bytes as \\xNN, or use load --typed' : '';
     new RecordCheck(this.saved, remedy).checkValues(row, [cell]);
     if (isWord && isBytes && !fitsType(value, type)) {
-      this.#warn(`column ${column}: '${text}' is stored as text, not as that ${type}${remedy}`);
+      this.#context.warn(
+        `column ${column}: '${text}' is stored as text, not as that ${type}${remedy}`,
+      );
     }
     return cell;
-  }
-
-  #warn(message: string): void {
-    void this.#context.io.stderr.write(`warning: ${escapeControls(message)}\n`);
   }
 
   /** Throws as `cell` does if an increment or an append would ruin a field or make a wrong key. */
@@ -160,7 +201,8 @@ export class TableTypes {
 
   /** Returns the table for writes. They keep its indexes and the expiry of its records. */
   writable(store: TargetConnection, name: string): Promise<PortableTable> {
-    for (const text of unbuiltWarnings(name, unreadyIndexesOf(this.#table))) this.#warn(text);
+    for (const text of unbuiltWarnings(name, unreadyIndexesOf(this.#table)))
+      this.#context.warn(text);
     return openToolTable(store, name, this.#table, 'records');
   }
 
@@ -191,6 +233,26 @@ export class TableTypes {
   }
 }
 
+/** Returns the bytes of a value that is no number, boolean or date. Throws if it is not of the type. */
+function encodeUnsized(text: string, type: FieldType): Uint8Array {
+  if (type === 'msgpack' && !isOnlyEscapes(text)) return codecs.msgpack().encode(JSON.parse(text));
+  return type === 'hex' && !isOnlyEscapes(text) ? encodeShown(text, type) : fromStringBinary(text);
+}
+
+/** As `readParts`, for the row at which a table, or a region of that name, is split. */
+export async function splitPoint(
+  context: CliContext,
+  store: TargetConnection,
+  target: string,
+  text: string,
+): Promise<Uint8Array | null> {
+  if (!isInBrackets(text)) return null;
+  const region = (await store.regions()).find(
+    ({ encodedName, name }) => target === encodedName || target === Buffer.from(name).toString(),
+  );
+  return TableTypes.readParts(context, store, region?.table ?? target, text, 'prefix');
+}
+
 /** Returns a warning for each of these indexes, which are not ready. A unique one accepts duplicates. */
 export const unbuiltWarnings = (table: string, indexes: readonly string[] = []): string[] =>
   indexes.map(
@@ -198,14 +260,9 @@ export const unbuiltWarnings = (table: string, indexes: readonly string[] = []):
       `index ${name} has no effect until you run declareTable or cellar index ${table} --rebuild`,
   );
 
-/** Returns the lines that report a table's indexes at the end of a copy or a repair. */
-export const indexLines = (
-  table: string,
-  { builtIndexes = [], unbuiltIndexes }: CopiedIndexes,
-): string[] => [
-  ...builtIndexes.map((name) => `Built index ${name}`),
-  ...unbuiltWarnings(table, unbuiltIndexes).map((text) => `note: ${text}`),
-];
+/** Returns a line for each index that a copy or a repair has built. */
+export const builtLines = ({ builtIndexes = [] }: CopiedIndexes): string[] =>
+  builtIndexes.map((name) => `Built index ${name}`);
 
 /** Returns a table's descriptor from any target. Throws as `describeTable` does. */
 export async function describe(

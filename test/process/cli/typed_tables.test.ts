@@ -26,9 +26,12 @@ test.for(TARGETS)('on $name', TIMEOUT, async ({ start }) => {
     '',
   ]);
   expect((await target.run('scan @', true)).stdout).toMatch(/\[web, 2\] .* value=7\n/);
-  expect(await target.ok('get @ [web,2] --format csv')).toBe(
-    'row,d:euros\n4web\\x00+\\x80\\x00\\x00\\x02,\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x07\n',
-  );
+  expect(await target.run('get @ [web,2] --format csv')).toEqual({
+    status: 0,
+    stdout:
+      'row,d:euros\n4web\\x00+\\x80\\x00\\x00\\x02,\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x07\n',
+    stderr: expect.stringMatching(/^hint: .*--typed.*\n$/),
+  });
   for (const [range, count] of Object.entries({
     '--prefix web': 2,
     '--prefix [web,1]': 1,
@@ -51,7 +54,7 @@ test.for(TARGETS)('on $name', TIMEOUT, async ({ start }) => {
     expect((await target.run(command)).status, command).toBe(2);
   }
   const copy = await declareTable(db, { name: `${target.prefix}_copy`, key, fields });
-  await target.cli.writeFile('/a.csv', await target.ok('scan @ --format csv'));
+  await target.cli.writeFile('/a.csv', (await target.run('scan @ --format csv')).stdout);
   expect(await target.run('load @_copy /a.csv')).toMatchObject({
     status: 1,
     stderr: expect.stringContaining('--typed'),
@@ -76,6 +79,8 @@ test.for(TARGETS)('scripts keep working after saveTypes, on $name', TIMEOUT, asy
   await table.put(['web', 1], { 'f:at': new Date(0) });
   expect(await target.ok('scan @ --prefix web --format table')).toMatch(/\[web, 1\] +1970-/);
 
+  await target.ok('put @ [web,5] n 1234');
+  expect(await table.get(['web', 5])).toEqual({ 'f:n': 1234 });
   await target.ok('put @ [web,2] f:n ABCD');
   expect((await target.run('put @ [web,3] f:n 1234')).stderr).toContain('stored as text');
   expect((await target.run('put @ [web,3] f:n 5')).status).toBe(2);

@@ -7,7 +7,7 @@ import {
   verifyIndex,
 } from '../../../base/records/index.ts';
 import type { OnProgress } from '../../../base/records/index.ts';
-import { partNamesOf, readIndexes } from '../../../base/model/index.ts';
+import { readIndexes } from '../../../base/model/index.ts';
 import type { SavedIndex } from '../../../base/model/index.ts';
 import { InterruptedIOException } from '../../../tools/work/index.ts';
 import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
@@ -15,6 +15,7 @@ import type { CliContext, TargetConnection } from '../../runtime/context.ts';
 import type { Printer } from '../../runtime/output.ts';
 import { guarded, rowProgress } from '../../runtime/work_progress.ts';
 import { targetCommand, withStore, type TargetOptions } from '../../targets/target.ts';
+import { indexLine, showIndex } from '../../results/typed_description.ts';
 
 const HELP = `
 Without a NAME, the options other than --drop apply to all indexes of the table. On Cellar, a ready
@@ -67,16 +68,8 @@ export function addIndexCommand(program: Command, context: CliContext): void {
 }
 
 function list({ printer, table, indexes }: IndexRun): void {
-  const shown = indexes.map((index) => ({
-    name: index.name,
-    on: partNamesOf(index),
-    unique: index.isUnique,
-    state: index.state,
-  }));
-  const lines = shown.map(
-    ({ name, on, unique, state }) =>
-      `${name} on ${on.join(', ')}${unique ? ', unique' : ''}: ${state}`,
-  );
+  const shown = indexes.map(showIndex);
+  const lines = shown.map(indexLine);
   printer.either(
     { table, indexes: shown },
     lines.length > 0 ? lines : `Table ${table} has no index`,

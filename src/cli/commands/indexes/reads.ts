@@ -5,7 +5,7 @@ import type { Scanner } from '../../../base/model/index.ts';
 import { scanOptionsOf, type ScanFlags } from '../../options/read_options.ts';
 import type { WhereFlags } from '../../options/where.ts';
 import { CellStyle } from '../../results/cell_output.ts';
-import { resultPrinter, type OutputFlags } from '../../results/output_options.ts';
+import { hintAtTyped, resultPrinter, type OutputFlags } from '../../results/output_options.ts';
 import type { CliContext, TargetConnection } from '../../runtime/context.ts';
 import { TableTypes } from '../../targets/table_types.ts';
 import { withStore, type TargetOptions } from '../../targets/target.ts';
@@ -25,7 +25,7 @@ async function openScan(
   flags: IndexFlags,
 ): Promise<Scanner> {
   const { prefix, start, stop, ...rest } = flags;
-  const options = types.where(scanOptionsOf(rest, types.row), flags.where);
+  const options = types.where(scanOptionsOf(rest, types), flags.where);
   return (await UntypedIndex.open(store, table, flags.index!)).scan({
     ...options,
     prefix,
@@ -47,6 +47,7 @@ export function printIndexed(
     style.expiry = types.expiry;
     const results = resultPrinter(printer, 'scan', style, flags);
     const scanner = await openScan(store, table, types, flags);
+    hintAtTyped(context, types.saved, flags);
     let rows = 0;
     results.begin();
     for await (const result of scanner) {

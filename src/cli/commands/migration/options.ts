@@ -38,7 +38,7 @@ export async function clusterOptionsOf(flags: MigrationFlags, io: CliIo): Promis
   return flags.clusterUser === undefined ? options : { ...options, user: flags.clusterUser };
 }
 
-interface CopyOptions {
+export interface CopyOptions {
   readonly tables?: readonly string[];
   readonly replace: boolean;
   readonly bytesPerSecondMax: number;

@@ -1,6 +1,5 @@
 /** `cellar pull`: copies tables of an HBase cluster into the store, and follows them. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary } from '../../../base/cell/index.ts';
 import type {
   PeerOptions,
   PeerStatus,
@@ -13,9 +12,10 @@ import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, clusterOptionsOf } from './options.ts';
 import { copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
+import { RANGE, rangeOf, type RangeFlags } from './pull_range.ts';
 import type { Printer } from '../../runtime/output.ts';
 import { withNewStore } from '../../targets/new_store.ts';
-import { indexLines } from '../../targets/table_types.ts';
+import { builtLines, unbuiltWarnings } from '../../targets/table_types.ts';
 import { runOrAsk } from '../../targets/task.ts';
 
 const PULL_HELP = `
@@ -28,18 +28,13 @@ ${PEERS_HELP}
   cellar pull hbase+zk://zk1/hbase --data DIR --tables orders --prefix eu-
   cellar pull hbase+zk://zk1/hbase --data DIR --tables orders --follow myhost:2181`;
 
-interface PullFlags extends MigrationFlags {
-  readonly start?: string;
-  readonly stop?: string;
-  readonly prefix?: string;
+interface PullFlags extends MigrationFlags, RangeFlags {
   readonly follow?: string;
   readonly unfollow?: boolean;
   readonly dryRun?: boolean;
   readonly force?: boolean;
   readonly status?: boolean;
 }
-
-const RANGE = ['start', 'stop', 'prefix'] as const;
 
 export function addPullCommand(program: Command, context: CliContext): void {
   const follow = new Option('--follow <HOST:PORT>', 'then replicate to this address of the store');
@@ -50,7 +45,7 @@ export function addPullCommand(program: Command, context: CliContext): void {
     .description('copy tables of an HBase cluster into the store, once or continuously')
     .option('--start <ROW>', 'first row')
     .option('--stop <ROW>', 'row to stop before')
-    .option('--prefix <BYTES>', 'rows that begin with these bytes')
+    .option('--prefix <BYTES>', 'rows that begin with these bytes, or with these parts of a key')
     .option('--replace', 'empty local tables of the same names, after a snapshot')
     .option('--dry-run', 'list what would be created, resumed and emptied, and change nothing')
     .addOption(follow.conflicts([...RANGE]))
@@ -77,15 +72,10 @@ async function pull(
   if (url === undefined)
     throw new UsageError("pull takes the cluster's URL, --status or --unfollow");
   const { follow } = flags;
-  const range: Record<string, Uint8Array> = {};
-  for (const name of RANGE) {
-    const text = flags[name];
-    if (text !== undefined) range[name] = fromStringBinary(text);
-  }
   const shared = await copyOptionsOf(url, flags, context.io);
   const options = {
     ...shared,
-    range,
+    range: await rangeOf(context, url, shared, flags),
     ...(follow === undefined ? {} : { follow }),
     ...(flags.dryRun && { dryRun: true }),
   };
@@ -93,7 +83,9 @@ async function pull(
   const access = { mustExist: false };
   const run = async (): Promise<null> => {
     const report = await runOrAsk(context, storeFlagsOf(flags), task, 'pulling', access);
-    for (const text of report?.warnings ?? []) await context.io.stderr.write(`warning: ${text}\n`);
+    for (const text of report?.warnings ?? []) context.warn(text);
+    for (const { table, unbuiltIndexes } of report?.tables ?? [])
+      for (const text of unbuiltWarnings(table, unbuiltIndexes)) context.warn(text);
     if (report !== null) printer.either({ ...report }, reportText(report, follow));
     return null;
   };
@@ -120,7 +112,7 @@ function reportText(report: PullReport, follow: string | undefined): string {
       `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}` +
       (snapshot === undefined ? '' : `\nSnapshot ${snapshot} has the table as it was`),
   );
-  for (const one of report.tables) lines.push(...indexLines(one.table, one));
+  lines.push(...report.tables.flatMap(builtLines));
   if (localWrites !== undefined) {
     lines.push(`Local cells that the pull replaced are kept in snapshot ${localWrites.join(', ')}`);
   }
@@ -168,11 +160,12 @@ async function showStatus(
 ): Promise<void> {
   const task = { task: 'pull-status', options: await peerOptionsOf(url, flags, context) } as const;
   const status = await runOrAsk(context, storeFlagsOf(flags), task, 'asking');
+  for (const { message } of status?.stalls ?? []) context.warn(message);
   if (status !== null) printer.either({ ...status }, statusText(status));
 }
 
-function statusText({ unfinished, following, peer, stalls }: PullStatus): string {
-  const lines = stalls.map(({ message }) => `Warning: ${message}`);
+function statusText({ unfinished, following, peer }: PullStatus): string {
+  const lines: string[] = [];
   if (unfinished.length > 0) {
     lines.push(
       `The pull of ${unfinished.join(', ')} has not ended. Unless it is running, repeat it`,

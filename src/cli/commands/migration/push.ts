@@ -63,8 +63,8 @@ async function push(url: string, flags: PushFlags, context: CliContext): Promise
   ): Promise<{ task: 'push'; url: string; options: typeof options }> => {
     isServed = target.kind !== 'folder';
     for (const index of await uniqueIndexesOf(target, options.tables)) {
-      await context.io.stderr.write(
-        `warning: index ${index} is unique, and Apache HBase has no unique indexes: declareTable will refuse it there\n`,
+      context.warn(
+        `index ${index} is unique, and Apache HBase has no unique indexes: declareTable will refuse it there`,
       );
     }
     return { task: 'push', url, options };

@@ -29,6 +29,9 @@ const DIFFERENCES: Record<string, string[]> = {
   ],
   // HBase deletes nothing, and does not say so.
   "delete 'sh_d', 'v4', 'f'": ['ERROR'],
+  // HBase deletes the same, but does not warn.
+  "d.delete 'v5', '', 10": ['CELLAR_EMPTY_SELECTOR'],
+  "deleteall 'sh_d', {ROWPREFIXFILTER => ''}": ['CELLAR_EMPTY_SELECTOR'],
   // HBase counts 3 of the table's 4 regions.
   "count 'hbase:meta', {ROWPREFIXFILTER => 'sh_h,'}": ['4 row(s)'],
 };
@@ -40,6 +43,7 @@ function normalize(lines: readonly string[]): string[] {
   if (lines.some((line) => /^(ERROR|\w+Error)\b/.test(line))) return ['ERROR'];
   return lines
     .map((line) => line.trim().replaceAll(/ +/g, ' '))
+    .map((line) => line.replace(/^warning: .*\((\w+)\)$/, '$1'))
     .filter((line) => line !== '' && !PROSE.test(line))
     .map((line) => line.replaceAll(/[0-9a-f]{32}/g, 'ID').replaceAll(/(?<=p=|,)\d{13}\b/g, 'NOW'));
 }

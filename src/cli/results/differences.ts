@@ -1,0 +1,71 @@
+/** The lines of `cellar diff`. */
+import { columnName, hasCodecs } from '../../base/model/index.ts';
+import type { Cell, SavedTypes, TypedText } from '../../base/model/index.ts';
+import type { Difference, TableDifference } from '../../tools/transfer/index.ts';
+import { cellJson, escapeControls, escapeJsonControls, toJson } from '../runtime/output.ts';
+import type { Printer } from '../runtime/output.ts';
+import { CellStyle, typedTextOf } from './cell_output.ts';
+
+interface Types {
+  readonly saved: SavedTypes;
+  readonly text: TypedText;
+}
+
+/** The types of the earlier and of the later cells; null to show them as bytes. */
+export type Sides = readonly [before: Types | null, after: Types | null];
+
+/** Returns one of `Sides`: null if the table has saved no types. */
+export const sideOf = (saved: SavedTypes): Types | null =>
+  hasCodecs(saved) || saved.columns.size > 0 ? { saved, text: typedTextOf(saved) } : null;
+
+const SIGNS = { added: '+', removed: '-', changed: '~' } as const;
+
+/** Returns a difference as text, or as JSON with --json. */
+export function differenceLine(
+  difference: Difference | TableDifference,
+  [earlier, later]: Sides,
+  printer: Printer,
+): string {
+  const { kind, table } = difference;
+  if (!('before' in difference))
+    return printer.json ? toJson({ kind, table }) : `${SIGNS[kind]} table ${table}`;
+  const { before, after } = difference;
+  if (printer.json) {
+    const members = [
+      `"kind":"${kind}"`,
+      `"table":${JSON.stringify(table)}`,
+      ...(before === null ? [] : [`"before":${jsonOf(before, earlier)}`]),
+      ...(after === null ? [] : [`"after":${jsonOf(after, later)}`]),
+    ];
+    return `{${members.join(',')}}`;
+  }
+  const style = new CellStyle(printer);
+  const content = (cell: Cell, types: Types | null): string =>
+    types === null || cell.type !== 'Put'
+      ? style.cell(cell)
+      : style.cell(cell, escapeControls(types.text.value(nameOf(cell), cell.value).text));
+  const [cell, types] = after === null ? [before!, earlier] : [after, later];
+  const row = types === null ? style.key(cell.row) : escapeControls(types.text.key(cell.row).text);
+  const column = fieldOf(cell, types) ?? style.column(cell);
+  const was = kind === 'changed' ? ` was ${content(before!, earlier)}` : '';
+  return `${SIGNS[kind]} ${table} ${row} ${column} ${content(cell, types)}${was}`;
+}
+
+const nameOf = ({ family, qualifier }: Cell): string => columnName(family, qualifier);
+
+/** Returns the name of the cell's field; undefined for a marker of a family, or any other column. */
+const fieldOf = (cell: Cell, types: Types | null): string | undefined =>
+  types?.saved.fields.has(nameOf(cell)) === true
+    ? escapeControls(types.text.namesOf([nameOf(cell)])[0]!)
+    : undefined;
+
+/** The members are those of `cellJson`. Typed values are JSON already, and may have 64 bits. */
+function jsonOf(cell: Cell, types: Types | null): string {
+  if (types === null) return cellJson(cell);
+  const { family, qualifier, ts, type } = cell;
+  const value = type === 'Put' ? types.text.value(nameOf(cell), cell.value).json : 'null';
+  const column = toJson({ family, qualifier }).slice(1, -1);
+  return escapeJsonControls(
+    `{"row":${types.text.key(cell.row).json},${column},"ts":${ts},"type":"${type}","value":${value}}`,
+  );
+}
