@@ -1,4 +1,5 @@
 /** Runs a task on any target: in this process, or on the server through its task route. */
+import { askForSurvey } from '../../tools/transfer/index.ts';
 import { plainOf, richOf } from '../../base/codec/index.ts';
 import { InterruptedIOException } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
@@ -76,9 +77,9 @@ async function runOn(
   if (target.kind === 'http') {
     if (task.task !== 'export' || !isByFolder) return ask(target.api, task, work);
     // The command writes the files, with its own user and umask. The holder does if it alone may,
-    // or if it lets no connection through its HTTP port.
+    // if it lets no connection through its HTTP port, or if it is too old to help the command.
     await using store = await target.connect().catch(() => null);
-    if (store === null) return await ask(target.api, task, work);
+    if (store === null || !(await canExport(store, task))) return await ask(target.api, task, work);
     return await runRemotely(store, task, work, context, turn).catch((error: unknown) => {
       if (!(error instanceof ReadOnlyException)) throw error;
       return ask(target.api, task, work);
@@ -93,6 +94,13 @@ async function runOn(
     return runServerTask(invoker, members, { ...options, ...callbacks }, onItem);
   }
   return ask(await apiOf(target, ...entry.onHBase), task, work);
+}
+
+/** Returns whether the holder provides what the export needs of its engine. */
+async function canExport(store: RemoteConnection, { options }: Task<'export'>): Promise<boolean> {
+  if (options.asOf === undefined && options.skipDamaged !== true) return true;
+  const nothing = { tables: [], tso: 0n, isPast: false, skipsDisabled: false, skipsDamaged: false };
+  return (await askForSurvey(store, nothing)) !== null;
 }
 
 /** Ctrl-C, and the end of the turn, also end a call that is waiting for a server. */

@@ -10,7 +10,9 @@ import type { EmbeddedScanner } from '../../core/engine/index.ts';
 import type { Change, ChangesOptions } from '../../core/feed/index.ts';
 import {
   DoNotRetryIOException,
+  IllegalArgumentException,
   RegionTooBusyException,
+  requireArray,
   requireObject,
   toArgumentBytes,
 } from '../../base/model/index.ts';
@@ -35,6 +37,8 @@ import type {
   TransactCall,
   TransactStep,
 } from '../../protocol/wire/extension/index.ts';
+import { surveyExport } from '../../tools/transfer/index.ts';
+import type { Survey, SurveyRequest } from '../../tools/transfer/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { BatchMemory } from './batch_memory.ts';
@@ -240,6 +244,21 @@ export class ClientSession {
     const pin = await this.#deps.connection.snapshot(options);
     if (pin.name === null) this.#keep(id, { close: () => pin.release() });
     return { id, tso: pin.tso, name: pin.name };
+  }
+
+  /** Returns the survey of a client's export, and the id of the pin on its TSO. */
+  async surveyExport(request: SurveyRequest): Promise<Survey & { readonly id: string }> {
+    requireObject(request, 'The request of a survey');
+    if (typeof request.tso !== 'bigint') throw new IllegalArgumentException('a survey needs a TSO');
+    if (request.tables !== null) requireArray(request.tables, 'The tables of a survey');
+    const id = this.#newId('pin');
+    const { connection } = this.#deps;
+    const work = { isStopped: () => this.#ended.aborted };
+    const { release, ...survey } = await connection.service.track(() =>
+      surveyExport(connection, request, work),
+    );
+    this.#keep(id, { close: release });
+    return { ...survey, id };
   }
 
   async openPin(name: string): Promise<Pin> {

@@ -21,7 +21,12 @@ const READS: ReadonlyMap<unknown, ReadonlySet<unknown>> = new Map([
     methodNames(`listNamespaces describeNamespace listTables describeTable tableExists isEnabled
       listSnapshots isSwitchOn`),
   ],
-  ['session', methodNames('scanOpen scanNext taskNext release cancel tableShapes')],
+  [
+    'session',
+    methodNames(
+      'scanOpen scanNext taskNext release cancel tableShapes surveyExport feedOpen feedNext feedWait',
+    ),
+  ],
 ]);
 
 const always = (): boolean => true;
@@ -41,7 +46,7 @@ const TASKS: { readonly [K in TaskKind]?: (task: NonNullable<Members>) => boolea
 };
 
 const ROUTES = methodNames(
-  '/health /api/tso /api/config /api/changes /api/transaction/status /api/transaction/list',
+  '/health /api/tso /api/config /api/transaction/status /api/transaction/list',
 );
 
 function isAllowed(kind: unknown, method: unknown, first: Members): boolean {

@@ -8,6 +8,8 @@
  */
 export { exportTables } from './tables/export.ts';
 export type { ExportOptions } from './tables/export.ts';
+export { askForSurvey, surveyExport } from './tables/export_survey.ts';
+export type { Survey, SurveyRequest } from './tables/export_survey.ts';
 export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts';
 export type { ExportedTable, ExportFormat, ExportManifest } from './formats/export_manifest.ts';
 export { rangeOfExport, timeText } from './formats/export_chain.ts';

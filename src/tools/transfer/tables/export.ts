@@ -10,21 +10,15 @@ import {
   toStringBinary,
 } from '../../../base/cell/index.ts';
 import { scanWithRecordTtls, type RemoteConnection } from '../../../protocol/client/index.ts';
-import { EmbeddedConnection } from '../../../core/engine/index.ts';
 import { compressionNamed } from '../../../base/codec/index.ts';
 import { parentOf } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
-  SYSTEM_NAMESPACE,
-  TableNotEnabledException,
-  canonicalTableName,
   familySettings,
   isOnHBase,
   scanOfRecords,
-  withoutEntries,
-  parseTableName,
   requireText,
 } from '../../../base/model/index.ts';
 import type {
@@ -53,14 +47,15 @@ import { ChangedCells } from './changed_cells.ts';
 import { writeOut } from './export_folder.ts';
 import { holdMoment } from './export_moment.ts';
 import type { ExportMoment, MomentOptions } from './export_moment.ts';
+import { surveyExport } from './export_survey.ts';
+import type { HeldSurvey } from './export_survey.ts';
 import { planScans } from './increment.ts';
 import type { RangedScan, TableScan } from './increment.ts';
 import { keepsMarkers } from './markers.ts';
 import { checkNextOptions, exportNext } from './next_export.ts';
 import type { PlannedExport } from './next_export.ts';
-import { findSkippedRows, without } from './skip_damage.ts';
+import { without } from './skip_damage.ts';
 import type { SkippedRange, SkippedRows } from './skip_damage.ts';
-import { ReadOnlyConnection } from '../views/read_only.ts';
 import { SEQUENCE_COMPRESSIONS } from '../formats/sequence_file.ts';
 import { scanFor, sideBySide, Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
@@ -166,14 +161,20 @@ async function withPlan<T>(
   const options =
     earlier === null ? given : { ...given, raw: true, startTime: rangeOfExport(earlier).endMs };
   const moment = await holdMoment(store, work.env, options);
+  let survey: HeldSurvey | null = null;
   try {
     const plan = planOf(options, moment, earlier);
     const skipsDisabled = tables === null && options.skipDisabled === true;
-    const { described, disabled } = await tablesAt(store, tables, moment.tso, skipsDisabled);
+    const request = {
+      tables,
+      tso: moment.tso,
+      isPast: moment.isPast,
+      skipsDisabled,
+      skipsDamaged: options.skipDamaged === true,
+    };
+    const { described, disabled, skipped } = (survey = await surveyExport(store, request, options));
     for (const table of described) refuseRaw(table, plan);
     const names = described.map(({ name }) => name);
-    const skipped =
-      options.skipDamaged === true ? await findSkippedRows(store, names, moment.tso, options) : [];
     const scans = await planScans(store, described, plan.scan, earlier);
     const dropped = (tables === null && earlier !== null ? tablesKnownTo(earlier) : [])
       .filter((name) => !names.includes(name) && !disabled.includes(name))
@@ -197,6 +198,7 @@ async function withPlan<T>(
         writeOut(work, out, () => exportAll({ ...run, out }, described, options.parallel ?? 2)),
     });
   } finally {
+    await survey?.release();
     await moment.release();
   }
 }
@@ -207,34 +209,6 @@ async function readSince(env: Env, options: ExportOptions): Promise<ExportManife
   requireText('since', since);
   if (startTime === undefined && versions === undefined) return readEarlierExport(env, since);
   throw new IllegalArgumentException('since excludes a start time and a number of versions');
-}
-
-/** Describes the tables (null: all) as of the export's TSO, or as of now if the store cannot. */
-async function tablesAt(
-  store: PortableConnection,
-  tables: readonly string[] | null,
-  tso: bigint,
-  skipsDisabled: boolean,
-): Promise<{ described: TableDescription[]; disabled: string[] }> {
-  const isBackup = store instanceof ReadOnlyConnection && store.moment !== null;
-  const past = store instanceof EmbeddedConnection && !isBackup ? store.engine.past : null;
-  const isOwn = (name: string): boolean => parseTableName(name).namespace !== SYSTEM_NAMESPACE;
-  const names =
-    tables?.map(canonicalTableName) ??
-    (past?.namesAt(tso) ?? (await store.admin.listTables())).filter(isOwn);
-  const described: TableDescription[] = [];
-  const disabled: string[] = [];
-  for (const name of new Set(names)) {
-    try {
-      const table = past?.describeAt(name, tso) ?? (await store.admin.describeTable(name));
-      if (skipsDisabled && !table.enabled) disabled.push(name);
-      else described.push(withoutEntries(table));
-    } catch (error) {
-      if (!skipsDisabled || !(error instanceof TableNotEnabledException)) throw error;
-      disabled.push(name);
-    }
-  }
-  return { described, disabled };
 }
 
 function planOf(

@@ -8,8 +8,7 @@ import type {
   RemoteConnection,
   ServerConnection,
 } from '../../../protocol/client/index.ts';
-import { UnsupportedOperationException, notOnHBase } from '../../../protocol/client/index.ts';
-import { EmbeddedConnection } from '../../../core/engine/index.ts';
+import { notOnHBase } from '../../../protocol/client/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { IllegalArgumentException, isOnHBase } from '../../../base/model/index.ts';
 import type { AsOf, Connection } from '../../../base/model/index.ts';
@@ -39,6 +38,8 @@ interface RangeOptions extends MomentOptions {
 export interface ExportMoment {
   /** 0 on Apache HBase. */
   readonly tso: bigint;
+  /** The TSO is below the one that is pinned. */
+  readonly isPast: boolean;
   readonly ms: number;
   /** For every scan of the export. */
   readonly scan: { readonly asOf?: AsOf; readonly timeRange?: TimeBounds };
@@ -54,7 +55,7 @@ export interface TimeBounds {
 }
 
 /** The moment is held until the export ends, which may take far longer than a pin's usual hour. */
-const LEASE_MS: number = 365 * 86_400_000;
+export const LEASE_MS: number = 365 * 86_400_000;
 /** A timestamp this far ahead of the clock was chosen by its writer. */
 const FUTURE_MS = 60_000;
 const TIMESTAMP_END = 0x7fffffffffffffffn;
@@ -65,11 +66,6 @@ export async function holdMoment(
   env: Env,
   options: RangeOptions,
 ): Promise<ExportMoment> {
-  if ('kind' in store && options.skipDamaged === true) {
-    throw new UnsupportedOperationException(
-      "skipping damaged rows needs the store's files: export from the data folder, or through a Cellar server's HTTP address",
-    );
-  }
   if (isOnHBase(store)) return timeMoment(store, env, options);
   return pinnedMoment(store, env, options);
 }
@@ -80,11 +76,7 @@ async function pinnedMoment(
   options: RangeOptions,
 ): Promise<ExportMoment> {
   const pin = await store.snapshot({ owner: 'export', leaseMs: LEASE_MS });
-  let past: { release(): void } | null = null;
-  const release = (): Promise<void> => {
-    past?.release();
-    return pin.release();
-  };
+  const release = (): Promise<void> => pin.release();
   try {
     // Export nothing that a crash could still undo.
     await store.sync();
@@ -92,12 +84,6 @@ async function pinnedMoment(
     const asOf = options.asOf === 'now' ? undefined : options.asOf;
     const shown = store instanceof ReadOnlyConnection ? store.moment : null;
     const tso = asOf instanceof Date ? tsoAsOf(asOf.getTime()) : (asOf ?? shown ?? pin.tso);
-    // Pin an earlier TSO too, or it could fall behind the GC horizon during the export.
-    if (tso < pin.tso && store instanceof EmbeddedConnection) {
-      past = store.engine.pins.hold(tso, 'export', LEASE_MS);
-    }
-    // A table that imports these cells knows nothing of their rows' times.
-    if (store instanceof EmbeddedConnection) await store.engine.queue.rowTimes.pass();
     const ms = physicalMsOf(tso);
     const notes: string[] = [];
     const nowMs = BigInt(Math.min(ms, env.clock.nowMs()));
@@ -113,7 +99,8 @@ async function pinnedMoment(
     const range = isWhole ? null : bounds(min, isOpen ? BigInt(ms) : endTime);
     const timeRange = isOpen ? { min, max: TIMESTAMP_END } : range;
     const scan = { asOf: asOf ?? pin.tso, ...(timeRange && { timeRange }) };
-    return { tso, ms, scan, notes, leftOut: () => Promise.resolve([]), release };
+    const isPast = tso < pin.tso;
+    return { tso, isPast, ms, scan, notes, leftOut: () => Promise.resolve([]), release };
   } catch (error) {
     await release();
     throw error;
@@ -144,6 +131,7 @@ async function timeMoment(
   );
   return {
     tso: 0n,
+    isPast: false,
     ms,
     scan: { timeRange },
     notes,

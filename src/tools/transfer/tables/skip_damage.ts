@@ -1,8 +1,7 @@
 /** Lets an export go around the rows that damaged store files make unreadable. */
 import { compareBytes } from '../../../base/cell/index.ts';
 import { unreadableRows } from '../../../storage/check/index.ts';
-import { EmbeddedConnection } from '../../../core/engine/index.ts';
-import type { PortableConnection } from '../../../base/model/index.ts';
+import type { EmbeddedConnection } from '../../../core/engine/index.ts';
 import { Work, type WorkOptions } from '../../work/index.ts';
 
 /** Rows [from, to); an empty `to` is open. */
@@ -19,12 +18,11 @@ export interface SkippedRows extends SkippedRange {
 
 /** Verifies the files of the tables and returns the rows to leave out, in key order. */
 export async function findSkippedRows(
-  store: PortableConnection,
+  store: EmbeddedConnection,
   tables: readonly string[],
   asOf: bigint,
   options: WorkOptions,
 ): Promise<SkippedRows[]> {
-  if (!(store instanceof EmbeddedConnection)) return [];
   const { env, layout, manifest, files } = store.engine;
   const records = [...manifest.all('table')].filter(
     ({ name, createdTso, droppedTso }) =>
