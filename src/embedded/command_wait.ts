@@ -20,7 +20,7 @@ export async function openAfterCommands<T>(
     try {
       return await open();
     } catch (error) {
-      if (!(error instanceof HeldInRoleException) || error.role === 'program') throw error;
+      if (!(error instanceof HeldInRoleException) || !error.isCommand) throw error;
       // A job that has given way has no name while it releases the lock.
       if (error.role === 'job') limitMs = JOB_WAIT_MS;
       if (waitedMs >= limitMs) {

@@ -346,8 +346,7 @@ async function restoreMissing(
 function adviseSharing(error: unknown): never {
   if (!(error instanceof FolderLockedException)) throw error;
   // A command would not share the folder.
-  if (error instanceof HeldInRoleException && error.role !== 'program' && error.holderPid !== 0)
-    throw error;
+  if (error instanceof HeldInRoleException && error.isCommand && error.holderPid !== 0) throw error;
   error.message +=
     error.holderAddress === null
       ? '. To use one folder from several places, open it with openShared in all of them'

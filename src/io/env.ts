@@ -116,13 +116,14 @@ export interface FileSystem {
 
 /**
  * How a holder without an address treats other processes. A `program` answers commands. A `job` is
- * a command that gives way to a program, and a `reader` is one that cannot.
+ * a command that gives way to a program, and a `reader` is one that cannot. A `server` is about
+ * to have an address.
  */
-export type HolderRole = 'program' | 'job' | 'reader';
+export type HolderRole = 'program' | 'job' | 'reader' | 'server';
 
 export interface RoleNote {
   readonly role?: HolderRole | undefined;
-  /** Runs at each heartbeat of the lock. */
+  /** Runs at each heartbeat of the lock, and when another process knocks at it. */
   readonly onBeat?: () => void;
 }
 

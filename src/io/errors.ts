@@ -169,6 +169,11 @@ export class HeldInRoleException extends FolderLockedException {
     this.role = holder.role;
     this.uid = holder.uid;
   }
+
+  /** Whether the holder is a command that reads or copies. */
+  get isCommand(): boolean {
+    return this.role === 'job' || this.role === 'reader';
+  }
 }
 
 /** Bytes on the disk are not what was written. Names the file and the offset in bytes. */

@@ -25,6 +25,7 @@ export * from './portable.ts';
 export { isForbiddenByRuntime, lacksDescriptors } from './real/errors.ts';
 export { isBytes, isDate, isError, isPlainObject, toError } from './realms.ts';
 export * from './lock/holder_file.ts';
+export { knock } from './lock/kernel_lock.ts';
 export * from './lock/marks.ts';
 export { keepSocketFile } from './lock/socket_files.ts';
 export { chooseSocket, isAbstractName, socketPathsOf } from './lock/socket_names.ts';

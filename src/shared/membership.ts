@@ -146,7 +146,7 @@ export class Membership implements SharedFolder {
       } catch (error) {
         if (!(error instanceof FolderLockedException)) throw error;
         this.#holderPid = error.holderPid;
-        if (error instanceof HeldInRoleException && error.role !== 'program')
+        if (error instanceof HeldInRoleException && error.isCommand)
           await setMark(this.path, 'program');
         onObstacle?.({ locked: error, isUnreachable: record?.pid === error.holderPid });
       }

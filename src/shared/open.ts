@@ -38,6 +38,7 @@ class Answerer {
   readonly #store: StoreConnection;
   readonly #turns = new Mutex();
   #server: LocalServer | null = null;
+  #isLooking = false;
   #hasWarned = false;
   #isClosed = false;
 
@@ -46,7 +47,10 @@ class Answerer {
   }
 
   lookForCommands(): void {
-    if (!this.#isClosed) void this.#turns.run(() => this.#answer());
+    // Any process can knock, so the looks do not queue up.
+    if (this.#isClosed || this.#isLooking) return;
+    this.#isLooking = true;
+    void this.#turns.run(() => this.#answer()).finally(() => (this.#isLooking = false));
   }
 
   /** Never throws, because a command must not end the program. */

@@ -31,6 +31,7 @@ export function openForServe(env: Env): OpenStore {
       { ...options, ...knobs, ...(dir === undefined ? {} : { env }) },
       'server',
       onWait,
+      { role: 'server' },
     );
 }
 

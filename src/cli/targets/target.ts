@@ -18,7 +18,7 @@ import type { RemoteConnection } from '../../protocol/client/index.ts';
 import { ApiClient, ApiException } from '../../protocol/client/txn/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { FolderLockedException, HeldInRoleException, SHARED_ADDRESS } from '../../io/index.ts';
-import { clearMark, setMark } from '../../io/index.ts';
+import { clearMark, knock, setMark } from '../../io/index.ts';
 import { ONLY, readManifest } from '../../storage/manifest/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { servedCertificatePath } from '../../server/index.ts';
@@ -216,6 +216,7 @@ async function reachHolder(
     timer.cancel();
     // Also after a program's refusal, whose cause may have passed by the next command.
     if (isProgram) await (holder === null ? setMark : clearMark)(folder, 'command');
+    if (isProgram && holder === null) knock(folder);
   }
 }
 

@@ -19,7 +19,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { systemCode } from '../real/errors.ts';
 import { RUNTIME } from '../runtime.ts';
 import { holdFile, type Outcome } from './held_file.ts';
@@ -43,14 +43,20 @@ const O_EXLOCK = 0x20;
 const HAS_EXLOCK: ReadonlySet<string> = new Set(['darwin', 'freebsd', 'openbsd', 'netbsd']);
 const FLOCK_TIMEOUT_MS = 10_000;
 
-/** Takes the kernel lock of `folder`. Returns null if it is held. Throws the system's errors. */
-export async function takeKernelLock(folder: string): Promise<KernelLock | null> {
+/**
+ * Takes the kernel lock of `folder`. Returns null if it is held. `onKnock` runs whenever a process
+ * connects to the lock's socket, which any process can. Throws the system's errors.
+ */
+export async function takeKernelLock(
+  folder: string,
+  onKnock?: () => void,
+): Promise<KernelLock | null> {
   const releases: (() => void)[] = [];
   const release = (): void => {
     for (const step of releases.splice(0)) step();
   };
   try {
-    const taken = await takeAll(folder, releases);
+    const taken = await takeAll(folder, releases, onKnock);
     if (taken !== null) return { ...taken, release };
   } catch (error) {
     release();
@@ -63,6 +69,7 @@ export async function takeKernelLock(folder: string): Promise<KernelLock | null>
 async function takeAll(
   folder: string,
   releases: (() => void)[],
+  onKnock: (() => void) | undefined,
 ): Promise<Omit<KernelLock, 'release'> | null> {
   if (process.platform === 'win32') {
     const folderId = folderIdOf(statSync(folder, { bigint: true }));
@@ -80,15 +87,30 @@ async function takeAll(
   const folderId = folderIdOf(fstatSync(descriptor, { bigint: true }));
   const means = outcome === 'held' ? ['flock'] : [];
   if (process.platform !== 'linux') return { folderId, means };
-  const full = fullAbstractName(`cellar-lock-${folderId}-`);
+  const full = socketNameOf(folderId);
   // Bun's shorter name is another means: flock(2) and `LOCK` exclude the other runtimes.
   const [name, kind] = isUsableName(full) ? [full, 'socket'] : [full.slice(0, -1), 'short-socket'];
-  const socket = RUNTIME === 'deno' ? listenOnDeno(name, releases) : await listen(name, releases);
+  const socket =
+    RUNTIME === 'deno' ? listenOnDeno(name, releases) : await listen(name, releases, onKnock);
   if (socket === 'busy') return null;
   if (socket === 'held') means.push(`${kind} ${networkSpace()}`);
   const flock = runFlock(descriptor);
   if (flock === 'held') means.push('flock');
   return flock === 'busy' ? null : { folderId, means };
+}
+
+const socketNameOf = (folderId: string): string => fullAbstractName(`cellar-lock-${folderId}-`);
+
+/**
+ * Makes the holder look at the folder's marks now, rather than at its next heartbeat. That works
+ * between Node processes on Linux, and has no effect elsewhere.
+ */
+export function knock(folder: string): void {
+  if (process.platform !== 'linux' || RUNTIME !== 'node') return;
+  const stat = statSync(folder, { bigint: true, throwIfNoEntry: false });
+  if (stat === undefined) return;
+  const socket = connect({ path: socketNameOf(folderIdOf(stat)) }, () => socket.destroy());
+  socket.on('error', () => socket.destroy());
 }
 
 /** Returns a directory's `folderId`. */
@@ -109,9 +131,9 @@ function openDirectory(folder: string): { descriptor: number | null; outcome: Ou
 }
 
 /** Binding is the lock: the kernel gives a name to one listener, and no connection is needed. */
-function listen(name: string, releases: (() => void)[]): Promise<Outcome> {
+function listen(name: string, releases: (() => void)[], onKnock?: () => void): Promise<Outcome> {
   return new Promise((resolve) => {
-    const server = createServer((socket) => socket.destroy()).unref();
+    const server = createServer((socket) => (socket.destroy(), onKnock?.())).unref();
     server.on('error', (error) => resolve(systemCode(error) === 'EADDRINUSE' ? 'busy' : 'absent'));
     try {
       // Without `exclusive`, the workers of a cluster would share their primary's listener.

@@ -71,7 +71,7 @@ export async function lockRealFolder(
 ): Promise<HeldLock> {
   const folder = realPathSync(folderPath);
   keepOwnerForLock(folderPath, folder);
-  const kernel = await waitForKernelLock(folder);
+  const kernel = await waitForKernelLock(folder, note.onBeat);
   if (kernel === null) throw lockedBy(folder, (await readChain(folder))?.record ?? null);
   const { role, onBeat } = note;
   const own = ownRecord(folder, kernel, note.address);
@@ -125,10 +125,10 @@ export async function realLockHolder(folderPath: string): Promise<LockHolder | n
 }
 
 /** Returns null if the kernel lock stays busy, and at once if its holder is visibly alive. */
-async function waitForKernelLock(folder: string): Promise<KernelLock | null> {
+async function waitForKernelLock(folder: string, onKnock?: () => void): Promise<KernelLock | null> {
   const untilMs = performance.now() + KERNEL_GRACE_MS;
   for (;;) {
-    const kernel = await takeKernelLock(folder);
+    const kernel = await takeKernelLock(folder, onKnock);
     if (kernel !== null || performance.now() >= untilMs) return kernel;
     const holder = (await readChain(folder))?.record ?? null;
     if (holder !== null && livenessOf(holder, ownIdentity()) === 'alive') return null;

@@ -86,7 +86,12 @@ export class LocalServer {
       ...(options.isForCommands === true && { checkCall: checkCommandCall }),
       place: new ServerPlace({ startCode: env.clock.nowMs(), clusterId, advertised: null }),
       // A caller connects when it opens the folder, and may make its first call much later.
-      limits: { ...RPC_LIMITS, setupTimeoutMs: Infinity },
+      // A program's close waits for no command.
+      limits: {
+        ...RPC_LIMITS,
+        setupTimeoutMs: Infinity,
+        ...(options.isForCommands === true && { closeTimeoutMs: 0 }),
+      },
       paths:
         allowedPaths === undefined
           ? AllowedPaths.trusted(env.fs)
@@ -140,15 +145,12 @@ export class LocalServer {
   #startHttp(): ProtocolServer {
     const { connection, env, memory, place, paths, requests } = this.#deps;
     const fixtures = new Fixtures(connection);
-    // A program's close does not wait for a command that follows its feed.
-    const forCommands = {
-      checkRoute: checkCommandRoute,
-      limits: { ...HTTP_LIMITS, closeTimeoutMs: 0 },
-    };
+    const limits = HTTP_LIMITS;
     return new LazyHttpServer({
       connection,
       env,
-      ...(this.#kind === 'program' ? forCommands : { limits: HTTP_LIMITS }),
+      limits,
+      ...(this.#kind === 'program' && { checkRoute: checkCommandRoute }),
       memory,
       advertiser: place,
       fixtures,
