@@ -1,12 +1,14 @@
 /** Clients, servers and holders of earlier releases, built from git, work with those of this tree. */
 import { execSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { builtModule } from '../../release/built_module.mjs';
 import { COMMITS } from '../../release/fixture.ts';
+import { launch, whenHeldBy } from '../../support/beside.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
@@ -325,4 +327,51 @@ test('a server of 0.4.0 is not given an index', async () => {
   const { current } = builds;
   const db = closing(await current.connect((await serve('0.4.0')).url));
   await expect(current.declareTable(db, users(current, 'one'))).rejects.toThrow('earlier release');
+});
+
+describe('commands of 0.7.0 and of this tree', () => {
+  const cellar = (release: string, cwd: string, line: string) => {
+    const root = release === 'current' ? ROOT : path.join(home, release);
+    return launch([`${root}/dist/cli/main.js`, ...line.split(' '), '--data', 'db'], { cwd });
+  };
+  async function hold(release: string, how: string) {
+    const cwd = scratchFolder();
+    const db = closing(await builds[release][how](`${cwd}/db`));
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    return { cwd, db, tso: await db.table('t').put('a', { 'f:a': randomBytes(100_000) }) };
+  }
+  const refusal = /^FolderLockedException: \S+ is in use by process \d+ since/;
+
+  test.each(bothWays('0.7.0'))('of %s are refused beside an open of %s', async (own, host) => {
+    const { cwd } = await hold(host, 'open');
+    // This makes a program of this tree listen.
+    await cellar('current', cwd, 'list').ended;
+    for (const line of ['count t', 'export t out', 'backup create b'])
+      expect((await cellar(own, cwd, line).ended).stderr).toMatch(refusal);
+    const sharing = builds[own].openShared(`${cwd}/db`, { timeoutMs: 500 });
+    await expect(sharing).rejects.toThrow('is in use by process');
+  });
+
+  test.each(bothWays('0.7.0'))('of %s export beside a holder of %s', async (own, host) => {
+    const { cwd, db, tso } = await hold(host, 'openShared');
+    await db.admin.createTable({ name: 'later', families: ['f'] });
+    for (const [line, text] of Object.entries({
+      'export --all one': 'Exported 2 table(s)',
+      'export --all two --since one': 't: 0 row(s)',
+      [`export --all past --as-of ${tso}`]: 'Exported 1 table(s)',
+      'export t whole --skip-damaged': 't: 1 row(s)',
+      'backup create b': 'Created',
+    })) {
+      const stdout = expect.stringContaining(text);
+      expect(await cellar(own, cwd, line).ended).toEqual({ status: 0, stdout, stderr: '' });
+    }
+  });
+
+  test.each(bothWays('0.7.0'))('a backup of %s refuses an open of %s', async (own, other) => {
+    const { cwd, db } = await hold('current', 'open');
+    await db.close();
+    const { child } = cellar(own, cwd, 'backup create b --bandwidth 1K');
+    await whenHeldBy(`${cwd}/db`, child.pid);
+    await expect(builds[other].open(`${cwd}/db`)).rejects.toThrow(`process ${child.pid}`);
+  });
 });

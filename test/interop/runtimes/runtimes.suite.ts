@@ -64,6 +64,12 @@ beforeAll(async () => {
   ];
   await run([...bundle, `--outfile=${top}/bundled/app.cjs`]);
   await run([...bundle, '--format=esm', `--banner:js=${BANNER}`, '--outfile=bundled/app.mjs']);
+  await run([
+    ...bundle.with(1, 'peer.mjs'),
+    '--format=esm',
+    `--banner:js=${BANNER}`,
+    `--outfile=${top}/bundled/peer.mjs`,
+  ]);
   const trace = `require('${tools}/@vercel/nft').nodeFileTrace(['program.mjs'])
     .then(({ fileList }) => console.log(JSON.stringify([...fileList])))`;
   for (const file of JSON.parse((await run([process.execPath, '-e', trace])).stdout)) {
@@ -99,7 +105,8 @@ function start(runtime: string, ...args: string[]) {
     expect(pid).toBeGreaterThan(1);
     onTestFinished(() => void process.kill(pid));
   }
-  return { ask, kill, readLine, leaveChild };
+  const end = () => (child.stdin.end(), exited);
+  return { ask, kill, end, readLine, leaveChild };
 }
 
 test('a trace has the native checksums', () => {
@@ -143,6 +150,24 @@ describe.each(NAMES)('%s', (runtime) => {
     expect(await peer.ask('add', 'flush')).toBe('2,done');
     expect(await server.kill('SIGTERM')).toEqual([0, null]);
     expect(await peer.ask('add', 'close')).toBe('3,done');
+  });
+
+  test.each(['installed', 'bundled'])('answers commands beside open, %s', async (form) => {
+    const [folder, copies] = [newFolder(), newFolder()];
+    const peer = start(runtime, `${top}/${form}/peer.mjs`, folder);
+    expect(await peer.ask('open', 'add')).toBe('done,1');
+    // The commands of Node and of this runtime take turns.
+    const lines = ['count t', 'export t out', 'backup create b', 'at b count t', 'tso'];
+    for (const [i, line] of lines.entries()) {
+      const command = i % 2 === 0 ? [process.execPath] : RUNTIMES[runtime]!;
+      const { stdout, stderr } = await run(
+        [...command, CELLAR, ...line.split(' '), '--data', folder],
+        copies,
+      );
+      expect([stdout, stderr]).toEqual([expect.stringMatching(/1 row|Created|current_tso/), '']);
+    }
+    expect(await peer.ask('add')).toBe('2');
+    expect(await peer.end()).toEqual([0, null]);
   });
 
   test.each(NAMES)('locks and shares a folder with %s, while its children live', async (other) => {
