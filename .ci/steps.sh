@@ -103,9 +103,17 @@ summary() {
   [ "$failed" -eq 0 ]
 }
 
+stop_if_failed() { [ "$failed" = 0 ] || { summary; exit 1; }; }
+
 install() {
   step 'npm ci' 900 npm ci --no-progress
-  [ "$failed" = 0 ] || { summary; exit 1; }
+  stop_if_failed
+}
+
+newest_node=26.10.0
+# Installs it in $scratch/node.
+install_newest_node() {
+  step "Node $newest_node" 600 micromamba create -qy --prefix "$scratch/node" --override-channels --channel conda-forge "nodejs=$newest_node"
 }
 
 can_install_packages() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
