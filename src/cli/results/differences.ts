@@ -1,6 +1,6 @@
 /** The lines of `cellar diff`. */
-import { columnName, hasCodecs } from '../../base/model/index.ts';
-import type { Cell, SavedTypes, TypedText } from '../../base/model/index.ts';
+import { EXPIRY_QUALIFIER, TYPED_DEADLINE, columnName, hasCodecs } from '../../base/model/index.ts';
+import type { Cell, SavedTypes, ShownValue, TypedText } from '../../base/model/index.ts';
 import type { Difference, TableDifference } from '../../tools/transfer/index.ts';
 import { cellJson, escapeControls, escapeJsonControls, toJson } from '../runtime/output.ts';
 import type { Printer } from '../runtime/output.ts';
@@ -43,7 +43,7 @@ export function differenceLine(
   const content = (cell: Cell, types: Types | null): string =>
     types === null || cell.type !== 'Put'
       ? style.cell(cell)
-      : style.cell(cell, escapeControls(types.text.value(nameOf(cell), cell.value).text));
+      : style.cell(cell, escapeControls(valueOf(cell, types).text));
   const [cell, types] = after === null ? [before!, earlier] : [after, later];
   const row = types === null ? style.key(cell.row) : escapeControls(types.text.key(cell.row).text);
   const column = fieldOf(cell, types) ?? style.column(cell);
@@ -53,9 +53,21 @@ export function differenceLine(
 
 const nameOf = ({ family, qualifier }: Cell): string => columnName(family, qualifier);
 
-/** Returns the name of the cell's field; undefined for a marker of a family, or any other column. */
+const isDeadline = (cell: Cell, { saved }: Types): boolean =>
+  saved.expiry !== null && nameOf(cell) === `${saved.expiry.family}:${EXPIRY_QUALIFIER}`;
+
+/** Returns a cell's value, and a deadline as the time that `scan --typed` shows. */
+function valueOf(cell: Cell, types: Types): ShownValue {
+  const { text } = types;
+  const row = isDeadline(cell, types)
+    ? text.row(cell.row, new Map([[nameOf(cell), cell.value]]), false)
+    : null;
+  return row?.get(TYPED_DEADLINE) ?? text.value(nameOf(cell), cell.value);
+}
+
+/** Returns the name of the cell's field or deadline; undefined for any other column. */
 const fieldOf = (cell: Cell, types: Types | null): string | undefined =>
-  types?.saved.fields.has(nameOf(cell)) === true
+  types !== null && (types.saved.fields.has(nameOf(cell)) || isDeadline(cell, types))
     ? escapeControls(types.text.namesOf([nameOf(cell)])[0]!)
     : undefined;
 
@@ -63,7 +75,7 @@ const fieldOf = (cell: Cell, types: Types | null): string | undefined =>
 function jsonOf(cell: Cell, types: Types | null): string {
   if (types === null) return cellJson(cell);
   const { family, qualifier, ts, type } = cell;
-  const value = type === 'Put' ? types.text.value(nameOf(cell), cell.value).json : 'null';
+  const value = type === 'Put' ? valueOf(cell, types).json : 'null';
   const column = toJson({ family, qualifier }).slice(1, -1);
   return escapeJsonControls(
     `{"row":${types.text.key(cell.row).json},${column},"ts":${ts},"type":"${type}","value":${value}}`,

@@ -115,9 +115,13 @@ describe.for([
       expect(await sessions.get('s1')).toEqual({ user: 'ada', hits: 2 });
       expect(await sessions.deadline('s1')).toBe(deadline);
     });
+    const { tso } = JSON.parse(await target.ok('put s s1 hits 2 --json'));
     await target.ok('put s s1 hits 3 --ttl 2d');
     const later = await inStore(target, async (db) => (await sessionsIn(db)).deadline('s1'));
     expect(Math.round((later! - deadline!) / 3_600_000)).toBe(47);
+    expect(masked((await target.run(`diff s --from ${tso} --typed`)).stdout)).toContain(
+      ' s s1 :expiry timestamp=NOW, value=TIME',
+    );
   });
 
   test("no error offers an index's family", async () => {
