@@ -7,6 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { goWholeWay } from './whole_way.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 const TOOLS = {
@@ -160,3 +161,5 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
     );
   });
 });
+
+test('one application goes the whole way', { timeout: TIMEOUT_MS }, () => goWholeWay(app));
