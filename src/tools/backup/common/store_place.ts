@@ -34,7 +34,6 @@ const SYSTEM_ENTRIES: ReadonlySet<string> = new Set([
 
 /** Returns whether a fresh file system or a file manager puts this entry into an empty folder. */
 export const isSystemEntry = (name: string): boolean => SYSTEM_ENTRIES.has(name);
-export const LOST_AND_FOUND = 'lost+found';
 
 /** Returns whether `dir` is absent, or a folder with nothing but an unfinished store. */
 export async function isVacant({ fs }: Env, dir: string): Promise<boolean> {
