@@ -82,13 +82,10 @@ async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
   } catch (error) {
     const code = systemCode(error);
     if (code === 'ENOENT') return false;
-    const isThere = await promises.stat(folder).then(
-      (stat) => stat.isDirectory(),
-      () => false,
-    );
-    if (!isThere) throw error;
+    const stat = await promises.stat(folder).catch(() => null);
+    if (stat?.isDirectory() !== true) throw error;
     // Another thread may have made it, and not yet given it away.
-    giveFolder(folder, false);
+    if (stat.uid === 0) giveFolder(folder, false);
     return true;
   }
 }
@@ -97,11 +94,12 @@ async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
 async function openToWrite(calls: FileCalls, file: string, kind: OpenMode): Promise<number> {
   // The open reports what is wrong with the folder.
   const mode = fileModeIn(await calls.stat(path.dirname(file)).catch(() => undefined));
-  if (heirOf(file) === null) return calls.open(file, OPEN_FLAGS[kind], mode);
+  const heir = heirOf(file);
+  if (heir === null) return calls.open(file, OPEN_FLAGS[kind], mode);
   try {
     // Only an exclusive open proves that the file is new.
     const fd = await calls.open(file, OPEN_FLAGS.create, mode);
-    giveFile(file, fd);
+    giveFile(file, fd, heir);
     return fd;
   } catch (error) {
     if (kind === 'create' || systemCode(error) !== 'EEXIST') throw error;

@@ -28,6 +28,8 @@ type Disk = Pick<FileSystem, 'hasSymbolicLinks'>;
 /** Empty unless this is root. */
 const witnesses = new Map<string, string>();
 
+let hasProc: boolean | undefined;
+
 const isRoot = (): boolean => process.geteuid?.() === 0;
 
 /** Some disks have no owners, and a runtime's permissions may hide a path. Root then keeps it. */
@@ -59,10 +61,10 @@ export function keepStoreOwner(fs: Disk, dir: string): void {
 /** Precedes the lock of a folder, which may be a store's, and which is written at the real path. */
 export function keepOwnerForLock(folder: string, real: string): void {
   if (!isRoot()) return;
-  if (orNull(() => existsSync(`${real}/manifest/CURRENT`)))
+  if (!witnesses.has(path.resolve(folder)) && orNull(() => existsSync(`${real}/manifest/CURRENT`)))
     keepStoreOwner({ hasSymbolicLinks: true }, folder);
   const witness = witnesses.get(path.resolve(folder));
-  if (witness === undefined) return;
+  if (witness === undefined || real === path.resolve(folder)) return;
   const isTrusted = (): boolean =>
     followRootsLinks(path.resolve(folder)) === real ||
     lstatSync(real).uid === statSync(witness).uid;
@@ -109,8 +111,7 @@ export function heirOf(entry: string): Heir | null {
  * Gives a file that the caller has just created to its heir, if any. `fd` is from an exclusive open;
  * without it the file is opened here.
  */
-export function giveFile(file: string, fd?: number): void {
-  const heir = heirOf(file);
+export function giveFile(file: string, fd?: number, heir: Heir | null = heirOf(file)): void {
   if (heir !== null) orNull(() => give(file, heir, fd));
 }
 
@@ -136,7 +137,8 @@ function give(entry: string, heir: Heir, given?: number): void {
     const parent = fstatSync(opened[0]!);
     // Linux resolves this path to the open folder itself, whatever is renamed meanwhile.
     const pin = `/proc/self/fd/${opened[0]}`;
-    const pinned = existsSync(pin) ? pin : realPathSync(folder);
+    hasProc ??= existsSync(pin);
+    const pinned = hasProc ? pin : realPathSync(folder);
     if (parent.uid !== heir.uid) {
       if ((pinned === pin ? readlinkSync(pin) : pinned) !== followRootsLinks(folder)) return;
     }

@@ -3,12 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';
 import type { HttpLimits, RunningServer, ServerOptions } from '../../../../src/server/index.ts';
+import { HttpServer } from '../../../../src/server/http/app.ts';
 import { LazyHttpServer } from '../../../../src/server/http/lazy.ts';
 import { FakeConnection } from '../fake_connection.ts';
 import { FrameClient } from '../rpc/frame_client.ts';
@@ -77,6 +78,20 @@ test('closing does not wait for a followed feed', async () => {
   expect((await client.receive(12)).toString()).toBe('HTTP/1.1 200');
   await server!.close();
   await rest(client);
+});
+
+test('a server whose framework is gone drops its callers, and still closes', async () => {
+  using _ = vi.spyOn(HttpServer, 'start').mockRejectedValue(new Error('Cannot find module'));
+  const protocol = new LazyHttpServer({
+    connection: new FakeConnection(),
+    env: realEnv(),
+    limits: HTTP_LIMITS,
+    memory: new RequestMemory(),
+  });
+  const socket = new Socket();
+  protocol.accept(socket);
+  await protocol.close();
+  expect(socket.destroyed).toBe(true);
 });
 
 test('a connection that breaks while Fastify loads does not crash the server', async () => {
