@@ -6,10 +6,7 @@ import type { Backups } from './backups.ts';
 import type { KnobValue } from './knobs.ts';
 
 /** The methods of `Backups`, run by the server. Folders are absolute paths on its machine. */
-export type ServerBackups = Pick<
-  Backups,
-  'export' | 'import' | 'create' | 'sync' | 'restore' | 'fork'
->;
+export type ServerBackups = Pick<Backups, keyof Backups>;
 
 declare module '../protocol/client/cellar/connection.ts' {
   interface ServerConnection {

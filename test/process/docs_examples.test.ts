@@ -28,7 +28,7 @@ printed() { grep -qF -- "$1" .output || { echo "no '$1' in:" >&2; cat .output >&
  */
 const SAVE_MISTAKES = `const { emitWarning } = process;
 process.emitWarning = (...args) => {
-  if (args[1]?.code?.startsWith('CELLAR_'))
+  if (/^CELLAR_|\\(CELLAR_\\w+\\)$/.test(args[1]?.code ?? args[0]))
     require('node:fs').appendFileSync(__dirname + '/.mistakes', args[0] + '\\n');
   emitWarning(...args);
 };

@@ -147,7 +147,11 @@ export const ADMIN_CHECKS: CallChecks<keyof Admin> = {
 
 /** Checks the options of `changes`, which returns no promise. */
 export const checkChanges = (mistakes: Mistakes, options: unknown): void =>
-  checkIgnoredOptions({ mistakes, operation: 'changes' }, options, CHANGES_OPTIONS);
+  checkIgnoredOptions(
+    { mistakes, operation: 'changes', isReleased: true },
+    options,
+    CHANGES_OPTIONS,
+  );
 
 export const CONNECTION_CHECKS: CallChecks = {
   files: onTable(1),

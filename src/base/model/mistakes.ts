@@ -22,6 +22,8 @@ export type MistakeCode = keyof typeof MISTAKES;
 export interface MistakeSubject {
   readonly table?: string | undefined;
   readonly option?: string | undefined;
+  /** Earlier releases emitted this warning without a `code`. It keeps that form. */
+  readonly isReleased?: boolean | undefined;
 }
 
 interface MistakeOptions {
@@ -72,8 +74,9 @@ export class Mistakes {
    * Warns, or throws IllegalArgumentException under `strict`, so call it before any change. `text`
    * says what is wrong; the remedy is appended. The error's `mistake` is the code.
    */
-  report(code: MistakeCode, text: string, { table, option }: MistakeSubject = {}): void {
+  report(code: MistakeCode, text: string, subject: MistakeSubject = {}): void {
     if (this === Mistakes.IGNORED || Mistakes.#isServing) return;
+    const { table, option, isReleased = false } = subject;
     const message = `${text}. ${MISTAKES[code]}`;
     if (this.isStrict) {
       throw Object.assign(new IllegalArgumentException(`${message} (${code})`), { mistake: code });
@@ -81,8 +84,13 @@ export class Mistakes {
     const key = `${code} ${table} ${option}`;
     if (this.#reported.has(key) || this.#reported.size >= REMEMBERED_MAX) return;
     this.#reported.add(key);
-    if (this.#logger === undefined) process.emitWarning(message, { type: 'CellarWarning', code });
-    else this.#logger.warn({ code, table, option }, message);
+    if (this.#logger !== undefined) return this.#logger.warn({ code, table, option }, message);
+    const type = 'CellarWarning';
+    if (isReleased) return process.emitWarning(`${message} (${code})`, type);
+    // Released programs may match the text of this warning. Node prints the detail below it.
+    if (code === 'CELLAR_BAD_OPTION')
+      process.emitWarning(text, { type, code, detail: MISTAKES[code] });
+    else process.emitWarning(message, { type, code });
   }
 }
 

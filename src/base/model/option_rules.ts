@@ -1,7 +1,7 @@
 /** The rules of a call's options: which it takes, and what happens to the others. */
 import { isDate, isPlainObject } from '../../io/index.ts';
 import { IllegalArgumentException } from './errors.ts';
-import type { Mistakes } from './mistakes.ts';
+import type { MistakeSubject, Mistakes } from './mistakes.ts';
 import { checkOptionNames, closest, editDistance, shown } from './values.ts';
 
 /** The values that an option accepts, and their description for an error. */
@@ -42,10 +42,9 @@ export function checkOptions(options: object, rules: OptionRules, operation: str
 }
 
 /** One call of a public method. */
-export interface CheckedCall {
+export interface CheckedCall extends Omit<MistakeSubject, 'option'> {
   readonly mistakes: Mistakes;
   readonly operation: string;
-  readonly table?: string | undefined;
 }
 
 /**
@@ -54,7 +53,7 @@ export interface CheckedCall {
  * IllegalArgumentException for one that the call does not take, and for a near miss of one.
  */
 export function checkIgnoredOptions(
-  { mistakes, operation, table }: CheckedCall,
+  { mistakes, operation, table, isReleased }: CheckedCall,
   given: unknown,
   takes: readonly string[],
   guards: readonly string[] = [],
@@ -82,7 +81,7 @@ export function checkIgnoredOptions(
   if (!isPlainObject(given)) return;
   for (const option of unknown) {
     const text = `${operation} ignores the unknown option '${option}'${hintFor(option)}`;
-    mistakes.report('CELLAR_BAD_OPTION', text, { table, option });
+    mistakes.report('CELLAR_BAD_OPTION', text, { table, option, isReleased });
   }
 }
 

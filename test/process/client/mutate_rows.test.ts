@@ -64,7 +64,7 @@ describe.each(BACKENDS)('$name', (backend) => {
       expect(await table.mutateRows([put(`f${i}`, 'x')], options)).toEqual(tso);
     expect(await table.count({ prefix: 'f' })).toBe(others.length);
     const warnings = warn.mock.calls.map(([text]) => text);
-    expect(warnings.join()).toContain(`mutateRows ignores the unknown option '${prefix}'`);
+    expect(warnings).toContain(`mutateRows ignores the unknown option '${prefix}'`);
   });
 
   test('all conditions must hold, also those on rows that are not written', async () => {

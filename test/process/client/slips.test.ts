@@ -27,7 +27,10 @@ const codes = (): string[] => warnings.splice(0).map(({ code }) => code);
 beforeEach(() => {
   warnings = [];
   vi.spyOn(process, 'emitWarning').mockImplementation((text, options) => {
-    warnings.push({ code: (options as Any)?.code ?? options, text: String(text) });
+    warnings.push({
+      code: (options as Any)?.code ?? /CELLAR_\w+/.exec(String(text))?.[0],
+      text: String(text),
+    });
   });
 });
 afterEach(() => void vi.restoreAllMocks());

@@ -184,7 +184,7 @@ export class ExtensionConnection {
   constructor(invoker: Invoker, serverId: string, original?: ExtensionConnection) {
     this.#transactor = original === undefined ? new RemoteTransactor() : original.#transactor;
     this.#invoker = invoker;
-    this.backups = serverBackups(invoker);
+    this.backups = Object.assign(serverBackups(invoker), { mistakes: this.mistakes });
     this.admin = {
       ...invoker.proxy<Omit<Admin, 'maintain'>>(ADMIN, ADMIN_METHODS),
       maintain: async (options = {}) => {
