@@ -55,10 +55,10 @@ function parseKeep(text: string): PruneRule {
 }
 
 /** Other programs read `6m` as six months. */
-async function warnOfShortAge({ io }: CliContext, rule: PruneRule): Promise<void> {
+function warnOfShortAge(context: CliContext, rule: PruneRule): void {
   if (!('ageMs' in rule) || rule.ageMs >= UNIT_MS.h) return;
-  await io.stderr.write(
-    `warning: --keep ${formatDuration(rule.ageMs)} is less than an hour: m stands for minutes, so write months as days or weeks, such as 180d\n`,
+  context.warn(
+    `--keep ${formatDuration(rule.ageMs)} is less than an hour: m stands for minutes, so write months as days or weeks, such as 180d`,
   );
 }
 
@@ -87,7 +87,7 @@ export function addDeleteAndPrune(group: Command, context: CliContext): void {
     .addHelpText('after', PRUNE_HELP)
     .action(async (dest: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<PruneFlags>();
-      await warnOfShortAge(context, flags.keep);
+      warnOfShortAge(context, flags.keep);
       await releasingWal(context, flags, dest, async (printer) => {
         const owner = await findOwner(context, flags, dest);
         if (owner === null) return;
