@@ -13,6 +13,8 @@ import { blocksOf } from '../../support/pages.ts';
 import { kill } from '../../support/processes.ts';
 
 const TOTAL = 1_000_000_000;
+/** The process that next opens a killed service's store may log what it removed from the WAL. */
+const RECOVERY_NOTE = /^\{"level":40,.*\/wal\/\d+\.wal.*\n/gm;
 
 /**
  * Moves one euro at a time, so that the budget for books counts the transfers. Each step also
@@ -69,6 +71,7 @@ class Machine {
   readonly root: string;
   readonly #app: string;
   #service!: ChildProcess;
+  #wasKilled = false;
 
   constructor(app: string, data: string) {
     this.#app = app;
@@ -84,13 +87,19 @@ class Machine {
 
   /** Runs a line with the environment that cron gives it. Rejects if it fails or warns. */
   run(line: string) {
-    const bins = [`${this.#app}/node_modules/.bin`, path.dirname(process.execPath), '/usr/bin:/bin'];
+    const bins = [
+      `${this.#app}/node_modules/.bin`,
+      path.dirname(process.execPath),
+      '/usr/bin:/bin',
+    ];
     const options = { cwd: this.root, env: { PATH: bins.join(':'), HOME: this.root } };
     const moved = line.replaceAll(/ \/(?!dev\/)/g, ` ${this.root}/`);
     return new Promise<string>((resolve, reject) => {
-      const child = execFile('/bin/sh', ['-c', moved], options, (error, stdout, stderr) =>
-        error === null && stderr === '' ? resolve(stdout) : reject(new Error(`${line}: ${stderr}`)),
-      );
+      const child = execFile('/bin/sh', ['-c', moved], options, (error, stdout, stderr) => {
+        const warnings = this.#wasKilled ? stderr.replaceAll(RECOVERY_NOTE, '') : stderr;
+        if (error === null && warnings === '') resolve(stdout);
+        else reject(new Error(`${line}: ${stderr}`));
+      });
       onTestFinished(() => kill(child));
     });
   }
@@ -109,6 +118,7 @@ class Machine {
   }
 
   async end(signal: 'SIGTERM' | 'SIGKILL') {
+    this.#wasKilled = signal === 'SIGKILL';
     expect(this.#service.kill(signal)).toBe(true);
     const wanted = signal === 'SIGTERM' ? [0, null] : [null, signal];
     expect(await once(this.#service, 'close')).toEqual(wanted);
