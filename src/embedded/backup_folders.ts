@@ -20,11 +20,20 @@ import type {
 import { OPTION_RULES, checkRestoreOptions } from '../base/front/index.ts';
 import type { Env } from '../io/index.ts';
 import { DataLayout } from '../storage/manifest/index.ts';
-import { IllegalArgumentException, Mistakes, isTexts, shown } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  checkIgnoredOptions,
+  isTexts,
+  shown,
+} from '../base/model/index.ts';
 import { callWithEnv, folderParameter, optionsParameter } from './optional_env.ts';
 
 const BACKUPS_FOLDER = folderParameter('a folder of backups');
 const VERIFY_OPTIONS = optionsParameter<VerifyOptions>(OPTION_RULES.verify);
+const MERGE_OPTIONS = optionsParameter<VerifyOptions>(OPTION_RULES.verify, (call, given) =>
+  checkIgnoredOptions(call, given, Object.keys(OPTION_RULES.verify), ['dryRun']),
+);
+const RESTORE_OPTIONS = optionsParameter<RestoreOptions>(OPTION_RULES.restore, checkRestoreOptions);
 
 function checkIds(given: unknown, operation: string): readonly string[] {
   if (isTexts(given)) return given;
@@ -62,14 +71,10 @@ export function restoreBackup(
   options?: RestoreOptions,
 ): Promise<RestoreReport>;
 export function restoreBackup(...given: unknown[]): Promise<RestoreReport> {
-  const restore: typeof backup.restoreBackup = (env, backups, target, options) => {
-    checkRestoreOptions({ mistakes: Mistakes.OF_PROCESS, operation: 'restoreBackup' }, options);
-    return backup.restoreBackup(env, backups, target, options);
-  };
-  return callWithEnv('restoreBackup', restore, given, [
+  return callWithEnv('restoreBackup', backup.restoreBackup, given, [
     BACKUPS_FOLDER,
     folderParameter('the target folder'),
-    optionsParameter<RestoreOptions>(OPTION_RULES.restore),
+    RESTORE_OPTIONS,
   ]);
 }
 
@@ -167,7 +172,7 @@ export function mergeBackups(...given: unknown[]): Promise<Backup> {
   return callWithEnv('mergeBackups', backup.mergeBackups, given, [
     BACKUPS_FOLDER,
     checkIds,
-    VERIFY_OPTIONS,
+    MERGE_OPTIONS,
   ]);
 }
 

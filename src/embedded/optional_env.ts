@@ -1,16 +1,26 @@
 /** Lets users call a function without its first argument, the `Env`. */
 import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
-import { IllegalArgumentException, checkOptions, shown } from '../base/model/index.ts';
-import type { OptionRules } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  Mistakes,
+  checkIgnoredOptions,
+  checkOptions,
+  shown,
+} from '../base/model/index.ts';
+import type { CheckedCall, OptionRules } from '../base/model/index.ts';
 
 /** Checks one argument of `operation` and returns it, or its default. */
-export type Parameter<T> = (given: unknown, operation: string) => T;
+export interface Parameter<T> {
+  (given: unknown, operation: string): T;
+  /** Reports probable mistakes, and refuses only what would lose data. */
+  readonly checkLeniently?: (call: CheckedCall, given: unknown) => void;
+}
 
 /**
- * Calls `run` and returns its result. Arguments that begin with an `Env` are passed on as they are,
+ * Calls `run` and returns its result. Arguments that begin with an `Env` are checked leniently,
  * because programs written for that form may pass options that the checks would refuse. Otherwise
- * they are checked, and `run` gets a real `Env` whose workers end with the call. Throws
+ * they are checked in full, and `run` gets a real `Env` whose workers end with the call. Throws
  * IllegalArgumentException for a bad argument.
  */
 export async function callWithEnv<A extends unknown[], R>(
@@ -20,12 +30,20 @@ export async function callWithEnv<A extends unknown[], R>(
   parameters: NoInfer<{ [I in keyof A]-?: Parameter<A[I]> }>,
 ): Promise<R> {
   const [first, ...rest] = given;
-  if (isEnv(first)) return run(first, ...(rest as A));
+  const checkLeniently = (args: readonly unknown[]): void => {
+    const call = { mistakes: Mistakes.OF_PROCESS, operation };
+    parameters.forEach((one, i) => one.checkLeniently?.(call, args[i]));
+  };
+  if (isEnv(first)) {
+    checkLeniently(rest);
+    return run(first, ...(rest as A));
+  }
   const checked = parameters.map((check, i) => check(given[i], operation));
   const extra = given.slice(parameters.length).find((value) => value !== undefined);
   if (extra !== undefined) {
     throw new IllegalArgumentException(`${operation} got an extra argument: ${shown(extra)}`);
   }
+  checkLeniently(checked);
   const env = realEnv();
   try {
     return await run(env, ...(checked as A));
@@ -48,10 +66,15 @@ export function folderParameter(what: string): Parameter<string> {
   };
 }
 
-/** Returns the check of an optional object. */
-export function optionsParameter<T>(rules: OptionRules): Parameter<T> {
-  return (given = {}, operation) => {
+/** Returns the check of an optional object. After an `Env`, only `checkLeniently` runs. */
+export function optionsParameter<T>(
+  rules: OptionRules,
+  checkLeniently: (call: CheckedCall, given: unknown) => void = (call, given) =>
+    checkIgnoredOptions(call, given, Object.keys(rules)),
+): Parameter<T> {
+  const check: Parameter<T> = (given = {}, operation) => {
     checkOptions(given as object, rules, operation);
     return given as T;
   };
+  return Object.assign(check, { checkLeniently });
 }

@@ -9,6 +9,7 @@ import { inspect } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import * as cellar from '../../../src/index.ts';
 import type { StoreConnection } from '../../../src/index.ts';
+import { taskOf } from '../../../src/tools/tasks/index.ts';
 
 const { BufferedWriter, codecs, connect, declareTable, open, openShared, startServer } = cellar;
 
@@ -493,8 +494,39 @@ describe('without a connection', () => {
     const restore = (options: object): Promise<unknown> =>
       cellar.restoreBackup(env, backups, data, { overwrite: true, ...options });
     await expect(restore({ table: 't' })).rejects.toThrow("did you mean 'tables'?");
-    await restore({ tables: undefined });
-    expect(codes()).toEqual(['CELLAR_EMPTY_SELECTOR']);
+    await expect(cellar.mergeBackups(env, backups, [], { dryRun: true } as object)).rejects.toThrow(
+      "option 'dryRun'",
+    );
+    await cellar.verifyBackups(env, backups, null, { quik: true } as object);
+    await cellar.restoreBackup(backups, data, { overwrite: true, tables: undefined } as object);
+    expect(codes()).toEqual(['CELLAR_BAD_OPTION', 'CELLAR_EMPTY_SELECTOR']);
+  });
+
+  test.each([
+    [
+      { task: 'push', url: 'u' },
+      { replace: true, table: 't' },
+    ],
+    [
+      { task: 'push', url: 'u' },
+      { replace: true, dryrun: true },
+    ],
+    [
+      { task: 'pull', url: 'u' },
+      { replace: true, prefix: 'a' },
+    ],
+    [
+      { task: 'pull', url: 'u' },
+      { replace: true, tables: null },
+    ],
+    [{ task: 'unfollow' }, { dryRun: true }],
+    [
+      { task: 'restore', dest: root },
+      { overwrite: true, table: 't' },
+    ],
+    [{ task: 'import', dir: root }, { dryRun: true }],
+  ])('a server refuses task %# of an older client, or of the HTTP API', (task, options) => {
+    expect(() => taskOf({ ...task, options })).toThrow(`ption '${Object.keys(options).at(-1)}'`);
   });
 
   test('an exactly-once job refuses a misspelt checkpoint', async () => {
