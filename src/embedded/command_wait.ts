@@ -1,5 +1,5 @@
 /** How a program that starts gets its folder from a command. */
-import { HeldInRoleException, pause, setMark } from '../io/index.ts';
+import { HeldInRoleException, isMarked, pause, setMark } from '../io/index.ts';
 
 const POLL_MS = 50;
 /** A job undoes its work and closes the store before it gives way. */
@@ -21,8 +21,8 @@ export async function openAfterCommands<T>(
       return await open();
     } catch (error) {
       if (!(error instanceof HeldInRoleException) || !error.isCommand) throw error;
-      // A job that has given way has no name while it releases the lock.
-      if (error.role === 'job') limitMs = JOB_WAIT_MS;
+      // A check has no name, and neither has a job while it releases the lock.
+      if (error.role === 'job' || (await isMarked(error.path, 'progress'))) limitMs = JOB_WAIT_MS;
       if (waitedMs >= limitMs) {
         if (error.role === 'job') error.message += ', which has not given way within a minute';
         throw error;

@@ -200,7 +200,7 @@ async function onFolder<T>(
   }
   const turn = new Turn();
   try {
-    if (role === 'job') turn.hold(env, dir, false);
+    if (role === 'job') turn.hold(env, dir);
     if (typeof lock?.warning === 'string') await context.io.stderr.write(`${lock.warning}\n`);
     const progress = workProgress(context, verb);
     return await guarded(context, progress, () =>

@@ -4,14 +4,23 @@
  */
 import { ConnectionException } from '../../protocol/client/index.ts';
 import { FolderLockedException, RealFs, toError } from '../../io/index.ts';
-import { clearMark, isMarked, readTerm, setMark, within } from '../../io/index.ts';
-import type { Env, HeldInRoleException } from '../../io/index.ts';
+import {
+  clearMark,
+  isMarked,
+  readHolderRecord,
+  readTerm,
+  setMark,
+  within,
+} from '../../io/index.ts';
+import type { Env, HeldInRoleException, HolderKind } from '../../io/index.ts';
 import type { CliIo } from '../runtime/context.ts';
 
 /** How long a holder may take to respond, unless --timeout is given. */
 export const PROBE_TIMEOUT_MS = 10_000;
 /** The same for a job, which can afford to wait for a recovery or a slow disk. */
 const JOB_PATIENCE_MS = 120_000;
+/** How long a holder that has failed a call may take to show that it is closing. */
+const LEAVE_MS = 6_000;
 const WATCH_MS = 100;
 export const POLL_MS = 50;
 /** A run of a program can cost two: one to give way, and one that its close ends. */
@@ -31,26 +40,29 @@ export class Turn {
   #wake: (() => void) | null = null;
   #watching: Promise<void> = Promise.resolve();
   #hasAdvanced = false;
-  #isFollowing = false;
+  /** Set while another process holds the folder. */
+  #followed: { readonly env: Env; readonly folder: string } | null = null;
 
-  /** Watches a folder that this job holds. One that may not write there shows no progress. */
-  hold(env: Env, folder: string, showsProgress: boolean = true): void {
+  /** Watches a folder that this job holds. It leaves a mark only while another process waits. */
+  hold(env: Env, folder: string): void {
     const look = async (): Promise<string | null> => {
-      if (showsProgress && this.#hasAdvanced) await setMark(folder, 'progress');
+      const isNeeded = await isMarked(folder, 'program');
+      if (isNeeded || (this.#hasAdvanced && (await isMarked(folder, 'command'))))
+        await setMark(folder, 'progress');
       this.#hasAdvanced = false;
-      return (await isMarked(folder, 'program')) ? `a program needed ${folder}` : null;
+      return isNeeded ? `a program needed ${folder}` : null;
     };
     // Marks are real files, which a simulation cannot wait for.
     if (!(env.fs instanceof RealFs)) return;
-    this.#watching = this.#watch(env, look).then(async () => {
-      if (showsProgress) await clearMark(folder, 'progress');
-    });
+    this.#watching = this.#watch(env, look).then(
+      async () => void (await clearMark(folder, 'progress')),
+    );
   }
 
   /** Watches a folder that another process holds. */
   async follow(env: Env, folder: string): Promise<void> {
     if (!(env.fs instanceof RealFs)) return;
-    this.#isFollowing = true;
+    this.#followed = { env, folder };
     // The holder has just been seen. If it is gone already, the first look finds no term either.
     const term = await readTerm(folder).catch(() => null);
     this.#watching = this.#watch(env, async () => {
@@ -83,11 +95,25 @@ export class Turn {
       });
     } catch (error) {
       if (isInterrupted()) throw error;
-      // A holder that closes fails its calls some time before it releases the lock.
-      const isLost = this.#isFollowing && LOST_HOLDER.test(toError(error).name);
-      if (!isLost && !this.ended.aborted) throw error;
+      if (!this.ended.aborted) await this.#expectHolderToLeave(toError(error));
       throw new TurnLost(toError(this.ended.reason ?? error).message);
     }
+  }
+
+  /** Returns if the holder's close or death explains `error`. Otherwise throws. */
+  async #expectHolderToLeave(error: Error): Promise<void> {
+    if (this.#followed === null || !LOST_HOLDER.test(error.name)) throw error;
+    const { env, folder } = this.#followed;
+    const isListed = async (kind: HolderKind): Promise<boolean> =>
+      (await readHolderRecord(folder, kind).catch(() => 'unreadable')) !== null;
+    // A holder that closes removes its record early, and may release the lock much later.
+    for (let ms = 0; ms < LEAVE_MS; ms += POLL_MS) {
+      if (this.ended.aborted || !((await isListed('holder')) || (await isListed('program'))))
+        return;
+      await env.timers.sleep(POLL_MS);
+    }
+    error.message += `. That process still holds the folder: if a deploy has replaced its package, restart it`;
+    throw error;
   }
 
   close(): Promise<void> {
@@ -127,8 +153,10 @@ export class Patience {
       this.#holderPid = holderPid;
       this.#io.progressStream?.write(`waiting for process ${holderPid}, which uses ${path}\n`);
     }
-    if (role === 'job' && (await isMarked(path, 'progress')))
-      this.#sinceMs = this.#io.env.clock.monotonicMs();
+    if (this.#isJob && this.#io.env.fs instanceof RealFs) {
+      await setMark(path, 'command');
+      if (await isMarked(path, 'progress')) this.#sinceMs = this.#io.env.clock.monotonicMs();
+    }
     if (this.leftMs(locked) > 0) return letProgramStart(this.#io.env, path);
     if (role === 'job') locked.message += ', which has stopped making progress';
     throw locked;

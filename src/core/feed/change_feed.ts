@@ -42,15 +42,19 @@ const END_WAIT_MS_MIN = 20;
  * back to `from`, or when the reader falls behind by more than `binlog_max_bytes`;
  * unless it follows, SnapshotInFuture for `to` and TableNotFoundException;
  * IllegalArgumentException, CorruptionException, IoException. `passed` is called with the TSO of
- * each record of the WAL once all its changes have been returned.
+ * each record of the WAL once all its changes have been returned. Without `keepsAlive`, the process
+ * may exit while a follower waits.
  */
 export function changesOf(
   engine: FeedHost,
   given: ChangesOptions = {},
   passed: (tso: bigint) => void = () => undefined,
+  keepsAlive: boolean = true,
 ): AsyncGenerator<Change, void, void> {
   const options = toChanges(given);
-  return interruptible(options.signal, (signal) => read(engine, options, signal, passed));
+  return interruptible(options.signal, (signal) =>
+    read(engine, options, signal, passed, keepsAlive),
+  );
 }
 
 async function* read(
@@ -58,6 +62,7 @@ async function* read(
   options: ChangesOptions,
   signal: AbortSignal,
   passed: (tso: bigint) => void,
+  keepsAlive: boolean,
 ): AsyncGenerator<Change, void, void> {
   engine.checkOpen();
   if (engine.log === null) {
@@ -71,7 +76,7 @@ async function* read(
   const feed = new Feed(engine, options, signal);
   try {
     await feed.start();
-    yield* feed.run(passed);
+    yield* feed.run(passed, keepsAlive);
   } catch (error) {
     // A segment that the size limit took looks like damage to the WAL's reader.
     feed.checkHeld();
@@ -196,7 +201,10 @@ class Feed {
     return this.#signal.aborted;
   }
 
-  async *run(advanced: (tso: bigint) => void): AsyncGenerator<Change, void, void> {
+  async *run(
+    advanced: (tso: bigint) => void,
+    keepsAlive: boolean,
+  ): AsyncGenerator<Change, void, void> {
     let pending: LogRecord | null = null;
     const select = selectRows(this.#options);
     while (!this.#isStopped && this.#next < this.#to) {
@@ -212,7 +220,7 @@ class Feed {
         if (!this.#isFollowing) break;
         pending = record;
         yield* this.#idle(durable);
-        await this.#rest(version);
+        await this.#rest(version, keepsAlive);
         continue;
       }
       pending = null;
@@ -263,10 +271,11 @@ class Feed {
   }
 
   /** Waits for the store's progress, unless there was some since `Followers` had this version. */
-  async #rest(version: number): Promise<void> {
+  async #rest(version: number, keepsAlive: boolean): Promise<void> {
     const { followers } = this.#engine;
     this.#engine.checkOpen();
-    if (version === followers.version) await followers.wait(this.#restMs(), this.#signal);
+    if (version === followers.version)
+      await followers.wait(this.#restMs(), this.#signal, keepsAlive);
     if (this.#options.to === undefined) return;
     // In an idle store no record tells that the window's end has passed.
     const { oracle } = this.#engine;

@@ -2,18 +2,19 @@
  * Empty files by which a process signals to a folder's holder, or to those who wait for it. Only a
  * user who may write the folder can leave one. The next holder removes those beside `LOCK`.
  */
-import { promises } from 'node:fs';
+import { promises, unlinkSync } from 'node:fs';
 import * as path from 'node:path';
 import { keepStoreOwner, writeNewFileSync } from '../real/owners.ts';
 
 const FRESH_MS = 2000;
+const RENEW_MS = 500;
 
 const MARKS = {
   /** A server waits for the lock of a shared folder. Releases since 0.3.0 obey this mark. */
   server: 'tmp/holder.wanted',
   /** A program waits for the lock that a command holds. */
   program: 'LOCK.wanted',
-  /** A command waits for the program that holds the lock to listen. */
+  /** A command waits for the holder: for a program to listen, or for a job to end. */
   command: 'LOCK.asked',
   /** The job that holds the lock is making progress. */
   progress: 'LOCK.progress',
@@ -23,13 +24,16 @@ export type Mark = keyof typeof MARKS;
 
 /** Sets or renews a mark. A failure is ignored, because every wait for a holder has a bound. */
 export async function setMark(folder: string, mark: Mark): Promise<void> {
+  const ageMs = await ageOf(folder, mark);
+  if (ageMs >= 0 && ageMs < RENEW_MS) return;
   const file = path.join(folder, MARKS[mark]);
   keepStoreOwner({ hasSymbolicLinks: true }, folder);
-  // Neither call follows a link. Another user's mark cannot be renewed, so the next call replaces it.
+  // A new file gets the system's time, although a test may have faked `Date`. No call follows a link.
   try {
+    if (ageMs !== Infinity) unlinkSync(file);
     writeNewFileSync(file, '');
   } catch {
-    await promises.lutimes(file, new Date(), new Date()).catch(() => clearMark(folder, mark));
+    // Another process has just set it, or this user may not.
   }
 }
 
@@ -41,7 +45,11 @@ export const clearMark = (folder: string, mark: Mark): Promise<boolean> =>
   );
 
 /** Returns whether the mark was set or renewed within the last two seconds. */
-export async function isMarked(folder: string, mark: Mark): Promise<boolean> {
+export const isMarked = async (folder: string, mark: Mark): Promise<boolean> =>
+  Math.abs(await ageOf(folder, mark)) < FRESH_MS;
+
+/** Returns a mark's age in milliseconds; Infinity if it is not set. */
+async function ageOf(folder: string, mark: Mark): Promise<number> {
   const stat = await promises.lstat(path.join(folder, MARKS[mark])).catch(() => null);
-  return stat !== null && Math.abs(Date.now() - stat.mtimeMs) < FRESH_MS;
+  return stat === null ? Infinity : Date.now() - stat.mtimeMs;
 }

@@ -72,7 +72,11 @@ export async function lockRealFolder(
   const folder = realPathSync(folderPath);
   keepOwnerForLock(folderPath, folder);
   const kernel = await waitForKernelLock(folder, note.onBeat);
-  if (kernel === null) throw lockedBy(folder, (await readChain(folder))?.record ?? null);
+  if (kernel === null) {
+    const found = (await readChain(folder))?.record ?? null;
+    // A check holds only the kernel lock, and leaves a killed holder's record in place.
+    throw lockedBy(folder, found && livenessOf(found, ownIdentity()) !== 'dead' ? found : null);
+  }
   const { role, onBeat } = note;
   const own = ownRecord(folder, kernel, note.address);
   const record = role === undefined ? own : { ...own, role, uid: process.geteuid?.() ?? null };

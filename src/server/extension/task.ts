@@ -22,7 +22,7 @@ export class PolledTask {
 
   /** Starts the task. Throws IllegalArgumentException for another kind or a relative path. */
   constructor(
-    deps: Pick<ServerDependencies, 'connection' | 'env' | 'paths' | 'checkCall'>,
+    deps: Pick<ServerDependencies, 'connection' | 'paths' | 'checkCall'>,
     request: unknown,
   ) {
     const task = taskOf(request);
@@ -30,11 +30,10 @@ export class PolledTask {
     if (TASKS[task.task].isPolled !== true && !isCommand) {
       throw new IllegalArgumentException(`the task ${task.task} is served over HTTP only`);
     }
-    const { service } = deps.connection;
-    const isAwaited = (): boolean => this.#isStopped || service.countRunning() > 1;
-    const rests = isCommand ? new TaskRests(deps.env, isAwaited) : null;
+    const isStopped = (): boolean => this.#isStopped;
+    const rests = isCommand ? TaskRests.join(deps.connection.service, isStopped) : null;
     const work = {
-      isStopped: () => this.#isStopped,
+      isStopped,
       onProgress: (figures: WorkFigures) => (this.#figures = figures),
       ...(task.task === 'diff' && { onItem: (item: unknown) => this.#add(item) }),
       ...(rests !== null && { [RESTS]: rests }),
@@ -42,7 +41,7 @@ export class PolledTask {
     this.#ended = deps.paths.checkTask(task).then(() => runTask(deps.connection, task, work));
     const end = (): void => {
       this.#isDone = true;
-      rests?.close();
+      rests?.leave(isStopped);
       this.#onReady?.();
     };
     this.#ended.then(end, end);

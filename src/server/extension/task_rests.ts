@@ -1,26 +1,44 @@
 /**
- * The rests of a task that a program runs for a command. The task's I/O would keep the program alive
- * after its own work, and so keep its next run from starting. All the task's parallel steps therefore
- * rest together twice a second. The program exits then, and the command begins again without it.
+ * The rests of the tasks that a program runs for commands. Their I/O would keep the program alive
+ * after its own work, and so keep its next run from starting. All their parallel steps therefore
+ * rest together twice a second. The program exits then, and the commands begin again without it.
  */
+import type { RegionService } from '../../core/engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Rests } from '../../tools/work/index.ts';
 
 const REST_MS = 15;
 const REST_EVERY_MS = 500;
 
+const OF_STORES = new WeakMap<RegionService, TaskRests>();
+
 export class TaskRests implements Rests {
+  readonly #service: RegionService;
   readonly #env: Env;
-  readonly #isAwaited: () => boolean;
+  /** The `isStopped` of each running task. */
+  readonly #tasks = new Set<() => boolean>();
   #rest: Promise<void> | null = null;
   #dueMs: number;
 
-  /** The program stays while `isAwaited`: one of its calls, or its close, may wait for the task. */
-  constructor(env: Env, isAwaited: () => boolean) {
-    this.#env = env;
-    this.#isAwaited = isAwaited;
-    this.#dueMs = env.clock.monotonicMs() + REST_EVERY_MS;
+  private constructor(service: RegionService) {
+    this.#service = service;
+    this.#env = service.env;
+    this.#dueMs = this.#env.clock.monotonicMs() + REST_EVERY_MS;
     process.on('beforeExit', this.#stay);
+  }
+
+  /** Returns the store's rests, for a task that calls `leave` when it has ended. */
+  static join(service: RegionService, isStopped: () => boolean): TaskRests {
+    const rests = OF_STORES.get(service) ?? new TaskRests(service);
+    OF_STORES.set(service, rests);
+    rests.#tasks.add(isStopped);
+    return rests;
+  }
+
+  /** The program stays while one of its calls, or its close, may wait for a task. */
+  #isAwaited(): boolean {
+    const tasks = [...this.#tasks];
+    return this.#service.countRunning() > tasks.length || tasks.some((isStopped) => isStopped());
   }
 
   /** Such a call may have begun during a rest. */
@@ -40,7 +58,10 @@ export class TaskRests implements Rests {
     }));
   }
 
-  close(): void {
+  leave(isStopped: () => boolean): void {
+    this.#tasks.delete(isStopped);
+    if (this.#tasks.size > 0) return;
+    OF_STORES.delete(this.#service);
     process.off('beforeExit', this.#stay);
   }
 }

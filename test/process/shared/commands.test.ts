@@ -166,6 +166,17 @@ test('a program loads and listens to nothing until it is asked, and then still e
   expect(readdirSync(`${cwd}/db`).filter((name) => name.startsWith('LOCK.'))).toEqual([]);
 });
 
+test('a follower of its changes does not keep a program from exiting', async () => {
+  const cwd = scratchFolder();
+  const program = await startProgram(cwd);
+  await program.ask(`db.admin.createTable({ name: 't', families: ['f'] }).then(() => null)`);
+  await program.ask(`db.table('t').put('a', { 'f:a': '1' }).then(String)`);
+  const follower = startCommand(cwd, 'changes --follow --data db');
+  await once(follower.child.stdout, 'data');
+  expect(await program.end()).toMatchObject({ status: 0, stderr: '' });
+  expect((await follower.ended).status).toBe(1);
+});
+
 /** Returns a copy of the build, which every user can read. */
 function copyPackage(cwd: string): string {
   chmodSync(cwd, 0o777);
@@ -174,6 +185,17 @@ function copyPackage(cwd: string): string {
   symlinkSync(`${ROOT}/node_modules`, `${cwd}/package/node_modules`);
   return `${cwd}/package`;
 }
+
+test('a job does not begin again beside a holder that fails it and stays', async () => {
+  const cwd = scratchFolder();
+  const root = copyPackage(cwd);
+  await startProgram(cwd, `openShared('db')`, {}, root);
+  rmSync(root, { recursive: true });
+  expect(await runCommand(cwd, 'backup create b --data db')).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/still holds the folder.* restart it/),
+  });
+});
 
 test('a program whose package was removed goes on, and the command says to restart it', async () => {
   const cwd = scratchFolder();

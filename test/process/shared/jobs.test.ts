@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
 import { open, openShared } from '../../../src/index.ts';
+import { isMarked, setMark } from '../../../src/io/index.ts';
 import { runCommand, startCommand, startProgram, whenHeldBy } from '../../support/beside.ts';
 import { PATIENT, kill, scratchFolder, serve } from '../../support/processes.ts';
 
@@ -25,6 +26,8 @@ async function stoppedStore(): Promise<string> {
 }
 
 const whenBegun = (cwd: string) => vi.waitUntil(() => existsSync(`${cwd}/out`), PATIENT);
+const whenLocked = (cwd: string) =>
+  vi.waitUntil(() => spawnSync('flock', ['-n', `${cwd}/db`, 'true']).status === 1, PATIENT);
 
 const JOBS = {
   backup: { line: 'backup create out', back: 'restore out copy' },
@@ -61,14 +64,12 @@ describe('a job gives way', () => {
   });
 
   test.runIf(process.platform === 'linux')(
-    'also a check, which leaves no name in the lock',
+    'also a check, which leaves the name of a killed program in the lock',
     async () => {
       const cwd = await stoppedStore();
+      await kill((await startProgram(cwd)).child);
       const job = startCommand(cwd, `check ${SLOW}`);
-      await vi.waitUntil(
-        () => spawnSync('flock', ['-n', `${cwd}/db`, 'true']).status === 1,
-        PATIENT,
-      );
+      await whenLocked(cwd);
       await using _ = await open(`${cwd}/db`);
       expect(job.child.exitCode).toBe(null);
       expect(await job.ended).toMatchObject(DONE);
@@ -123,7 +124,34 @@ test("a program stays while its own call waits for a command's backup", async ()
   expect([(await program.end()).status, await own]).toEqual([0, 'incremental']);
 });
 
+test('two jobs do not keep a program from exiting', async () => {
+  const cwd = await stoppedStore();
+  const program = await startProgram(cwd);
+  for (const out of ['out', 'other']) startCommand(cwd, `backup create ${out} ${ENDLESS}`);
+  await vi.waitUntil(() => existsSync(`${cwd}/out`) && existsSync(`${cwd}/other`), PATIENT);
+  expect(await program.end()).toMatchObject(DONE);
+});
+
+test('a program that has faked its clock keeps its mark fresh for a job', async () => {
+  const cwd = scratchFolder();
+  vi.useFakeTimers({ toFake: ['Date'], now: 0 });
+  try {
+    for (let i = 0; i < 2; i++) await setMark(cwd, 'program');
+  } finally {
+    vi.useRealTimers();
+  }
+  expect(await isMarked(cwd, 'program')).toBe(true);
+});
+
 describe.skipIf(process.platform === 'win32')('a job waits', () => {
+  test.runIf(process.platform === 'linux')('for a check, which has no name', async () => {
+    const cwd = await stoppedStore();
+    const check = startCommand(cwd, 'check --bandwidth 500K --data db');
+    await whenLocked(cwd);
+    expect(await runCommand(cwd, 'count t --data db --timeout 2000')).toMatchObject(DONE);
+    expect(await check.ended).toMatchObject(DONE);
+  });
+
   test('for another job, as long as that makes progress', async () => {
     const cwd = await stoppedStore();
     const first = startCommand(cwd, `backup create out --bandwidth 500K --data db`);

@@ -29,8 +29,8 @@ export class Followers {
     });
   };
 
-  /** Resolves after a `wake`, an abort or `timeoutMs`. It keeps the process alive until then. */
-  wait(timeoutMs: number, signal: AbortSignal): Promise<void> {
+  /** Resolves after a `wake`, an abort or `timeoutMs`. It can keep the process alive until then. */
+  wait(timeoutMs: number, signal: AbortSignal, keepsAlive: boolean = true): Promise<void> {
     if (signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const end = (): void => {
@@ -39,7 +39,7 @@ export class Followers {
         this.#waiting.delete(end);
         resolve();
       };
-      const timer = this.#timers.after(timeoutMs, end, true);
+      const timer = this.#timers.after(timeoutMs, end, keepsAlive);
       signal.addEventListener('abort', end);
       this.#waiting.add(end);
     });
