@@ -15,6 +15,7 @@ export {
 } from './backup_folders.ts';
 export type { ServerBackups } from './served.ts';
 export { grantBackups, inheritBackups } from './backup_start.ts';
+export { changesForCommand } from './command_feed.ts';
 export { copySnapshots } from './copy_snapshots.ts';
 export { Fixtures } from './fixtures.ts';
 export type { FixtureClock, StoreTime } from './fixtures.ts';

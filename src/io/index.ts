@@ -31,7 +31,7 @@ export { keepSocketFile } from './lock/socket_files.ts';
 export { chooseSocket, isAbstractName, socketPathsOf } from './lock/socket_names.ts';
 export { RUNTIME, warnOfFallback } from './runtime.ts';
 export { keepOwnerOfFile, keepStoreOwner, shareStoreOwner } from './real/owners.ts';
-export { describeOwnProcess } from './lock/process_identity.ts';
+export { describeOwnProcess, isAncestor } from './lock/process_identity.ts';
 export { RealFs } from './real/fs.ts';
 export { DISPLACED_NAME, isLockFileName } from './lock/record.ts';
 export { ViewFs, viewEnv } from './view_fs.ts';

@@ -6,6 +6,7 @@ import { ConnectionException } from '../../protocol/client/index.ts';
 import { FolderLockedException, RealFs, toError } from '../../io/index.ts';
 import {
   clearMark,
+  isAncestor,
   isMarked,
   readHolderRecord,
   readTerm,
@@ -138,10 +139,18 @@ export class Patience {
     this.#sinceMs = io.env.clock.monotonicMs();
   }
 
-  /** Returns the milliseconds that are left for the holder to respond. */
-  leftMs({ holderAddress }: FolderLockedException): number {
-    const usualMs = this.#isJob && holderAddress === null ? JOB_PATIENCE_MS : PROBE_TIMEOUT_MS;
-    return this.#sinceMs + (this.#timeoutMs ?? usualMs) - this.#io.env.clock.monotonicMs();
+  /** Returns the milliseconds that are left for the holder to respond. Each holder gets its own. */
+  leftMs({ holderAddress, holderPid }: FolderLockedException): number {
+    const nowMs = this.#io.env.clock.monotonicMs();
+    if (holderPid !== 0 && holderPid !== this.#holderPid) {
+      if (this.#isJob) this.#sinceMs = nowMs;
+      this.#holderPid = holderPid;
+    }
+    // A program that runs a job with `execSync` is blocked until the job gives up.
+    const isPatient = this.#isJob && holderAddress === null && !isAncestor(holderPid);
+    return (
+      this.#sinceMs + (this.#timeoutMs ?? (isPatient ? JOB_PATIENCE_MS : PROBE_TIMEOUT_MS)) - nowMs
+    );
   }
 
   /** Returns when it is worth trying the lock of another command again. Otherwise throws `locked`. */
@@ -149,10 +158,8 @@ export class Patience {
     const { path, holderPid, role } = locked;
     // A holder has no name while it comes or goes.
     if (!this.#isJob && holderPid !== 0) throw locked;
-    if (holderPid !== 0 && holderPid !== this.#holderPid) {
-      this.#holderPid = holderPid;
+    if (holderPid !== 0 && holderPid !== this.#holderPid)
       this.#io.progressStream?.write(`waiting for process ${holderPid}, which uses ${path}\n`);
-    }
     if (this.#isJob && this.#io.env.fs instanceof RealFs) {
       await setMark(path, 'command');
       if (await isMarked(path, 'progress')) this.#sinceMs = this.#io.env.clock.monotonicMs();

@@ -91,6 +91,16 @@ export function livenessOf(other: ProcessIdentity, own: ProcessIdentity): Livene
   return startTime === other.startTime ? 'alive' : 'dead';
 }
 
+/** Returns whether a process has started this one. Without /proc, only the parent is known. */
+export function isAncestor(pid: number): boolean {
+  for (let one = process.ppid; one > 0;) {
+    if (one === pid) return true;
+    const stat = textOrEmpty(() => readFileSync(`/proc/${one}/stat`, 'utf8'));
+    one = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[1]);
+  }
+  return false;
+}
+
 /** Returns this process and its user in words, as `process 12 of user shop`. */
 export function describeOwnProcess(): string {
   let user: string;

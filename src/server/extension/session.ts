@@ -7,7 +7,7 @@ import type { Timers } from '../../io/index.ts';
 import { ConnectionException } from '../../protocol/client/index.ts';
 import { Caller } from '../../core/engine/index.ts';
 import type { EmbeddedScanner } from '../../core/engine/index.ts';
-import { changesOf } from '../../core/feed/index.ts';
+import { changesForCommand } from '../../embedded/index.ts';
 import type { Change, ChangesOptions } from '../../core/feed/index.ts';
 import {
   DoNotRetryIOException,
@@ -270,9 +270,7 @@ export class ClientSession {
   feedOpen(options: ChangesOptions): string {
     const { connection, checkCall } = this.#deps;
     const own = { ...options, signal: this.#ended };
-    if (checkCall === undefined) return this.#keepFeed(connection.changes(own));
-    // A command does not keep its program from exiting.
-    return this.#keepFeed(changesOf(connection.engine, own, undefined, false));
+    return this.#keepFeed(checkCall ? changesForCommand(connection, own) : connection.changes(own));
   }
 
   /** Opens a feed of `WatchSource#touchedRows`, whose pages have one batch each. */

@@ -6,6 +6,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { open, openShared } from '../../../src/index.ts';
 import { isMarked, setMark } from '../../../src/io/index.ts';
 import { runCommand, startCommand, startProgram, whenHeldBy } from '../../support/beside.ts';
+import { ROOT } from '../../support/pages.ts';
 import { PATIENT, kill, scratchFolder, serve } from '../../support/processes.ts';
 
 const ROWS = 300;
@@ -158,6 +159,15 @@ describe.skipIf(process.platform === 'win32')('a job waits', () => {
     await whenBegun(cwd);
     expect(await runCommand(cwd, 'export t exported --data db --timeout 3000')).toMatchObject(DONE);
     expect(await first.ended).toMatchObject(DONE);
+  });
+
+  test('only briefly for a program that is blocked by it', async () => {
+    const cwd = await stoppedStore();
+    const program = await startProgram(cwd);
+    const words = JSON.stringify([`${ROOT}/dist/cli/main.cjs`, 'count', 't', '--data', 'db']);
+    const running = `require('child_process').spawnSync(process.execPath, ${words})`;
+    // A job's usual patience exceeds the time limit of this test.
+    expect(await program.ask(`String(${running}.stderr)`)).toContain('does not respond');
   });
 
   test('but not for one that has stalled, and other commands do not wait', async () => {
