@@ -25,6 +25,8 @@ export const PROGRAM_PARTS = {
   bench: under('dist/cli/bench'),
   cluster: under('dist/protocol/client/cluster'),
   rest: under('dist/protocol/gateway/rest', 'dist/server/gateway/rest'),
+  regex: under('dist/base/filter/regex'),
+  openapi: under('dist/server/http/openapi'),
   schedule: under('dist/tools/backup/schedule/(?!settings)\\w+'),
   // A server's health check asks whether replication is stalled.
   tools: under(
