@@ -15,8 +15,8 @@ import { realEnv } from '../../io/index.ts';
 import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
-import { parseAsOf, parseColumn, parseCount, parseVersions } from '../options/arguments.ts';
-import { readBounds } from '../targets/export_bounds.ts';
+import { parseAsOf, parseCount, parseVersions } from '../options/arguments.ts';
+import { readBounds, readColumns } from '../targets/export_bounds.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
@@ -147,7 +147,7 @@ export function addExportCommands(program: Command, context: CliContext): void {
     )
     .option('--raw', 'include delete markers and hidden cells')
     .option('--skip-damaged', 'leave out, and list, the rows that damaged files make unreadable')
-    .option('--columns <COLUMN,...>', 'families or columns, fam or fam:qual')
+    .option('--columns <COLUMN,...>', 'families, columns or fields: fam, fam:qual or field')
     .option('--prefix <BYTES>', 'rows that begin with these bytes, or with these parts of a key')
     .option('--start <ROW>', 'first row')
     .option('--stop <ROW>', 'row to stop before')
@@ -181,7 +181,8 @@ async function runExport(
       const mayBeTable = tables !== null && !tables.includes(out) && !/[/\\]/.test(out);
       isOutTable = mayBeTable && (await describe(target, out).catch(() => null)) !== null;
       const bounds = await readBounds(context, target, tables, flags);
-      return { task: 'export', tables, out, options: { ...options, ...bounds } };
+      const columns = await readColumns(context, target, tables, flags.columns);
+      return { task: 'export', tables, out, options: { ...options, ...bounds, ...columns } };
     };
     return runOrAsk(context, flags, taskOn, 'exporting');
   });
@@ -222,7 +223,6 @@ function exportOptions(flags: ExportFlags): ExportOptions {
     ...(since === undefined ? {} : { since }),
     ...(startTime === undefined ? {} : { startTime }),
     ...(endTime === undefined ? {} : { endTime }),
-    ...(flags.columns === undefined ? {} : { columns: flags.columns.split(',').map(parseColumn) }),
     ...(filter === undefined ? {} : { filter: fromStringBinary(filter) }),
     ...(asOf === undefined ? {} : { asOf }),
     ...(compress === undefined ? {} : { compress }),

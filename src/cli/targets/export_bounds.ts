@@ -1,6 +1,8 @@
-/** Reads the --prefix, --start and --stop of an export as `scan` does, by the key of each table. */
+/** Reads the --prefix, --start, --stop and --columns of an export as `scan` does, by each table's types. */
 import { compareBytes, fromStringBinary } from '../../base/cell/index.ts';
 import { SYSTEM_NAMESPACE, parseTableName } from '../../base/model/index.ts';
+import type { Column } from '../../base/model/index.ts';
+import { parseColumn } from '../options/arguments.ts';
 import { UsageError, type CliContext } from '../runtime/context.ts';
 import { TableTypes } from './table_types.ts';
 import type { Target } from './target.ts';
@@ -35,6 +37,32 @@ export async function readBounds(
   }
   for (const role of roles) bounds[role] ??= fromStringBinary(flags[role]!);
   return bounds;
+}
+
+/**
+ * Returns the columns for these tables (null: all). Throws UsageError if a field's name is ambiguous,
+ * or is not the same column in every table.
+ */
+export async function readColumns(
+  context: CliContext,
+  target: Target,
+  tables: readonly string[] | null,
+  text: string | undefined,
+): Promise<{ columns?: Column[] }> {
+  if (text === undefined) return {};
+  const words = text.split(',');
+  const names = tables ?? (await listTables(target));
+  let columns: string[] | undefined;
+  for (const table of names) {
+    const own = words.map((await TableTypes.read(context, target, table)).column);
+    const first = (columns ??= own);
+    const word = words.find((_, i) => own[i] !== first[i]);
+    if (word === undefined) continue;
+    throw new UsageError(
+      `--columns ${word} means another column in table ${table} than in ${names[0]}: export them separately`,
+    );
+  }
+  return { columns: (columns ?? words).map(parseColumn) };
 }
 
 async function listTables(target: Target): Promise<string[]> {

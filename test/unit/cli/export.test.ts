@@ -53,6 +53,12 @@ test('a bound is read as a typed key', async () => {
   });
 });
 
+test('--columns takes the name of a field', async () => {
+  const run = await shop();
+  expect((await run('export orders out --columns item')).stdout).toContain('3 row(s), 3 cell(s)');
+  expect((await run('export --all all --columns item')).stderr).toContain('export them separately');
+});
+
 test('a table in the place of OUT causes a warning', async () => {
   const run = await shop();
   expect((await run('export orders notes')).stderr).toMatch(/^warning: table notes was not exp/);
