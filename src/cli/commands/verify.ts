@@ -2,12 +2,15 @@
 import type { Command } from 'commander';
 import { holdsBackups, verifyBackups } from '../../tools/backup/index.ts';
 import { readExportManifest, verifyExport } from '../../tools/transfer/index.ts';
+import type { ExportReport } from '../../tools/transfer/index.ts';
 import type { VerifyOptions, VerifyReport } from '../../tools/backup/index.ts';
 import type { Env } from '../../io/index.ts';
 import { EXIT_FAILED } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { escapeControls, type Printer } from '../runtime/output.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
+
+type Report = VerifyReport & Pick<ExportReport, 'chain' | 'omissions'>;
 
 interface VerifyFlags extends GlobalOptions {
   readonly quick?: boolean;
@@ -36,12 +39,13 @@ export function addVerifyCommand(program: Command, context: CliContext): void {
 }
 
 /** Nothing keeps a backup out of an export's folder, so a folder may hold both. */
-async function verifyFolder(env: Env, dir: string, options: VerifyOptions): Promise<VerifyReport> {
+async function verifyFolder(env: Env, dir: string, options: VerifyOptions): Promise<Report> {
   if (!(await holdsBackups(env, dir))) return verifyExport(env, dir, options);
   const backups = await verifyBackups(env, dir, null, options);
   if ((await readExportManifest(env, dir)) === null) return backups;
   const exported = await verifyExport(env, dir, options);
   return {
+    ...exported,
     files: backups.files + exported.files,
     bytes: backups.bytes + exported.bytes,
     cells: backups.cells + exported.cells,
@@ -50,16 +54,21 @@ async function verifyFolder(env: Env, dir: string, options: VerifyOptions): Prom
 }
 
 /** The findings: each fault, then the sum. */
-export function printFaults(report: VerifyReport, dir: string, printer: Printer): void {
-  const { files, bytes, cells, faults } = report;
+export function printFaults(report: Report, dir: string, printer: Printer): void {
+  const { files, bytes, cells, faults, chain, omissions = 0 } = report;
   if (printer.json) {
-    printer.either({ dir, files, bytes, cells, faults, ok: faults.length === 0 }, '');
+    printer.either(
+      { dir, ...(chain && { chain }), files, bytes, cells, faults, ok: faults.length === 0 },
+      '',
+    );
     return;
   }
   for (const { path, what } of faults) printer.line(escapeControls(`${path}: ${what}`));
+  const name = chain === undefined ? dir : `chain ${chain} of ${dir}`;
+  const state = omissions === 0 ? 'is intact' : 'has no damage, but something was not exported';
   printer.line(
-    faults.length === 0
-      ? `${dir} is intact: ${files} file(s), ${bytes} bytes, ${cells} cell(s)`
-      : `${dir} is damaged: ${faults.length} of ${files} file(s)`,
+    faults.length === omissions
+      ? `${name} ${state}: ${files} file(s), ${bytes} bytes, ${cells} cell(s)`
+      : `${name} is damaged: ${faults.length - omissions} of ${files} file(s)`,
   );
 }

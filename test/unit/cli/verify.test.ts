@@ -1,4 +1,4 @@
-/** `cellar verify` of a folder that holds an export and backups. */
+/** `cellar verify` of a series of exports, and of a folder that holds an export and backups. */
 import { expect, test } from 'vitest';
 import { readExportManifest } from '../../../src/tools/transfer/index.ts';
 import { openEngine } from '../../../src/core/engine/index.ts';
@@ -19,4 +19,19 @@ test('a backup in the folder of an export does not hide damage to the export', a
   const ran = await cli.run(words('verify out'));
   expect(ran.status).toBe(1);
   expect(ran.stdout).toContain(path);
+});
+
+test('a series is named by its chain, and fails while an older chain is still needed', async () => {
+  const cli = new CliHarness(openEngine);
+  const run = (line: string) => cli.run(words(line));
+  const night = 'export --all out --incremental-or-full';
+  for (const line of ['create t f', 'create u f', night]) await run(line);
+  const ended = (status: number, text: RegExp) => ({ status, stdout: expect.stringMatching(text) });
+  expect(await run('verify out')).toMatchObject(ended(0, /^chain 0001 of out is intact/));
+  await cli.env.fs.ensureFolder('out/0002-000001-20270103T020000Z');
+  expect(await run('verify out')).toMatchObject(ended(1, /0002-.*was killed.*chain 0001 of/s));
+  for (const line of ['disable t', 'truncate u', night]) await run(line);
+  expect(await run('verify out')).toMatchObject(ended(1, /t is disabled.*chain 0002 of/s));
+  const full = (await cli.env.fs.list('out')).find((name) => name.startsWith('0002'))!;
+  expect(await run(`verify out/${full}`)).toMatchObject(ended(1, /t is disabled/));
 });

@@ -35,9 +35,11 @@ export interface ChainExport extends SeriesEntry {
   readonly manifest: ExportManifest;
 }
 
+export const chainName = (chain: number): string => `${chain}`.padStart(4, '0');
+
 export function entryName(chain: number, number: number, ms: number): string {
   const time = new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '');
-  return `${`${chain}`.padStart(4, '0')}-${`${number}`.padStart(6, '0')}-${time}`;
+  return `${chainName(chain)}-${`${number}`.padStart(6, '0')}-${time}`;
 }
 
 /** Returns whether a folder with these entries is a series, and not an export itself. */

@@ -3,38 +3,65 @@ import type { Env } from '../../../io/index.ts';
 import { StoreException } from '../../../io/index.ts';
 import { entryFault, requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
-import { readExportManifest } from './export_manifest.ts';
+import { disabledWarning, readExportManifest } from './export_manifest.ts';
 import type { ExportManifest } from './export_manifest.ts';
-import { readNewestChain, readSeries } from './export_series.ts';
+import { chainName, readNewestChain, readSeries } from './export_series.ts';
 import { readCells } from './import_source.ts';
 import { Work } from '../../work/index.ts';
 import type { Fault, VerifyOptions, VerifyReport } from '../../backup/common/verification.ts';
 
+export interface ExportReport extends VerifyReport {
+  /** Of a chain, the last one. */
+  readonly manifest: ExportManifest;
+  /** The number of the chain, as its folders begin, if a series was verified. */
+  readonly chain?: string;
+  /** How many of the faults are no damage, but name something that was not exported. */
+  readonly omissions?: number;
+}
+
 /**
- * Verifies an export, or the newest chain of a series, whose last manifest it then returns. Throws
+ * Verifies an export, or the newest chain of a series. A disabled table and an unfinished newer
+ * chain are faults too, because older exports are deleted on this result. Throws
  * CorruptionException for a damaged manifest and ExportFormatException where there is none.
  */
 export async function verifyExport(
   env: Env,
   dir: string,
   options: VerifyOptions = {},
-): Promise<VerifyReport & { readonly manifest: ExportManifest }> {
-  const work = new Work(env, options);
+): Promise<ExportReport> {
   await requireFolder(env, dir);
   const series = await readSeries(env, dir);
-  if (series !== null) {
-    const reports = [];
-    for (const one of await readNewestChain(env, series)) {
-      reports.push(await verifyExport(env, one.dir, options));
-    }
-    return reports.reduce((sum, { manifest, files, bytes, cells, faults }) => ({
-      manifest,
-      files: sum.files + files,
-      bytes: sum.bytes + bytes,
-      cells: sum.cells + cells,
-      faults: [...sum.faults, ...faults],
-    }));
+  const chain = series === null ? [] : await readNewestChain(env, series);
+  const reports: ExportReport[] = [];
+  for (const one of series === null ? [{ dir }] : chain) {
+    reports.push(await verifyFiles(env, one.dir, options));
   }
+  const report = reports.reduce((sum, { manifest, files, bytes, cells, faults }) => ({
+    manifest,
+    files: sum.files + files,
+    bytes: sum.bytes + bytes,
+    cells: sum.cells + cells,
+    faults: [...sum.faults, ...faults],
+  }));
+  const last = chain.at(-1);
+  const { disabled = [] } = report.manifest;
+  const omitted = disabled.map((name) => ({ path: last?.dir ?? dir, what: disabledWarning(name) }));
+  if (series?.unfinished?.number === 1) {
+    const what = 'this export is running or was killed, so keep the chain before it';
+    omitted.push({ path: series.unfinished.dir, what });
+  }
+  return {
+    ...report,
+    ...(last && { chain: chainName(last.chain) }),
+    ...(omitted.length > 0 && {
+      faults: [...report.faults, ...omitted],
+      omissions: omitted.length,
+    }),
+  };
+}
+
+async function verifyFiles(env: Env, dir: string, options: VerifyOptions): Promise<ExportReport> {
+  const work = new Work(env, options);
   const manifest = await readExportManifest(env, dir);
   if (manifest === null) {
     throw new ExportFormatException(`${dir} holds no export, or one that was not finished`);
