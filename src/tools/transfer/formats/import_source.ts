@@ -7,7 +7,7 @@ import type { RowRange } from '../../../storage/hfile/index.ts';
 import type { ForeignFile } from '../../../storage/rootdir/index.ts';
 import { CorruptionException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
-import { describeUnfinishedExport } from '../../../storage/manifest/index.ts';
+import { describeUnfinishedExport, resolvePlace } from '../../../storage/manifest/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
 import { requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
@@ -45,7 +45,7 @@ export interface ImportSource {
   readonly manifest: ExportManifest | null;
   readonly tables: readonly SourceTable[];
   /** Set for an export that was found in a series. `skipped` is its unfinished last export. */
-  readonly series?: { readonly skipped: string | null };
+  readonly series?: { readonly place: string; readonly skipped: string | null };
 }
 
 /** As `openSource`, but returns the exports of the newest chain if the folder is a series. */
@@ -53,7 +53,7 @@ export async function openSources(env: Env, dir: string): Promise<ImportSource[]
   await requireFolder(env, dir);
   const found = await readSeries(env, dir);
   if (found === null) return [await openSource(env, dir)];
-  const series = { skipped: found.unfinished?.dir ?? null };
+  const series = { place: await resolvePlace(env.fs, dir), skipped: found.unfinished?.dir ?? null };
   const chain = await readNewestChain(env, found);
   return chain.map((one) => ({ ...sourceOf(one.dir, one.manifest), series }));
 }

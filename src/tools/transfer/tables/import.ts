@@ -21,6 +21,7 @@ import { CorruptionException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import {
   DoNotRetryIOException,
+  DuplicateValueException,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
   TableNotEnabledException,
@@ -29,6 +30,7 @@ import {
   parseTable,
   readIndexes,
   isOnHBase,
+  withRemedy,
 } from '../../../base/model/index.ts';
 import type {
   Connection,
@@ -41,7 +43,7 @@ import { PackedCell } from '../../../storage/region/index.ts';
 import { SKIP_WAL } from '../../../base/mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { DeferredRows } from './deferred_rows.ts';
-import { beginChain, type ChainImport } from './import_chain.ts';
+import { describeDropped, readChainImport, type ChainImport } from './import_chain.ts';
 import { advancePosition } from './import_position.ts';
 import { chooseTables, createTable, describeGaps, isSameImport } from './import_targets.ts';
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
@@ -119,6 +121,65 @@ export async function importTables(
   const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) for (const source of sources) await checkFiles(work, source);
   const context: ImportContext = { store, work, options, deferred: new Map(), written: new Map() };
+  const plan = { chosen, missing, warnings };
+  const results = await writeTables(context, plan).catch(async (error: unknown) => {
+    throw await explainRefusal(context, plan, error).catch(() => error);
+  });
+  if (!(store instanceof EmbeddedConnection) || options.tables !== undefined) return results;
+  for (const [table, warning] of describeDropped(store.engine, sources)) {
+    if (results.some((one) => one.table === table)) continue;
+    results.push({ table, ...NOTHING, warnings: [warning] });
+  }
+  return results;
+}
+
+interface ImportPlan {
+  readonly chosen: readonly Chosen[];
+  /** The tables to create. */
+  readonly missing: ReadonlyMap<string, TableSchema>;
+  /** Has every source, in order, with the warnings of its check. */
+  readonly warnings: ReadonlyMap<ImportSource, readonly string[]>;
+}
+
+/** Returns null unless the exports are of a series, and the store can remember their import. */
+function chainImportOf(
+  { store, options }: ImportContext,
+  chain: readonly Chosen[],
+): ChainImport | null {
+  const { source, table } = chain[0]!;
+  if (source.series === undefined || !(store instanceof EmbeddedConnection)) return null;
+  return readChainImport(store.engine, chain, choiceOf(table, options));
+}
+
+/** Returns the error of a duplicate or a missing family with the import's warnings; any other as it is. */
+async function explainRefusal(
+  context: ImportContext,
+  { chosen, missing, warnings }: ImportPlan,
+  cause: unknown,
+): Promise<unknown> {
+  const isDuplicate = cause instanceof DuplicateValueException;
+  if (!isDuplicate && !(cause instanceof NoSuchColumnFamilyException)) return cause;
+  const texts = new Set<string>();
+  for (const one of chosen) {
+    const chain = chosen.filter((other) => isSameImport(one, other));
+    if (one !== chain[0]) continue;
+    const isCreated = missing.has(one.target);
+    const mixed = isCreated ? null : chainImportOf(context, chain)?.warning;
+    if (mixed) texts.add(mixed);
+    for (const text of await describeChain(context, chain, warnings, isCreated)) texts.add(text);
+  }
+  if (texts.size === 0) return cause;
+  const remedy = `First see to these warnings, which may name the cause: ${[...texts].join('. ')}`;
+  if (isDuplicate) return withRemedy(cause, remedy);
+  return new NoSuchColumnFamilyException(`${cause.message}. ${remedy}`, { cause });
+}
+
+/** Writes the chosen tables, builds their indexes, and returns the result of each. */
+async function writeTables(
+  context: ImportContext,
+  { chosen, missing, warnings }: ImportPlan,
+): Promise<ImportedTable[]> {
+  const { store, work, options } = context;
   await prepareTargets(context, chosen, missing);
   // The tables of several exports are reported once, with the sums of their counts.
   const entryOf = (one: Chosen): Chosen => chosen.find((other) => isSameImport(one, other))!;
@@ -127,14 +188,15 @@ export async function importTables(
   const done = new Map(entries.map((one) => [one, NOTHING]));
   const chains = new Map<Chosen, ChainImport>();
   for (const entry of entries) {
-    if (entry.source.series === undefined || !(store instanceof EmbeddedConnection)) continue;
-    const chain = await beginChain(store.engine, chainOf(entry), choiceOf(entry.table, options));
+    const chain = chainImportOf(context, chainOf(entry));
+    if (chain === null) continue;
+    await chain.begin();
     chains.set(entry, chain);
     const resumed = chain.imported.reduce((sum, one) => sum + exportedOf(one)!.cells, 0);
     done.set(entry, { ...NOTHING, resumed });
   }
   const imported = new Set([...chains.values()].flatMap((chain) => chain.imported));
-  for (const source of sources) {
+  for (const source of warnings.keys()) {
     const own = chosen.filter((one) => one.source === source && !imported.has(one));
     await writeSource(context, own, (one, counts) =>
       done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),

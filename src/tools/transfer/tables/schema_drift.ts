@@ -1,4 +1,4 @@
-/** Compares the schema of an incremental export with the table that it is imported into. */
+/** Compares the schema of an incremental export, or of one in a series, with the table that it is imported into. */
 import { isDeepStrictEqual } from 'node:util';
 import { familySettings, isOnHBase, readIndexes } from '../../../base/model/index.ts';
 import { readSavedTypes, withCurrentTypes } from '../../../base/model/index.ts';
@@ -24,14 +24,15 @@ function aspectsOf(schema: TableSchema): Map<string, unknown> {
   return aspects;
 }
 
-/** Returns a warning if the export is incremental and its schema differs from the target's, or null. */
+/** Returns a warning if the schema of such an export differs from the target's, or null. */
 export async function describeSchemaDrift(
   store: PortableConnection,
   one: Chosen,
   { renameFamilies = {} }: TargetOptions,
 ): Promise<string | null> {
   const exported = exportedOf(one);
-  if (exported?.isIncremental !== true) return null;
+  if (exported === undefined) return null;
+  if (exported.isIncremental !== true && one.source.series === undefined) return null;
   const renamed = new Map(Object.entries(renameFamilies));
   const schema = withoutFaults(exported.schema);
   const families = schema.families.map((f) => ({ ...f, name: renamed.get(f.name) ?? f.name }));
