@@ -10,7 +10,7 @@ import type {
 } from '../../../storage/manifest/index.ts';
 import { TableNotFoundException } from '../../../base/model/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
-import { putPurgedTso, raisePurgedTso } from '../state/delete_markers.ts';
+import { outlastsTtl, putPurgedTso, raisePurgedTso } from '../state/delete_markers.ts';
 import { buildTableRemovals } from '../state/past_tables.ts';
 import type { PastTables } from '../state/past_tables.ts';
 import { takeTableIds } from '../state/table_ids.ts';
@@ -101,7 +101,9 @@ export function buildAlterEdits(
   const dropped = Object.entries(before).filter(([name]) => !Object.hasOwn(familyIds, name));
   const dropsCells = dropped.some(([name]) => !table.holdsEntries(name));
   return [
-    ...(dropsCells ? [raisePurgedTso(manifest, table, tso)] : []),
+    ...(dropsCells || outlastsTtl(table.schema, schema)
+      ? [raisePurgedTso(manifest, table, tso)]
+      : []),
     put('table', { ...record, schemas: [...record.schemas, { tso, schema, familyIds }] }),
     ...dropped.flatMap(([, id]) => [
       put('droppedId', { kind: 'family', id, tso }),

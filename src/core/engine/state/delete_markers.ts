@@ -5,13 +5,19 @@
  *     setting                  value
  *     markers.exported/<id>    the time of the table's last export, in milliseconds
  *     markers.purged/<id>      a TSO in decimal digits: later deletes still have their markers
+ *     markers.receipt/<ms>     empty: the store took an export then. A copy that was made earlier
+ *                              has the store's id, but not this receipt
  */
-import { put, remove } from '../../../storage/manifest/index.ts';
+import { TTL_FOREVER, familySettings, recordFamiliesOf } from '../../../base/model/index.ts';
+import type { TableSchema } from '../../../base/model/index.ts';
+import { put, remove, settingsUnder } from '../../../storage/manifest/index.ts';
 import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
 import type { TableState } from './table_state.ts';
 
 const EXPORTED = 'markers.exported/';
 const PURGED = 'markers.purged/';
+const RECEIPT = 'markers.receipt/';
+const RECEIPTS_KEPT = 256;
 
 /** A week, and a day for a weekly export that starts late. */
 export const EXPORTED_MARKERS_KEPT_MS: number = 8 * 24 * 3_600_000;
@@ -22,6 +28,29 @@ export interface DeleteHistory {
   readonly createdTso: bigint;
   /** Every delete after this TSO has its marker. */
   readonly purgedTso: bigint;
+  /** The receipt of this export, if the store has saved it. */
+  readonly receipt?: number | undefined;
+  /** The receipts of the store's latest exports. Releases up to 0.7.0 give none. */
+  readonly receipts?: readonly number[] | undefined;
+}
+
+/** Returns whether the store did not take the export with this receipt; false if it cannot know. */
+export function lacksReceipt({ receipts }: DeleteHistory, receipt: number | undefined): boolean {
+  if (receipts === undefined || receipt === undefined || receipts.includes(receipt)) return false;
+  return receipts.filter((other) => other > receipt).length < RECEIPTS_KEPT;
+}
+
+/**
+ * Returns whether cells that expired under `before` may be live under `after`. They left no marker,
+ * so a copy that gets them from an earlier export would show them again.
+ */
+export function outlastsTtl(before: TableSchema, after: TableSchema): boolean {
+  return recordFamiliesOf(before).some((family) => {
+    const next = after.families.find(({ name }) => name === family.name);
+    const [old, now] = [familySettings(family), familySettings(next ?? family)];
+    const keepsMore = old.ttlSeconds < TTL_FOREVER && now.minVersions > old.minVersions;
+    return now.ttlSeconds > old.ttlSeconds || keepsMore;
+  });
 }
 
 /** Returns whether the table was exported so recently that it keeps its markers. */
@@ -37,17 +66,28 @@ export async function recordExport(
   nowMs: number,
 ): Promise<(DeleteHistory | null)[]> {
   const { storeId } = manifest.store;
+  const receipts = Array.from(settingsUnder(manifest, RECEIPT).keys(), Number).sort(
+    (a, b) => a - b,
+  );
   const histories = tables.map((table) =>
     table
       ? { storeId, createdTso: table.createdTso, purgedTso: findPurgedTso(manifest, table) }
       : null,
   );
-  const edits = tables.flatMap((table) =>
+  const edits: Edit[] = tables.flatMap((table) =>
     table ? [put('setting', { name: EXPORTED + table.id, value: `${nowMs}` })] : [],
   );
+  if (edits.length === 0) return histories;
+  edits.push(
+    ...receipts.slice(0, -RECEIPTS_KEPT).map((old) => remove('setting', RECEIPT + old)),
+    put('setting', { name: RECEIPT + nowMs, value: '' }),
+  );
   // An export may be what saves the data of a full disk. The next one warns if markers are lost.
-  if (edits.length > 0) await manifest.commit(edits).catch(() => undefined);
-  return histories;
+  const receipt = await manifest.commit(edits).then(
+    () => nowMs,
+    () => undefined,
+  );
+  return histories.map((history) => history && { ...history, receipt, receipts });
 }
 
 function findPurgedTso(manifest: Manifest, table: TableState): bigint {

@@ -5,6 +5,7 @@
  *                    3 if CSV has an escaped family name (text_cells.ts)
  *     id             16 hex digits
  *     storeId        of the source, if it tells
+ *     receipt        by which the source knows that it took this export (delete_markers.ts)
  *     tso, time      the moment that was exported
  *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
  *     options        what was asked for; the range is startTime, sinceTso, endTime (export_chain.ts)
@@ -15,7 +16,7 @@
  *     warnings       what the export lacks
  *
  * Releases up to 0.6.0 ignore storeId, sinceTso, isIncremental, isNew and warnings, and 0.7.0 also
- * ignores disabled.
+ * ignores disabled and receipt.
  */
 import type { Env } from '../../../io/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
@@ -64,6 +65,8 @@ export interface ExportManifest {
   readonly id: string;
   /** The id of the exported store. Apache HBase and servers up to 0.6.0 give none. */
   readonly storeId?: string;
+  /** A number that the store has saved, to tell its own exports from those of a copy of its folder. */
+  readonly receipt?: number;
   readonly createdMs: number;
   readonly tso: string;
   readonly time: string;

@@ -361,6 +361,7 @@ async function exportAll(
   const exported = tables.map((table) => tableOf(table, parts));
   const paths = exported.flatMap(({ files }) => files.map(({ path }) => `${out}/${path}`));
   await syncFolders(env, paths.map(parentOf), out);
+  const receipt = run.scans.find((scan) => scan.receipt !== undefined)?.receipt;
   const deletes = exported.reduce((sum, table) => sum + table.deletes, 0);
   const warnings = run.scans
     .flatMap(({ lost, warningIfEmpty }, i) => [
@@ -372,6 +373,7 @@ async function exportAll(
   return writeExportManifest(env, out, {
     id,
     ...(storeId !== undefined && { storeId }),
+    ...(receipt !== undefined && { receipt }),
     createdMs: env.clock.nowMs(),
     tso: String(moment.tso),
     time: new Date(moment.ms).toISOString(),

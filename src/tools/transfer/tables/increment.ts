@@ -5,6 +5,7 @@ import { IllegalArgumentException } from '../../../base/model/index.ts';
 import type { Connection, ScanOptions, TableSchema } from '../../../base/model/index.ts';
 import type { ExportScanOptions } from '../../../base/model/read_spec.ts';
 import { EmbeddedConnection } from '../../../core/engine/index.ts';
+import { lacksReceipt, outlastsTtl } from '../../../core/engine/state/delete_markers.ts';
 import type { DeleteHistory } from '../../../core/engine/state/delete_markers.ts';
 import type { RemoteConnection } from '../../../protocol/client/index.ts';
 import { physicalMsOf, tsoFrom } from '../../../storage/tso/index.ts';
@@ -34,6 +35,7 @@ export interface TableScan {
   /** The earlier export lacks the table. */
   readonly isNew: boolean;
   readonly storeId: string | undefined;
+  readonly receipt: number | undefined;
   readonly lost: LostDeletes | null;
   /** Applies if the scan finds no cell. */
   readonly warningIfEmpty: string | null;
@@ -60,7 +62,8 @@ export async function planScans(
         : null;
     const isNew = earlier?.tables.every(({ name }) => name !== table.name) === true;
     const source = { isHBase: isOnHBase(store), table, history, earlier, isNew };
-    return { ...planScan(source, scan), isNew, storeId: history?.storeId, warningIfEmpty };
+    const { storeId, receipt } = history ?? {};
+    return { ...planScan(source, scan), isNew, storeId, receipt, warningIfEmpty };
   });
 }
 
@@ -89,7 +92,7 @@ interface Source {
 function planScan(
   source: Source,
   scan: RangedScan,
-): Omit<TableScan, 'isNew' | 'storeId' | 'warningIfEmpty'> {
+): Omit<TableScan, 'isNew' | 'storeId' | 'receipt' | 'warningIfEmpty'> {
   const { isHBase, table, history, earlier, isNew } = source;
   const { min, max } = scan.timeRange ?? { min: 0n, max: LATEST };
   const unbounded = { ...scan, timeRange: { min: 0n, max } };
@@ -127,6 +130,14 @@ function describeLostDeletes(
   fromTso: bigint,
 ): LostDeletes | null {
   const lacks = `table ${table.name} may lack deletes`;
+  const before = earlier?.tables.find(({ name }) => name === table.name)?.schema;
+  // The store's own record lacks the alters of Apache HBase, and of releases up to 0.7.0.
+  if (before !== undefined && outlastsTtl(before, table)) {
+    return {
+      text: `${lacks}, because what expired before its TTL was raised left no marker`,
+      remedy: REMEDY,
+    };
+  }
   if (history === null) {
     const isKept = table.families.every((one) => familySettings(one).keepDeletedCells === 'TRUE');
     if (isKept) return null;
@@ -142,13 +153,19 @@ function describeLostDeletes(
       remedy: REMEDY,
     };
   }
+  if (lacksReceipt(history, earlier?.receipt)) {
+    return {
+      text: `${lacks} and rows, because this store did not take the earlier export (it was repaired or put back from a copy, or a copy of it runs elsewhere)`,
+      remedy: REMEDY,
+    };
+  }
   const tso =
     earlier !== null && history.createdTso > history.purgedTso
       ? history.createdTso
       : history.purgedTso;
   if (tso < fromTso) return null;
   return {
-    text: `${lacks} up to ${timeText(physicalMsOf(tso))}, because a compaction, a truncation or a drop left no marker of them`,
+    text: `${lacks} up to ${timeText(physicalMsOf(tso))}, because a compaction, a truncation, a drop or a change of TTL left no marker of them`,
     remedy: REMEDY,
   };
 }

@@ -4,6 +4,7 @@
  */
 import { EmbeddedConnection, openRegionServer, SILENT } from '../../../core/engine/index.ts';
 import type { Logger, OpenOptions, RegionServer } from '../../../core/engine/index.ts';
+import type { DeleteHistory } from '../../../core/engine/state/delete_markers.ts';
 import {
   CorruptionException,
   FileNotFoundException,
@@ -54,6 +55,12 @@ export class ReadOnlyConnection extends EmbeddedConnection {
     super(engine);
     this.moment = moment;
     this.#release = release;
+  }
+
+  /** @internal A view saves nothing, so its store would not know the receipt. A backup has none. */
+  override async recordExport(names: readonly string[]): Promise<(DeleteHistory | null)[]> {
+    const unknown = { receipt: undefined, ...(this.moment !== null && { receipts: undefined }) };
+    return (await super.recordExport(names)).map((one) => one && { ...one, ...unknown });
   }
 
   /** Closes the view, after which its backups may be pruned or merged. */

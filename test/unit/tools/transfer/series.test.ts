@@ -1,11 +1,13 @@
 /** A folder of incremental-or-full exports gives its source back, whatever happens between two nights. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import type { EmbeddedConnection } from '../../../../src/core/engine/index.ts';
 import { codecs, declareTable, open } from '../../../../src/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { requestExport } from '../../../../src/base/model/export_request.ts';
 import { exportTables, importTables, verifyExport } from '../../../../src/tools/transfer/index.ts';
+import { openReadOnly } from '../../../../src/tools/transfer/index.ts';
 import type { ExportOptions } from '../../../../src/tools/transfer/index.ts';
 import { SMALL, contentOf } from '../../../support/transactions.ts';
 
@@ -86,7 +88,80 @@ async function drop({ admin }: StoreConnection, table: string) {
   await admin.dropTable(table);
 }
 
+async function copyFolder(env: SimEnv, from: string, to: string) {
+  await env.fs.ensureFolder(to);
+  for (const name of await env.fs.list(from)) {
+    if ((await env.fs.stat(`${from}/${name}`))!.isDirectory) {
+      await copyFolder(env, `${from}/${name}`, `${to}/${name}`);
+      continue;
+    }
+    const handle = await env.fs.open(`${to}/${name}`, 'write');
+    await handle.write(await env.fs.readFile(`${from}/${name}`), 0);
+    await handle.close();
+  }
+}
+
+describe('a store knows its own exports', () => {
+  test('from those that were taken after its folder was copied', () =>
+    onStore(async (scene) => {
+      const { env } = scene;
+      await scene.night();
+      await scene.db.close();
+      for (const to of ['/store1', '/store2']) await copyFolder(env, '/store0', to);
+      scene.db = await scene.open();
+      await scene.db.table('t').delete('a');
+      const { dir, whyFull } = await scene.night();
+      expect(whyFull).toBeUndefined();
+      scene.db = await scene.open();
+      const { warnings } = await exportTables(scene.db, env, ['t'], '/since', { since: dir! });
+      expect(warnings).toEqual([expect.stringMatching(/did not take the earlier export/)]);
+      expect((await scene.night()).whyFull).toMatch(/did not take the earlier export/);
+      await scene.expectWholeImport();
+    }));
+
+  test('or trusts them: after many others, from a full disk and from a view', () =>
+    onStore(async (scene) => {
+      const { env } = scene;
+      await scene.night();
+      for (let i = 0; i < 300; i++) {
+        await env.timers.sleep(1);
+        await (scene.db as unknown as EmbeddedConnection).recordExport(['t']);
+      }
+      const { manifest } = (scene.db as unknown as EmbeddedConnection).engine;
+      expect([...manifest.all('setting')].length).toBeLessThan(280);
+      const full = vi.spyOn(manifest, 'commit').mockRejectedValue(new Error('no space'));
+      await scene.night();
+      full.mockRestore();
+      await scene.night();
+      await scene.db.close();
+      await copyFolder(env, '/store0', '/store1');
+      const view = await openReadOnly(env, '/store1');
+      await exportTables(view, env, null, '/out', NIGHTLY);
+      await view.close();
+      scene.db = await scene.open();
+      await scene.night();
+      expect((await scene.numbers()).at(-1)).toBe('0001-000005');
+    }));
+});
+
 describe('the next export', () => {
+  test.each([[4000], [86_400_000]])('revives no expired record after a TTL of %i', (ttl) =>
+    onStore(async (scene) => {
+      const indexes = { byEmail: { on: ['email'], unique: true } } as const;
+      const declare = (ms: number) => declareTable(scene.db, { ...USERS, indexes, ttl: ms });
+      await (await declare(ttl)).put('old', { email: 'x' });
+      await scene.night();
+      await declare(4000);
+      await scene.env.timers.sleep(5000);
+      await (await declare(86_400_000)).put('new', { email: 'x' });
+      expect((await scene.night()).whyFull).toMatch(/users may lack deletes.*TTL/);
+      const copy = await scene.open();
+      expect(await scene.load(copy)).toEqual([]);
+      expect(await copy.table('users').exists('old')).toBe(false);
+      expect((await scene.night()).whyFull).toBeUndefined();
+    }),
+  );
+
   test('continues the chain, also with a new table and with overlapping jobs', () =>
     onStore(async (scene) => {
       await scene.env.fs.ensureFolder('/out');
@@ -183,6 +258,57 @@ describe('the next export', () => {
 });
 
 describe('the import of a series', () => {
+  test('takes an added family into a new store, and names the remedy for an old one', () =>
+    onStore(async (scene) => {
+      const copy = await scene.open();
+      await scene.night();
+      await scene.load(copy);
+      await scene.db.admin.addFamily('t', { name: 'g' });
+      await scene.db.table('t').put('a', { 'g:q': 'g' });
+      await scene.night();
+      await scene.expectWholeImport();
+      await expect(scene.load(copy)).rejects.toMatchObject({
+        code: 'NoSuchColumnFamilyException',
+        message: expect.stringMatching(/differs from the export's \(family g\)/),
+      });
+    }));
+
+  test('names another chain and another schema when it fails on a duplicate', () =>
+    onStore(async (scene) => {
+      const indexes = { byEmail: { on: ['email'], unique: true } } as const;
+      const users = await declareTable(scene.db, { ...USERS, indexes });
+      const copy = await scene.open();
+      await users.put('ada', { email: 'x' });
+      await scene.night();
+      await scene.load(copy);
+      await users.delete('ada');
+      await users.put('bo', { email: 'x' });
+      await compact(scene.db, 'users');
+      await declareTable(scene.db, { ...USERS, indexes, ttl: 60_000 });
+      await scene.night();
+      await expect(scene.load(copy)).rejects.toMatchObject({
+        index: 'byEmail',
+        message: expect.stringMatching(/filled by another chain.*differs from the export's/),
+      });
+    }));
+
+  test('warns of a dropped table until its copy is dropped, but not of another job', () =>
+    onStore(async (scene) => {
+      const copy = await scene.open();
+      await exportTables(scene.db, scene.env, ['t'], '/other', NIGHTLY);
+      await scene.night();
+      await scene.load(copy);
+      await drop(scene.db, 'u');
+      await scene.night();
+      await drop(copy, 't');
+      for (let i = 0; i < 2; i++) {
+        expect(await scene.load(copy)).toEqual([expect.stringMatching(/u is no longer exported/)]);
+      }
+      expect((await scene.load(copy, '/other')).join()).not.toMatch(/no longer/);
+      for (const table of ['t', 'u']) await drop(copy, table);
+      expect(await scene.load(copy)).toEqual([]);
+    }));
+
   test('writes only the new exports, so that no deleted record returns', () =>
     onStore(async (scene) => {
       const indexes = { byEmail: { on: ['email'], unique: true } } as const;
@@ -265,7 +391,7 @@ describe('the import of a series', () => {
   );
 
   test.each([
-    ['TTL', { ttl: 86_400_000 }],
+    ['TTL', { ttl: 30_000 }],
     ['types', { fields: { ...USERS.fields, age: codecs.int } }],
     ['indexes', { indexes: { byEmail: { on: ['email'] as const } } }],
   ])('warns of other %s until the copy is declared alike', (word, change) =>
