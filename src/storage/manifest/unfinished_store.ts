@@ -16,7 +16,11 @@ export async function findUnfinishedStore(fs: FileSystem, dir: string): Promise<
   const names = await listIfPermitted(fs, place);
   const former = names.find((name) => name.startsWith(FORMER_SUBFOLDER));
   if (former !== undefined) return childOf(place, former);
-  for (const building of [childOf(place, BUILDING), `${place}${BUILDING}`]) {
+  const inside = childOf(place, BUILDING);
+  // A kill may precede the marker. An empty folder beside `dir` proves nothing: it may be the user's.
+  const isFolder = names.includes(BUILDING) && (await fs.stat(inside))?.isDirectory === true;
+  if (isFolder && (await listIfPermitted(fs, inside)).length === 0) return inside;
+  for (const building of [inside, `${place}${BUILDING}`]) {
     if (await hasEntry(fs, building, BUILDING_MARKER)) return building;
   }
   return null;

@@ -291,7 +291,13 @@ export const createStore: Draw = (world) => {
     const create = async (process: Process) => (await process.open(dir, false)).close();
     for (const building of [`${dir}/.restoring`, `${dir}.restoring`]) {
       const marker = `${building}/.cellar-unfinished`;
-      if ((await world.machine.inspect(({ env }) => env.fs.stat(marker))) === null) continue;
+      const isUnfinished = await world.machine.inspect(async ({ env: { fs } }) => {
+        if ((await fs.stat(marker)) !== null) return true;
+        if (building !== `${dir}/.restoring` || !(await fs.stat(building))?.isDirectory)
+          return false;
+        return (await fs.list(building)).length === 0;
+      });
+      if (!isUnfinished) continue;
       const { kind } = await world.attempt(create, false);
       check(kind !== 'done', 'an empty store takes the place of an interrupted restore');
       await world.machine.remove(building);

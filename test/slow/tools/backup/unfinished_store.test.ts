@@ -65,6 +65,14 @@ test.each([
   },
 );
 
+test.each(['start', 'restore'])('a %s follows a restore that left no marker yet', async (next) => {
+  const site = await backedUp();
+  await site.fs.ensureFolder('/new/.restoring');
+  await expect(openNew(site)).rejects.toThrow('interrupted restore');
+  await COMMANDS[next](site);
+  await expectRow(site);
+});
+
 test.each(['start', 'restore'])(
   'a %s follows the half-moved store of release 0.5.0',
   async (next) => {
