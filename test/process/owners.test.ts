@@ -1,5 +1,5 @@
 /** Whom the files of a store and of its backups belong to, and who may write them. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import path from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -70,6 +70,65 @@ describe.runIf(process.geteuid?.() === 0)('root', () => {
     );
     expect([store, `${root}/disk`].flatMap((dir) => notOwnedBy(SERVICE, dir))).toEqual([]);
   });
+
+  test('gives away every folder of a thousand concurrent calls', async () => {
+    const store = folderOf(SERVICE, `${scratchFolder()}/store`);
+    keepStoreOwner(env.fs, store);
+    const folders = Array.from(
+      { length: 1000 },
+      (_, i) => `${store}/${i >> 2}${'/a'.repeat(i % 4)}`,
+    );
+    await Promise.all(folders.map((folder) => env.fs.ensureFolder(folder)));
+    expect(notOwnedBy(SERVICE, store)).toEqual([]);
+  });
+
+  test("gives away another thread's new folder before it puts an entry there", async () => {
+    const store = folderOf(SERVICE, `${scratchFolder()}/store`);
+    keepStoreOwner(env.fs, store);
+    await env.fs.ensureFolder(`${folderOf(0, `${store}/data`)}/default/t`);
+    await (await env.fs.open(`${folderOf(0, `${store}/wal`)}/file`, 'create')).close();
+    expect(notOwnedBy(SERVICE, store)).toEqual([]);
+  });
+
+  test.runIf(process.platform === 'linux').each(['/data$', '/data/default$', '/f/.', '/files$'])(
+    'does not stop the service if it is killed before it gives away %s',
+    (pattern) => {
+      const root = scratchFolder();
+      fs.chmodSync(root, 0o755);
+      const [store, backups] = [folderOf(SERVICE, `${root}/s`), folderOf(SERVICE, `${root}/b`)];
+      const serve = (then: string): unknown =>
+        execFileSync(process.execPath, [
+          '-e',
+          `const { open } = require(${JSON.stringify(LIBRARY)});
+          process.setgid(${SERVICE});
+          process.setuid(${SERVICE});
+          open(${JSON.stringify(store)}).then(async (db) => {
+            await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
+            await db.table('t').increment('r', { 'f:q': 1 });
+            ${then}
+            process.exit();
+          })`,
+        ]);
+      serve('');
+      folderOf(0, `${store}/lost+found`);
+      fs.utimesSync(`${store}/lost+found`, 0, 0);
+      fs.writeFileSync(
+        `${root}/kill.cjs`,
+        `const fs = require('fs'), { fchownSync } = fs;
+        fs.fchownSync = (fd, ...owner) => {
+          const entry = fs.readlinkSync('/proc/self/fd/' + fd);
+          if (RegExp(${JSON.stringify(pattern)}).test(entry)) process.kill(process.pid, 'SIGKILL');
+          fchownSync(fd, ...owner);
+        };`,
+      );
+      useUmask(0o077);
+      const job = ['-r', `${root}/kill.cjs`, CLI, 'backup', 'create', backups, '--data', store];
+      expect(spawnSync(process.execPath, job).signal).toBe('SIGKILL');
+      serve(`await db.admin.flush('t'); await db.backups.create(${JSON.stringify(backups)});`);
+      const roots = [store, backups].flatMap((dir) => notOwnedBy(SERVICE, dir));
+      expect(roots).toEqual([`${store}/lost+found`]);
+    },
+  );
 
   test("keeps its exports, and its own store's backups, also in another user's folder", async () => {
     const home = folderOf(SERVICE, `${scratchFolder()}/home`);

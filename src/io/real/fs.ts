@@ -23,7 +23,15 @@ import { measureFreeBytes } from './free_space.ts';
 import { RealFileHandle } from './handle.ts';
 import type { Fence } from '../lock/held_lock.ts';
 import { lockRealFolder, lockRealFolderToRead, realLockHolder } from '../lock/take.ts';
-import { fileModeIn, giveFile, giveFolder, heirOf, isForeignLink } from './owners.ts';
+import {
+  fileModeIn,
+  giveFile,
+  giveFolder,
+  heirOf,
+  isForeignLink,
+  makeFolderForHeir,
+} from './owners.ts';
+import { reclaimLeftovers, rootsLockSinceMs } from './leftovers.ts';
 import { renameWithRetries } from './rename.ts';
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -70,8 +78,7 @@ async function ensureFolder(calls: FileCalls, folder: string): Promise<void> {
 }
 
 async function makeFolder(calls: FileCalls, folder: string): Promise<void> {
-  await calls.mkdir(folder);
-  giveFolder(folder, true);
+  if (!makeFolderForHeir(folder)) await calls.mkdir(folder);
 }
 
 /** Whether the folder is there or could be made at once; false if its parent is missing. */
@@ -85,7 +92,7 @@ async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
     const stat = await promises.stat(folder).catch(() => null);
     if (stat?.isDirectory() !== true) throw error;
     // Another thread may have made it, and not yet given it away.
-    if (stat.uid === 0) giveFolder(folder, false);
+    if (stat.uid === 0) giveFolder(folder);
     return true;
   }
 }
@@ -96,6 +103,7 @@ async function openToWrite(calls: FileCalls, file: string, kind: OpenMode): Prom
   const mode = fileModeIn(await calls.stat(path.dirname(file)).catch(() => undefined));
   const heir = heirOf(file);
   if (heir === null) return calls.open(file, OPEN_FLAGS[kind], mode);
+  giveFolder(path.dirname(file));
   try {
     // Only an exclusive open proves that the file is new.
     const fd = await calls.open(file, OPEN_FLAGS.create, mode);
@@ -294,7 +302,9 @@ export class RealFs implements FileSystem {
   }
 
   async lockFolder(path: string, note: LockNote): Promise<FolderLock> {
+    const rootsSinceMs = await rootsLockSinceMs(path);
     const lock = await guard('lock', path, () => lockRealFolder(path, note));
+    if (rootsSinceMs !== null) await reclaimLeftovers(path, rootsSinceMs);
     const prefix = `${path}/`;
     this.#fences.set(prefix, lock);
     lock.onReleased = () => {

@@ -6,7 +6,7 @@
  * its descriptor, and only if it is new, and its folder is the owner's or is reached without a link.
  */
 import { closeSync, constants, existsSync, fchownSync, fstatSync, lstatSync } from 'node:fs';
-import { openSync, readdirSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, openSync, readdirSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import type { Stats } from 'node:fs';
 import * as path from 'node:path';
 import type { FileSystem } from '../env.ts';
@@ -30,10 +30,10 @@ const witnesses = new Map<string, string>();
 
 let hasProc: boolean | undefined;
 
-const isRoot = (): boolean => process.geteuid?.() === 0;
+export const isRoot = (): boolean => process.geteuid?.() === 0;
 
 /** Some disks have no owners, and a runtime's permissions may hide a path. Root then keeps it. */
-function orNull<T>(work: () => T): T | null {
+export function orNull<T>(work: () => T): T | null {
   try {
     return work();
   } catch {
@@ -116,17 +116,36 @@ export function giveFile(file: string, fd?: number, heir: Heir | null = heirOf(f
 }
 
 /**
- * Gives an empty folder of root's to its heir, if any. `isNew`: the caller has just created it, so
- * it also goes if it is a folder of backups, or a parent of one.
+ * Gives an empty folder of root's to its heir, if any. Call it before you put an entry there: the
+ * thread that made the folder may not have given it yet, and cannot once it has an entry.
  */
-export function giveFolder(folder: string, isNew: boolean): void {
-  if (witnesses.size === 0 || !isRoot()) return;
+export function giveFolder(folder: string, isNew: boolean = false): void {
+  const heir = heirOfFolder(folder, isNew);
+  if (heir !== null && orNull(() => lstatSync(folder).uid) === 0) orNull(() => give(folder, heir));
+}
+
+/** `isNew`: the caller creates the folder, so a folder of backups, or a parent of one, goes too. */
+function heirOfFolder(folder: string, isNew: boolean): Heir | null {
+  if (witnesses.size === 0 || !isRoot()) return null;
   const prefix = `${path.resolve(folder)}/`;
   const below = isNew
     ? [...witnesses].findLast(([one]) => `${one}/`.startsWith(prefix))
     : undefined;
-  const heir = (below && statUnlessRoots(below[1])) ?? heirOf(folder);
-  if (heir !== null) orNull(() => give(folder, heir));
+  return (below && statUnlessRoots(below[1])) ?? heirOf(folder);
+}
+
+/**
+ * Makes a folder and gives it away synchronously. Returns false, and does nothing, if it has no
+ * heir. Throws the system's errors.
+ */
+export function makeFolderForHeir(folder: string): boolean {
+  if (heirOfFolder(folder, true) === null) return false;
+  // Throws for an absent parent, which another thread could make between the next call and the mkdir.
+  statSync(path.dirname(folder));
+  giveFolder(path.dirname(folder));
+  mkdirSync(folder);
+  giveFolder(folder, true);
+  return true;
 }
 
 function give(entry: string, heir: Heir, given?: number): void {
@@ -146,9 +165,9 @@ function give(entry: string, heir: Heir, given?: number): void {
     if (given === undefined) opened.push(openSync(name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
     const fd = given ?? opened[1]!;
     const [own, named] = [fstatSync(fd), lstatSync(name)];
-    if (own.ino !== named.ino || own.dev !== named.dev) return;
+    if (own.uid !== 0 || own.ino !== named.ino || own.dev !== named.dev) return;
     const isNew = named.isDirectory()
-      ? own.uid === 0 && readdirSync(pinned === pin ? `/proc/self/fd/${fd}` : name).length === 0
+      ? readdirSync(pinned === pin ? `/proc/self/fd/${fd}` : name).length === 0
       : named.isFile() && named.nlink === 1;
     if (isNew) fchownSync(fd, heir.uid, (parent.mode & SET_GROUP_ID) === 0 ? heir.gid : parent.gid);
   } finally {
@@ -183,6 +202,7 @@ export const fileModeIn = (folder: Stats | undefined): number =>
  * for a link.
  */
 export function writeNewFileSync(file: string, text: string): void {
+  giveFolder(path.dirname(file));
   const fd = openSync(file, 'wx', fileModeIn(statSync(path.dirname(file))));
   try {
     giveFile(file, fd);
