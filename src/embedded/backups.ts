@@ -19,7 +19,6 @@ import type {
 } from '../tools/transfer/index.ts';
 import type { EmbeddedConnection } from '../core/engine/index.ts';
 import { BACKUPS_CHECKS, withChecks } from '../base/front/index.ts';
-import type { Mistakes } from '../base/model/index.ts';
 import { machineOf } from '../io/index.ts';
 
 /**
@@ -37,11 +36,6 @@ export class Backups {
   /** @internal */
   constructor(connection: EmbeddedConnection) {
     this.#connection = connection;
-  }
-
-  /** @internal See `mistakesOf`. */
-  get mistakes(): Mistakes {
-    return this.#connection.mistakes;
   }
 
   /**

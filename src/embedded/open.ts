@@ -39,7 +39,7 @@ import {
 } from '../io/index.ts';
 import type { RoleNote } from '../io/index.ts';
 import { settingsUnder } from '../storage/manifest/index.ts';
-import { IllegalArgumentException } from '../base/model/index.ts';
+import { IllegalArgumentException, mistakesOf, reportingTo } from '../base/model/index.ts';
 import type {
   Mistakes,
   Nonce,
@@ -105,25 +105,11 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   declare readonly onReplaced?: Set<() => Promise<void>>;
 
   /** @internal */
-  constructor(engine: RegionServer, transactions: TransactionManager, mistakes?: Mistakes) {
-    super(engine, mistakes);
+  constructor(engine: RegionServer, transactions: TransactionManager) {
+    super(engine);
     this.transactions = transactions;
     if (engine.logger !== SILENT) CONNECTION_LOGGERS.set(this, engine.logger);
     engine.env.dueWork?.add(this.#runDue);
-  }
-
-  /** @internal Returns the connection of an open engine, with its manager of transactions. */
-  static async of(
-    engine: RegionServer,
-    knobs: Partial<TransactionKnobs>,
-    mistakes: Mistakes,
-  ): Promise<StoreConnection> {
-    const manager = await TransactionManager.open(engine, { knobs });
-    return new StoreConnection(
-      engine,
-      withChecks(manager, TRANSACTIONS_CHECKS, mistakes),
-      mistakes,
-    );
   }
 
   readonly #runDue = async (): Promise<void> => {
@@ -152,7 +138,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     const engine = this.engine;
     const caller = { durability: engine.durability, client: null };
     const run = (): Promise<TransactResult<T>> =>
-      transact(engine, toTransact(work, options, this.mistakes), caller, (tx) => work(tx));
+      transact(engine, toTransact(work, options, mistakesOf(this)), caller, (tx) => work(tx));
     return engine.track(() => engine.slowCalls?.time(null, 'transact', run) ?? run());
   }
 
@@ -175,7 +161,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 
   /** The XA interface to two-phase transactions. */
   get xa(): XaResource {
-    return withChecks(new XaVerbs(this.transactions), XA_CHECKS, this.mistakes);
+    return withChecks(new XaVerbs(this.transactions), XA_CHECKS, this);
   }
 
   /**
@@ -183,7 +169,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
    * Leaving the loop closes it. Throws SnapshotTooOld.
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
-    checkChanges(this.mistakes, options);
+    checkChanges(mistakesOf(this), options);
     return changesOf(this.engine, options);
   }
 
@@ -237,6 +223,18 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 }
 
+/** Returns the connection of an open engine, with its manager of transactions. */
+export async function connectionOf(
+  engine: RegionServer,
+  knobs: Partial<TransactionKnobs>,
+  mistakes: Mistakes,
+): Promise<StoreConnection> {
+  const store = new StoreConnection(engine, await TransactionManager.open(engine, { knobs }));
+  withChecks(store.transactions, TRANSACTIONS_CHECKS, store);
+  reportingTo(mistakes, store.backups);
+  return reportingTo(mistakes, store);
+}
+
 /** As the public `open` (shared/open.ts), for a store that answers no commands. */
 export function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   return openStore(dir, arguments.length === 0 ? { inMemory: true } : options, 'program');
@@ -288,7 +286,7 @@ export async function openStore(
     }
     const knobs = { ...kept.transactions, ...transactions };
     if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule);
-    const store = await StoreConnection.of(engine, knobs, mistakes);
+    const store = await connectionOf(engine, knobs, mistakes);
     // Most stores have no archive, and their opens are spared the look at its folder.
     if (user === 'tool' || engine.archive.isWanted || !engine.recovery.cleanClose) {
       await engine.archive

@@ -13,8 +13,8 @@ import type { CheckedCall, OptionRules } from '../base/model/index.ts';
 /** Checks one argument of `operation` and returns it, or its default. */
 export interface Parameter<T> {
   (given: unknown, operation: string): T;
-  /** Reports probable mistakes, and refuses only what would lose data. */
-  readonly checkLeniently?: (call: CheckedCall, given: unknown) => void;
+  /** Reports probable mistakes, and refuses only what would lose data. It may return a correction. */
+  readonly checkLeniently?: (call: CheckedCall, given: unknown) => unknown;
 }
 
 /**
@@ -30,14 +30,10 @@ export async function callWithEnv<A extends unknown[], R>(
   parameters: NoInfer<{ [I in keyof A]-?: Parameter<A[I]> }>,
 ): Promise<R> {
   const [first, ...rest] = given;
-  const checkLeniently = (args: readonly unknown[]): void => {
-    const call = { mistakes: Mistakes.OF_PROCESS, operation };
-    parameters.forEach((one, i) => one.checkLeniently?.(call, args[i]));
-  };
-  if (isEnv(first)) {
-    checkLeniently(rest);
-    return run(first, ...(rest as A));
-  }
+  const call = { mistakes: Mistakes.OF_PROCESS, operation };
+  const checkLeniently = (args: readonly unknown[]): A =>
+    args.map((one, i) => parameters[i]?.checkLeniently?.(call, one) ?? one) as A;
+  if (isEnv(first)) return run(first, ...checkLeniently(rest));
   const checked = parameters.map((check, i) => check(given[i], operation));
   const extra = given.slice(parameters.length).find((value) => value !== undefined);
   if (extra !== undefined) {
@@ -69,7 +65,7 @@ export function folderParameter(what: string): Parameter<string> {
 /** Returns the check of an optional object. After an `Env`, only `checkLeniently` runs. */
 export function optionsParameter<T>(
   rules: OptionRules,
-  checkLeniently: (call: CheckedCall, given: unknown) => void = (call, given) =>
+  checkLeniently: (call: CheckedCall, given: unknown) => unknown = (call, given) =>
     checkIgnoredOptions(call, given, Object.keys(rules)),
 ): Parameter<T> {
   const check: Parameter<T> = (given = {}, operation) => {

@@ -1,10 +1,10 @@
 /** The connection of `storeFixture`. Its handles outlive the engines that resets replace. */
 import { afterQueuedWrites, checkChanges, toChanges } from '../base/front/index.ts';
-import { StoreClosedException } from '../base/model/index.ts';
+import { StoreClosedException, mistakesOf, reportingTo } from '../base/model/index.ts';
 import type { Change, ChangesOptions } from '../base/model/change.ts';
 import { MemoryImage } from '../core/engine/index.ts';
 import type { RegionService } from '../core/engine/index.ts';
-import { StoreConnection } from '../embedded/index.ts';
+import { StoreConnection, connectionOf } from '../embedded/index.ts';
 import { forwarding, interruptible, nextTurn } from '../io/index.ts';
 
 export class RewindableStore extends StoreConnection {
@@ -20,8 +20,8 @@ export class RewindableStore extends StoreConnection {
     super(
       forwarding(() => now.store.engine),
       forwarding(() => now.store.transactions),
-      first.mistakes,
     );
+    for (const owner of [this, this.backups]) reportingTo(mistakesOf(first), owner);
     this.#now = now;
   }
 
@@ -42,9 +42,7 @@ export class RewindableStore extends StoreConnection {
         isFirst = false;
       }
       if (version === old.transactions.version && image.rewind(old.engine)) return;
-      this.#now.store = await image.open((engine) =>
-        StoreConnection.of(engine, knobs, this.mistakes),
-      );
+      this.#now.store = await image.open((engine) => connectionOf(engine, knobs, mistakesOf(this)));
       version = this.transactions.version;
       for (const renew of this.onReplaced) await renew();
       // The close waits for what the last test has left running, which may never end.
@@ -63,7 +61,7 @@ export class RewindableStore extends StoreConnection {
 
   /** A reader that is open during a reset gets a gap, and then the commits that follow the reset. */
   override changes(given: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
-    checkChanges(this.mistakes, given);
+    checkChanges(mistakesOf(this), given);
     const options = toChanges(given);
     return interruptible(options.signal, (signal) => this.#follow({ ...options, signal }));
   }

@@ -3,37 +3,55 @@
  * table for each interface. Every kind of connection uses the same tables.
  */
 import { toError } from '../../io/index.ts';
-import { checkIgnoredOptions, mistakesOf } from '../model/index.ts';
-import type { Admin, CheckedCall, Mistakes, Transactions, XaResource } from '../model/index.ts';
+import {
+  IllegalArgumentException,
+  canonicalTableName,
+  checkIgnoredOptions,
+  findTablesOption,
+  mistakesOf,
+} from '../model/index.ts';
+import type {
+  Admin,
+  CheckedCall,
+  Connection,
+  Mistakes,
+  Transactions,
+  XaResource,
+} from '../model/index.ts';
 import { CHANGES_OPTIONS } from './changes.ts';
 import { checkCondition, checkDeleteSpec, checkSelector, checkSelectorsIn } from './selectors.ts';
 import { refuseMisplacedConditions } from './writes.ts';
 
-/** Throws IllegalArgumentException, or reports to the call's `mistakes`. */
-export type CallCheck = (call: CheckedCall, args: readonly unknown[]) => void;
+/**
+ * Throws IllegalArgumentException, or reports to the call's `mistakes`. It may correct `args`. If it
+ * returns a promise, the method waits for that.
+ */
+export type CallCheck = (call: CheckedCall, args: unknown[], receiver?: object) => unknown;
 /** Null for a method that needs no check here, because it refuses every unknown option itself. */
 export type CallChecks<Name extends string = string> = Readonly<Record<Name, CallCheck | null>>;
 
 /**
  * Makes the methods of `target`, an object or a prototype, run their checks first and reject if one
- * throws. Returns `target`. Without `mistakes`, a call uses those of its receiver.
+ * throws. Returns `target`. A call reports as `owner` does, by default as its receiver does.
  */
-export function withChecks<T extends object>(
-  target: T,
-  checks: CallChecks,
-  mistakes?: Mistakes,
-): T {
+export function withChecks<T extends object>(target: T, checks: CallChecks, owner?: object): T {
   const methods = target as Record<string, ((...args: unknown[]) => unknown) | undefined>;
   for (const operation in checks) {
     const [check, method] = [checks[operation], methods[operation]];
     if (!check || method === undefined) continue;
     const checked = function (this: { name?: string } | undefined, ...args: unknown[]): unknown {
       const self: { name?: string } = this ?? target;
+      let pending: unknown;
       try {
-        check({ mistakes: mistakes ?? mistakesOf(self), operation, table: self.name }, args);
+        pending = check(
+          { mistakes: mistakesOf(owner ?? self), operation, table: self.name },
+          args,
+          self,
+        );
       } catch (error) {
         return Promise.reject(toError(error));
       }
+      if (pending instanceof Promise) return pending.then(() => method.apply(this, args));
       return method.apply(this, args);
     };
     // An inherited method must not become enumerable.
@@ -65,6 +83,29 @@ const onTable =
     const table = typeof args[0] === 'string' ? args[0] : undefined;
     checkIgnoredOptions({ ...call, table }, args[index], [], guards);
   };
+
+/**
+ * Checks the options of a call that takes none. One that names tables is refused only if the call
+ * changes others too. `changed` returns all that it changes.
+ */
+function checkWholeChange(
+  call: CheckedCall,
+  options: unknown,
+  guards: readonly string[],
+  changed: () => Promise<readonly string[]>,
+): Promise<void> | undefined {
+  const found = findTablesOption(options);
+  checkIgnoredOptions(call, options, [], found === null ? [...guards, 'table', 'tables'] : guards);
+  if (found === null) return undefined;
+  const named = found.tables.map(canonicalTableName);
+  return changed().then((all) => {
+    const others = all.filter((name) => !named.includes(name));
+    if (others.length === 0) return;
+    throw new IllegalArgumentException(
+      `Unknown option '${found.option}' of ${call.operation}. The call would also change ${others.join(', ')}, so nothing was changed`,
+    );
+  });
+}
 
 /** Checks a delete of a table or of a transaction's table. */
 export const checkDelete: CallCheck = (call, args) => {
@@ -136,7 +177,11 @@ export const ADMIN_CHECKS: CallChecks<keyof Admin> = {
   listSnapshots: optionsAt(0, ['pattern']),
   deleteSnapshot: optionsAt(1, [], DRY_RUN),
   cloneSnapshot: optionsAt(2),
-  restoreSnapshot: optionsAt(1, [], [...DRY_RUN, 'table', 'tables', 'asOf']),
+  restoreSnapshot: (call, [name, options], admin) =>
+    checkWholeChange(call, options, [...DRY_RUN, 'asOf'], async () => {
+      const snapshots = await (admin as Admin).listSnapshots();
+      return snapshots.find((one) => one.name === name)?.tables ?? [];
+    }),
   bulkLoad: null,
   split: onTable(2),
   mergeRegions: onTable(3),
@@ -192,9 +237,12 @@ export const XA_CHECKS: CallChecks<keyof XaResource> = {
 
 export const SERVER_CHECKS: CallChecks = {
   keepFixture: optionsAt(1, [], DRY_RUN),
-  reset(call, args) {
-    checkIgnoredOptions(call, args[1], [], [...DRY_RUN, 'table', 'tables']);
-    if (args.length === 0) return;
-    checkSelector(call, { fixture: args[0] }, 'fixture', 'all tables and fixtures are deleted');
+  reset(call, args, server) {
+    if (args.length === 0) return undefined;
+    const { admin } = (server as { connection: Connection }).connection;
+    const pending = checkWholeChange(call, args[1], DRY_RUN, () => admin.listTables());
+    const checkFixture = (): void =>
+      checkSelector(call, { fixture: args[0] }, 'fixture', 'all tables and fixtures are deleted');
+    return pending === undefined ? checkFixture() : pending.then(checkFixture);
   },
 };

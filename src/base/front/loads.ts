@@ -9,7 +9,7 @@ import {
   toRow,
 } from '../model/index.ts';
 import type { LoadOperation } from '../model/index.ts';
-import { addDeleteCells, addPutCells, needsNewest } from '../mutation/index.ts';
+import { DELETE_LISTS, addDeleteCells, addPutCells, needsNewest } from '../mutation/index.ts';
 import type { CellSink } from '../mutation/index.ts';
 
 const OF_ANY = [
@@ -22,7 +22,6 @@ const OF_ANY = [
   'conditions',
   'mutations',
 ];
-const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'];
 
 /**
  * Released programs may load records that have members of their own, such as an offset in the

@@ -3,10 +3,9 @@
  * The arguments are the caller's and still unchecked: whatever is malformed fails later.
  */
 import type { CheckedCall } from '../model/index.ts';
+import { DELETE_LISTS } from '../mutation/index.ts';
 
 type Members = Readonly<Record<string, unknown>>;
-
-const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'];
 
 const isObject = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 const isEmpty = (value: unknown): boolean =>

@@ -1,9 +1,10 @@
 /** The rules for the options of backups, restores, exports, imports, forks, pushes and pulls. */
-import { isDate, isPlainObject } from '../../io/index.ts';
+import { isPlainObject } from '../../io/index.ts';
 import {
   IllegalArgumentException,
   checkIgnoredOptions,
   describeBadValue,
+  findTablesOption,
   isTexts,
   ofType,
   shown,
@@ -27,7 +28,7 @@ const atLeast = (least: number): OptionRule => [
   (value) => typeof value === 'number' && value >= least,
 ];
 const isTime = (value: unknown): boolean =>
-  typeof value === 'bigint' || (isDate(value) && !Number.isNaN(value.getTime()));
+  typeof value === 'bigint' || Number.isFinite((value as Partial<Date> | null)?.getTime?.());
 
 const [FLAG, TEXT, OBJECT] = [ofType('boolean'), ofType('string'), ofType('object')];
 /** The operation checks the value itself, before any change. */
@@ -63,7 +64,7 @@ const COPYING = {
   tables: TABLES,
   replace: FLAG,
   dryRun: FLAG,
-  bytesPerSecondMax: atLeast(0),
+  bytesPerSecondMax: ofType('number'),
   connection: OBJECT,
 };
 const PEER = { url: TEXT, connection: OBJECT };
@@ -162,14 +163,38 @@ function checkTables(call: CheckedCall, options: unknown, effect: string): void 
     checkSelector(call, options, 'tables', effect);
 }
 
-/** Checks the options of `backups.restore` or of `restoreBackup`. */
-export function checkRestoreOptions(call: CheckedCall, options: unknown): void {
+/**
+ * Returns the options with a near miss of `tables`, such as `table`, in its place, and reports that.
+ * A refusal would break the programs whose source has only these tables.
+ */
+function withMeantTables(call: CheckedCall, given: unknown): unknown {
+  const found = findTablesOption(given);
+  if (found === null) return given;
+  const { option } = found;
+  const { [option]: _, ...options } = given as Readonly<Record<string, unknown>>;
+  if (((given as { tables?: unknown }).tables ?? null) !== null) return given;
+  const text = `${call.operation} takes the unknown option '${option}' as the option tables`;
+  call.mistakes.report('CELLAR_BAD_OPTION', text, { option });
+  // The option may name the target of a `rename`. Its key '' stands for the source's only table.
+  const renamed = Object.entries((options['rename'] ?? {}) as object);
+  const tables = found.tables.map(
+    (name) =>
+      (renamed.find(([from]) => from === name) ?? renamed.find(([, to]) => to === name))?.[0] ??
+      name,
+  );
+  return tables.includes('') ? options : { ...options, tables };
+}
+
+/** Checks the options of `backups.restore` or of `restoreBackup`, and returns those to use. */
+export function checkRestoreOptions(call: CheckedCall, given: unknown): unknown {
   // A time in place of the options would restore the newest state.
-  if (isTime(options)) throw notOptions(call, options);
-  const overwrites = (options as { overwrite?: unknown } | null | undefined)?.overwrite === true;
+  if (isTime(given)) throw notOptions(call, given);
+  const overwrites = (given as { overwrite?: unknown } | null | undefined)?.overwrite === true;
+  const options = overwrites ? withMeantTables(call, given) : given;
   const guards = ['dryRun', 'asOf', ...(overwrites ? ['tables', 'rename'] : [])];
   checkTaskOptions(call, options, OPTION_RULES.restore, guards);
   if (overwrites) checkTables(call, options, 'all tables are overwritten');
+  return options;
 }
 
 const IMPORT_GUARDS = ['dryRun', 'asOf', 'tables', 'rename', 'renameFamilies', 'filter'];
@@ -178,7 +203,7 @@ const IMPORT_GUARDS = ['dryRun', 'asOf', 'tables', 'rename', 'renameFamilies', '
 export const BACKUPS_CHECKS: CallChecks<BackupsMethod> = {
   create: (call, [, options]) => checkTaskOptions(call, options, OPTION_RULES.create),
   fork: (call, [, options]) => checkTaskOptions(call, options, OPTION_RULES.fork),
-  restore: (call, [, options]) => checkRestoreOptions(call, options),
+  restore: (call, args) => void (args[1] = checkRestoreOptions(call, args[1])),
   export(call, [tables, , options]) {
     if (!isTexts(tables ?? [])) {
       throw new IllegalArgumentException(
@@ -187,7 +212,8 @@ export const BACKUPS_CHECKS: CallChecks<BackupsMethod> = {
     }
     checkTaskOptions(call, options, OPTION_RULES.export);
   },
-  import(call, [, options]) {
+  import(call, args) {
+    const options = (args[1] = withMeantTables(call, args[1]));
     checkTaskOptions(call, options, OPTION_RULES.import, IMPORT_GUARDS);
     checkTables(call, options, 'all tables are imported');
     checkSelector(call, options, 'filter', 'all cells are imported');

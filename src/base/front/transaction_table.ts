@@ -1,5 +1,5 @@
 /** A table as the work of a transaction sees it, on every kind of connection. */
-import { IllegalArgumentException, Mistakes } from '../model/index.ts';
+import { IllegalArgumentException, Mistakes, REPORTER } from '../model/index.ts';
 import type { Amounts, Bytes, IncrementOptions, TransactTable, Values } from '../model/index.ts';
 import { checkDelete } from './call_checks.ts';
 import type { OperationList } from './operation_list.ts';
@@ -20,7 +20,7 @@ export const LACKS_STORE_TIME: unique symbol = Symbol('lacks store time');
 type Methods = Pick<TransactTable, 'get' | 'scan' | 'put'>;
 
 export interface GuardingTable extends TransactTable {
-  readonly mistakes: Mistakes;
+  readonly [REPORTER]: Mistakes;
   readonly [PARTS]: RecordOperations;
   readonly [OWN_METHODS]: Methods;
   /** As `RecordOperations#writeIfFound`. Views that check or rewrite the writes replace it. */
@@ -75,7 +75,7 @@ export function transactionTable(
   };
   // V8 builds a literal with computed keys several times as slowly.
   const guarding = table as { -readonly [K in keyof GuardingTable]: GuardingTable[K] };
-  guarding.mistakes = mistakes;
+  guarding[REPORTER] = mistakes;
   guarding[PARTS] = parts;
   guarding[OWN_METHODS] = { get: guarding.get, scan: guarding.scan, put: guarding.put };
   guarding[WRITE_IF_FOUND] = (write) => parts.writeIfFound(write);

@@ -71,8 +71,9 @@ export function checkIgnoredOptions(
   const isMissing = (guard: string): boolean =>
     !takes.includes(guard) || options[guard] === undefined;
   for (const name of unknown) {
-    if (options[name] === false || options[name] === null) continue;
-    if (!guards.some((guard) => isMissing(guard) && isNearMiss(name, guard))) continue;
+    const isMeant = (guard: string): boolean =>
+      isMissing(guard) && isNearMiss(name, guard) && !isIdle(guard, options[name]);
+    if (!guards.some(isMeant)) continue;
     throw new IllegalArgumentException(
       `Unknown option '${name}' of ${operation}${hintFor(name)}. The call would ignore it, so nothing was changed`,
     );
@@ -83,6 +84,27 @@ export function checkIgnoredOptions(
     const text = `${operation} ignores the unknown option '${option}'${hintFor(option)}`;
     mistakes.report('CELLAR_BAD_OPTION', text, { table, option, isReleased });
   }
+}
+
+/** Whether a guard with this value asks for what the call does without it. */
+function isIdle(guard: string, value: unknown): boolean {
+  if (guard === 'dryRun') return !value;
+  return Array.isArray(value)
+    ? value.length === 0 && guard !== 'tables'
+    : (value ?? false) === false;
+}
+
+/**
+ * Returns the first option that is `tables` or a near miss of it, such as `table`, with the names in
+ * it. Returns null if no such option has names.
+ */
+export function findTablesOption(given: unknown): { option: string; tables: string[] } | null {
+  if (typeof given !== 'object' || given === null || Symbol.iterator in given) return null;
+  for (const [option, value] of Object.entries(given) as [string, unknown][]) {
+    const tables = typeof value === 'string' ? [value] : value;
+    if (isTexts(tables) && isNearMiss(option, 'tables')) return { option, tables };
+  }
+  return null;
 }
 
 const lettersOf = (name: string): string => name.toLowerCase().replaceAll(/[_-]/g, '');

@@ -62,7 +62,7 @@ const DELTA_OPTIONS: ReadonlySet<string> = new Set([
 const PUT_OPTIONS: ReadonlySet<string> = new Set([...DELTA_OPTIONS, 'onHidden']);
 const CELL_MEMBERS: ReadonlySet<string> = new Set(['family', 'qualifier', 'value', 'ts', 'ttl']);
 const AMOUNT_MEMBERS: ReadonlySet<string> = new Set(['family', 'qualifier', 'amount', 'ts', 'ttl']);
-const DELETE_LISTS = ['columns', 'versions', 'families', 'familyVersions'] as const;
+export const DELETE_LISTS = ['columns', 'versions', 'families', 'familyVersions'] as const;
 const DELETE_MEMBERS: ReadonlySet<string> = new Set([...DELETE_LISTS, 'ts', 'durability', 'nonce']);
 
 /** Adds the cells of a put. Returns true if no two of them can have the same key. */

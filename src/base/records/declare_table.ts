@@ -208,7 +208,7 @@ export async function declareTable(
     watch: (options?: object) => watchRecords(db, name, records, options),
     dropIndex: (index: string) => dropIndex(db, name, index),
   });
-  return withChecks(view, DECLARED_CHECKS, mistakesOf(db));
+  return withChecks(view, DECLARED_CHECKS, db);
 }
 
 /**

@@ -20,13 +20,13 @@ import type { MutationOptions, ReplaceOptions } from '../model/index.ts';
 import type { SavedExpiry, UpdateOptions, Value, Values } from '../model/index.ts';
 import { encodeWithCodec, type RankedRecord } from '../model/records/record_encoder.ts';
 import { decodeCell } from '../model/records/row_codec.ts';
+import { DELETE_LISTS } from '../mutation/index.ts';
 import type { LapsedFields } from './lapsed_fields.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
 import { isPlain } from './value_filters.ts';
 
-const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'] as const;
 const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability', 'nonce']);
 
 /** Methods throw IllegalArgumentException. */

@@ -9,6 +9,7 @@ import {
   StoreClosedException,
   Mistakes,
   checkOptionNames,
+  mistakesOf,
   shown,
 } from '../../base/model/index.ts';
 import type {
@@ -113,11 +114,8 @@ export class BufferedWriter implements AsyncDisposable {
     if (this.#isClosed) throw new StoreClosedException('the buffered writer is closed');
     this.#throwFailures();
     // Under `strict`, the table would refuse the whole batch, with the writes of other callers.
-    const { name: table, mistakes = Mistakes.IGNORED } = this.#table as {
-      name: string;
-      mistakes?: Mistakes;
-    };
-    checkSelectorsIn({ mistakes, operation: 'delete', table }, mutation);
+    const mistakes = mistakesOf(this.#table, Mistakes.IGNORED);
+    checkSelectorsIn({ mistakes, operation: 'delete', table: this.#table.name }, mutation);
     const copy = copyArgument(mutation);
     this.#bytes += sizeOf(copy);
     this.#buffer.push(copy);

@@ -1,5 +1,5 @@
 /** The gateways that a server or `cellar gateway` can open. Flags and the banner come from this list. */
-import { Mistakes } from '../../base/model/index.ts';
+import { Mistakes, REPORTER, reportingTo } from '../../base/model/index.ts';
 import type { PortableTable } from '../../base/model/index.ts';
 import { overriding } from '../../io/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
@@ -25,7 +25,7 @@ export interface GatewayKind {
 function forClients(context: GatewayContext): GatewayContext {
   const table = (name: string): PortableTable => {
     const own = context.connection.table(name);
-    return 'mistakes' in own ? Object.assign(own, { mistakes: Mistakes.IGNORED }) : own;
+    return REPORTER in own ? reportingTo(Mistakes.IGNORED, own) : own;
   };
   return { ...context, connection: overriding(context.connection, { table }) };
 }

@@ -7,7 +7,7 @@ import { SERVER_CHECKS, checkSlowRequestMs, withChecks } from '../../base/front/
 import { checkGatewayLimits, resolveGatewayLimits } from '../../protocol/gateway/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
-import { IllegalArgumentException, mistakesOf } from '../../base/model/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import type { UserClasses } from '../../protocol/wire/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
@@ -142,7 +142,7 @@ class Server implements KillableServer {
     lasting: LastingState,
   ) {
     this.connection = connection;
-    withChecks(this, SERVER_CHECKS, mistakesOf(connection));
+    withChecks(this, SERVER_CHECKS, connection);
     this.#fixtures = lasting.fixtures ?? new Fixtures(connection);
     this.#lasting = lasting;
     const store = connection instanceof StoreConnection ? connection.service : null;

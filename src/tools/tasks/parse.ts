@@ -7,6 +7,7 @@ import {
   IllegalArgumentException,
   Mistakes,
   checkOptions,
+  isTexts,
   requireText,
 } from '../../base/model/index.ts';
 import type { OptionRules } from '../../base/model/index.ts';
@@ -16,8 +17,7 @@ export type Members = Readonly<Record<string, unknown>>;
 /** Checks `tables` and `options`, and passes the other members on. */
 export function parseCommon(given: Members): object {
   const { tables = null } = given;
-  const isNames = Array.isArray(tables) && tables.every((name) => typeof name === 'string');
-  if (tables !== null && !isNames) {
+  if (tables !== null && !isTexts(tables)) {
     throw new IllegalArgumentException('tables must be a list of names, or null for all');
   }
   const options = given['options'] ?? {};
@@ -69,10 +69,12 @@ export function parseWith(rules: OptionRules, required?: 'url'): (given: Members
   };
 }
 
-/** Returns the check of a task that a method of `db.backups` sends. Its caller gets the warnings. */
-export function checkAs(operation: keyof typeof BACKUPS_CHECKS): (given: Members) => void {
-  return ({ tables, options }) => {
+/** Returns the parser of a task that a method of `db.backups` sends. Its caller gets the warnings. */
+export function parseAs(operation: keyof typeof BACKUPS_CHECKS): (given: Members) => object {
+  return (given) => {
+    const { tables, options } = given;
     const args = [...(operation === 'export' ? [tables] : []), null, options ?? {}];
     BACKUPS_CHECKS[operation]!({ mistakes: Mistakes.IGNORED, operation }, args);
+    return parseCommon({ ...given, options: args.at(-1) });
   };
 }

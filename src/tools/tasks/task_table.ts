@@ -17,7 +17,7 @@ import { TransactionManager } from '../../core/txn/index.ts';
 import { Work, scanBytes } from '../work/index.ts';
 import { checkServer } from './check_task.ts';
 import { parseArchive, parseDiff, parseRead, parseTable, parseWith } from './parse.ts';
-import { checkAs, checkSnapshotName } from './parse.ts';
+import { parseAs, checkSnapshotName } from './parse.ts';
 import type { Members } from './parse.ts';
 import { readFor } from './read_task.ts';
 import { snapshotActionOf, snapshotFor } from './snapshot_task.ts';
@@ -57,21 +57,21 @@ const PULL = ['pull', NAME_THE_STORE] as const;
 
 export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   export: {
-    parse: checkAs('export'),
+    parse: parseAs('export'),
     folder: 'out',
     isPolled: true,
     runAnywhere: (store, { tables, out, options }, work, env) =>
       exportTables(store, env, tables, out, { ...options, ...work }),
   },
   import: {
-    parse: checkAs('import'),
+    parse: parseAs('import'),
     folder: 'dir',
     isPolled: true,
     runAnywhere: (store, { dir, options }, work, env) =>
       importTables(store, env, dir, { ...options, ...work }),
   },
   backup: {
-    parse: checkAs('create'),
+    parse: parseAs('create'),
     folder: 'dest',
     isPolled: true,
     onHBase: BACKUP,
@@ -82,7 +82,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     },
   },
   restore: {
-    parse: checkAs('restore'),
+    parse: parseAs('restore'),
     folder: 'dest',
     isPolled: true,
     onHBase: ['restore', USE_SNAPSHOTS],
@@ -90,7 +90,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
       restoreIntoServer(store.engine, dest, { ...options, ...work }, managerOf(store)),
   },
   fork: {
-    parse: checkAs('fork'),
+    parse: parseAs('fork'),
     folder: 'dir',
     isPolled: true,
     onHBase: ['fork', 'use cellar snapshot clone'],

@@ -447,6 +447,40 @@ describe.each(KINDS)('%s', (kind) => {
     expect(codes()).toEqual(['CELLAR_BAD_OPTION']);
   });
 
+  test('a refusal spares the calls that did what was asked', async () => {
+    const { admin, table } = lenient;
+    await admin.restoreSnapshot('snap', { table: 'off' });
+    await admin.restoreSnapshot('snap', { tables: ['default:off'] });
+    await expect(admin.restoreSnapshot('snap', { table: 't' })).rejects.toThrow('also change off');
+    await expect(strict.admin.restoreSnapshot('snap', { table: 'off' })).rejects.toMatchObject({
+      mistake: 'CELLAR_BAD_OPTION',
+    });
+    await table.mutateRow('r', GONE, { conditions: [], dry_run: '', dryrun: 0 });
+    expect(await table.exists('r')).toBe(false);
+    expect(codes()).toEqual(Array(5).fill('CELLAR_BAD_OPTION'));
+  });
+
+  test.skipIf(kind === 'hbase')('a restore or an import takes table as tables', async () => {
+    const { admin, backups, backup, db, table, typed } = lenient;
+    const both = folder();
+    await backups.export(['t', 'typed'], both);
+    await typed.put('new', { a: '1' });
+    const { tables } = await backups.restore(backup, { table: 't', overwrite: true });
+    expect([tables, await typed.exists('new')]).toEqual([['t'], true]);
+    expect((await table.get('r')).toObject()).toEqual({ 'f:a': 'old' });
+    expect(await backups.import(both, { tabels: ['t'] })).toHaveLength(1);
+    expect((await table.get('r')).toObject()).toEqual(ROW);
+    // On the command line, --table names the target.
+    await admin.createTable({ name: 'copy', families: ['f', 'g'] });
+    for (const rename of [{ t: 'copy' }, { '': 'copy' }])
+      await backups.import(lenient.exported, { table: 'copy', rename });
+    expect(await db.table('copy').count()).toBe(1);
+    expect(warnings.at(-1)!.text).toContain('as the option tables');
+    await expect(
+      strict.backups.restore(strict.backup, { table: 't', overwrite: true }),
+    ).rejects.toMatchObject({ mistake: 'CELLAR_BAD_OPTION' });
+  });
+
   test('console.log takes a few lines', async () => {
     const { db, table, typed, expiring } = lenient;
     const pin = kind === 'hbase' ? null : await db.openSnapshot('pin');
@@ -485,21 +519,22 @@ describe.each(KINDS)('%s', (kind) => {
 });
 
 describe('without a connection', () => {
-  test('restoreBackup refuses a slip also with an Env, and warns of unset tables', async () => {
+  test('restoreBackup catches a slip also with an Env, and warns of unset tables', async () => {
     const [data, backups] = [folder(), folder()];
     const env = cellar.realEnv({ workersMax: 0 });
     const db = await open(data);
-    await db.admin.createTable({ name: 't', families: ['f'] });
+    for (const name of ['t', 'u']) await db.admin.createTable({ name, families: ['f'] });
     await db.backups.create(backups).finally(() => db.close());
     const restore = (options: object): Promise<unknown> =>
       cellar.restoreBackup(env, backups, data, { overwrite: true, ...options });
-    await expect(restore({ table: 't' })).rejects.toThrow("did you mean 'tables'?");
+    await expect(restore({ table: true })).rejects.toThrow("did you mean 'tables'?");
+    expect(await restore({ table: 't' })).toMatchObject({ tables: ['t'] });
     await expect(cellar.mergeBackups(env, backups, [], { dryRun: true } as object)).rejects.toThrow(
       "option 'dryRun'",
     );
     await cellar.verifyBackups(env, backups, null, { quik: true } as object);
     await cellar.restoreBackup(backups, data, { overwrite: true, tables: undefined } as object);
-    expect(codes()).toEqual(['CELLAR_BAD_OPTION', 'CELLAR_EMPTY_SELECTOR']);
+    expect(codes()).toEqual(['CELLAR_BAD_OPTION', 'CELLAR_BAD_OPTION', 'CELLAR_EMPTY_SELECTOR']);
   });
 
   test.each([
@@ -522,11 +557,18 @@ describe('without a connection', () => {
     [{ task: 'unfollow' }, { dryRun: true }],
     [
       { task: 'restore', dest: root },
-      { overwrite: true, table: 't' },
+      { overwrite: true, asof: 1n },
     ],
     [{ task: 'import', dir: root }, { dryRun: true }],
   ])('a server refuses task %# of an older client, or of the HTTP API', (task, options) => {
     expect(() => taskOf({ ...task, options })).toThrow(`ption '${Object.keys(options).at(-1)}'`);
+  });
+
+  test('a server takes the tasks of an older client that did what was asked', () => {
+    const restore = { task: 'restore', dest: root, options: { overwrite: true, table: 't' } };
+    expect(taskOf(restore)).toMatchObject({ options: { overwrite: true, tables: ['t'] } });
+    const push = { task: 'push', url: 'u', options: { bytesPerSecondMax: -1 } };
+    expect(taskOf(push)).toEqual(push);
   });
 
   test('an exactly-once job refuses a misspelt checkpoint', async () => {
@@ -557,6 +599,17 @@ describe("a server's connection", () => {
     expect(await connection.table('t').count()).toBe(0);
     await server.reset();
     expect(codes()).toEqual([]);
+  });
+
+  test('is reset with the option table only if it has no other table', async () => {
+    await using server: Any = await startServer({ port: 0 });
+    const { admin } = server.connection;
+    await admin.createTable({ name: 't', families: ['f'] });
+    await server.keepFixture('one');
+    await server.reset('one', { table: 't' });
+    await admin.createTable({ name: 'u', families: ['f'] });
+    await expect(server.reset('one', { table: 't' })).rejects.toThrow('also change u');
+    expect(await admin.listTables()).toEqual(['t', 'u']);
   });
 
   test('startServer warns of an unknown option', async () => {

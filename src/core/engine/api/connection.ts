@@ -6,8 +6,9 @@ import {
   withChecks,
   withSummary,
 } from '../../../base/front/index.ts';
-import { Mistakes } from '../../../base/model/index.ts';
+import { Mistakes, REPORTER, mistakesOf, reportingTo } from '../../../base/model/index.ts';
 import type {
+  Reporting,
   Admin,
   Connection,
   FileDescription,
@@ -37,10 +38,10 @@ import type { RegionService } from '../region_service.ts';
 export class EmbeddedConnection implements Connection {
   static {
     withChecks(this.prototype, CONNECTION_CHECKS);
-    withSummary(this.prototype, 'Connection', ({ engine, service, mistakes }) => ({
-      folder: service.isInMemory ? null : engine.layout.dir,
-      strict: mistakes.isStrict,
-      closed: engine.isClosed,
+    withSummary(this.prototype, 'Connection', (self) => ({
+      folder: self.service.isInMemory ? null : self.engine.layout.dir,
+      strict: mistakesOf(self).isStrict,
+      closed: self.engine.isClosed,
     }));
   }
 
@@ -49,15 +50,13 @@ export class EmbeddedConnection implements Connection {
   readonly engine: RegionServer;
   /** @internal The part of the engine that the network server uses. */
   readonly service: RegionService;
-  /** @internal See `mistakesOf`. */
-  readonly mistakes: Mistakes;
 
   /** @internal */
-  constructor(engine: RegionServer, mistakes: Mistakes = new Mistakes()) {
-    this.mistakes = mistakes;
+  constructor(engine: RegionServer) {
+    reportingTo(new Mistakes(), this);
     this.engine = engine;
     this.service = createRegionService(engine);
-    this.admin = withChecks(new EmbeddedAdmin(engine), ADMIN_CHECKS, mistakes);
+    this.admin = withChecks(new EmbeddedAdmin(engine), ADMIN_CHECKS, this);
   }
 
   /** @internal The released name of `engine`. */
@@ -67,7 +66,8 @@ export class EmbeddedConnection implements Connection {
 
   table(name: string): Table {
     const table = new EmbeddedTable(this.engine, name);
-    table.mistakes = this.mistakes;
+    // The functions for this see objects of many shapes, which makes them slower.
+    (table as Reporting)[REPORTER] = (this as Reporting)[REPORTER]!;
     return table;
   }
 

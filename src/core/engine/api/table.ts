@@ -22,7 +22,7 @@ import {
 } from '../../../base/front/index.ts';
 import type { ReadRequest, WriteRequest } from '../../../base/front/index.ts';
 import { paced, toError } from '../../../io/index.ts';
-import { Mistakes, requireArray } from '../../../base/model/index.ts';
+import { Mistakes, mistakesOf, reportingTo, requireArray } from '../../../base/model/index.ts';
 import { copyArgument } from '../../../base/model/argument_copy.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
 import { preparedSpecOf } from '../../../base/model/read_spec.ts';
@@ -98,13 +98,11 @@ import { EmbeddedScanner } from './scanner.ts';
 
 export class EmbeddedTable implements Table, IndexHost {
   static {
-    withChecks(this.prototype, TABLE_CHECKS);
+    withChecks(reportingTo(Mistakes.IGNORED, this.prototype), TABLE_CHECKS);
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
   }
 
   readonly name: string;
-  /** @internal See `mistakesOf`. */
-  mistakes: Mistakes = Mistakes.IGNORED;
   readonly #engine: RegionServer;
   readonly #durability: number;
   readonly #encoder: CellEncoder = new CellEncoder();
@@ -253,7 +251,7 @@ export class EmbeddedTable implements Table, IndexHost {
     if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
       return this.#paced(this.#byteRows.write(name, first));
     }
-    checkLostPut(this.mistakes, name, mutations);
+    checkLostPut(mistakesOf(this), name, mutations);
     const answer =
       kind === 'mutateRows'
         ? this.#byteRows.mutateRows(name, mutations, conditions)
@@ -339,7 +337,7 @@ export class EmbeddedTable implements Table, IndexHost {
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
     return this.#engine.track(() => {
-      const request = toRegionTransact(this.name, target, work, options, this.mistakes);
+      const request = toRegionTransact(this.name, target, work, options, mistakesOf(this));
       const caller = { durability: this.#durability, client: null };
       return transact(this.#engine, request, caller, (tx) => work(tx));
     });

@@ -17,12 +17,16 @@ import {
 import type { WatchedRows } from '../../../base/records/index.ts';
 import { withOption } from '../../../base/model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../../base/model/change.ts';
-import { DoNotRetryIOException, resolveSettingUnit } from '../../../base/model/index.ts';
+import {
+  DoNotRetryIOException,
+  mistakesOf,
+  reportingTo,
+  resolveSettingUnit,
+} from '../../../base/model/index.ts';
 import type {
   Admin,
   Connection,
   FileDescription,
-  Mistakes,
   PinDescription,
   PinnedSnapshot,
   PortableConnection,
@@ -168,7 +172,7 @@ export class ExtensionConnection {
       const { folder, session } = self.#invoker;
       return {
         ...(folder === null ? { kind: 'cellar' } : { kind: 'shared', folder: folder.path }),
-        strict: self.mistakes.isStrict,
+        strict: mistakesOf(self).isStrict,
         closed: session.isClosing,
       };
     });
@@ -184,7 +188,8 @@ export class ExtensionConnection {
   constructor(invoker: Invoker, serverId: string, original?: ExtensionConnection) {
     this.#transactor = original === undefined ? new RemoteTransactor() : original.#transactor;
     this.#invoker = invoker;
-    this.backups = Object.assign(serverBackups(invoker), { mistakes: this.mistakes });
+    reportingTo(invoker.session.settings.mistakes, this);
+    this.backups = serverBackups(invoker);
     this.admin = {
       ...invoker.proxy<Omit<Admin, 'maintain'>>(ADMIN, ADMIN_METHODS),
       maintain: async (options = {}) => {
@@ -223,15 +228,10 @@ export class ExtensionConnection {
           },
         }),
     };
-    withChecks(this.admin, ADMIN_CHECKS, this.mistakes);
-    withChecks(this.backups, BACKUPS_CHECKS, this.mistakes);
-    withChecks(this.transactions, TRANSACTIONS_CHECKS, this.mistakes);
-    withChecks(this.xa, XA_CHECKS, this.mistakes);
-  }
-
-  /** @internal See `mistakesOf`. */
-  get mistakes(): Mistakes {
-    return this.#invoker.session.settings.mistakes;
+    withChecks(this.admin, ADMIN_CHECKS, this);
+    withChecks(this.backups, BACKUPS_CHECKS, this);
+    withChecks(this.transactions, TRANSACTIONS_CHECKS, this);
+    withChecks(this.xa, XA_CHECKS, this);
   }
 
   table(name: string): ServerTable {
@@ -321,11 +321,11 @@ export class ExtensionConnection {
     work: (tx: WideTransaction) => Promise<T>,
     options?: WorkOptions,
   ): Promise<TransactResult<T>> {
-    return this.#transactor.run(this.#invoker, toTransact(work, options, this.mistakes), work);
+    return this.#transactor.run(this.#invoker, toTransact(work, options, mistakesOf(this)), work);
   }
 
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
-    checkChanges(this.mistakes, options);
+    checkChanges(mistakesOf(this), options);
     return changesRemotely(this.#invoker, options);
   }
 

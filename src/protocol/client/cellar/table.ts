@@ -23,8 +23,8 @@ import {
 import { steadyReadsOf } from '../../../base/records/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
 import { toError } from '../../../io/index.ts';
-import { DoNotRetryIOException } from '../../../base/model/index.ts';
-import type { IndexHost, Mistakes } from '../../../base/model/index.ts';
+import { DoNotRetryIOException, mistakesOf, reportingTo } from '../../../base/model/index.ts';
+import type { IndexHost } from '../../../base/model/index.ts';
 import type {
   Bytes,
   MutateRowsOptions,
@@ -123,9 +123,8 @@ export function serverTable(
   const batch = (operations: readonly Operation[]): Promise<OperationOutcome[]> =>
     whileOpen(invoker, () => runBatch(invoker, table, operations));
   const reads = serverReads(invoker, name);
-  const table: ServerTable & IndexHost & { mistakes: Mistakes } = {
+  const table: ServerTable & IndexHost = {
     ...reads,
-    mistakes: invoker.session.settings.mistakes,
     noteUniqueIndex: () => void invoker.conditions.uniqueTables.add(name),
     fillIndex: (family) => invoker.read(target, 'fillIndex', family),
     refreshIndex: (family, from) => invoker.read(target, 'refreshIndex', family, from),
@@ -160,25 +159,24 @@ export function serverTable(
     batch: (operations, options = {}) => batchWith(options, () => batch(operations)),
     checkAndMutateAll: (checks) => checkAndMutateAll(checks, batch),
     transact: async (region, work, options) =>
-      transactor.run(invoker, toRegionTransact(name, region, work, options, table.mistakes), work),
+      transactor.run(
+        invoker,
+        toRegionTransact(name, region, work, options, mistakesOf(table)),
+        work,
+      ),
   };
-  return withChecks(table, TABLE_CHECKS);
-}
-
-interface Reporting {
-  readonly name: string;
-  readonly mistakes: Mistakes;
+  return withChecks(reportingTo(invoker.session.settings.mistakes, table), TABLE_CHECKS);
 }
 
 /** Returns the request, after reporting a put that it would hide. */
-function checked<R extends BatchRequest>({ name, mistakes }: Reporting, request: R): R {
-  if (request.kind !== 'get') checkLostPut(mistakes, name, request.mutations);
+function checked<R extends BatchRequest>(table: ServerTable, request: R): R {
+  if (request.kind !== 'get') checkLostPut(mistakesOf(table), table.name, request.mutations);
   return request;
 }
 
 function runBatch(
   invoker: Invoker,
-  table: Reporting,
+  table: ServerTable,
   operations: readonly Operation[],
 ): Promise<OperationOutcome[]> {
   if (invoker.isDirect && Array.isArray(operations) && operations.every(isSimple)) {

@@ -8,9 +8,8 @@ import {
   withSummary,
 } from '../../../base/front/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
-import { canonicalTableName } from '../../../base/model/index.ts';
+import { canonicalTableName, mistakesOf, reportingTo } from '../../../base/model/index.ts';
 import type {
-  Mistakes,
   PortableAdmin,
   PortableConnection,
   PortableRegion,
@@ -107,7 +106,7 @@ export class HBaseConnection implements ClusterConnection {
     withChecks(this.prototype, CONNECTION_CHECKS);
     withSummary(this.prototype, 'Connection', (self) => ({
       kind: self.kind,
-      strict: self.mistakes.isStrict,
+      strict: mistakesOf(self).isStrict,
       closed: self.#cluster.session.isClosing,
     }));
     for (const [name, remedy] of Object.entries(CELLAR_METHODS)) {
@@ -125,7 +124,8 @@ export class HBaseConnection implements ClusterConnection {
   constructor(cluster: Cluster, limits: Limits) {
     this.#cluster = cluster;
     this.#limits = limits;
-    this.admin = withChecks(new HBaseAdmin(cluster, limits), ADMIN_CHECKS, this.mistakes);
+    reportingTo(cluster.session.settings.mistakes, this);
+    this.admin = withChecks(new HBaseAdmin(cluster, limits), ADMIN_CHECKS, this);
     this.peers = new ReplicationPeers(cluster, limits);
   }
 
@@ -138,11 +138,6 @@ export class HBaseConnection implements ClusterConnection {
 
   table(name: string): ClusterTable {
     return new HBaseTable(this.#cluster, this.#limits, name);
-  }
-
-  /** @internal See `mistakesOf`. */
-  get mistakes(): Mistakes {
-    return this.#cluster.session.settings.mistakes;
   }
 
   /** @internal Whether the server is Cellar, which maintains indexes itself. */

@@ -20,7 +20,7 @@ import {
 } from '../../../base/front/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
-import { canonicalTableName } from '../../../base/model/index.ts';
+import { canonicalTableName, mistakesOf, reportingTo } from '../../../base/model/index.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
 import type { BatchOptions } from '../../../base/model/index.ts';
 import type {
@@ -34,7 +34,6 @@ import type {
   DeleteSpec,
   FilterSpec,
   IncrementOptions,
-  Mistakes,
   MutateRowsOptions,
   MutateRowsResult,
   Mutation,
@@ -103,8 +102,6 @@ export class HBaseTable implements PortableTable {
   }
 
   readonly name: string;
-  /** @internal See `mistakesOf`. */
-  mistakes: Mistakes;
   readonly #cluster: Cluster;
   readonly #limits: Limits;
   #canonical: string | null = null;
@@ -113,7 +110,7 @@ export class HBaseTable implements PortableTable {
     this.#cluster = cluster;
     this.#limits = limits;
     this.name = name;
-    this.mistakes = cluster.session.settings.mistakes;
+    reportingTo(cluster.session.settings.mistakes, this);
   }
 
   /** An illegal name fails the first operation, as it does on an embedded store. */
@@ -171,7 +168,7 @@ export class HBaseTable implements PortableTable {
   #toAction(request: BatchRequest): Action {
     const action = toAction(request);
     this.#cluster.work.check(this.#table, action.mutations);
-    checkLostPut(this.mistakes, this.#table, action.mutations);
+    checkLostPut(mistakesOf(this), this.#table, action.mutations);
     return action;
   }
 
@@ -270,7 +267,7 @@ export class HBaseTable implements PortableTable {
       const plain = actions.flatMap(({ isAtomic, mutations }) => (isAtomic ? [] : mutations));
       // Any other action may divide the batch into calls with different timestamps.
       if (plain.length === actions.length && plain.every(isBlind))
-        checkLostPut(this.mistakes, this.name, plain);
+        checkLostPut(mistakesOf(this), this.name, plain);
       return this.#run('batch', actions);
     });
   }
@@ -339,7 +336,7 @@ export class HBaseTable implements PortableTable {
     work: (tx: PortableTransaction) => Promise<T>,
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
-    const request = toRegionTransact(this.#table, target, work, options, this.mistakes);
+    const request = toRegionTransact(this.#table, target, work, options, mistakesOf(this));
     const context = {
       cluster: this.#cluster,
       limits: this.#limits,
