@@ -62,12 +62,12 @@ import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './
 import type { KnobSet, KnobValue } from './knobs.ts';
 import { checkOpen } from './open_checks.ts';
 import { TransactionHandle, TransactionManager, XaVerbs } from '../core/txn/index.ts';
-import type { TransactionKnobs } from '../core/txn/index.ts';
+import type { GivenTransactionKnobs } from '../core/txn/index.ts';
 
 /** The options of {@link open}. */
 export interface StoreOptions extends OpenOptions {
   /** Settings of two-phase transactions; see docs/settings.md. */
-  readonly transactions?: Partial<TransactionKnobs>;
+  readonly transactions?: GivenTransactionKnobs;
   /** Keeps the store backed up while it is open; see docs/backup.md. */
   readonly backup?: BackupScheduleOptions | undefined;
   /**
@@ -226,7 +226,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 /** Returns the connection of an open engine, with its manager of transactions. */
 export async function connectionOf(
   engine: RegionServer,
-  knobs: Partial<TransactionKnobs>,
+  knobs: GivenTransactionKnobs,
   mistakes: Mistakes,
 ): Promise<StoreConnection> {
   const store = new StoreConnection(engine, await TransactionManager.open(engine, { knobs }));

@@ -51,7 +51,7 @@ export function checkOpenMistakes(
 ): void {
   reportDaysInSeconds(mistakes, 'historyRetentionMs', options.historyRetentionMs);
   reportDaysInSeconds(mistakes, 'backup.keep', options.backup?.keep);
-  const { inMemory, strict, durability } = options;
+  const { inMemory, strict, durability, mustExist } = options;
   if (inMemory === (dir !== undefined)) {
     throw new IllegalArgumentException(`inMemory is ${inMemory}, but the folder is ${shown(dir)}`);
   }
@@ -60,7 +60,7 @@ export function checkOpenMistakes(
   const isAlone = Object.entries(options).every(
     ([name, one]) => name === 'strict' || one === undefined,
   );
-  if (!isAlone && strict !== true && durability !== 'FSYNC_WAL') return;
+  if (!isAlone && strict !== true && mustExist !== true && durability !== 'FSYNC_WAL') return;
   const text = 'The folder of open is undefined, so the store is in memory and keeps nothing';
   mistakes.report('CELLAR_UNSET_FOLDER', text);
 }

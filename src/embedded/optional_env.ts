@@ -14,7 +14,7 @@ import type { CheckedCall, OptionRules } from '../base/model/index.ts';
 export interface Parameter<T> {
   (given: unknown, operation: string): T;
   /** Reports probable mistakes, and refuses only what would lose data. It may return a correction. */
-  readonly checkLeniently?: (call: CheckedCall, given: unknown) => unknown;
+  readonly checkLeniently?: (call: CheckedCall, given: unknown, next: unknown) => unknown;
 }
 
 /**
@@ -32,7 +32,7 @@ export async function callWithEnv<A extends unknown[], R>(
   const [first, ...rest] = given;
   const call = { mistakes: Mistakes.OF_PROCESS, operation };
   const checkLeniently = (args: readonly unknown[]): A =>
-    args.map((one, i) => parameters[i]?.checkLeniently?.(call, one) ?? one) as A;
+    args.map((one, i) => parameters[i]?.checkLeniently?.(call, one, args[i + 1]) ?? one) as A;
   if (isEnv(first)) return run(first, ...checkLeniently(rest));
   const checked = parameters.map((check, i) => check(given[i], operation));
   const extra = given.slice(parameters.length).find((value) => value !== undefined);
@@ -65,7 +65,7 @@ export function folderParameter(what: string): Parameter<string> {
 /** Returns the check of an optional object. After an `Env`, only `checkLeniently` runs. */
 export function optionsParameter<T>(
   rules: OptionRules,
-  checkLeniently: (call: CheckedCall, given: unknown) => unknown = (call, given) =>
+  checkLeniently: NonNullable<Parameter<T>['checkLeniently']> = (call, given) =>
     checkIgnoredOptions(call, given, Object.keys(rules)),
 ): Parameter<T> {
   const check: Parameter<T> = (given = {}, operation) => {

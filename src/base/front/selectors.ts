@@ -2,6 +2,8 @@
  * Reports the selectors that are named but empty or unset, and so widen a delete or a condition.
  * The arguments are the caller's and still unchecked: whatever is malformed fails later.
  */
+import { isDate } from '../../io/index.ts';
+import { IllegalArgumentException } from '../model/index.ts';
 import type { CheckedCall } from '../model/index.ts';
 import { DELETE_LISTS } from '../mutation/index.ts';
 
@@ -10,6 +12,8 @@ type Members = Readonly<Record<string, unknown>>;
 const isObject = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 const isEmpty = (value: unknown): boolean =>
   value === undefined || value === null || (Array.isArray(value) && value.length === 0);
+
+const onTable = (table?: string): string => (table === undefined ? '' : ` on table ${table}`);
 
 /** Reports an option that is present without a value. `effect` says what the call does instead. */
 export function checkSelector(
@@ -20,12 +24,26 @@ export function checkSelector(
 ): void {
   if (!isObject(options) || !(option in options) || !isEmpty(options[option])) return;
   const value = Array.isArray(options[option]) ? 'empty' : String(options[option]);
-  const text = `The option ${option} of ${operation}${table === undefined ? '' : ` on table ${table}`} is ${value}, so ${effect}`;
+  const text = `The option ${option} of ${operation}${onTable(table)} is ${value}, so ${effect}`;
   mistakes.report('CELLAR_EMPTY_SELECTOR', text, { table, option });
 }
 
+/** Whether a value is a Set or a Map with entries. Code that reads its members sees none of them. */
+export const isFilledCollection = (value: unknown): boolean =>
+  isObject(value) && Symbol.iterator in value && Number(Reflect.get(value, 'size')) > 0;
+
+/** Also throws IllegalArgumentException for columns in a Set, which would delete the whole row. */
 export function checkDeleteSpec(call: CheckedCall, spec: unknown): void {
   if (!isObject(spec)) return;
+  if (isFilledCollection(spec))
+    throw new IllegalArgumentException('delete takes { columns: [...] }, not a Set or a Map');
+  if (isDate(spec) || typeof spec['then'] === 'function' || spec['size'] === 0) {
+    const { mistakes, operation, table } = call;
+    const text = `The option spec of ${operation}${onTable(table)} is a Date, a promise or an empty collection, so the whole row is deleted`;
+    return mistakes.report('CELLAR_EMPTY_SELECTOR', text, { table, option: 'spec' });
+  }
+  // The delete itself refuses null.
+  if (spec['ts'] === null || DELETE_LISTS.some((list) => spec[list] === null)) return;
   if (DELETE_LISTS.every((list) => isEmpty(spec[list]))) {
     for (const list of DELETE_LISTS) checkSelector(call, spec, list, 'the whole row is deleted');
   }

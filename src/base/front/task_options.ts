@@ -10,8 +10,8 @@ import {
   shown,
 } from '../model/index.ts';
 import type { CheckedCall, OptionRule, OptionRules } from '../model/index.ts';
-import type { CallChecks } from './call_checks.ts';
-import { checkSelector } from './selectors.ts';
+import type { CallCheck, CallChecks } from './call_checks.ts';
+import { checkSelector, isFilledCollection } from './selectors.ts';
 
 type BackupsMethod = 'create' | 'restore' | 'export' | 'import' | 'fork';
 type Operation =
@@ -150,6 +150,9 @@ function checkTaskOptions(
     const problem = describeBadValue(call.operation, option, rule, value);
     if (problem === null) continue;
     if (option === 'tables' || option === 'asOf') throw new IllegalArgumentException(problem);
+    // The operation would see no entries, and write to the old names.
+    if (rule === RENAME && isFilledCollection(value))
+      throw new IllegalArgumentException(problem.replace(/an object$/, 'a Map'));
     call.mistakes.report('CELLAR_BAD_OPTION', problem, { option });
   }
 }
@@ -164,56 +167,78 @@ function checkTables(call: CheckedCall, options: unknown, effect: string): void 
 }
 
 /**
- * Returns the options with a near miss of `tables`, such as `table`, in its place, and reports that.
- * A refusal would break the programs whose source has only these tables.
+ * Returns the options of a call that overwrites, with `tables` from a near miss such as `table`, or
+ * from a further argument, and reports that. A refusal would break the programs whose source has only
+ * these tables. Throws IllegalArgumentException for the other `guards` in a further argument.
  */
-function withMeantTables(call: CheckedCall, given: unknown): unknown {
-  const found = findTablesOption(given);
+function withMeantTables(
+  call: CheckedCall,
+  given: unknown,
+  surplus: unknown,
+  guards: readonly string[],
+): unknown {
+  const all = (given ?? {}) as Readonly<Record<string, unknown>>;
+  const isUnset = typeof all === 'object' && (all['tables'] ?? null) === null;
+  const misnamed = isUnset ? findTablesOption(all) : null;
+  const misplaced = isUnset && misnamed === null ? findTablesOption(surplus) : null;
+  checkIgnoredOptions(call, surplus, misplaced === null ? [] : [misplaced.option], guards);
+  const found = misnamed ?? misplaced;
   if (found === null) return given;
   const { option } = found;
-  const { [option]: _, ...options } = given as Readonly<Record<string, unknown>>;
-  if (((given as { tables?: unknown }).tables ?? null) !== null) return given;
-  const text = `${call.operation} takes the unknown option '${option}' as the option tables`;
+  const text = `${call.operation} takes the ${misnamed === null ? 'misplaced' : 'unknown'} option '${option}' as the option tables`;
   call.mistakes.report('CELLAR_BAD_OPTION', text, { option });
+  const { [option]: _, ...options } = all;
   // The option may name the target of a `rename`. Its key '' stands for the source's only table.
-  const renamed = Object.entries((options['rename'] ?? {}) as object);
-  const tables = found.tables.map(
-    (name) =>
-      (renamed.find(([from]) => from === name) ?? renamed.find(([, to]) => to === name))?.[0] ??
-      name,
-  );
+  const renamed = Object.entries(options['rename'] ?? {});
+  const sourceOf = (name: string): string =>
+    (renamed.find(([from]) => from === name) ?? renamed.find(([, to]) => to === name))?.[0] ?? name;
+  const tables = found.tables.map(sourceOf);
   return tables.includes('') ? options : { ...options, tables };
 }
 
+const RESTORE_GUARDS = ['dryRun', 'asOf'];
+const OVERWRITE_GUARDS = [...RESTORE_GUARDS, 'tables', 'rename'];
+const IMPORT_GUARDS = [...OVERWRITE_GUARDS, 'renameFamilies', 'filter'];
+
 /** Checks the options of `backups.restore` or of `restoreBackup`, and returns those to use. */
-export function checkRestoreOptions(call: CheckedCall, given: unknown): unknown {
+export function checkRestoreOptions(call: CheckedCall, given: unknown, surplus?: unknown): unknown {
   // A time in place of the options would restore the newest state.
   if (isTime(given)) throw notOptions(call, given);
-  const overwrites = (given as { overwrite?: unknown } | null | undefined)?.overwrite === true;
-  const options = overwrites ? withMeantTables(call, given) : given;
-  const guards = ['dryRun', 'asOf', ...(overwrites ? ['tables', 'rename'] : [])];
-  checkTaskOptions(call, options, OPTION_RULES.restore, guards);
-  if (overwrites) checkTables(call, options, 'all tables are overwritten');
+  if ((given as { overwrite?: unknown } | null | undefined)?.overwrite !== true) {
+    checkIgnoredOptions(call, surplus, [], RESTORE_GUARDS);
+    checkTaskOptions(call, given, OPTION_RULES.restore, RESTORE_GUARDS);
+    return given;
+  }
+  const options = withMeantTables(call, given, surplus, OVERWRITE_GUARDS);
+  checkTaskOptions(call, options, OPTION_RULES.restore, OVERWRITE_GUARDS);
+  checkTables(call, options, 'all tables are overwritten');
+  checkSelector(call, options, 'rename', 'the tables of the same names are overwritten');
   return options;
 }
 
-const IMPORT_GUARDS = ['dryRun', 'asOf', 'tables', 'rename', 'renameFamilies', 'filter'];
+/** Returns the check of a method that only copies, and has its options at `index`. */
+const copyOptionsAt =
+  (index: number, rules: OptionRules): CallCheck =>
+  (call, args) => {
+    checkTaskOptions(call, args[index], rules);
+    checkIgnoredOptions(call, args[index + 1], []);
+  };
 
 /** The checks of `db.backups`. */
 export const BACKUPS_CHECKS: CallChecks<BackupsMethod> = {
-  create: (call, [, options]) => checkTaskOptions(call, options, OPTION_RULES.create),
-  fork: (call, [, options]) => checkTaskOptions(call, options, OPTION_RULES.fork),
-  restore: (call, args) => void (args[1] = checkRestoreOptions(call, args[1])),
-  export(call, [tables, , options]) {
-    if (!isTexts(tables ?? [])) {
+  create: copyOptionsAt(1, OPTION_RULES.create),
+  fork: copyOptionsAt(1, OPTION_RULES.fork),
+  restore: (call, args) => void (args[1] = checkRestoreOptions(call, args[1], args[2])),
+  export(call, args) {
+    if (!isTexts(args[0] ?? [])) {
       throw new IllegalArgumentException(
-        `export takes an array of table names, or null for all, not ${shown(tables)}`,
+        `export takes an array of table names, or null for all, not ${shown(args[0])}`,
       );
     }
-    checkTaskOptions(call, options, OPTION_RULES.export);
+    copyOptionsAt(2, OPTION_RULES.export)(call, args);
   },
   import(call, args) {
-    const options = (args[1] = withMeantTables(call, args[1]));
+    const options = (args[1] = withMeantTables(call, args[1], args[2], IMPORT_GUARDS));
     checkTaskOptions(call, options, OPTION_RULES.import, IMPORT_GUARDS);
     checkTables(call, options, 'all tables are imported');
     checkSelector(call, options, 'filter', 'all cells are imported');

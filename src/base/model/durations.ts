@@ -10,10 +10,12 @@ const DAY_SECONDS = UNIT_MS.d / UNIT_MS.s;
 export const toMs = (given: number | string): number =>
   typeof given === 'string' ? (parseDuration(given) ?? NaN) : given;
 
-/** Returns a setting's value, in seconds if it is the feed's retention and has a unit. */
+const RETENTIONS_IN_SECONDS = ['binlog_ttl_seconds', 'label_keep_max_second'];
+
+/** Returns a setting's value, in seconds if it is a retention and has a unit. */
 export function resolveSettingUnit(name: string, given: unknown): unknown {
   const ms =
-    name === 'binlog_ttl_seconds' && typeof given === 'string' ? parseDuration(given) : null;
+    RETENTIONS_IN_SECONDS.includes(name) && typeof given === 'string' ? parseDuration(given) : null;
   return ms === null ? given : ms / UNIT_MS.s;
 }
 

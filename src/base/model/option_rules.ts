@@ -87,12 +87,8 @@ export function checkIgnoredOptions(
 }
 
 /** Whether a guard with this value asks for what the call does without it. */
-function isIdle(guard: string, value: unknown): boolean {
-  if (guard === 'dryRun') return !value;
-  return Array.isArray(value)
-    ? value.length === 0 && guard !== 'tables'
-    : (value ?? false) === false;
-}
+const isIdle = (guard: string, value: unknown): boolean =>
+  !value || (Array.isArray(value) && value.length === 0 && guard !== 'tables');
 
 /**
  * Returns the first option that is `tables` or a near miss of it, such as `table`, with the names in

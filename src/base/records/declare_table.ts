@@ -18,6 +18,7 @@ import {
   requireObject,
   shown,
   isOnHBase,
+  checkIgnoredOptions,
   mistakesOf,
 } from '../model/index.ts';
 import type {
@@ -142,9 +143,9 @@ export function declareTable<
 export async function declareTable(
   db: PortableConnection,
   declaration: TableDeclaration<Fields, unknown, unknown>,
+  surplus?: unknown,
 ): Promise<unknown> {
-  checkConnection(db);
-  checkOptionNames(declaration, MEMBERS, 'declareTable');
+  checkArguments(db, declaration, surplus);
   const { name, key, fields, family = 'd', versions, expiry } = declaration;
   checkFamilyName(family);
   checkFieldNames(fields, name);
@@ -209,6 +210,12 @@ export async function declareTable(
     dropIndex: (index: string) => dropIndex(db, name, index),
   });
   return withChecks(view, DECLARED_CHECKS, db);
+}
+
+function checkArguments(db: PortableConnection, declaration: object, surplus: unknown): void {
+  checkConnection(db);
+  checkOptionNames(declaration, MEMBERS, 'declareTable');
+  checkIgnoredOptions({ mistakes: mistakesOf(db), operation: 'declareTable' }, surplus, []);
 }
 
 /**

@@ -24,8 +24,8 @@ const FOLDER_ARGUMENTS = setOf('BACKUPS DIR NEWDIR SRC TABLES_AND_OUT');
 
 /**
  * Makes the program check its flags before a command runs. The check warns of a repeated selecting
- * flag and of an empty folder. It throws UsageError if a flag has taken a selecting or protecting
- * one as its value.
+ * flag, of an empty folder, and of a flag that has taken another as its value. It throws UsageError
+ * if that one selects or protects.
  */
 export function checkFlags(program: Command, context: CliContext, argv: readonly string[]): void {
   const given = new Map<Option, string[]>();
@@ -41,7 +41,8 @@ export function checkFlags(program: Command, context: CliContext, argv: readonly
   program.hook('preAction', (_, command) => {
     for (const [{ long }, values] of given) {
       // A value after `=` is no word of its own, and so is meant.
-      for (const value of values) if (argv.includes(value)) refuseSwallowed(command, long!, value);
+      for (const value of values)
+        if (argv.includes(value)) checkSwallowed(command, long!, value, context);
     }
     for (const [option, values] of given) reportRepeated(command, option, values, context);
     reportEmptyFolders(command, context);
@@ -49,15 +50,23 @@ export function checkFlags(program: Command, context: CliContext, argv: readonly
 }
 
 /** An unset variable without quotes leaves no word, so its flag takes the next flag as its value. */
-function refuseSwallowed(command: Command, flag: string, value: string): void {
-  if (ROW_READERS.has(command.name())) return;
+function checkSwallowed(
+  command: Command,
+  flag: string,
+  value: string,
+  { mistakes }: CliContext,
+): void {
   const name = value.split('=')[0]!;
   const isOwn = command.options.some(({ long }) => long === name);
   const isGuard = isOwn && (PROTECTING_FLAGS.has(name) || SELECTING_FLAGS.has(name));
-  if (!isGuard && value !== '--dry-run') return;
-  throw new UsageError(
-    `${flag} has no value, and would take ${name} for one: is a variable unset? Nothing was done`,
-  );
+  if ((isGuard || value === '--dry-run') && !ROW_READERS.has(command.name())) {
+    throw new UsageError(
+      `${flag} has no value, and would take ${name} for one: is a variable unset? Nothing was done`,
+    );
+  }
+  if (!isOwn) return;
+  const text = `${flag} takes ${name} as its value, perhaps because a variable is unset`;
+  mistakes.report('CELLAR_BAD_OPTION', text, { option: flag });
 }
 
 /** The message quotes no value, because a URL may have a password. */

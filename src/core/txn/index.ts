@@ -25,7 +25,7 @@
  * recovery completes that step after a crash.
  */
 export { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from './knobs.ts';
-export type { TransactionKnobs } from './knobs.ts';
+export type { GivenTransactionKnobs, TransactionKnobs } from './knobs.ts';
 export { TransactionManager } from './manager.ts';
 export type { ManagerOptions } from './manager.ts';
 export type { LoadStream } from './incoming_load.ts';

@@ -1,5 +1,5 @@
 /** The settings of transactions, named as in Apache Doris and StarRocks. */
-import { IllegalArgumentException } from '../../base/model/index.ts';
+import { IllegalArgumentException, resolveSettingUnit } from '../../base/model/index.ts';
 
 /** The settings of two-phase transactions. docs/settings.md has their defaults. */
 export interface TransactionKnobs {
@@ -34,6 +34,12 @@ export interface TransactionKnobs {
   readonly txn_intent_wait_ms: number;
 }
 
+/** The settings as a program gives them. */
+export type GivenTransactionKnobs = Partial<Omit<TransactionKnobs, 'label_keep_max_second'>> & {
+  /** Seconds, or a text with a unit, such as `'7d'`. */
+  readonly label_keep_max_second?: number | string;
+};
+
 export const TRANSACTION_KNOB_DEFAULTS: TransactionKnobs = {
   max_running_txn_num_per_db: 10_000,
   txn_max_prepared: 5_000,
@@ -59,9 +65,11 @@ const ZERO_ALLOWED: ReadonlySet<string> = new Set([
 ]);
 
 /** With defaults filled in. Throws IllegalArgumentException naming the knob. */
-export function checkTransactionKnobs(given: Partial<TransactionKnobs>): TransactionKnobs {
-  for (const [name, value] of Object.entries(given)) checkKnob(name, value);
-  return { ...TRANSACTION_KNOB_DEFAULTS, ...given };
+export function checkTransactionKnobs(given: GivenTransactionKnobs): TransactionKnobs {
+  return Object.entries(given).reduce(
+    (knobs, [name, value]) => changeTransactionKnob(knobs, name, resolveSettingUnit(name, value)),
+    { ...TRANSACTION_KNOB_DEFAULTS },
+  );
 }
 
 /** Returns the settings with one changed. Each may change while the store is open. */

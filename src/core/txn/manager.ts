@@ -43,7 +43,7 @@ import { foldBatches } from './staging/fold.ts';
 import { IncomingLoad } from './incoming_load.ts';
 import type { LoadDependencies, LoadStream } from './incoming_load.ts';
 import { changeTransactionKnob, checkTransactionKnobs } from './knobs.ts';
-import type { TransactionKnobs } from './knobs.ts';
+import type { GivenTransactionKnobs, TransactionKnobs } from './knobs.ts';
 import { LEDGER_TABLE, Ledger } from './ledger.ts';
 import { LedgerDamage } from './ledger_damage.ts';
 import { LoadBuffers, encodeAtCall } from './load.ts';
@@ -63,7 +63,7 @@ import { Txn, statusOfRecord } from './txn.ts';
 import { eraseDecided, listUndecided } from './vacuum.ts';
 
 export interface ManagerOptions {
-  readonly knobs?: Partial<TransactionKnobs>;
+  readonly knobs?: GivenTransactionKnobs;
 }
 
 /** @internal */

@@ -355,6 +355,9 @@ test('a flag does not swallow one that spares data', async () => {
       stderr: expect.stringContaining('--token has no value'),
     });
   }
+  expect((await run('export a /out --prefix --incremental-or-full')).stderr).toMatch(
+    /^warning: --prefix takes --incremental-or-full as its value.*\(CELLAR_BAD_OPTION\)$/m,
+  );
   expect((await run('put a -- --dry-run f:q v')).status).toBe(0);
   expect((await run('count a --prefix --dry-run')).stdout).toBe('1 row(s)\n');
   expect((await run('flush --token=--dry-run')).status).toBe(0);

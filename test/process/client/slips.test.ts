@@ -169,6 +169,13 @@ const DESTROYS: Readonly<Record<string, readonly [Call, ...guards: string[]]>> =
     'filters',
     'renames',
   ],
+  'backups.restore after its options': [
+    (w, o) => w.backups.restore(w.backup, { overwrite: true }, o),
+    'tables',
+    'asOf',
+    'rename',
+  ],
+  'backups.import after its options': [(w, o) => w.backups.import(w.exported, {}, o), 'filter'],
   'table.put': [(w, o) => w.table.put('r', { 'f:a': 'x' }, o), 'conditions'],
   'table.replace': [(w, o) => w.table.replace('r', { 'f:a': 'x' }, o), 'column'],
   'table.increment': [(w, o) => w.table.increment('r', { 'f:n': 1 }, o), 'conditions'],
@@ -230,6 +237,9 @@ const IGNORES: Readonly<Record<string, Call>> = {
   'backups.restore': (w, o) =>
     w.backups.restore(w.backup, { tables: ['t'], rename: { t: `t${count++}` }, ...o }),
   'backups.import': (w, o) => w.backups.import(w.exported, o),
+  'backups.create after its options': (w, o) => w.backups.create(folder(), {}, o),
+  declareTable: (w, o) =>
+    (declareTable as Any)(w.db, { name: 'extra', fields: { a: codecs.text } }, o),
   'admin.cloneSnapshot': (w, o) => w.admin.cloneSnapshot('snap', `t${count++}`, o),
   'admin.listSnapshots': (w, o) => w.admin.listSnapshots(o),
   'admin.restoreSnapshot': (w, o) => w.admin.restoreSnapshot('snap', o),
@@ -290,6 +300,8 @@ const WIDENED: Readonly<Record<string, (world: Any) => unknown>> = {
   'table: no columns': (w) => w.table.delete('r', { columns: [] }),
   'table: no families': (w) => w.table.delete('r', { families: undefined }),
   'table: no ts': (w) => w.table.delete('r', { columns: ['f:a'], ts: undefined }),
+  'table: a time': (w) => w.table.delete('r', new Date(50)),
+  'typed: a promise': (w) => w.typed.delete('r', Promise.resolve({ columns: ['a'] })),
   'table: no limit': (w) => w.table.deleteRange({ prefix: 'r', limit: undefined }),
   'table: in a batch': (w) =>
     w.table.batch([
@@ -429,6 +441,15 @@ describe.each(KINDS)('%s', (kind) => {
     expect(codes()).toEqual(['CELLAR_HIDDEN_PUT']);
   });
 
+  test('a delete refuses a Set of columns, and null without a warning', async () => {
+    for (const table of [lenient.table, lenient.typed, lenient.expiring]) {
+      await expect(table.delete('r', new Set(['a']))).rejects.toThrow('not a Set or a Map');
+      await expect(table.delete('r', { versions: null })).rejects.toThrow('must be an array');
+      expect(await table.exists('r')).toBe(true);
+    }
+    expect(codes()).toEqual([]);
+  });
+
   test('correct calls are no mistakes', async () => {
     const { admin, table, typed, expiring } = strict;
     await Promise.all(['t', 'typed'].map(admin.flush.bind(admin)));
@@ -468,6 +489,8 @@ describe.each(KINDS)('%s', (kind) => {
     const { tables } = await backups.restore(backup, { table: 't', overwrite: true });
     expect([tables, await typed.exists('new')]).toEqual([['t'], true]);
     expect((await table.get('r')).toObject()).toEqual({ 'f:a': 'old' });
+    const placed = await backups.restore(backup, { overwrite: true }, { tables: ['t'] });
+    expect(placed.tables).toEqual(['t']);
     expect(await backups.import(both, { tabels: ['t'] })).toHaveLength(1);
     expect((await table.get('r')).toObject()).toEqual(ROW);
     // On the command line, --table names the target.
@@ -486,6 +509,7 @@ describe.each(KINDS)('%s', (kind) => {
     const pin = kind === 'hbase' ? null : await db.openSnapshot('pin');
     for (const one of [db, table, typed, expiring, pin, pin?.table('t')])
       expect(inspect(one).split('\n').length, inspect(one)).toBeLessThan(8);
+    expect(JSON.stringify(table)).toBe('{"name":"t"}');
     expect(inspect(table)).toContain("'t'");
     expect(inspect(typed)).toContain("'typed'");
   });
@@ -496,6 +520,7 @@ describe.each(KINDS)('%s', (kind) => {
       () => backups.restore(backup, { tables: 't', overwrite: true }),
       () => backups.restore(backup, { asOf: '2027-01-01', overwrite: true }),
       () => backups.restore(backup, new Date()),
+      () => backups.restore(backup, { overwrite: true, rename: new Map([['t', 'u']]) }),
       () => backups.export('t', folder()),
       () => backups.export(null, folder(), { asOf: 5 }),
       () => backups.import(exported, { tables: 't' }),
@@ -507,6 +532,10 @@ describe.each(KINDS)('%s', (kind) => {
     const unset = { tables: undefined, overwrite: true };
     for (const [call, mistake] of [
       [() => strict.backups.restore(strict.backup, unset), 'CELLAR_EMPTY_SELECTOR'],
+      [
+        () => strict.backups.restore(strict.backup, { overwrite: true, rename: undefined }),
+        'CELLAR_EMPTY_SELECTOR',
+      ],
       [
         () => strict.backups.import(strict.exported, { tables: undefined }),
         'CELLAR_EMPTY_SELECTOR',

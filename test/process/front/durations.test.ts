@@ -91,6 +91,13 @@ test("the feed's retention takes a unit", async () => {
   expect(seconds()).toBe(7200);
 });
 
+test('the retention of labels takes a unit', async () => {
+  await using db = await open(undefined, { transactions: { label_keep_max_second: '3d' } });
+  expect(db.transactions.knobs.label_keep_max_second).toBe(259_200);
+  await db.setKnob('label_keep_max_second', '2h');
+  expect(db.transactions.knobs.label_keep_max_second).toBe(7200);
+});
+
 describe('backup.keep in seconds', () => {
   test('is refused where it would shorten what is kept', async () => {
     const warnings = countWarnings();

@@ -35,6 +35,15 @@ describe('undefined as the folder', () => {
     });
   });
 
+  test('is reported beside mustExist', async () => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    await open(undefined, { mustExist: true }).then(
+      (db) => db.close(),
+      () => null,
+    );
+    expect(warn).toHaveBeenCalledOnce();
+  });
+
   test('inMemory must agree with the folder', async () => {
     await expect(new TestMachine().open('/data', { inMemory: true })).rejects.toThrow(
       "the folder is '/data'",

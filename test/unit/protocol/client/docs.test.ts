@@ -13,7 +13,7 @@ const AsyncFunction = Object.getPrototypeOf(async () => undefined).constructor;
 const LOCAL = /getSync|\bserver\b|db\.status\(\)|durablePoint/;
 /** Statements that use what only Cellar has, or a value that such a statement made. */
 const CELLAR_ONLY =
-  /typeof first|nonce|explain|\bwhy\b|asOf|\bpin\b|[pP]ins?\(|\bsame\b|db\.(tso|files|sync)\(|onHidden/;
+  /typeof first|nonce|explain|\bwhy\b|asOf|\bpin\b|[pP]ins?\(|\bsame\b|db\.(tso|files|sync)\(|onHidden|\brefusal\b/;
 /** These print what others have created on a shared cluster. */
 const GLOBAL = /listNamespaces|listSnapshots/;
 
@@ -53,7 +53,8 @@ async function runPage(
 }
 
 const opening = (url: string) => ({
-  open: (folder?: string) => (folder === undefined ? cellar.open() : client.connect(url)),
+  open: (folder?: string, { strict = false } = {}) =>
+    folder === undefined ? cellar.open() : client.connect(url, { strict }),
 });
 
 test.each([
