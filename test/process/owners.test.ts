@@ -90,7 +90,9 @@ describe.runIf(process.geteuid?.() === 0)('root', () => {
     expect(notOwnedBy(SERVICE, store)).toEqual([]);
   });
 
-  test.runIf(process.platform === 'linux').each(['/data$', '/data/default$', '/f/.', '/files$'])(
+  test
+    .runIf(process.platform === 'linux')
+    .each(['/data$', '/data/default$', '/f/.', '/files$', '/LOCK.tmp'])(
     'does not stop the service if it is killed before it gives away %s',
     (pattern) => {
       const root = scratchFolder();
@@ -126,7 +128,8 @@ describe.runIf(process.geteuid?.() === 0)('root', () => {
       expect(spawnSync(process.execPath, job).signal).toBe('SIGKILL');
       serve(`await db.admin.flush('t'); await db.backups.create(${JSON.stringify(backups)});`);
       const roots = [store, backups].flatMap((dir) => notOwnedBy(SERVICE, dir));
-      expect(roots).toEqual([`${store}/lost+found`]);
+      // A recent record of a lock stays for an hour, and harms no holder.
+      expect(roots.filter((one) => !one.includes('/LOCK.tmp.'))).toEqual([`${store}/lost+found`]);
     },
   );
 

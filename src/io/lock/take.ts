@@ -267,9 +267,9 @@ async function sweep(folder: string): Promise<void> {
     if (!isLockFileName(name) || isHeldFile(folder, name)) continue;
     const file = path.join(folder, name);
     if (name.startsWith(`${LOCK_NAME}.tmp.`)) {
-      // A recent one is about to be linked by a live process.
-      const temp = await readLockFile(file);
-      if (temp === null || Date.now() - temp.modifiedMs < TEMP_AGE_MAX_MS) continue;
+      // A recent one is about to be linked by a live process. Another user's may be unreadable.
+      const temp = await promises.lstat(file).catch(() => null);
+      if (temp === null || Date.now() - temp.mtimeMs < TEMP_AGE_MAX_MS) continue;
     }
     removeLockFile(file);
   }
