@@ -11,7 +11,7 @@ import {
 } from '../../../base/cell/index.ts';
 import { scanWithRecordTtls, type RemoteConnection } from '../../../protocol/client/index.ts';
 import { compressionNamed } from '../../../base/codec/index.ts';
-import { parentOf } from '../../../io/index.ts';
+import { nextTurn, parentOf } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import {
   DoNotRetryIOException,
@@ -476,6 +476,8 @@ async function copyRows(
     : scanFor(work, table, wanted);
   for (;;) {
     const results = await scanner.nextBatch(BATCH_ROWS);
+    // The request for the next page leaves, and its response arrives, only between turns.
+    if ('kind' in store) await nextTurn(work.env.timers);
     for (const result of changes?.select(results) ?? results) {
       const full = sink.add(result);
       if (full !== null) await full;
