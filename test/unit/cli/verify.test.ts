@@ -34,4 +34,7 @@ test('a series is named by its chain, and fails while an older chain is still ne
   expect(await run('verify out')).toMatchObject(ended(1, /t is disabled.*chain 0002 of/s));
   const full = (await cli.env.fs.list('out')).find((name) => name.startsWith('0002'))!;
   expect(await run(`verify out/${full}`)).toMatchObject(ended(1, /t is disabled/));
+  // No older export is deleted on the strength of a single one.
+  await run('export --all single');
+  expect(await run('verify single')).toMatchObject(ended(0, /^single is intact/));
 });

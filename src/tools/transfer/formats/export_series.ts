@@ -4,6 +4,7 @@
  *
  *     <chain>-<number in the chain>-<UTC time>     0001-000001-20270103T020000Z
  */
+import { basename } from 'node:path';
 import { isLockFileName } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { EXPORT_MANIFEST, EXPORT_MARKER } from '../../../storage/manifest/index.ts';
@@ -41,6 +42,9 @@ export function entryName(chain: number, number: number, ms: number): string {
   const time = new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '');
   return `${chainName(chain)}-${`${number}`.padStart(6, '0')}-${time}`;
 }
+
+/** Returns whether this is the path of an export in a series. */
+export const isSeriesEntry = (dir: string): boolean => NAME.test(basename(dir));
 
 /** Returns whether a folder with these entries is a series, and not an export itself. */
 export const isSeries = (names: readonly string[]): boolean =>

@@ -5,7 +5,7 @@ import { entryFault, requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { disabledWarning, readExportManifest } from './export_manifest.ts';
 import type { ExportManifest } from './export_manifest.ts';
-import { chainName, readNewestChain, readSeries } from './export_series.ts';
+import { chainName, isSeriesEntry, readNewestChain, readSeries } from './export_series.ts';
 import { readCells } from './import_source.ts';
 import { Work } from '../../work/index.ts';
 import type { Fault, VerifyOptions, VerifyReport } from '../../backup/common/verification.ts';
@@ -20,8 +20,8 @@ export interface ExportReport extends VerifyReport {
 }
 
 /**
- * Verifies an export, or the newest chain of a series. A disabled table and an unfinished newer
- * chain are faults too, because older exports are deleted on this result. Throws
+ * Verifies an export, or the newest chain of a series. In a series, a disabled table and an
+ * unfinished newer chain are faults too, because older chains are deleted on this result. Throws
  * CorruptionException for a damaged manifest and ExportFormatException where there is none.
  */
 export async function verifyExport(
@@ -44,7 +44,8 @@ export async function verifyExport(
     faults: [...sum.faults, ...faults],
   }));
   const last = chain.at(-1);
-  const { disabled = [] } = report.manifest;
+  const isOfSeries = series !== null || isSeriesEntry(dir);
+  const disabled = isOfSeries ? (report.manifest.disabled ?? []) : [];
   const omitted = disabled.map((name) => ({ path: last?.dir ?? dir, what: disabledWarning(name) }));
   if (series?.unfinished?.number === 1) {
     const what = 'this export is running or was killed, so keep the chain before it';
