@@ -84,9 +84,12 @@ export class Mistakes {
     const key = `${code} ${table} ${option}`;
     if (this.#reported.has(key) || this.#reported.size >= REMEMBERED_MAX) return;
     this.#reported.add(key);
-    if (this.#logger !== undefined) return this.#logger.warn({ code, table, option }, message);
     const type = 'CellarWarning';
-    if (isReleased) return process.emitWarning(`${message} (${code})`, type);
+    if (isReleased) {
+      const coded = `${message} (${code})`;
+      return this.#logger ? this.#logger.warn({ table }, coded) : process.emitWarning(coded, type);
+    }
+    if (this.#logger !== undefined) return this.#logger.warn({ code, table, option }, message);
     // Released programs may match the text of this warning. Node prints the detail below it.
     if (code === 'CELLAR_BAD_OPTION')
       process.emitWarning(text, { type, code, detail: MISTAKES[code] });
