@@ -220,18 +220,23 @@ test.each(RELEASES.slice(0, 2))(
   },
 );
 
-test.each(RELEASES)('a server of %s refuses what its mutateRows cannot do', async (host) => {
-  const db = closing(await builds.current.connect((await serve(host)).url));
-  await db.admin.createTable({ name: 't', families: ['f'] });
-  const table = db.table('t');
-  const error = { code: 'UnsupportedOperationException' };
-  const conditions = [{ row: 'a', column: 'f:n', value: 1n }];
-  await expect(table.mutateRows([{ put: 'a', values: ONE }], { conditions })).rejects.toMatchObject(
-    error,
-  );
-  await expect(table.mutateRows([{ increment: 'a', amounts: ONE }])).rejects.toMatchObject(error);
-  expect(await table.count()).toBe(0);
-});
+const WITHOUT_CONDITIONS = RELEASES.slice(0, RELEASES.indexOf('0.7.0'));
+
+test.each(WITHOUT_CONDITIONS)(
+  'a server of %s refuses what its mutateRows cannot do',
+  async (host) => {
+    const db = closing(await builds.current.connect((await serve(host)).url));
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    const table = db.table('t');
+    const error = { code: 'UnsupportedOperationException' };
+    const conditions = [{ row: 'a', column: 'f:n', value: 1n }];
+    await expect(
+      table.mutateRows([{ put: 'a', values: ONE }], { conditions }),
+    ).rejects.toMatchObject(error);
+    await expect(table.mutateRows([{ increment: 'a', amounts: ONE }])).rejects.toMatchObject(error);
+    expect(await table.count()).toBe(0);
+  },
+);
 
 const users = ({ codecs }, index: string, more = {}) => ({
   name: 'users',
