@@ -33,18 +33,20 @@ function textOrEmpty(read: () => string): string {
   }
 }
 
-/** Field 22 of /proc/PID/stat: ticks from boot to the start. The command before it may hold anything but ends at ')'. */
-function startTimeOf(pid: number): string {
+/** Returns a field of /proc/PID/stat after the command, by its number in proc(5); empty if unknown. */
+function statFieldOf(pid: number, field: number): string {
   const stat = textOrEmpty(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
+  // The command, field 2, may hold anything but ends at ')'.
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[field - 3] ?? '';
 }
 
+/** Returns the ticks from the boot to the start of a process. */
+const startTimeOf = (pid: number): string => statFieldOf(pid, 22);
+
+const parentPidOf = (pid: number): number => Number(statFieldOf(pid, 4));
+
 /** A killed process whose parent has not asked for its status keeps its number, but holds nothing. */
-function isZombie(pid: number): boolean {
-  const stat = textOrEmpty(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  const state = stat.charAt(stat.lastIndexOf(')') + 2);
-  return state === 'Z' || state === 'X';
-}
+const isZombie = (pid: number): boolean => ['Z', 'X'].includes(statFieldOf(pid, 3));
 
 export function ownIdentity(): ProcessIdentity {
   return {
@@ -93,11 +95,7 @@ export function livenessOf(other: ProcessIdentity, own: ProcessIdentity): Livene
 
 /** Returns whether a process has started this one. Without /proc, only the parent is known. */
 export function isAncestor(pid: number): boolean {
-  for (let one = process.ppid; one > 0;) {
-    if (one === pid) return true;
-    const stat = textOrEmpty(() => readFileSync(`/proc/${one}/stat`, 'utf8'));
-    one = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[1]);
-  }
+  for (let one = process.ppid; one > 0; one = parentPidOf(one)) if (one === pid) return true;
   return false;
 }
 
