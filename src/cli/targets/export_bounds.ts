@@ -4,7 +4,7 @@ import { SYSTEM_NAMESPACE, parseTableName } from '../../base/model/index.ts';
 import type { Column } from '../../base/model/index.ts';
 import { parseColumn } from '../options/arguments.ts';
 import { UsageError, type CliContext } from '../runtime/context.ts';
-import { TableTypes } from './table_types.ts';
+import { TableTypes, listTables } from './table_types.ts';
 import type { Target } from './target.ts';
 
 const ROLES = ['prefix', 'start', 'stop'] as const;
@@ -24,7 +24,7 @@ export async function readBounds(
   const roles = ROLES.filter((role) => flags[role] !== undefined);
   if (roles.length === 0) return {};
   const bounds: Bounds<Uint8Array> = {};
-  const names = tables ?? (await listTables(target));
+  const names = tables ?? (await listExported(target));
   for (const table of names) {
     const types = await TableTypes.read(context, target, table, flags.prefix);
     for (const role of roles) {
@@ -51,7 +51,7 @@ export async function readColumns(
 ): Promise<{ columns?: Column[] }> {
   if (text === undefined) return {};
   const words = text.split(',');
-  const names = tables ?? (await listTables(target));
+  const names = tables ?? (await listExported(target));
   let columns: string[] | undefined;
   for (const table of names) {
     const own = words.map((await TableTypes.read(context, target, table)).column);
@@ -65,12 +65,8 @@ export async function readColumns(
   return { columns: (columns ?? words).map(parseColumn) };
 }
 
-async function listTables(target: Target): Promise<string[]> {
-  const names =
-    target.kind === 'http'
-      ? ((await target.api.get('/api/tables'))['tables'] as { name: string }[]).map(
-          ({ name }) => name,
-        )
-      : await target.store.admin.listTables();
+/** Returns the tables that an export of all tables has. */
+async function listExported(target: Target): Promise<string[]> {
+  const names = await listTables(target);
   return names.filter((name) => parseTableName(name).namespace !== SYSTEM_NAMESPACE);
 }

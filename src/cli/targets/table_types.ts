@@ -293,18 +293,20 @@ async function hasRows(
   return (page['rows'] as unknown[]).length > 0;
 }
 
+/** Returns the names of the tables of any target. */
+export async function listTables(target: Target): Promise<string[]> {
+  if (target.kind !== 'http') return target.store.admin.listTables();
+  const all = (await target.api.get('/api/tables'))['tables'] as { name: string }[];
+  return all.map(({ name }) => name);
+}
+
 /** Returns the unique indexes of these tables, or of all, as `INDEX of table TABLE`. */
 export async function uniqueIndexesOf(
   target: Target,
   tables?: readonly string[],
 ): Promise<string[]> {
-  const listed = async (): Promise<string[]> => {
-    if (target.kind !== 'http') return target.store.admin.listTables();
-    const all = (await target.api.get('/api/tables'))['tables'] as { name: string }[];
-    return all.map(({ name }) => name);
-  };
   const found: string[] = [];
-  for (const table of tables ?? (await listed())) {
+  for (const table of tables ?? (await listTables(target))) {
     // The command reports a table that does not exist.
     const described = await describe(target, table).catch(() => null);
     for (const { name, isUnique } of described === null ? [] : readIndexes(described))
