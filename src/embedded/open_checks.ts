@@ -2,6 +2,7 @@
 import {
   IllegalArgumentException,
   Mistakes,
+  booleanOf,
   reportDaysInSeconds,
   requireObject,
   shown,
@@ -26,12 +27,8 @@ export function checkOpen(
   user: 'program' | 'holder' | 'server' | 'tool',
 ): Mistakes {
   requireObject(options, 'Options of open');
-  for (const name of ['answerCommands', 'inMemory'] as const) {
-    if (options[name] === undefined || typeof options[name] === 'boolean') continue;
-    throw new IllegalArgumentException(
-      `${name} must be true or false, not ${shown(options[name])}`,
-    );
-  }
+  booleanOf('answerCommands', options.answerCommands, true);
+  booleanOf('inMemory', options.inMemory, false);
   // The caller of `openShared` has checked the options of a holder.
   const mistakes = user === 'holder' ? Mistakes.IGNORED : new Mistakes(options);
   const isProgram = user === 'program';

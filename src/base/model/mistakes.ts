@@ -3,7 +3,7 @@
  * `strict`. Only the caller's side checks for them, never a server or a folder's holder.
  */
 import { IllegalArgumentException } from './errors.ts';
-import { shown } from './values.ts';
+import { booleanOf } from './values.ts';
 
 /** The code of each probable mistake, with its remedy. docs/troubleshooting.md explains each. */
 export const MISTAKES = {
@@ -62,11 +62,8 @@ export class Mistakes {
   readonly #reported = new Set<string>();
 
   /** Throws IllegalArgumentException unless `strict` is absent, true or false. */
-  constructor({ strict = false, logger }: MistakeOptions = {}) {
-    if (typeof strict !== 'boolean') {
-      throw new IllegalArgumentException(`strict must be true or false, not ${shown(strict)}`);
-    }
-    this.isStrict = strict;
+  constructor({ strict, logger }: MistakeOptions = {}) {
+    this.isStrict = booleanOf('strict', strict, false);
     this.#logger = logger;
   }
 

@@ -16,7 +16,14 @@ import { DoNotRetryIOException, IllegalArgumentException } from './errors.ts';
 import { checkFamilyName } from './names.ts';
 import type { FilterInput } from './filter_spec.ts';
 import type { AsOf, Bytes, Column, ReadOptions, ScanOptions, TimeRange } from './requests.ts';
-import { checkOptionNames, requireArray, shown, toArgumentBytes, toTimestamp } from './values.ts';
+import {
+  booleanOf,
+  checkOptionNames,
+  requireArray,
+  shown,
+  toArgumentBytes,
+  toTimestamp,
+} from './values.ts';
 
 /** Timestamps in [min, max), each in two unsigned halves. */
 export interface TimeRangeSpec {
@@ -179,7 +186,7 @@ export function normalizeScan(options: ExportScanOptions | undefined): ScanSpec 
   requireObject(given, 'scan');
   checkOptionNames(given, SCAN_NAMES, 'a scan');
   const read = readSpec(given);
-  const raw = flag(given.raw, 'raw', false);
+  const raw = booleanOf('raw', given.raw, false);
   if (raw && read.families?.some((family) => family.qualifiers !== null) === true) {
     throw new DoNotRetryIOException('Cannot specify any column for a raw scan');
   }
@@ -187,7 +194,7 @@ export function normalizeScan(options: ExportScanOptions | undefined): ScanSpec 
   return scanSpecOf(read, {
     from,
     to,
-    reversed: flag(given.reversed, 'reversed', false),
+    reversed: booleanOf('reversed', given.reversed, false),
     limit: count(given.limit, 'limit', 0, Infinity),
     batch: count(given.batch, 'batch', 1, STORE_LIMIT_NONE),
     maxResultSizeBytes: count(
@@ -303,10 +310,10 @@ function readSpec(options: ReadOptions): ReadSpec {
     storeOffset: count(options.storeOffset, 'storeOffset', 0, 0),
     readUncommitted: isUncommitted(options.isolation),
     asOf: toAsOf(options.asOf),
-    cacheBlocks: flag(options.cacheBlocks, 'cacheBlocks', true),
-    loadColumnFamiliesOnDemand: flag(
-      options.loadColumnFamiliesOnDemand,
+    cacheBlocks: booleanOf('cacheBlocks', options.cacheBlocks, true),
+    loadColumnFamiliesOnDemand: booleanOf(
       'loadColumnFamiliesOnDemand',
+      options.loadColumnFamiliesOnDemand,
       true,
     ),
     filter: copyArgument(filterOf(options.filter)),
@@ -411,8 +418,8 @@ function rowsOf(options: ScanOptions): { from: Uint8Array; to: Uint8Array } {
 
 function boundsOf(options: ScanOptions): { from: Uint8Array; to: Uint8Array } {
   const { start, stop } = options;
-  const startInclusive = flag(options.startInclusive, 'startInclusive', true);
-  const stopInclusive = flag(options.stopInclusive, 'stopInclusive', false);
+  const startInclusive = booleanOf('startInclusive', options.startInclusive, true);
+  const stopInclusive = booleanOf('stopInclusive', options.stopInclusive, false);
   const startRow = boundary(start ?? NO_BYTES, 'start');
   const stopRow = boundary(stop ?? NO_BYTES, 'stop');
   if (options.reversed === true) {
@@ -462,14 +469,6 @@ function count(value: number | undefined, what: string, min: number, absent: num
   if (value < min) throw new IllegalArgumentException(`${what} is below ${min}: ${value}`);
   if (value > 0x7fffffff && absent !== Infinity) {
     throw new IllegalArgumentException(`${what} is above ${0x7fffffff}: ${value}`);
-  }
-  return value;
-}
-
-function flag(value: boolean | undefined, what: string, absent: boolean): boolean {
-  if (value === undefined) return absent;
-  if (typeof value !== 'boolean') {
-    throw new IllegalArgumentException(`${what} must be true or false, not ${shown(value)}`);
   }
   return value;
 }

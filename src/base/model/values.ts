@@ -146,6 +146,15 @@ export function closest(name: string, known: Iterable<string>): string | null {
   return best;
 }
 
+/** Returns an option, or `absent` for undefined. Throws IllegalArgumentException unless it is a boolean. */
+export function booleanOf(name: string, value: boolean | undefined, absent: boolean): boolean {
+  if (value === undefined) return absent;
+  if (typeof value !== 'boolean') {
+    throw new IllegalArgumentException(`${name} must be true or false, not ${shown(value)}`);
+  }
+  return value;
+}
+
 /** Returns the number of insertions, deletions and changes that turn one text into the other. */
 export function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, i) => i);

@@ -9,6 +9,7 @@ import {
   requireObject,
   shown,
   DURATION_FORMS,
+  booleanOf,
   resolveSettingUnit,
   toMs,
 } from '../../base/model/index.ts';
@@ -225,7 +226,7 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
   checkSlowRequestMs(options.slowRequestMs);
   const memstoreBytes = bytesOf('memstoreBytes', options.memstoreBytes, MEMSTORE_BYTES);
   const hasDefaultCache = options.blockCacheBytes === undefined;
-  const blockingReads = flagOf('blockingReads', options.blockingReads, hasDefaultCache);
+  const blockingReads = booleanOf('blockingReads', options.blockingReads, hasDefaultCache);
   return {
     durability,
     memstoreBytes,
@@ -233,7 +234,7 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     sharesMemstores:
       (options.memstoreBytes ?? options.regionMemstoreBytes) === undefined &&
       memoryBytes !== undefined,
-    oversizedCommits: flagOf('oversizedCommits', options.oversizedCommits, false),
+    oversizedCommits: booleanOf('oversizedCommits', options.oversizedCommits, false),
     // A `getSync` that may not read files relies on the cache to keep what `get` has read.
     cachesOnDemand: hasDefaultCache && blockingReads && memoryBytes !== undefined,
     blockCacheBytes: countOf(
@@ -250,11 +251,11 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
       0,
     ),
     offPeakHours: hoursOf(options.offPeakHours),
-    autoCompact: flagOf('autoCompact', options.autoCompact, true),
+    autoCompact: booleanOf('autoCompact', options.autoCompact, true),
     closeCompactionMs: countOf('closeCompactionMs', options.closeCompactionMs, 5000, 0),
     keepsMarkers: false,
     tableDefaults: defaultsOf(options.tableDefaults),
-    acceptCoprocessors: flagOf('acceptCoprocessors', options.acceptCoprocessors, true),
+    acceptCoprocessors: booleanOf('acceptCoprocessors', options.acceptCoprocessors, true),
     historyRetentionMs: retentionOf(options.historyRetentionMs) ?? HOUR_MS,
     givenHistory: {
       historyRetentionMs: retentionOf(options.historyRetentionMs),
@@ -268,12 +269,12 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     busyTimeoutMs: countOf('busyTimeoutMs', options.busyTimeoutMs, 5000, 0),
     logSegmentBytes: countOf('logSegmentBytes', options.logSegmentBytes, 16 * MEBIBYTE, 64 * 1024),
     asyncSyncMs: countOf('asyncSyncMs', options.asyncSyncMs, 200, 1),
-    blockingSync: flagOf('blockingSync', options.blockingSync, true),
+    blockingSync: booleanOf('blockingSync', options.blockingSync, true),
     blockingReads,
     preloadsReaders: options.blockingReads === true,
-    salvage: flagOf('salvage', options.salvage, false),
+    salvage: booleanOf('salvage', options.salvage, false),
     tsoFloor: floorOf(options.tsoFloor),
-    mustExist: flagOf('mustExist', options.mustExist, false),
+    mustExist: booleanOf('mustExist', options.mustExist, false),
     oracle: knobsOf(options.oracle),
     address: addressOf(options.address),
     slowRequestMs: options.slowRequestMs ?? null,
@@ -284,14 +285,6 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
 function cacheBytesFor(memoryBytes: number | undefined): number {
   if (memoryBytes === undefined) return CACHE_BYTES;
   return Math.min(Math.floor((CACHE_SHARE * memoryBytes) / MEBIBYTE) * MEBIBYTE, CACHE_BYTES_MAX);
-}
-
-function flagOf(name: string, value: boolean | undefined, otherwise: boolean): boolean {
-  if (value === undefined) return otherwise;
-  if (typeof value !== 'boolean') {
-    throw new IllegalArgumentException(`${name} must be true or false, not ${shown(value)}`);
-  }
-  return value;
 }
 
 function hoursOf(hours: OffPeakHours | undefined): OffPeakHours | null {
