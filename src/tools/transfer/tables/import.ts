@@ -45,7 +45,7 @@ import { CellWriter } from './cell_writer.ts';
 import { DeferredRows } from './deferred_rows.ts';
 import { describeDropped, readChainImport, type ChainImport } from './import_chain.ts';
 import { advancePosition } from './import_position.ts';
-import { chooseTables, createTable, describeGaps, isSameImport } from './import_targets.ts';
+import { chainsOf, chooseTables, createTable, describeGaps } from './import_targets.ts';
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen, TargetOptions } from './import_targets.ts';
 import { LeftOutMarkers } from './markers.ts';
@@ -98,10 +98,9 @@ const NOTE_EVERY = 50_000;
 
 /**
  * Imports a folder, the newest chain of a series, or several exports with the oldest first. Throws
- * TableNotFoundException,
- * IllegalArgumentException for a gap or a wrong order, CorruptionException (all before anything is
- * written, unless `skipVerify`), ExportFormatException, InterruptedIOException, and what writing
- * throws.
+ * TableNotFoundException, IllegalArgumentException for a gap or a wrong order, CorruptionException
+ * (all before anything is written, unless `skipVerify`), ExportFormatException,
+ * InterruptedIOException, and what writing throws.
  */
 export async function importTables(
   store: Connection | RemoteConnection,
@@ -160,10 +159,8 @@ async function explainRefusal(
   const isDuplicate = cause instanceof DuplicateValueException;
   if (!isDuplicate && !(cause instanceof NoSuchColumnFamilyException)) return cause;
   const texts = new Set<string>();
-  for (const one of chosen) {
-    const chain = chosen.filter((other) => isSameImport(one, other));
-    if (one !== chain[0]) continue;
-    const isCreated = missing.has(one.target);
+  for (const chain of chainsOf(chosen)) {
+    const isCreated = missing.has(chain[0]!.target);
     const mixed = isCreated ? null : chainImportOf(context, chain)?.warning;
     if (mixed) texts.add(mixed);
     for (const text of await describeChain(context, chain, warnings, isCreated)) texts.add(text);
@@ -174,6 +171,32 @@ async function explainRefusal(
   return new NoSuchColumnFamilyException(`${cause.message}. ${remedy}`, { cause });
 }
 
+/** The import of one table's exports, which is reported once, with the sums of their counts. */
+interface ChainRun {
+  readonly chain: readonly Chosen[];
+  readonly target: string;
+  readonly remembered: ChainImport | null;
+  counts: Counts;
+  /** The warning of the first gap. The exports after it lie behind that same gap. */
+  gap: string | null;
+}
+
+async function beginChain(context: ImportContext, chain: readonly Chosen[]): Promise<ChainRun> {
+  const remembered = chainImportOf(context, chain);
+  await remembered?.begin();
+  const resumed = (remembered?.imported ?? []).reduce(
+    (sum, one) => sum + exportedOf(one)!.cells,
+    0,
+  );
+  return {
+    chain,
+    target: chain[0]!.target,
+    remembered,
+    counts: { ...NOTHING, resumed },
+    gap: null,
+  };
+}
+
 /** Writes the chosen tables, builds their indexes, and returns the result of each. */
 async function writeTables(
   context: ImportContext,
@@ -181,52 +204,37 @@ async function writeTables(
 ): Promise<ImportedTable[]> {
   const { store, work, options } = context;
   await prepareTargets(context, chosen, missing);
-  // The tables of several exports are reported once, with the sums of their counts.
-  const entryOf = (one: Chosen): Chosen => chosen.find((other) => isSameImport(one, other))!;
-  const entries = [...new Set(chosen.map(entryOf))];
-  const chainOf = (entry: Chosen): Chosen[] => chosen.filter((one) => isSameImport(one, entry));
-  const done = new Map(entries.map((one) => [one, NOTHING]));
-  const chains = new Map<Chosen, ChainImport>();
-  for (const entry of entries) {
-    const chain = chainImportOf(context, chainOf(entry));
-    if (chain === null) continue;
-    await chain.begin();
-    chains.set(entry, chain);
-    const resumed = chain.imported.reduce((sum, one) => sum + exportedOf(one)!.cells, 0);
-    done.set(entry, { ...NOTHING, resumed });
-  }
-  const imported = new Set([...chains.values()].flatMap((chain) => chain.imported));
+  const runs: ChainRun[] = [];
+  for (const chain of chainsOf(chosen)) runs.push(await beginChain(context, chain));
+  const runOf = new Map(runs.flatMap((run) => run.chain.map((one) => [one, run] as const)));
+  const imported = new Set(runs.flatMap(({ remembered }) => remembered?.imported ?? []));
   for (const source of warnings.keys()) {
     const own = chosen.filter((one) => one.source === source && !imported.has(one));
-    await writeSource(context, own, (one, counts) =>
-      done.set(entryOf(one), sumOf(done.get(entryOf(one))!, counts)),
-    );
+    await writeSource(context, own, (one, counts) => {
+      const run = runOf.get(one)!;
+      run.counts = sumOf(run.counts, counts);
+    });
   }
-  const targets = entries.map(({ target }) => target);
-  const skipped = new Map<Chosen, string>();
   if (store instanceof EmbeddedConnection) {
     await endImport(store, chosen, options);
-    for (const chain of chains.values()) await chain.finish();
+    for (const { remembered } of runs) await remembered?.finish();
     for (const one of chosen) {
       const gap = await advancePosition(store.engine, one);
-      // The exports after a gap lie behind that same gap.
-      if (gap !== null && !skipped.has(entryOf(one))) skipped.set(entryOf(one), gap);
+      runOf.get(one)!.gap ??= gap;
     }
   }
+  const targets = runs.map(({ target }) => target);
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {
     isStrict: true,
   });
   const results: ImportedTable[] = [];
-  for (const entry of entries) {
-    const { target } = entry;
+  for (const { chain, target, remembered, counts, gap } of runs) {
     const all = [
-      ...[skipped.get(entry), chains.get(entry)?.warning].filter(
-        (text) => typeof text === 'string',
-      ),
-      ...(await describeChain(context, chainOf(entry), warnings, missing.has(target))),
+      ...[gap, remembered?.warning].filter((text) => typeof text === 'string'),
+      ...(await describeChain(context, chain, warnings, missing.has(target))),
     ];
-    const counts = { ...done.get(entry)!, ...indexes.get(target) };
-    results.push({ table: target, ...counts, ...(all.length > 0 && { warnings: all }) });
+    const built = indexes.get(target);
+    results.push({ table: target, ...counts, ...built, ...(all.length > 0 && { warnings: all }) });
   }
   return results;
 }

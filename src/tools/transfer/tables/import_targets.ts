@@ -33,8 +33,19 @@ export interface Chosen {
 }
 
 /** Returns whether both are exports of one table, and go to one table. */
-export const isSameImport = (a: Chosen, b: Chosen): boolean =>
+const isSameImport = (a: Chosen, b: Chosen): boolean =>
   a.target === b.target && a.table.name === b.table.name;
+
+/** Returns the exports of each table and target, in the order given. */
+export function chainsOf(chosen: readonly Chosen[]): Chosen[][] {
+  const chains: Chosen[][] = [];
+  for (const one of chosen) {
+    const chain = chains.find(([first]) => isSameImport(first!, one));
+    if (chain === undefined) chains.push([one]);
+    else chain.push(one);
+  }
+  return chains;
+}
 
 /**
  * Returns the tables to import, in the order of the sources. Throws TableNotFoundException, and
@@ -75,22 +86,21 @@ export function chooseTables(sources: readonly ImportSource[], options: TargetOp
     }
     return { source, table, target: canonicalTableName(target) };
   });
-  for (const one of sources.length > 1 ? chosen : []) {
-    const chain = chosen.filter((other) =>
-      one.table.name === null ? other.target === one.target : isSameImport(one, other),
-    );
+  const chains = chainsOf(chosen);
+  const isNew = (one: Chosen): boolean => exportedOf(one)?.isNew === true;
+  for (const chain of sources.length > 1 ? chains : []) {
+    const { table, target } = chain[0]!;
+    const links = table.name === null ? chosen.filter((one) => one.target === target) : chain;
     checkChain(
-      one.target,
-      chain.map((link) => ({ ...link.source, isNew: exportedOf(link)?.isNew === true })),
+      target,
+      links.map((one) => ({ ...one.source, isNew: isNew(one) })),
     );
   }
   // A whole table replaces its earlier exports: it may lack the deletes of their rows.
-  return chosen.filter(
-    (one, i) =>
-      !chosen
-        .slice(i + 1)
-        .some((later) => isSameImport(one, later) && exportedOf(later)?.isNew === true),
+  const kept = new Set(
+    chains.flatMap((chain) => chain.slice(Math.max(0, chain.findLastIndex(isNew)))),
   );
+  return chosen.filter((one) => kept.has(one));
 }
 
 /** Returns the table's entry in the manifest of its export. */
