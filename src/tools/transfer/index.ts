@@ -14,7 +14,7 @@ export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts
 export type { ExportedTable, ExportFormat, ExportManifest } from './formats/export_manifest.ts';
 export { rangeOfExport, timeText } from './formats/export_chain.ts';
 export { importTables } from './tables/import.ts';
-export type { ImportOptions, ImportedTable } from './tables/import.ts';
+export type { ImportOptions, ImportedTable } from './tables/table_import.ts';
 export { verifyExport } from './formats/verify_export.ts';
 export type { ExportReport } from './formats/verify_export.ts';
 export { openReadOnly, throwForFolder, viewOfFolder } from './views/read_only.ts';
