@@ -6,6 +6,7 @@ import { ExportFormatException } from '../../backup/common/errors.ts';
 import { disabledWarning, readExportManifest } from './export_manifest.ts';
 import type { ExportManifest } from './export_manifest.ts';
 import { chainName, isSeriesEntry, readNewestChain, readSeries } from './export_series.ts';
+import type { ChainExport } from './export_series.ts';
 import { readCells } from './import_source.ts';
 import { Work } from '../../work/index.ts';
 import type { Fault, VerifyOptions, VerifyReport } from '../../backup/common/verification.ts';
@@ -33,8 +34,8 @@ export async function verifyExport(
   const series = await readSeries(env, dir);
   const chain = series === null ? [] : await readNewestChain(env, series);
   const reports: ExportReport[] = [];
-  for (const one of series === null ? [{ dir }] : chain) {
-    reports.push(await verifyFiles(env, one.dir, options));
+  for (const one of series === null ? [await readSingle(env, dir)] : chain) {
+    reports.push(await verifyFiles(new Work(env, options), one, options));
   }
   const report = reports.reduce((sum, { manifest, files, bytes, cells, faults }) => ({
     manifest,
@@ -61,12 +62,19 @@ export async function verifyExport(
   };
 }
 
-async function verifyFiles(env: Env, dir: string, options: VerifyOptions): Promise<ExportReport> {
-  const work = new Work(env, options);
+type Export = Pick<ChainExport, 'dir' | 'manifest'>;
+
+async function readSingle(env: Env, dir: string): Promise<Export> {
   const manifest = await readExportManifest(env, dir);
-  if (manifest === null) {
-    throw new ExportFormatException(`${dir} holds no export, or one that was not finished`);
-  }
+  if (manifest !== null) return { dir, manifest };
+  throw new ExportFormatException(`${dir} holds no export, or one that was not finished`);
+}
+
+async function verifyFiles(
+  work: Work,
+  { dir, manifest }: Export,
+  options: VerifyOptions,
+): Promise<ExportReport> {
   const faults: Fault[] = [];
   let cells = 0;
   let files = 0;
