@@ -25,3 +25,4 @@ export * from './write_queue.ts';
 export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';
 export * from './slow_log.ts';
+export { cutScan } from './prefix_scan.ts';

@@ -62,6 +62,15 @@ describe.each(REMOTE)('$name', (backend) => {
     expect((await accounts.getMany([a, b])).map(({ n }) => n)).toEqual([94n, 106n]);
   });
 
+  test('a read after many puts travels with the begin', async () => {
+    const { db, tables } = await opened('lines');
+    const work = (tx) => {
+      for (let i = 0; i < 200; i++) tables[0].within(tx).put([1, i], { n: 1n, name: 'a' });
+      return tables[0].within(tx).get([1, 199]);
+    };
+    expect(await callsOf(() => db.transact(work))).toBe(2);
+  });
+
   test('a TPC-C order of ten lines takes three calls', async () => {
     const { db, tables } = await opened(
       'items',
@@ -116,21 +125,66 @@ describe('work that starts before its begin is answered', () => {
     expect((await table.get('n')).int64('f:n')).toBe(2n);
   });
 
-  test.each([
-    ['a new table', (admin) => admin.createTable({ name: 'u', families: ['f'] }), 'u', 'f'],
-    ['a new family', (admin) => admin.addFamily('t', 'g'), 't', 'g'],
-  ])('can write to %s', async (_, change, name, family) => {
-    const work = async (tx) => tx.table(name).put('a', { [`${family}:q`]: 'v' });
-    const other = await warmed();
-    await change(other.store.admin);
-    expect((await other.db.transact(work)).attempts).toBe(2);
-    expect(await other.store.table(name).exists('a')).toBe(true);
-    const once = await warmed();
-    await change(once.store.admin);
-    expect((await once.db.transact(work, { attemptsMax: 1 })).attempts).toBe(1);
-    const own = await warmed();
-    await change(own.db.admin);
-    expect((await own.db.transact(work)).attempts).toBe(1);
+  const UNUSABLE = [
+    ['a missing table', null, (admin) => admin.createTable({ name: 'u', families: ['g'] }), 'u'],
+    ['a missing family', null, (admin) => admin.addFamily('t', 'g'), 't'],
+    [
+      'a disabled table',
+      (admin) =>
+        admin.createTable({ name: 'u', families: ['g'] }).then(() => admin.disableTable('u')),
+      (admin) => admin.enableTable('u'),
+      'u',
+    ],
+  ];
+
+  test.each(UNUSABLE)('is not told of %s that is usable by now', async (_, spoil, mend, name) => {
+    const { db, store } = await warmed();
+    await spoil?.(store.admin);
+    await db.transact((tx) => tx.table('t').get('n'));
+    await mend(store.admin);
+    const errors = [];
+    const { attempts } = await db.transact(async (tx) => {
+      try {
+        tx.table(name).put('a', { 'g:q': 'v' });
+        await tx.table(name).increment('a', { 'g:n': 1 });
+      } catch (error) {
+        errors.push(error);
+      }
+    });
+    expect([errors, attempts]).toEqual([[], 1]);
+    expect((await store.table(name).get('a')).int64('g:n')).toBe(1n);
+  });
+
+  test.each(UNUSABLE)('can catch %s, and go on', async (_, spoil, __, name) => {
+    const { db, store } = await warmed();
+    await spoil?.(store.admin);
+    const seen = [];
+    const work = async (tx) => {
+      let code = null;
+      try {
+        tx.table(name).put('a', { 'g:q': 'v' });
+      } catch (error) {
+        ({ code } = error);
+      }
+      tx.table('t').put('b', VALUES);
+      seen.push(await tx.table('t').exists('b').catch(String));
+      return code;
+    };
+    const { value } = await store.transact(work);
+    await store.table('t').delete('b');
+    expect(value).toMatch(/Exception$/);
+    expect(await db.transact(work)).toMatchObject({ value, attempts: 2 });
+    expect(await db.transact(work)).toMatchObject({ value, attempts: 1 });
+    expect(seen).toEqual([true, true, true, true]);
+  });
+
+  test('runs once with attemptsMax: 1, although a table has gone', async () => {
+    const { db, store } = await warmed();
+    await store.admin.disableTable('t');
+    const work = vi.fn(async (tx) => tx.table('t').put('a', VALUES));
+    const code = 'TableNotEnabledException';
+    await expect(db.transact(work, { attemptsMax: 1 })).rejects.toMatchObject({ code });
+    expect(work).toHaveBeenCalledOnce();
   });
 
   test('runs once after a split, and after a change of another table', async () => {
@@ -166,6 +220,11 @@ describe('work that starts before its begin is answered', () => {
     const range = { stop: 'zz', filter: 'PageFilter(9)' };
     const scan = (limit) => table.transact('', (tx) => tx.scan({ ...range, limit }));
     for (let i = 0; i < 2; i++) expect((await scan(2)).value).toHaveLength(2);
+    const errors = [];
+    await table.transact('', (tx) =>
+      tx.scan({ ...range, limit: 2 }).catch((one) => errors.push(one)),
+    );
+    expect(errors).toEqual([]);
     await expect(scan(3)).rejects.toMatchObject({ code: 'WrongRegionException' });
   });
 

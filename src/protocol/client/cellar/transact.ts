@@ -119,6 +119,8 @@ export class RemoteTransactor {
         const { timers } = invoker.session.env;
         outcome = await (retryId === null ? run() : runInScope([...scope, retryId], timers, run));
         if (!(await attempt.isValid())) return null;
+        // Work that probes for a table would otherwise run twice every time.
+        if (attempt.hasRefused) this.#last = null;
         // A nested transaction must not wait: the contenders may all be waiting for its caller.
         if (scope.length === 0 && (attempt.written.size > 0 || 'error' in outcome)) {
           leave ??= await this.#contenders.enter([...attempt.written]);

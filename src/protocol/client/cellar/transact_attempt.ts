@@ -2,12 +2,17 @@
  * One attempt of a transaction on a Cellar server. Puts and deletes are checked here, against the
  * shapes of the server's tables, and are sent before the next read or with the commit.
  *
- * A first attempt may start before its transaction has begun on the server. Until then it checks
- * against the shapes that the connection knows, and takes every row to lie in the region. It repeats
- * those checks when the server responds, and is void if one has another outcome.
+ * A first attempt may start before its transaction has begun on the server. Until then it knows
+ * neither the tables nor its region, so it refuses nothing. It makes those checks when the server
+ * responds, and is void if one fails: the work must run again, to get the error where it belongs.
  */
 import { NO_BYTES, mapKeyOf } from '../../../base/cell/index.ts';
-import { LACKS_STORE_TIME, OperationList, transactionTable } from '../../../base/front/index.ts';
+import {
+  LACKS_STORE_TIME,
+  OperationList,
+  cutScan,
+  transactionTable,
+} from '../../../base/front/index.ts';
 import type {
   TransactRequest,
   TransactionBackend,
@@ -68,24 +73,17 @@ export interface ServerState {
   readonly shapes: TableShapes | null;
 }
 
-function passes(check: () => void): boolean {
-  try {
-    check();
-    return true;
-  } catch {
-    return false;
-  }
-}
-
 export class RemoteAttempt {
   /** A name for each row that the work has written. */
   readonly written: Set<string> = new Set();
+  /** Whether a check against the tables or the region has failed. */
+  hasRefused = false;
   readonly #invoker: Invoker;
   readonly #request: TransactRequest;
   #step: WorkStep;
   #shapes: TableShapes | null;
-  /** The checks that were made before the server's first response; null after that. */
-  #guesses: { readonly check: () => void; hasPassed: boolean }[] | null = null;
+  /** The checks that wait for the server's first response; null after that. */
+  #unchecked: (() => void)[] | null = null;
   #isVoid = false;
   readonly #calls: TransactCalls;
   readonly #tables = new Map<string, TransactTable>();
@@ -113,7 +111,7 @@ export class RemoteAttempt {
     this.#startMs = invoker.session.env.clock.monotonicMs();
     this.#shapes = shapes;
     if (begin !== null) {
-      this.#guesses = [];
+      this.#unchecked = [];
       this.#step = { ...step, region: request.region && ANY_REGION };
     }
     this.#calls = new TransactCalls(
@@ -123,24 +121,30 @@ export class RemoteAttempt {
   }
 
   #confirm({ step, shapes }: ServerState): WorkStep {
-    const guesses = this.#guesses!;
-    this.#guesses = null;
+    const unchecked = this.#unchecked!;
+    this.#unchecked = null;
     this.#step = step;
     this.#shapes = shapes;
     this.#startMs = this.#invoker.session.env.clock.monotonicMs();
     // A process of an earlier release may have taken over since the last transaction.
-    this.#isVoid ||=
-      step.takesLists !== true ||
-      guesses.some(({ check, hasPassed }) => passes(check) !== hasPassed);
+    this.#isVoid ||= step.takesLists !== true;
+    try {
+      for (const check of unchecked) check();
+    } catch {
+      this.#isVoid = true;
+    }
     return step;
   }
 
-  /** Runs a check of the server's state, and throws as that does. */
+  /** Runs a check of the server's state, and throws as that does. Defers it while that is unknown. */
   #check(check: () => void): void {
-    const guess = { check, hasPassed: false };
-    this.#guesses?.push(guess);
-    check();
-    guess.hasPassed = true;
+    if (this.#unchecked !== null) return void this.#unchecked.push(check);
+    try {
+      check();
+    } catch (error) {
+      this.hasRefused = true;
+      throw error;
+    }
   }
 
   /** Returns whether the outcome of `run` counts, and otherwise ends the transaction. Throws as its begin does. */
@@ -225,16 +229,20 @@ export class RemoteAttempt {
   #scan(table: string | null, spec: ScanSpec): Promise<Result[]> {
     const call: MethodCall = ['scan', scanOptions({ spec, asOf: undefined })];
     const results = this.#call<Result[]>(table, call, Boolean(spec.signal));
+    if (this.#unchecked === null || spec.limit !== Infinity) return results;
     // Without the bounds, a scan is not cut to its region, and may be refused although its limit excuses it.
-    if (this.#guesses !== null && spec.limit === Infinity)
-      results.catch(
-        (error: unknown) => (this.#isVoid ||= codeOf(error) === 'WrongRegionException'),
-      );
-    return results;
+    return results.catch((error: unknown) => {
+      const { region } = this.#step;
+      if (this.#unchecked !== null || !region || codeOf(error) !== 'WrongRegionException')
+        throw error;
+      // The second scan may see writes that the work has made after the first.
+      this.#isVoid = true;
+      return this.#scan(table, cutScan(region, spec));
+    });
   }
 
   #nowMs(): number {
-    this.#isVoid ||= this.#guesses !== null;
+    this.#isVoid ||= this.#unchecked !== null;
     const { clock } = this.#invoker.session.env;
     const steps = Math.floor((clock.monotonicMs() - this.#startMs) / TIME_STEP_MS);
     return this.#step.nowMs === undefined ? clock.nowMs() : this.#step.nowMs + steps * TIME_STEP_MS;
@@ -257,13 +265,15 @@ export class RemoteAttempt {
 
   /** The queued writes go ahead as an operation of their own, whose failure `work` cannot catch. */
   #call<T>(table: string | null, [method, ...args]: MethodCall, hasSignal = false): Promise<T> {
+    // If the server refuses a write of a group, it fails all later reads with that error too.
+    if (this.#unchecked !== null) for (const write of this.#writes.splice(0)) this.#send([], write);
     const last = this.#writes.pop();
-    if (last !== undefined) {
-      const [lastTable, lastMethod, ...lastArgs] = last;
-      const writes = this.#writes.splice(0);
-      this.#operations.require(this.#calls.send([writes, lastTable, lastMethod, lastArgs]));
-    }
+    if (last !== undefined) this.#send(this.#writes.splice(0), last);
     return this.#calls.send([[], table, method, args], hasSignal);
+  }
+
+  #send(earlier: QueuedWrite[], [table, method, ...args]: QueuedWrite): void {
+    this.#operations.require(this.#calls.send([earlier, table, method, args]));
   }
 
   /** Ends the attempt, and returns what the server made of it. */

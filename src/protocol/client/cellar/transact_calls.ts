@@ -14,10 +14,15 @@ export type Begin = (calls: readonly TransactCall[]) => Promise<WorkStep>;
 
 interface CallList {
   readonly calls: TransactCall[];
+  /** The number of calls, where consecutive writes count as one. */
+  count: number;
   readonly settlers: { resolve: (value: never) => void; reject: (error: unknown) => void }[];
 }
 
-const newList = (): CallList => ({ calls: [], settlers: [] });
+const newList = (): CallList => ({ calls: [], count: 0, settlers: [] });
+
+const isWrite = (call: TransactCall | undefined): boolean =>
+  call?.[2] === 'put' || call?.[2] === 'replace' || call?.[2] === 'delete';
 
 export class TransactCalls {
   /** Resolves when the transaction has begun. */
@@ -64,11 +69,12 @@ export class TransactCalls {
   send<T>(call: TransactCall, mayOutlastWork: boolean = false): Promise<T> {
     if (this.#hasFailed) return this.begun as Promise<never>;
     let list = mayOutlastWork ? null : this.#open;
-    if (list === null || list.calls.length === LIST_CALLS_MAX) {
+    if (list === null || list.count === LIST_CALLS_MAX) {
       this.#unsent.push((list = newList()));
       this.#open = mayOutlastWork ? null : list;
       if (this.#step !== null) void afterMicrotasks().then(this.#flush);
     }
+    if (!isWrite(call) || !isWrite(list.calls.at(-1))) list.count++;
     list.calls.push(call);
     return new Promise<T>((resolve, reject) => list.settlers.push({ resolve, reject }));
   }
