@@ -7,29 +7,35 @@ import { simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import { SimFailure } from './history.ts';
 
-/** A way is the calls that the segment gets for a commit. Each has work that should lead to it. */
+/**
+ * A way is the calls that the segment gets for a commit. Each has work that should lead to it. A
+ * single writer needs a slow disk to stay on a way: after a chance run of quick syncs the WAL blocks,
+ * and a simulated sync that blocks takes no time, so the WAL would never stop blocking.
+ */
 const WAYS = [
   { calls: 'write sync', writers: 1, blockingSync: false },
   { calls: 'write sync', writers: 20, blockingSync: false },
-  { calls: 'writeSync sync', writers: 1 },
+  { calls: 'writeSync sync', writers: 1, disk: 'slow' },
   { calls: 'writeSync sync', writers: 20 },
-  { calls: 'writeSync syncSync', writers: 1, isDiskQuick: true },
-  { calls: 'writeSync syncSync', writers: 3, isDiskQuick: true },
+  { calls: 'writeSync syncSync', writers: 1, disk: 'quick' },
+  { calls: 'writeSync syncSync', writers: 3, disk: 'quick' },
   { calls: 'write', writers: 1, blockingSync: false, durability: 'SYNC_WAL' },
   { calls: 'writeSync', writers: 1, durability: 'SYNC_WAL' },
 ] as const;
 /** So few that the segment does not grow, which would sync it by another way. */
 const PUTS_MAX = 400;
+const SLOW_SYNC_MS = 2;
 
 /** Returns a function that returns the calls on the WAL since its last write, with that write. */
-function watchLog({ fs }: SimEnv, isDiskQuick: boolean): () => string {
+function watchLog({ fs, timers }: SimEnv, disk?: 'quick' | 'slow'): () => string {
   let calls: string[] = [];
   const open = fs.open.bind(fs);
   fs.open = async (path, mode) => {
     const handle = await open(path, mode);
     if (!path.includes('/wal/')) return handle;
     const syncAtOnce = handle.syncSync.bind(handle);
-    if (isDiskQuick) handle.sync = async () => syncAtOnce();
+    if (disk === 'quick') handle.sync = async () => syncAtOnce();
+    if (disk === 'slow') handle.sync = () => timers.sleep(SLOW_SYNC_MS).then(() => syncAtOnce());
     for (const name of ['write', 'writeSync', 'sync', 'syncSync']) {
       const call = handle[name].bind(handle);
       handle[name] = (...values) => {
@@ -46,7 +52,7 @@ function watchLog({ fs }: SimEnv, isDiskQuick: boolean): () => string {
 async function takeWay(way, random: SeededRandom) {
   const { calls, writers, blockingSync = true, durability = 'FSYNC_WAL' } = way;
   const env = simEnv({ seed: random.int(2 ** 30) });
-  const lastCalls = watchLog(env, way.isDiskQuick === true);
+  const lastCalls = watchLog(env, way.disk);
   const db = await env.drive(openEngine('store', { env, blockingSync, durability }));
   await env.drive(db.admin.createTable({ name: 't', families: ['f'] }));
   const acknowledged: string[] = [];
