@@ -37,12 +37,14 @@ import type {
   TaskStep,
   TransactCall,
   TransactStep,
+  WorkStep,
 } from '../../protocol/wire/extension/index.ts';
 import { surveyExport } from '../../tools/transfer/index.ts';
 import type { Survey, SurveyRequest } from '../../tools/transfer/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { BatchMemory } from './batch_memory.ts';
+import { CallLists } from './call_list.ts';
 import { CallOrder } from './call_order.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callTable } from './long_calls.ts';
@@ -77,6 +79,7 @@ interface KeptResource extends LeasedResource {
 export interface Resources {
   readonly leases: LeaseTable<KeptResource>;
   readonly batches: BatchMemory;
+  readonly lists: CallLists;
 }
 
 /** Returns the budgets that the sessions of one listener share. */
@@ -85,6 +88,7 @@ export function createResources({ env, memory, limits }: SessionDependencies): R
   return {
     leases: new LeaseTable(env, memory, { countMax, bytesMax }),
     batches: new BatchMemory(memory, env.timers),
+    lists: new CallLists(memory, env.timers),
   };
 }
 
@@ -120,6 +124,7 @@ export class ClientSession {
   readonly #ended: AbortSignal;
   readonly #resources = new Map<string, KeptResource>();
   readonly #all: LeaseTable<KeptResource>;
+  readonly #lists: CallLists;
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
   readonly #columnTexts = new ColumnTexts();
@@ -143,6 +148,7 @@ export class ClientSession {
     this.reads = new RunningReads(deps.env, ended);
     this.#all = all.leases;
     this.batches = all.batches;
+    this.#lists = all.lists;
     this.parked = deps.connection.service.mutations.parked;
     this.#deps = deps;
     this.#ended = ended;
@@ -376,7 +382,7 @@ export class ClientSession {
 
   /**
    * Begins a transaction over one region of `table`, or over all tables if `table` is null, and runs
-   * `calls` in it.
+   * `calls` in it as `transactCalls` does.
    */
   transactBegin(
     table: string | null,
@@ -384,6 +390,7 @@ export class ClientSession {
     given: TransactOptions = {},
     nonce?: Nonce,
     calls?: TransactCall[],
+    mayCut?: boolean,
   ): Promise<TransactStep> {
     requireObject(given, 'Options of transact');
     const options = nonce === undefined ? given : { ...given, nonce };
@@ -399,17 +406,20 @@ export class ClientSession {
         table === null ? toTransact(work, options) : toRegionTransact(table, target, work, options);
       return caller.transact(request, { id, session: this }, work);
     });
-    const withOutcomes = async (next: TransactStep): Promise<TransactStep> => {
-      if (next.state !== 'work') return next;
-      const outcomes = await transaction.callAll(calls!);
+    const withOutcomes = async (): Promise<TransactStep> => {
+      // Reads that begin within the call take its time, by which the connection paces its calls.
+      if (!transaction.isWorking && (await step).state !== 'work') return step;
+      const outcomes = await this.transactCalls(id, calls!, mayCut);
       // The client advances the store's time from the response on, and the calls may have taken long.
-      return { ...next, outcomes, nowMs: caller.nowMs };
+      return { ...((await step) as WorkStep), outcomes, nowMs: caller.nowMs };
     };
-    return this.#step(id, calls === undefined ? step : step.then(withOutcomes));
+    return this.#step(id, calls === undefined ? step : withOutcomes());
   }
 
-  transactCalls(id: string, calls: TransactCall[]): Promise<CallOutcome[]> {
-    return this.#find<DrivenTransaction>('transaction', id).callAll(calls);
+  /** Returns the outcome of each operation or, with `mayCut`, of the first ones. */
+  transactCalls(id: string, calls: TransactCall[], mayCut?: boolean): Promise<CallOutcome[]> {
+    const lists = mayCut === true ? this.#lists : null;
+    return this.#find<DrivenTransaction>('transaction', id).callAll(calls, lists);
   }
 
   transactCall(

@@ -17,6 +17,7 @@ import type {
   TransactStep,
   WorkStep,
 } from '../../protocol/wire/extension/index.ts';
+import type { CallLists } from './call_list.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
 import { abandon } from './running_reads.ts';
@@ -27,6 +28,8 @@ type Tx = GroupTransaction | WideTransaction;
 
 /** The client's work failed with an error that only the client has. */
 class WorkFailed extends Error {}
+
+const isOver = (): Error => new IllegalArgumentException('the transaction is over');
 
 interface ClientWork {
   readonly tx: Tx;
@@ -59,6 +62,11 @@ export class DrivenTransaction {
     this.#id = id;
   }
 
+  /** Whether an attempt waits for the client's calls. */
+  get isWorking(): boolean {
+    return this.#work !== null;
+  }
+
   /** Starts the transaction, and resolves when its work is to run. */
   begin(
     run: (
@@ -75,6 +83,7 @@ export class DrivenTransaction {
           id: this.#id,
           region,
           takesLists: true,
+          cutsLists: true,
           ...this.#describeStore(),
         });
       });
@@ -119,17 +128,23 @@ export class DrivenTransaction {
     }
   }
 
-  /** Begins all operations in their order, and returns the outcome of each. */
-  callAll(calls: readonly TransactCall[]): Promise<CallOutcome[]> {
+  /**
+   * Begins the operations in their order, and returns the outcome of each. With `lists`, it may leave
+   * out the last ones, which it has not begun.
+   */
+  callAll(calls: readonly TransactCall[], lists: CallLists | null): Promise<CallOutcome[]> {
     requireArray(calls, 'The operations of a transaction');
-    const outcomes = calls.map(async (call): Promise<CallOutcome> => {
+    const work = this.#work;
+    const begin = async (call: TransactCall): Promise<CallOutcome> => {
       try {
+        // A client that has stopped waiting for this list may be in its next attempt.
+        if (this.#work !== work) throw isOver();
         return [true, await this.call(...call)];
       } catch (error) {
         return [false, error];
       }
-    });
-    return Promise.all(outcomes);
+    };
+    return lists === null ? Promise.all(calls.map(begin)) : lists.run(calls, begin);
   }
 
   /** Ends the work with its last writes, or with null if it failed. Returns the next step. */
@@ -146,7 +161,7 @@ export class DrivenTransaction {
 
   #apply(writes: readonly QueuedWrite[]): ClientWork {
     const work = this.#work;
-    if (work === null) throw new IllegalArgumentException('the transaction is over');
+    if (work === null) throw isOver();
     try {
       for (const [table, method, ...args] of writes) {
         if (method !== 'put' && method !== 'replace' && method !== 'delete')

@@ -235,9 +235,9 @@ describe('work that starts before its begin is answered', () => {
     const put = () => table.transact('a', async (tx) => tx.put('a', { n: 1 }));
     await put();
     using slow = vi.spyOn(DrivenTransaction.prototype, 'callAll');
-    slow.mockImplementationOnce(async function (calls) {
+    slow.mockImplementationOnce(async function (...args) {
       await sleep(500);
-      return this.callAll(calls);
+      return this.callAll(...args);
     });
     const startMs = Date.now();
     await put();

@@ -93,7 +93,7 @@ export class RemoteTransactor {
     const scope = currentScope();
     const begin = async (calls?: readonly TransactCall[]): Promise<ServerState> => {
       const { adminCalls } = invoker;
-      const args = [...beginArguments(request), nonce, calls];
+      const args = [...beginArguments(request), nonce, calls, true];
       const call = { target: ['session'], method: 'transactBegin', args, scope } as const;
       const first = await invoker.invoke<WorkStep>({ ...call, isRepeatable: true });
       const state = await this.#stateOf(invoker, first);

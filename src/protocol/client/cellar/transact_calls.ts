@@ -1,28 +1,33 @@
 /**
  * Sends the operations of one attempt in their order. Those of one tick share a call, and the first
  * of a transaction that has not begun travel with its begin.
+ *
+ * A server that `cutsLists` may run only the start of a list, to bound its response. The rest is
+ * sent again, so later operations wait for the response to a list.
  */
 import { NO_SCOPE, afterMicrotasks } from '../../../io/index.ts';
 import type { CallOutcome, TransactCall, WorkStep } from '../../wire/extension/index.ts';
 import type { Invoker } from './invoker.ts';
 
-/** Bounds a response, whose size is known only when its reads are done. */
+/**
+ * Bounds a request with values, and the response of a server that does not cut lists. Consecutive
+ * writes count as one call.
+ */
 const LIST_CALLS_MAX = 64;
+/** The same for a list without values, to a server that cuts lists. */
+const LONG_LIST_CALLS_MAX = 1024;
 
 /** Begins the transaction, and runs these operations in it. */
 export type Begin = (calls: readonly TransactCall[]) => Promise<WorkStep>;
 
-interface CallList {
-  readonly calls: TransactCall[];
-  /** The number of calls, where consecutive writes count as one. */
-  count: number;
-  readonly settlers: { resolve: (value: never) => void; reject: (error: unknown) => void }[];
+interface Pending {
+  readonly call: TransactCall;
+  readonly isAlone: boolean;
+  readonly resolve: (value: never) => void;
+  readonly reject: (error: unknown) => void;
 }
 
-const newList = (): CallList => ({ calls: [], count: 0, settlers: [] });
-
-const isWrite = (call: TransactCall | undefined): boolean =>
-  call?.[2] === 'put' || call?.[2] === 'replace' || call?.[2] === 'delete';
+const callsOf = (list: readonly Pending[]): TransactCall[] => list.map(({ call }) => call);
 
 export class TransactCalls {
   /** Resolves when the transaction has begun. */
@@ -31,9 +36,11 @@ export class TransactCalls {
   /** Null until the transaction has begun. */
   #step: WorkStep | null = null;
   #hasFailed = false;
-  readonly #unsent: CallList[] = [];
-  /** The last of `#unsent`, while it takes further operations. */
-  #open: CallList | null = null;
+  #unsent: Pending[] = [];
+  /** Whether `#flush` is due, or will be after the response to the begin or to a list. */
+  #willFlush = false;
+  /** Small after a list was cut, so that little is sent twice. */
+  #cutCallsMax = LONG_LIST_CALLS_MAX;
 
   constructor(invoker: Invoker, start: WorkStep | Begin) {
     this.#invoker = invoker;
@@ -42,24 +49,24 @@ export class TransactCalls {
   }
 
   #begin(begin: Begin): Promise<WorkStep> {
-    const first = (this.#open = newList());
+    this.#willFlush = true;
+    let first: Pending[] = [];
     const begun = new Promise<WorkStep>((resolve) => {
       // The snapshot must not be later than a read that the work makes outside the transaction.
       this.#invoker.beforeNextCall(() => {
-        if (this.#open === first) this.#open = null;
-        resolve(begin(first.calls));
+        first = this.#takeList(LIST_CALLS_MAX);
+        resolve(begin(callsOf(first)));
       });
     });
     begun.then(
       (step) => {
         this.#step = step;
-        if (step.outcomes === undefined) this.#unsent.unshift(first);
-        else settle(first, step.outcomes);
-        this.#flush();
+        this.#settle(first, step.outcomes ?? []);
+        this.#resume();
       },
       (error: unknown) => {
         this.#hasFailed = true;
-        for (const list of [first, ...this.#unsent]) fail(list, error);
+        fail([...first, ...this.#unsent], error);
       },
     );
     return begun;
@@ -68,32 +75,77 @@ export class TransactCalls {
   /** Returns the operation's result. One that `mayOutlastWork` holds up no other's response. */
   send<T>(call: TransactCall, mayOutlastWork: boolean = false): Promise<T> {
     if (this.#hasFailed) return this.begun as Promise<never>;
-    let list = mayOutlastWork ? null : this.#open;
-    if (list === null || list.count === LIST_CALLS_MAX) {
-      this.#unsent.push((list = newList()));
-      this.#open = mayOutlastWork ? null : list;
-      if (this.#step !== null) void afterMicrotasks().then(this.#flush);
-    }
-    if (!isWrite(call) || !isWrite(list.calls.at(-1))) list.count++;
-    list.calls.push(call);
-    return new Promise<T>((resolve, reject) => list.settlers.push({ resolve, reject }));
+    if (!this.#willFlush) this.#flushSoon();
+    return new Promise<T>((resolve, reject) =>
+      this.#unsent.push({ call, isAlone: mayOutlastWork, resolve, reject }),
+    );
+  }
+
+  #flushSoon(): void {
+    this.#willFlush = true;
+    void afterMicrotasks().then(this.#flush);
+  }
+
+  /** Goes on after a response. The operations with which the work reacts to it join those that wait. */
+  #resume(): void {
+    if (this.#unsent.length > 0) this.#flushSoon();
+    else this.#willFlush = false;
   }
 
   readonly #flush = (): void => {
-    this.#open = null;
-    for (const list of this.#unsent.splice(0)) {
-      const { calls, settlers } = list;
-      if (calls.length > 1 && this.#step!.takesLists === true) {
-        this.#invoke<CallOutcome[]>('transactCalls', [calls]).then(
-          (outcomes) => settle(list, outcomes),
-          (error: unknown) => fail(list, error),
-        );
+    const { takesLists, cutsLists } = this.#step!;
+    if (!takesLists) for (const one of this.#unsent.splice(0)) this.#sendAlone(one);
+    while (this.#unsent.length > 0) {
+      const list = this.#takeList(cutsLists ? this.#cutCallsMax : LIST_CALLS_MAX);
+      if (list.length <= 1) {
+        this.#sendAlone(list[0] ?? this.#unsent.shift()!);
         continue;
       }
-      for (const [i, { resolve, reject }] of settlers.entries())
-        this.#invoke<never>('transactCall', calls[i]!).then(resolve, reject);
+      this.#invoke<CallOutcome[]>('transactCalls', [callsOf(list), true]).then(
+        (outcomes) => {
+          this.#settle(list, outcomes);
+          if (cutsLists) this.#resume();
+        },
+        (error: unknown) => {
+          fail(list, error);
+          if (cutsLists) this.#resume();
+        },
+      );
+      if (cutsLists) return;
     }
+    this.#willFlush = false;
   };
+
+  #sendAlone({ call, resolve, reject }: Pending): void {
+    this.#invoke<never>('transactCall', call).then(resolve, reject);
+  }
+
+  /** Removes and returns the next operations that can share a call; none if the first is alone. */
+  #takeList(callsMax: number): Pending[] {
+    let length = 0;
+    let count = 0;
+    let followsWrite = false;
+    for (const { call, isAlone } of this.#unsent) {
+      const method = call[2];
+      const isWrite = method === 'put' || method === 'replace' || method === 'delete';
+      if (isWrite || method === 'append') callsMax = Math.min(callsMax, LIST_CALLS_MAX);
+      if (!isWrite || !followsWrite) count++;
+      if (isAlone || count > callsMax) break;
+      followsWrite = isWrite;
+      length++;
+    }
+    return this.#unsent.splice(0, length);
+  }
+
+  /** Settles the operations that have an outcome. The server has not begun the others. */
+  #settle(list: readonly Pending[], outcomes: readonly CallOutcome[]): void {
+    for (const [i, [isOk, value]] of outcomes.entries())
+      list[i]![isOk ? 'resolve' : 'reject'](value as never);
+    const isCut = outcomes.length < list.length;
+    const wanted = 2 * (isCut ? Math.max(outcomes.length, 1) : this.#cutCallsMax);
+    this.#cutCallsMax = Math.min(wanted, LONG_LIST_CALLS_MAX);
+    if (isCut) this.#unsent = [...list.slice(outcomes.length), ...this.#unsent];
+  }
 
   /** If the socket is lost, so is the transaction: the repeated call fails with that. */
   #invoke<T>(method: string, args: readonly unknown[]): Promise<T> {
@@ -108,11 +160,6 @@ export class TransactCalls {
   }
 }
 
-function settle({ settlers }: CallList, outcomes: readonly CallOutcome[]): void {
-  for (const [i, [isOk, value]] of outcomes.entries())
-    settlers[i]![isOk ? 'resolve' : 'reject'](value as never);
-}
-
-function fail({ settlers }: CallList, error: unknown): void {
-  for (const { reject } of settlers) reject(error);
+function fail(list: readonly Pending[], error: unknown): void {
+  for (const { reject } of list) reject(error);
 }

@@ -78,6 +78,12 @@ export interface WorkStep {
    * Not so up to release 0.6.0.
    */
   readonly takesLists?: true;
+  /**
+   * If the argument after a list is true, the server may end the list early to bound its response.
+   * It then returns fewer outcomes, at least one, and has not begun the other operations. The client
+   * makes no further call of the attempt before that response. Not so up to release 0.7.0.
+   */
+  readonly cutsLists?: true;
   /** Those of the operations that came with the begin. */
   readonly outcomes?: readonly CallOutcome[];
 }
