@@ -1,12 +1,24 @@
-/** The batch of a typed table, whose operations are encoded and decoded one by one. */
+/** The calls of a typed table that take a list of operations: `batch` and `mutateRows`. */
+import { mapKeyOf, toStringBinary } from '../cell/index.ts';
+import { familyFilter } from '../filter/index.ts';
+import { checkSelector } from '../front/selectors.ts';
 import { failed, sendBatch } from '../model/conveniences.ts';
 import { IllegalArgumentException, checkOptionNames, requireObject } from '../model/index.ts';
 import type { Bytes, ColumnCodecs, Mutation, Operation, OperationOutcome } from '../model/index.ts';
-import type { Result, TypedOperation, TypedOutcome } from '../model/index.ts';
-import { notFound } from './record_writes.ts';
+import { RecordNotFoundException, mistakesOf, requireArray, shown } from '../model/index.ts';
+import { splitColumn, toRow } from '../model/index.ts';
+import type { CheckedCall, MutateRowsResult, RowCondition, Table } from '../model/index.ts';
+import type { FilterSpec, Result, TypedOperation, TypedOutcome } from '../model/index.ts';
+import { rowOf } from '../mutation/index.ts';
+import type { RecordSchema } from './record_schema.ts';
+import { parseWhere } from './record_where.ts';
+import { notFound, recordNotFound } from './record_writes.ts';
 import type { Records } from './records.ts';
+import { allOf, isPlain } from './value_filters.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
+const ROWS_OPTIONS: ReadonlySet<string> = new Set(['conditions']);
+const CONDITION_MEMBERS: ReadonlySet<string> = new Set(['row', 'where']);
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
 export function runBatch(
@@ -83,4 +95,115 @@ function decodeOutcome(outcome: OperationOutcome, step: Step): TypedOutcome<Colu
   } catch (error) {
     return failed(error);
   }
+}
+
+/**
+ * Runs `TypedTable#mutateRows` as one `mutateRows` of `table`, and returns and throws as documented
+ * there. A write that needs its record adds that to the conditions.
+ */
+export async function mutateRecords(
+  table: Table,
+  records: Records,
+  operations: readonly TypedOperation<ColumnCodecs, unknown>[],
+  options: { readonly conditions?: unknown } = {},
+): Promise<MutateRowsResult | bigint | null> {
+  const { schema, expiry, indexes } = records;
+  const call = { mistakes: mistakesOf(table), operation: 'mutateRows', table: table.name };
+  if (expiry !== null) throw needsTransact(call, "write records with expiry: 'record'");
+  if (indexes?.maintained.length) throw needsTransact(call, 'maintain indexes on Apache HBase');
+  const tested = parseConditions(call, schema, options);
+  const { mutations, changed } = toRowsWrite(call, records, operations);
+  const present = new Map(
+    [...changed, ...tested.map(({ row }) => row)].map((row) => [mapKeyOf(row), row]),
+  );
+  const conditions: RowCondition[] = [
+    ...tested.flatMap(({ row, filter }) => (filter === null ? [] : [{ row, filter }])),
+    ...Array.from(present.values(), (row) => ({ row, ...schema.presence.condition })),
+  ];
+  const returnsOutcome = options.conditions !== undefined;
+  const outcome =
+    conditions.length === 0
+      ? { processed: true, tso: await table.mutateRows(mutations) }
+      : await table.mutateRows(mutations, { conditions });
+  if (returnsOutcome) return outcome;
+  // A caller without conditions does not expect that nothing is written.
+  if (!outcome.processed) throw someNotFound(changed);
+  return outcome.tso;
+}
+
+/** Returns the row of each condition, and the filter of its `where` or null. */
+function parseConditions(
+  call: CheckedCall,
+  schema: RecordSchema,
+  options: { readonly conditions?: unknown },
+): { row: Uint8Array; filter: FilterSpec | null }[] {
+  // A list or a promise has no member `conditions`, so the call would write without any.
+  if (!isPlain(options)) {
+    throw new IllegalArgumentException(
+      `mutateRows takes its conditions as { conditions: [...] }, not ${shown(options)}`,
+    );
+  }
+  checkOptionNames(options, ROWS_OPTIONS, 'mutateRows');
+  const { conditions = [] } = options;
+  requireArray(conditions, 'conditions');
+  checkSelector(call, options, 'conditions', 'the write has no condition');
+  return Array.from(conditions, (condition) => {
+    const given = condition as { readonly row: unknown; readonly where?: unknown };
+    checkOptionNames(given, CONDITION_MEMBERS, 'a condition');
+    const row = Buffer.from(toRow(schema.row(given.row)));
+    const tests = given.where === undefined ? [] : parseWhere(schema, given.where);
+    if (tests.length === 0) {
+      const unset = 'where' in given ? { where: given.where && [] } : {};
+      checkSelector(call, unset, 'where', 'the condition holds for any record that exists');
+      return { row, filter: null };
+    }
+    // Equal documents may differ in their bytes, and only the client can decode them.
+    const document = tests.find(({ keeps }) => keeps !== null)?.part.field.name;
+    if (document !== undefined)
+      throw needsTransact(call, `compare ${document} with an object of several properties`);
+    const filters = tests.map(({ filter }) => filter);
+    const [family, ...others] = new Set(tests.map(({ part }) => splitColumn(part.column).family));
+    // Skip the record's other families, which may be large maps. A condition holds only if it finds
+    // a cell, so one of the tested columns must be sure to exist.
+    if (others.length === 0 && tests.some(({ ifAbsent }) => !ifAbsent))
+      filters.unshift(familyFilter('EQUAL', family!));
+    return { row, filter: allOf(filters) };
+  });
+}
+
+/** Returns the mutations of the operations, and the rows that must be records already. */
+function toRowsWrite(
+  call: CheckedCall,
+  records: Records,
+  operations: readonly TypedOperation<ColumnCodecs, unknown>[],
+): { mutations: Mutation[]; changed: Uint8Array[] } {
+  requireArray(operations, 'operations');
+  const written = new Set<string>();
+  const changed: Uint8Array[] = [];
+  const mutations = Array.from(operations).flatMap((one) => {
+    const { operation } = toStep(one, records);
+    if ('get' in operation) throw needsTransact(call, 'get a record');
+    if ('replace' in operation) throw needsTransact(call, 'replace a record');
+    const isChange = 'checkAndMutate' in operation;
+    const own = [isChange ? operation.action : (operation as Mutation)].flat();
+    const row = Buffer.from(toRow(rowOf(own[0]!)));
+    // Each write starts from the stored record, so the second would not see the first.
+    if (written.has(mapKeyOf(row)))
+      throw needsTransact(call, `write record '${toStringBinary(row)}' twice`);
+    written.add(mapKeyOf(row));
+    if (isChange) changed.push(row);
+    return own;
+  });
+  return { mutations, changed };
+}
+
+const needsTransact = ({ table }: CheckedCall, what: string): Error =>
+  new IllegalArgumentException(`mutateRows on table ${table} cannot ${what}: use transact`);
+
+/** The store does not say which condition has failed. */
+function someNotFound(rows: readonly Uint8Array[]): Error {
+  if (rows.length === 1) return recordNotFound(rows[0]!);
+  return new RecordNotFoundException(
+    `Cannot change ${rows.length} records, the first of them '${toStringBinary(rows[0]!)}': at least one does not exist. To create it, use put`,
+  );
 }

@@ -23,7 +23,7 @@ import { withRecordExpiry, type ExpiringWriter } from './expiry/expiring_table.t
 import { expiringTransaction } from './expiry/expiring_transaction.ts';
 import { withMaintainedWrites, withoutIndexedWrites } from './indexes/hbase_indexes.ts';
 import { withLaterMapsEmpty } from './past_maps.ts';
-import { runBatch } from './record_batch.ts';
+import { mutateRecords, runBatch } from './record_batch.ts';
 import { tableReader, transactionReader } from './record_reader.ts';
 import { RecordSchema } from './record_schema.ts';
 import { notFound } from './record_writes.ts';
@@ -68,7 +68,7 @@ type Methods<View, Names extends keyof View> = {
 };
 type TableMethods = Methods<
   TypedTable<ColumnCodecs, unknown>,
-  WriteName | 'deleteRange' | 'batch' | 'transact' | 'within' | 'saveTypes'
+  WriteName | 'deleteRange' | 'batch' | 'mutateRows' | 'transact' | 'within' | 'saveTypes'
 >;
 
 /** Returns a typed table. `put` is not async, which would cost further promises. */
@@ -120,6 +120,8 @@ export function tableView(table: Table, records: Records): TableMethods {
       batchWith(options, () =>
         runBatch(records, operations, (all) => sendBatch(table, records, all)),
       ),
+    mutateRows: async (operations, options) =>
+      mutateRecords(writable(), records, operations, options),
     transact: (target, work, options) => transactOn(table, records, target, work, options),
     within(scope: object) {
       const source = tableIn(scope, table.name);
@@ -259,7 +261,7 @@ function awaitingLapses<View extends object>(
 ): View {
   if (lapsed === null) return view;
   const methods = view as Record<string, (...args: unknown[]) => unknown>;
-  for (const name of [...WRITE_NAMES, 'batch'].filter((one) => one in view)) {
+  for (const name of [...WRITE_NAMES, 'batch', 'mutateRows'].filter((one) => one in view)) {
     const write = methods[name]!;
     methods[name] = (...args) => {
       const result = write(...args);

@@ -109,7 +109,7 @@ describe.each(BACKENDS)('$name', (backend) => {
     expect(await table.count({ prefix: 'd' })).toBe(0);
   });
 
-  // Over HBase's protocol only typed tables maintain indexes, and they have no `mutateRows`.
+  // Over HBase's protocol only typed tables maintain indexes, and not in `mutateRows`.
   test.skipIf(backend.isNative)('indexes follow its mutations', async () => {
     const name = `${prefix}_indexed`;
     const accounts = await declareTable(db, {

@@ -211,6 +211,12 @@ const DESTROYS: Readonly<Record<string, readonly [Call, ...guards: string[]]>> =
   'typed.delete that expires': [(w, o) => w.expiring.delete('r', {}, o), 'columns'],
   'typed.deleteRange': [(w, o) => w.typed.deleteRange({ prefix: 'r', ...o }), 'where'],
   'typed.batch': [(w, o) => w.typed.batch(GONE, o)],
+  'typed.mutateRows': [(w, o) => w.typed.mutateRows(GONE, o), 'condition', 'where'],
+  'typed.mutateRows in a condition': [
+    (w, o) => w.typed.mutateRows(GONE, { conditions: [{ row: 'r', ...o }] }),
+    'wher',
+    'column',
+  ],
   'typed.transact': [(w, o) => w.typed.transact('r', async (tx: Any) => tx.delete('r'), o)],
   'typed.dropIndex': [(w, o) => w.typed.dropIndex('byA', o)],
   'transactions.load': [
@@ -326,6 +332,13 @@ const WIDENED: Readonly<Record<string, (world: Any) => unknown>> = {
   'typed: no ts': (w) => w.typed.delete('r', { ts: undefined }),
   'typed: no limit': (w) => w.typed.deleteRange({ prefix: 'r', limit: undefined }),
   'typed: in a batch': (w) => w.typed.batch([{ delete: 'r', spec: { ts: undefined } }]),
+  'typed: in mutateRows': (w) => w.typed.mutateRows([{ delete: 'r', spec: { ts: undefined } }]),
+  'typed: no conditions': (w) => w.typed.mutateRows(GONE, { conditions: [] }),
+  'typed: unset conditions': (w) => w.typed.mutateRows(GONE, { conditions: undefined }),
+  'typed: an empty where': (w) =>
+    w.typed.mutateRows(GONE, { conditions: [{ row: 'r', where: {} }] }),
+  'typed: an unset where': (w) =>
+    w.typed.mutateRows(GONE, { conditions: [{ row: 'r', where: undefined }] }),
   'expiring: no ts': (w) => w.expiring.delete('r', { ts: undefined }),
   'expiring: in a transaction': (w) =>
     w.expiring.transact('r', async (tx: Any) => tx.delete('r', { ts: undefined })),

@@ -7,6 +7,7 @@ import type {
   BatchOptions,
   FailedOperation,
   GroupTransaction,
+  MutateRowsResult,
   PortableTable,
   PortableTransaction,
   SnapshotTable,
@@ -179,6 +180,17 @@ export type TypedOperation<C, K = Bytes, R = false> =
       readonly options?: CounterOptions;
     };
 
+/** An operation of a typed table's `mutateRows`: a put, an update, a delete or an increment. */
+export type TypedMutation<C, K = Bytes, R = false> = Exclude<
+  TypedOperation<C, K, R>,
+  { readonly get: unknown } | { readonly replace: unknown }
+>;
+
+/** A condition of a typed table's `mutateRows`. It holds if the record exists and matches `where`. */
+export interface RecordCondition<C, K = Bytes> extends WhereOption<C> {
+  readonly row: K;
+}
+
 /**
  * The outcome of one operation of a typed batch. `values` has the row of a get or the sums of an
  * increment, and is otherwise null.
@@ -305,6 +317,22 @@ export interface TypedTable<C, K = Bytes, T extends PortableTable = Table, R = f
     operations: readonly TypedOperation<C, K, R>[],
     options?: BatchOptions,
   ): Promise<TypedOutcome<C>[]>;
+  /**
+   * Commits writes of several records of one region, all or none, and returns the TSO. Throws
+   * RecordNotFoundException as `update` and `increment` do, and WrongRegionException. Throws
+   * IllegalArgumentException if a record is written twice, if the table has `expiry: 'record'`, or
+   * if it has indexes and is on Apache HBase.
+   */
+  mutateRows(operations: readonly TypedMutation<C, K, R>[]): ReturnType<T['put']>;
+  /**
+   * Commits the writes only if all conditions hold and the records that they need exist, and returns
+   * whether it did. Also throws IllegalArgumentException for a comparison with an object of several
+   * properties, and UnsupportedOperationException if the server cannot check conditions.
+   */
+  mutateRows(
+    operations: readonly TypedMutation<C, K, R>[],
+    options: { readonly conditions: readonly RecordCondition<C, K>[] },
+  ): Promise<MutateRowsResult>;
   /** Runs `work` as {@link Table.transact} does, in the region of a key or of its first parts. */
   transact<V>(
     target: KeyPrefix<K> | { readonly region: string },
