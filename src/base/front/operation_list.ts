@@ -32,6 +32,8 @@ interface Queued {
 export class OperationList {
   /** Counts the calls of writes that may remove cells or let them expire. */
   removals = 0;
+  /** A store in this process calls it when later transactions see the commit, before its sync. */
+  onApplied: (() => void) | null = null;
   /** The number of operations whose promises have not settled. */
   #pending = 0;
   /** The number of operations that have started and not ended. A write runs alone. */

@@ -67,6 +67,8 @@ export interface Replacement extends CallerMutation {
   readonly scope: ReadSpec;
   /** The put must not be older, because of markers of its own transaction; 0 for none. */
   readonly leastTs: bigint;
+  /** The caller knows that no stored version in the scope expires after the new cells. */
+  readonly outlasts?: boolean;
 }
 
 export const isReplacement = (mutation: ByteMutation): mutation is Replacement =>

@@ -118,7 +118,7 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
     );
   };
   const written = new Set<string>();
-  const expires = hasTtl(replacement);
+  const expires = hasTtl(replacement) && replacement.outlasts !== true;
   for (const { family, qualifier } of cellKeysOf(replacement)) {
     written.add(family).add(columnKey(family, qualifier));
   }

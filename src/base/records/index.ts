@@ -4,6 +4,7 @@
  */
 export * from './declare_table.ts';
 export { readExpiryRule, type ExpiryRule } from './expiry/expiry_rule.ts';
+export { commitInOrder, readOutcome, type RecordCommit } from './expiry/record_commits.ts';
 export { findRecord, needsRewrite, toChange } from './expiry/rewrite.ts';
 export { maintaining } from './indexes/hbase_indexes.ts';
 export * from './indexes/index_admin.ts';
@@ -11,6 +12,7 @@ export * from './indexes/index_verify.ts';
 export { checkedRecords, steadyReadsOf } from './indexes/index_walk.ts';
 export { KnownIndexes } from './indexes/known_indexes.ts';
 export * from './indexes/untyped_index.ts';
+export { RecordPresence } from './record_presence.ts';
 export * from './tool_table.ts';
 export * from './typed_table.ts';
 export * from './value_filters.ts';

@@ -32,36 +32,36 @@ export function alwaysRequired(
 export class RecordPresence {
   /** Tests a result that was read with the required columns. Null if every result is a record. */
   readonly keeps: ((result: Result) => boolean) | null;
-  readonly #required: readonly string[];
-  readonly #columns: readonly string[];
+  readonly required: readonly string[];
+  readonly columns: readonly string[];
   #condition: Condition | null = null;
 
   /** `required` has the columns that a record needs. `columns` has the columns of all fields, with a family for each map. */
   constructor(required: readonly string[], columns: readonly string[]) {
-    this.#required = required;
-    this.#columns = columns;
+    this.required = required;
+    this.columns = columns;
     this.keeps = required.length === 0 ? null : hasAll(required);
   }
 
   /** Tests a whole row. */
   readonly isRecord = (row: Result): boolean =>
     this.keeps?.(row) ??
-    this.#columns.some((column) =>
+    this.columns.some((column) =>
       column.includes(':') ? row.has(column) : row.cells.some(({ family }) => family === column),
     );
 
   /** The filters by which a server does what `keeps` does. */
   get filters(): FilterSpec[] {
-    return this.#required.map((column) => presenceFilter(column, true));
+    return this.required.map((column) => presenceFilter(column, true));
   }
 
   /** The condition of a write. It reads at most one key of a map. */
   get condition(): Condition {
-    const [first] = this.#required;
+    const [first] = this.required;
     return (this.#condition ??= prepareCondition({
       filter: allOf(
         first === undefined
-          ? [mustPassOne(...this.#columns.map(columnFilter)), firstKeyOnlyFilter()]
+          ? [mustPassOne(...this.columns.map(columnFilter)), firstKeyOnlyFilter()]
           : [columnFilter(splitColumn(first).family), ...this.filters],
       ),
     }));
@@ -71,15 +71,15 @@ export class RecordPresence {
   get test(): RecordTest {
     return {
       reads: this.needs.map(normalizeRead),
-      spec: normalizeRead({ columns: this.keeps === null ? this.#columns : this.#required }),
+      spec: normalizeRead({ columns: this.keeps === null ? this.columns : this.required }),
       keeps: this.keeps,
     };
   }
 
   /** Reads that must all find the row. A transaction on Apache HBase takes no filter. */
   get needs(): ReadOptions[] {
-    if (this.#required.length === 0) return [{ columns: this.#columns }];
-    return this.#required.map((column) => ({ columns: [column] }));
+    if (this.required.length === 0) return [{ columns: this.columns }];
+    return this.required.map((column) => ({ columns: [column] }));
   }
 }
 

@@ -35,7 +35,7 @@ export async function openToolTable(
     rule,
     indexes,
     renews,
-    isRecord: () => true,
+    presence: null,
     creates: puts !== 'edits',
   });
 }

@@ -251,7 +251,7 @@ function writeIfFound(
 }
 
 const writerOf = ({ schema, indexes, expiry }: Records): ExpiringWriter | null =>
-  expiry && { rule: expiry, indexes: indexes!, isRecord: schema.presence.isRecord };
+  expiry && { rule: expiry, indexes: indexes!, presence: schema.presence };
 
 /** Wraps the view's writes in place, so that each calls `wait` if a lapse is still being saved. */
 function awaitingLapses<View extends object>(

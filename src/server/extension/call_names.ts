@@ -8,7 +8,8 @@ const LONG_POLLS = methodNames('feedNext feedWait taskNext');
 /** The methods whose first or second argument is a table's name or descriptor. */
 const TABLE_FIRST = methodNames(`scanOpen reporting files regions createTable alterTable
   addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
-  tableExists describeTable flush compact bulkLoad split mergeRegions normalize vacuum`);
+  tableExists describeTable flush compact bulkLoad split mergeRegions normalize vacuum
+  commitRecords`);
 const TABLE_SECOND = methodNames('snapshot cloneSnapshot get scan');
 
 interface Call {

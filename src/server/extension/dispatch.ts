@@ -17,7 +17,7 @@ const TRANSACTIONS = methodNames('begin load prepare commit rollback status list
 const XA = methodNames('start end load prepare commit rollback forget recover');
 const SESSION = methodNames(`scanOpen scanNext pin openPin feedOpen feedNext transactBegin
   transactCall transactEnd reporting taskOpen taskNext release setDurability
-  transactCalls transactWait tableShapes feedWait watchOpen cancel surveyExport`);
+  transactCalls transactWait tableShapes feedWait watchOpen cancel surveyExport commitRecords`);
 
 /** The names of all methods. */
 export const METHODS: ReadonlySet<unknown> = new Set([

@@ -20,6 +20,7 @@ import {
 import type {
   Durability,
   Nonce,
+  OperationOutcome,
   ScanOptions,
   SnapshotOptions,
   TransactOptions,
@@ -33,6 +34,7 @@ import type {
   QueuedWrite,
   ReadyFeeds,
   ScanPage,
+  SentRecordCommit,
   TableShapes,
   TaskStep,
   TransactCall,
@@ -49,6 +51,7 @@ import { CallOrder } from './call_order.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callTable } from './long_calls.ts';
 import { TABLE, callMethod } from './methods.ts';
+import { commitRecords } from './record_commits.ts';
 import { RunningReads } from './running_reads.ts';
 import { PolledTask } from './task.ts';
 import { DrivenTransaction } from './transact.ts';
@@ -378,6 +381,10 @@ export class ClientSession {
 
   tableShapes(): TableShapes {
     return this.caller.tableShapes();
+  }
+
+  commitRecords(table: string, list: SentRecordCommit[]): Promise<OperationOutcome[]> {
+    return commitRecords(this.#deps.connection, this.caller.table(table), list);
   }
 
   /**

@@ -3,28 +3,23 @@ import { LATEST, NO_BYTES } from '../../cell/index.ts';
 import { overriding, toError, withCallers } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
-import type { Column, Operation, PortableTable, Table } from '../../model/index.ts';
-import {
-  MUTATE_PUT,
-  cellKeysOf,
-  isDelta,
-  rowDeleteTs,
-  toByteMutation,
-} from '../../mutation/index.ts';
+import type { Operation, PortableTable } from '../../model/index.ts';
+import { MUTATE_PUT, rowDeleteTs, toByteMutation } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
 import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
-import { transactIndexed, type RowWork } from '../indexes/hbase_indexes.ts';
+import { transactIndexed } from '../indexes/hbase_indexes.ts';
 import type { KnownIndexes } from '../indexes/known_indexes.ts';
-import { partsOf } from '../../front/transaction_table.ts';
-import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
-import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
-import { RETRIES, queueBatch, queueWrite, type RecordWrite } from './write_groups.ts';
+import type { RecordPresence } from '../record_presence.ts';
+import type { ExpiryRule } from './expiry_rule.ts';
+import { RETRIES, readOutcome, toWork, type RecordCommit } from './record_commits.ts';
+import { needsRewrite } from './rewrite.ts';
+import { queueBatch, queueWrite, type RecordWrite } from './write_groups.ts';
 
 export interface ExpiringWriter {
   readonly rule: ExpiryRule;
   readonly indexes: KnownIndexes;
-  /** Evaluated in place of the condition of every `checkAndMutate`. */
-  readonly isRecord: IsRecord;
+  /** Evaluated in place of the condition of every `checkAndMutate`. Null if any value is a record. */
+  readonly presence: RecordPresence | null;
   /** Returns whether a put without a `ttl` renews the deadline. If omitted, every put does. */
   readonly renews?: (put: CallerMutation) => boolean;
   /** If false, every write needs an existing record, as a `checkAndMutate` does. */
@@ -45,7 +40,7 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Expi
     try {
       return prepare(table, writer, operation);
     } catch (error) {
-      return { row: NO_BYTES, send: () => Promise.reject(toError(error)), shared: null };
+      return { row: NO_BYTES, send: () => Promise.reject(toError(error)), commit: null };
     }
   };
   const batch: PortableTable['batch'] = (all, options = {}) =>
@@ -55,43 +50,30 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Expi
 
 /** Checks and copies an operation. Throws IllegalArgumentException. */
 function prepare(table: PortableTable, writer: ExpiringWriter, operation: Operation): RecordWrite {
-  const { rule, isRecord, renews, creates = true } = writer;
+  const { rule, presence, indexes, creates = true } = writer;
   const { row, mutations } = parse(operation);
-  // A commit has only one nonce.
-  const share = (work: RowWork): RecordWrite['shared'] =>
-    mutations[0]!.nonce === null ? { work, durability: mutations[0]!.durability } : null;
+  const [first] = mutations;
+  const isGuarded = !creates || 'checkAndMutate' in operation;
+  const renews = !isGuarded && first?.type === MUTATE_PUT && writer.renews?.(first) !== false;
+  const commit: RecordCommit = { rule, mutations, renews, isGuarded, presence };
+  // A list has nonces of its own, and no way to call a listener.
+  const isPlain = mutations.every(({ nonce, onHidden }) => nonce === null && !onHidden);
   if (!mutations.some((one) => needsRewrite(rule, one))) {
     const own = copyArgument(operation);
     const send = async (): Promise<Done> =>
       (await table.batch([own], { throwOnError: true }))[0] as Done;
-    if (!('delete' in own) || rowDeleteTs(mutations[0]!) !== LATEST)
-      return { row, send, shared: null };
-    const done: Done = { ok: true, tso: null, result: null };
-    return {
-      row,
-      send,
-      shared: share(async (tx) => (tx.delete(row, own.spec), { done, mutations })),
-    };
+    const deletesRow = 'delete' in own && rowDeleteTs(first!) === LATEST;
+    return { row, send, commit: deletesRow && isPlain ? commit : null };
   }
-  const isGuarded = !creates || 'checkAndMutate' in operation;
-  const isPut =
-    !isGuarded && mutations[0]!.type === MUTATE_PUT && renews?.(mutations[0]!) !== false;
-  const change = toChange(rule, mutations, isPut, isGuarded ? isRecord : null);
-  const columns = mutations
-    .filter(isDelta)
-    .flatMap(cellKeysOf)
-    .map(({ family, qualifier }): Column => [family, qualifier]);
-  const work = rewriting(rule, change, columns);
+  const work = toWork(commit);
   const send = async (): Promise<Done> => {
-    const { indexes } = writer;
     if (indexes.maintained.length > 0) return transactIndexed(indexes, row, work, RETRIES);
     const { tso, value } = await table.transact(row, work, RETRIES);
-    if (mutations[0]!.nonce === null || tso === null || columns.length === 0)
-      return { ...value.done, tso };
+    if (first!.nonce === null || tso === null) return { ...value.done, tso };
     // A repeated increment has committed nothing, and gets the sums of the first.
-    return { ...value.done, tso, result: await (table as Table).get(row, { columns, asOf: tso }) };
+    return { ...value.done, tso, result: (await readOutcome(table, commit, tso)).result };
   };
-  return { row, send, shared: share(work) };
+  return { row, send, commit: isPlain ? commit : null };
 }
 
 function parse(operation: Operation): { row: Uint8Array; mutations: readonly CallerMutation[] } {
@@ -99,23 +81,8 @@ function parse(operation: Operation): { row: Uint8Array; mutations: readonly Cal
     const request = toRequest(operation);
     return request.kind === 'get' ? { row: request.row, mutations: [] } : request;
   }
-  // Skip the condition: `isRecord` replaces it, and copying it costs more than the mutations.
+  // Skip the condition: `presence` replaces it, and copying it costs more than the mutations.
   const { action } = operation;
   const mutations = (Array.isArray(action) ? action : [action]).map(toByteMutation);
   return { row: mutations[0]!.row, mutations };
-}
-
-/** Returns the work of a change, whose result has these columns. */
-function rewriting(rule: ExpiryRule, change: RecordChange, columns: Column[]): RowWork {
-  const { row, mutations } = change;
-  return async (tx) => {
-    const { list, backend } = partsOf(tx);
-    for (const mutation of mutations) backend.checkWrite(mutation);
-    const written = await list.add(true, () => () => rewrite(backend, rule, change));
-    const result = written !== null && columns.length > 0 ? await tx.get(row, { columns }) : null;
-    return {
-      done: { ok: true, tso: null, result, processed: written !== null },
-      mutations: written?.mutations ?? [],
-    };
-  };
 }

@@ -8,6 +8,7 @@ import { WRITE_IF_FOUND, findsRecord, partsOf, toSum } from '../../front/index.t
 import type { GuardingTable } from '../../front/index.ts';
 import type { ExpiringWriter } from './expiring_table.ts';
 import type { IsRecord } from './expiry_rule.ts';
+import { testOf } from './record_commits.ts';
 import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
 
 /**
@@ -19,7 +20,7 @@ const DELAY_MS_MAX = 50;
 /** Returns a view of `tx` whose writes rewrite the whole record. Throws as `partsOf` does. */
 export function expiringTransaction(
   tx: GroupTransaction,
-  { rule, indexes, isRecord }: ExpiringWriter,
+  { rule, indexes, presence }: ExpiringWriter,
 ): GroupTransaction {
   const { list, backend } = partsOf(tx);
   const check = (
@@ -68,7 +69,7 @@ export function expiringTransaction(
       }) as Promise<never>,
     [WRITE_IF_FOUND]: ({ row, mutations, kind: { test, refusal }, decodeSums }) =>
       list.add(true, () => {
-        const change = check(mutations.map(toByteMutation), false, isRecord);
+        const change = check(mutations.map(toByteMutation), false, testOf(presence));
         return async () => {
           const isAbsent =
             backend.checksOnlyColumns === true && !(await findsRecord(backend, change.row, test));

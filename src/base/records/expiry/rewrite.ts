@@ -1,7 +1,7 @@
 /**
  * One write of a record that expires as a whole. It reads the record and replaces it, so that all
- * cells have one timestamp and one TTL, and no older version lies beneath them. Reads, indexes and
- * compactions therefore need to know nothing of it.
+ * cells have one timestamp and one TTL, and no older version beneath them outlasts them. Reads,
+ * indexes and compactions therefore need to know nothing of it.
  */
 import {
   LATEST,
@@ -45,6 +45,8 @@ export interface RecordChange {
   readonly ttlMs: number | null;
   /** Null if the change may create its record. */
   readonly isRecord: IsRecord | null;
+  /** Allows `overwrites`. The change must be the only write of its transaction. */
+  readonly mayOverwrite?: boolean;
 }
 
 export interface Rewritten {
@@ -117,7 +119,7 @@ function checkTtl({ ttlMsMax }: ExpiryRule, ttlMs: number): void {
 export async function rewrite(
   backend: TransactionBackend,
   rule: ExpiryRule,
-  { row, mutations, ttlMs, isRecord }: RecordChange,
+  { row, mutations, ttlMs, isRecord, mayOverwrite }: RecordChange,
 ): Promise<Rewritten | null> {
   const found = await backend.get(row, READ_DEFAULT);
   const nowMs = backend.nowMs();
@@ -163,20 +165,36 @@ export async function rewrite(
   const columns = [...new Set([rule.family, ...families, ...maps])];
   const options = leftMs === Infinity ? { columns } : { columns, ttl: Math.max(1, leftMs) };
   const { durability = 0, nonce = null } = mutations[0] ?? {};
-  const replacement = Object.assign(toReplacement(row, cells, options), { durability, nonce });
+  const outlasts = mayOverwrite === true && !isNew && overwrites(rule, found!, nowMs, leftMs);
+  const replacement = { ...toReplacement(row, cells, options), durability, nonce, outlasts };
   const isIdle = found === null && cells.length === 0;
   if (!isIdle || backend.checksOnlyColumns !== true) await backend.replace(replacement);
   return { mutations: [replacement], sums };
 }
+
+/**
+ * Returns whether a record was rewritten in this millisecond, with cells that end within `leftMs`. New
+ * cells then need no delete marker beneath them, which would limit the record to one commit in each
+ * millisecond.
+ */
+function overwrites(rule: ExpiryRule, found: Result, nowMs: number, leftMs: number): boolean {
+  const { cells } = findRecord(rule, found.cells);
+  const last = cells.find((one) => isDeadlineCell(rule, one));
+  if (last === undefined || last.ts < nowMs) return false;
+  const ttlMs = ttlOfTags(last.tags, 0, last.tags.length) || Infinity;
+  const isWhole = cells.every(({ ts, tags }) => ts === last.ts && equalBytes(tags, last.tags));
+  return isWhole && Number(last.ts) + ttlMs <= nowMs + leftMs;
+}
+
+const isDeadlineCell = (rule: ExpiryRule, { family, qualifier }: Cell): boolean =>
+  family === rule.family && equalBytes(qualifier, QUALIFIER);
 
 /** Returns the cells of a whole row that belong to its record, and the record's deadline. */
 export function findRecord(
   rule: ExpiryRule,
   row: readonly Cell[],
 ): { cells: Cell[]; deadlineMs: number } {
-  const { deadlineMs, maps } = parseCell(
-    row.find(({ family, qualifier }) => family === rule.family && equalBytes(qualifier, QUALIFIER)),
-  );
+  const { deadlineMs, maps } = parseCell(row.find((one) => isDeadlineCell(rule, one)));
   const cells = row.filter(({ family }) => isOfRecord(rule, family) || maps.includes(family));
   return { cells, deadlineMs: deadlineMs ?? deadlineOfValues(rule, cells) };
 }

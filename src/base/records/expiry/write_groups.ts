@@ -1,41 +1,27 @@
 /**
  * Orders the writes of records that expire as a whole, and lets them share syncs. A write reads its
  * record, so it waits for the earlier writes of its row. The writes that wait together then run as one
- * transaction. Each gets the outcome that it would have had alone, once that transaction is durable.
+ * list, in which each has its own commit.
  */
 import { mapKeyOf } from '../../cell/index.ts';
-import { StoreException, currentScope, invariant, type KeyedMutex } from '../../../io/index.ts';
+import { currentScope, type KeyedMutex } from '../../../io/index.ts';
 import { failed } from '../../model/conveniences.ts';
-import { DoNotRetryIOException } from '../../model/index.ts';
-import { IndexEntries, canonicalTableName, isOnHBase, readIndexes } from '../../model/index.ts';
-import type { GroupTransaction, OperationOutcome } from '../../model/index.ts';
-import type { PortableConnection, TransactionalConnection } from '../../model/index.ts';
+import { canonicalTableName, isOnHBase, readIndexes } from '../../model/index.ts';
+import type { OperationOutcome, PortableConnection } from '../../model/index.ts';
 import type { Done } from '../../front/batch.ts';
 import { writeQueueOf } from '../../front/write_queue.ts';
-import type { RowWork } from '../indexes/hbase_indexes.ts';
 import type { KnownIndexes } from '../indexes/known_indexes.ts';
+import { commitInOrder, type RecordCommit, type RecordCommitter } from './record_commits.ts';
 
 const GROUP_WRITES = 64;
-/** Beyond this size, a commit costs more than the sync that it saves. */
-const GROUP_BYTES = 2 * 1024 * 1024;
-/** The errors that one write may cause, and after which nothing is committed. */
-const REFUSALS =
-  /^(DoNotRetryIO|DuplicateValue|IllegalArgument|NoSuchColumnFamily|RequestTooBig|RowLocked|RowTooBig|TransactionConflict)/;
-/** Apache HBase does not queue conflicting writers, so one may lose many times. */
-export const RETRIES = { attemptsMax: 1000 };
 
 export interface RecordWrite {
   readonly row: Uint8Array;
   /** Runs the write alone. */
   readonly send: () => Promise<Done>;
-  /** Adds the write to a transaction of writes with this durability. Null if it must run alone. */
-  readonly shared: { readonly work: RowWork; readonly durability: number } | null;
+  /** The write as a member of a list. Null if it must run alone. */
+  readonly commit: RecordCommit | null;
 }
-
-interface HasKnobs {
-  knobs(): Knob[] | Promise<Knob[]>;
-}
-type Knob = { readonly name: string; readonly value: unknown };
 
 interface Group {
   readonly db: PortableConnection;
@@ -54,9 +40,6 @@ function openGroupsOf({ db }: KnownIndexes): Map<string, Group> {
 const keyOf = ({ table }: KnownIndexes, { row }: RecordWrite): string =>
   `${canonicalTableName(table)} ${mapKeyOf(row)}`;
 
-const mayShare = ({ db }: KnownIndexes, a: RecordWrite, b: RecordWrite): boolean =>
-  a.shared !== null && a.shared.durability === b.shared?.durability && !isOnHBase(db);
-
 /** Runs a write after the earlier writes of its row. Never rejects. */
 export async function queueWrite(
   known: KnownIndexes,
@@ -65,12 +48,12 @@ export async function queueWrite(
   const [open, key] = [openGroupsOf(known), keyOf(known, write)];
   // The store treats a write from within a retried transaction as that transaction's own.
   const isPlain = currentScope().length === 0;
+  const mayJoin = isPlain && write.commit !== null && !isOnHBase(known.db);
   let group = open.get(key);
-  if (isPlain && group?.db === known.db && mayShare(known, group.writes[0]!, write))
-    group.writes.push(write);
+  if (mayJoin && group?.db === known.db) group.writes.push(write);
   else open.set(key, (group = queueGroup(known, [write])));
   const count = group.writes.length;
-  if (!isPlain || count === GROUP_WRITES) open.delete(key);
+  if (!mayJoin || count === GROUP_WRITES) open.delete(key);
   return (await group.outcomes)[count - 1]!;
 }
 
@@ -107,97 +90,42 @@ function queueGroup(known: KnownIndexes, writes: RecordWrite[], after?: Promise<
   return { db: known.db, writes, outcomes };
 }
 
-/** Reads the descriptor, since another process may have added an index. */
-const readEntries = async ({ db, table }: KnownIndexes): Promise<IndexEntries[]> =>
-  readIndexes(await db.admin.describeTable(table)).map((index) => new IndexEntries(index));
-
-/** With a unique index, the writes of different rows must take its values in their order. */
-const mayHaveUnique = async (known: KnownIndexes): Promise<boolean> =>
-  !isOnHBase(known.db) &&
-  readEntries(known).then(
-    (all) => all.some(({ index }) => index.isUnique),
+/**
+ * With a unique index, the writes of different rows must take its values in their order. Reads the
+ * descriptor, since another process may have added one.
+ */
+const mayHaveUnique = async ({ db, table }: KnownIndexes): Promise<boolean> =>
+  !isOnHBase(db) &&
+  db.admin
+    .describeTable(table)
+    .then((described) => readIndexes(described).some(({ isUnique }) => isUnique))
     // The writes meet the error themselves, if it lasts.
-    () => true,
-  );
-
-/** The feed shows only a commit's last write of a row. A user who may not ask must assume a feed. */
-async function mayHaveFeed({ db }: KnownIndexes): Promise<boolean> {
-  try {
-    const knobs = await (db as PortableConnection & HasKnobs).knobs();
-    return knobs.some(({ name, value }) => name === 'enable_feature_binlog' && value === true);
-  } catch {
-    return true;
-  }
-}
+    .catch(() => true);
 
 async function runInOrder(known: KnownIndexes, writes: RecordWrite[]): Promise<OperationOutcome[]> {
-  const rows = writes.map(({ row }) => mapKeyOf(row));
-  const hasRepeats = new Set(rows).size < rows.length && !isOnHBase(known.db);
-  const splitsRepeats = hasRepeats && (await mayHaveFeed(known));
   const outcomes: OperationOutcome[] = [];
+  let takesLists = !isOnHBase(known.db);
   while (outcomes.length < writes.length) {
-    const from = outcomes.length;
-    const end = writes.findIndex(
-      (write, at) =>
-        at > from &&
-        (!mayShare(known, writes[from]!, write) ||
-          (splitsRepeats && rows.indexOf(rows[at]!, from) < at)),
-    );
-    outcomes.push(...(await runTogether(known, writes.slice(from, end < 0 ? undefined : end))));
+    const rest = writes.slice(outcomes.length);
+    const end = rest.findIndex(({ commit }) => commit === null);
+    const list = rest.slice(0, end < 0 ? undefined : end).map(({ commit }) => commit!);
+    const first: OperationOutcome[] | null =
+      takesLists && list.length > 1 ? await runList(known, list) : [];
+    takesLists &&= first !== null;
+    outcomes.push(...(first?.length ? first : [await rest[0]!.send().catch(failed)]));
   }
   return outcomes;
 }
 
-/**
- * Returns the outcomes of the first writes, and at least one. If their transaction is refused, each
- * runs alone, so that only the wrong ones fail.
- */
-async function runTogether(
-  known: KnownIndexes,
-  writes: RecordWrite[],
-): Promise<OperationOutcome[]> {
-  invariant(writes.length > 0 && writes.length <= GROUP_WRITES, 'a group fits', writes.length);
+/** Returns as `RecordCommitter#commitRecords` does. Never rejects. */
+async function runList(
+  { db, table }: KnownIndexes,
+  list: RecordCommit[],
+): Promise<OperationOutcome[] | null> {
   try {
-    if (writes.length > 1) return await commitTogether(known, writes);
+    const remote = db as Partial<RecordCommitter>;
+    return await (remote.commitRecords?.(table, list) ?? commitInOrder(db.table(table), list));
   } catch (error) {
-    const isRefusal = error instanceof StoreException && REFUSALS.test(error.code);
-    if (!isRefusal) return writes.map(() => failed(error));
+    return list.map(() => failed(error));
   }
-  const outcomes: OperationOutcome[] = [];
-  for (const { send } of writes) outcomes.push(await send().catch(failed));
-  return outcomes;
-}
-
-/** Commits the writes up to the one that reaches `GROUP_BYTES`, and returns their outcomes. */
-async function commitTogether(known: KnownIndexes, writes: RecordWrite[]): Promise<Done[]> {
-  const db = known.db as PortableConnection & TransactionalConnection;
-  const indexes = await readEntries(known);
-  const { tso, value } = await db.transact(async (wide) => {
-    const tx = wide.table(known.table) as GroupTransaction;
-    const entriesOf = async (row: Uint8Array): Promise<(string | null)[]> => {
-      const record = indexes.length === 0 ? null : await tx.get(row);
-      return indexes.map((index) => {
-        const entry = record && index.rowOfRecord(record);
-        return entry && index.index.isUnique ? mapKeyOf(entry) : null;
-      });
-    };
-    const taken = new Set<string>();
-    const all: Done[] = [];
-    let bytes = 0;
-    for (const { row, shared } of writes) {
-      if (bytes >= GROUP_BYTES) break;
-      const before = await entriesOf(row);
-      const { done, mutations } = await shared!.work(tx);
-      all.push(done);
-      for (const { cells } of mutations) bytes += cells.length;
-      for (const [i, entry] of (await entriesOf(row)).entries()) {
-        if (entry === before[i]) continue;
-        // The commit checks only the last state, which would hide a duplicate that has ended by then.
-        if (taken.has(before[i] ?? '')) throw new DoNotRetryIOException('a value changes hands');
-        if (entry !== null) taken.add(entry);
-      }
-    }
-    return all;
-  }, RETRIES);
-  return value.map((done) => (done.processed === false ? done : { ...done, tso }));
 }

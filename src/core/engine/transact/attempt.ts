@@ -340,6 +340,7 @@ export class Attempt {
     const engine = this.#engine;
     const { high, low } = this.#snapshot.moment;
     if (tso === null) return engine.readPoint.whenPassed(high, low, undefined);
+    this.#operations.onApplied?.();
     const { rows } = engine;
     let done = rows.afterClock(this.#leastMs, rows.acknowledged(tso, this.#durability));
     for (const {

@@ -14,7 +14,7 @@ import {
   withChecks,
   withSummary,
 } from '../../../base/front/index.ts';
-import type { WatchedRows } from '../../../base/records/index.ts';
+import type { RecordCommit, WatchedRows } from '../../../base/records/index.ts';
 import { withOption } from '../../../base/model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../../base/model/change.ts';
 import {
@@ -34,6 +34,7 @@ import type {
   RegionDescription,
   SnapshotOptions,
   StoreStatus,
+  OperationOutcome,
   TransactResult,
   Transaction,
   TransactionOptions,
@@ -51,6 +52,7 @@ import type { OperationLimits } from '../options.ts';
 import { readOptions, scanOptions } from './arguments.ts';
 import { checkMaintainOptions } from '../../../base/model/admin_arguments.ts';
 import { runServerTask, serverBackups } from './backups.ts';
+import { commitRecordsRemotely } from './record_commits.ts';
 import { changesRemotely, touchedRowsRemotely } from './changes.ts';
 import type { Invoker } from './invoker.ts';
 import { checkedLoad } from './loads.ts';
@@ -327,6 +329,11 @@ export class ExtensionConnection {
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
     checkChanges(mistakesOf(this), options);
     return changesRemotely(this.#invoker, options);
+  }
+
+  /** @internal See `RecordCommitter`. */
+  commitRecords(table: string, list: readonly RecordCommit[]): Promise<OperationOutcome[] | null> {
+    return commitRecordsRemotely(this.#invoker, table, list);
   }
 
   /** @internal See `WatchSource`. */

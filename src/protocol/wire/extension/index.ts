@@ -10,8 +10,9 @@
  * the connection, and `follows` is that of the unanswered call before it, or 0. Releases up to 0.2.0
  * neither send nor read these three, nor the optional members of the types below.
  */
-import type { HiddenPut, Result } from '../../../base/model/index.ts';
+import type { HiddenPut, Nonce, Result } from '../../../base/model/index.ts';
 import type { RegionBounds, TableShape } from '../../../base/mutation/index.ts';
+import type { ExpiryRule } from '../../../base/records/index.ts';
 
 export * from './column_text.ts';
 export * from './local_handshake.ts';
@@ -86,6 +87,17 @@ export interface WorkStep {
   readonly cutsLists?: true;
   /** Those of the operations that came with the begin. */
   readonly outcomes?: readonly CallOutcome[];
+}
+
+/** A member of the list of `commitRecords`, as `RecordCommit`. Releases up to 0.7.0 lack that method. */
+export interface SentRecordCommit {
+  readonly rule: ExpiryRule;
+  /** The mutations, as operations of a batch. */
+  readonly operations: readonly unknown[];
+  readonly renews: boolean;
+  readonly isGuarded: boolean;
+  readonly presence: readonly [required: readonly string[], columns: readonly string[]] | null;
+  readonly nonce: Nonce | undefined;
 }
 
 /** For each table by name, its shape or the error that a transaction gets for it. */

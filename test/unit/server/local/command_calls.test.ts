@@ -24,7 +24,7 @@ test('every method is allowed or refused', () => {
   // A new method belongs here if it can change the store, and otherwise in command_calls.ts.
   const changing = `put delete replace batch mutateRow mutateRows mutateRowsIf increment append
     checkAndMutate checkAndMutateAll fillIndex refreshIndex reporting setDurability
-    transactBegin transactCall transactCalls transactEnd transactWait
+    transactBegin transactCall transactCalls transactEnd transactWait commitRecords
     createNamespace alterNamespace dropNamespace createTable alterTable addFamily modifyFamily
     dropFamily enableTable disableTable truncateTable dropTable flush compact vacuum bulkLoad split
     mergeRegions normalize setSwitch snapshot deleteSnapshot cloneSnapshot restoreSnapshot

@@ -1,0 +1,123 @@
+/**
+ * Commits the writes of records that expire as a whole, each in a transaction of its own. A write in
+ * a list starts when the one before it is applied, not when that is durable, so they share syncs.
+ * Only the store's process sees that moment, and a client therefore sends the list there.
+ */
+import { failed } from '../../model/conveniences.ts';
+import type { Column, Nonce, OperationOutcome, PortableTable, Table } from '../../model/index.ts';
+import { cellKeysOf, isDelta, type CallerMutation } from '../../mutation/index.ts';
+import type { Done } from '../../front/batch.ts';
+import { partsOf } from '../../front/transaction_table.ts';
+import type { RowWork } from '../indexes/hbase_indexes.ts';
+import type { RecordPresence } from '../record_presence.ts';
+import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
+import { needsRewrite, rewrite, toChange } from './rewrite.ts';
+
+/** Apache HBase does not queue conflicting writers, so one may lose many times. */
+export const RETRIES = { attemptsMax: 1000 };
+
+/** A write of one record, or the delete of its row. */
+export interface RecordCommit {
+  readonly rule: ExpiryRule;
+  readonly mutations: readonly CallerMutation[];
+  /** Whether it renews the deadline without a `ttl` of its own. */
+  readonly renews: boolean;
+  /** Whether it needs an existing record. */
+  readonly isGuarded: boolean;
+  /** The test of that record; null if any value makes one. */
+  readonly presence: RecordPresence | null;
+  /** Lets a client repeat the list after a lost response. */
+  readonly nonce?: Nonce | undefined;
+}
+
+/** A connection whose store may be in another process. */
+export interface RecordCommitter {
+  /**
+   * Runs `commitInOrder` in the store's process. Returns the outcomes of the first writes; the others
+   * are not committed. Returns null if that process is of an earlier release.
+   */
+  commitRecords(table: string, list: readonly RecordCommit[]): Promise<OperationOutcome[] | null>;
+}
+
+export const testOf = (presence: RecordPresence | null): IsRecord =>
+  presence?.isRecord ?? ((): boolean => true);
+
+const summedColumns = ({ mutations }: RecordCommit): Column[] =>
+  mutations
+    .filter(isDelta)
+    .flatMap(cellKeysOf)
+    .map(({ family, qualifier }) => [family, qualifier]);
+
+/** Returns the work of a write's transaction. Throws as `toChange` does. */
+export function toWork(commit: RecordCommit, isInList: boolean = false): RowWork {
+  const { rule, mutations, renews, isGuarded, presence } = commit;
+  const { row } = mutations[0]!;
+  const isRecord = isGuarded ? testOf(presence) : null;
+  const change = mutations.some((one) => needsRewrite(rule, one))
+    ? { ...toChange(rule, mutations, renews, isRecord), mayOverwrite: isInList }
+    : null;
+  const columns = summedColumns(commit);
+  return async (tx) => {
+    const { list, backend } = partsOf(tx);
+    for (const mutation of mutations) backend.checkWrite(mutation);
+    if (change === null) {
+      for (const mutation of mutations) list.addBlind(() => backend.write(mutation));
+      return { done: { ok: true, tso: null, result: null }, mutations };
+    }
+    const written = await list.add(true, () => () => rewrite(backend, rule, change));
+    const result = written !== null && columns.length > 0 ? await tx.get(row, { columns }) : null;
+    return {
+      done: { ok: true, tso: null, result, processed: written !== null },
+      mutations: written?.mutations ?? [],
+    };
+  };
+}
+
+/** Returns the outcome of a write that an earlier call with its nonce has committed at `tso`. */
+export async function readOutcome(
+  table: PortableTable,
+  commit: RecordCommit,
+  tso: bigint,
+): Promise<Done> {
+  const [{ row }, columns] = [commit.mutations[0]!, summedColumns(commit)];
+  const result =
+    columns.length === 0 ? null : await (table as Table).get(row, { columns, asOf: tso });
+  return { ok: true, tso, result, processed: true };
+}
+
+/**
+ * Returns the outcomes of the writes, once all are durable. With `stopsAtRefusal`, it ends before the
+ * first write that fails without a commit. Never rejects.
+ */
+export async function commitInOrder(
+  table: PortableTable,
+  list: readonly RecordCommit[],
+  stopsAtRefusal: boolean = false,
+): Promise<OperationOutcome[]> {
+  const outcomes: Promise<OperationOutcome>[] = [];
+  for (const commit of list) {
+    let onApplied!: () => void;
+    const applied = new Promise<null>((resolve) => (onApplied = () => resolve(null)));
+    const outcome = commitOne(table, commit, onApplied).catch(failed);
+    const early = await Promise.race([applied, outcome]);
+    if (stopsAtRefusal && early?.ok === false) break;
+    outcomes.push(outcome);
+  }
+  return Promise.all(outcomes);
+}
+
+async function commitOne(
+  table: PortableTable,
+  commit: RecordCommit,
+  onApplied: () => void,
+): Promise<Done> {
+  const { mutations, nonce } = commit;
+  const work = toWork(commit, true);
+  const watched: RowWork = (tx) => {
+    partsOf(tx).list.onApplied = onApplied;
+    return work(tx);
+  };
+  const options = nonce === undefined ? RETRIES : { ...RETRIES, nonce };
+  const { tso, value } = await table.transact(mutations[0]!.row, watched, options);
+  return { ...value.done, tso };
+}
