@@ -32,7 +32,10 @@ interface Queued {
 export class OperationList {
   /** Counts the calls of writes that may remove cells or let them expire. */
   removals = 0;
-  /** A store in this process calls it when later transactions see the commit, before its sync. */
+  /**
+   * Starts the caller's next transaction. A store in this process calls it once that would see this
+   * one's commit, and lets both share a sync.
+   */
   onApplied: (() => void) | null = null;
   /** The number of operations whose promises have not settled. */
   #pending = 0;

@@ -118,7 +118,7 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
     );
   };
   const written = new Set<string>();
-  const expires = hasTtl(replacement) && replacement.outlasts !== true;
+  const expires = mayExpireFirst(replacement);
   for (const { family, qualifier } of cellKeysOf(replacement)) {
     written.add(family).add(columnKey(family, qualifier));
   }
@@ -145,6 +145,10 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
   const deletion = needsDeletion ? deletionOf(replacement, newestTs) : null;
   return { deletion, newestTs, leastTs: later(leastTs, newestTs + (needsDeletion ? 1n : 0n)) };
 }
+
+/** Returns whether a value that the put overwrites may come back when the put's cells expire. */
+export const mayExpireFirst = (replacement: Replacement): boolean =>
+  replacement.outlasts !== true && hasTtl(replacement);
 
 /** Returns whether the put, or one of its cells, has a TTL. */
 export function hasTtl(replacement: Replacement): boolean {

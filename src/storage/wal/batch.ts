@@ -29,6 +29,8 @@ export class Batch {
   recordCount = 0;
   /** Commits that wait for the write or the sync. */
   waiterCount = 0;
+  /** Records with `RecordHead#isFollowed`. */
+  followedCount = 0;
   hasFsync = false;
   lastHigh = 0;
   lastLow = 0;
@@ -46,6 +48,7 @@ export class Batch {
     this.splitAt = -1;
     this.recordCount = 0;
     this.waiterCount = 0;
+    this.followedCount = 0;
     this.hasFsync = false;
     this.lastHigh = this.loggedHigh = this.waitingHigh = this.fsyncHigh = lastHigh;
     this.lastLow = this.loggedLow = this.waitingLow = this.fsyncLow = lastLow;

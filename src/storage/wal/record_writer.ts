@@ -39,6 +39,8 @@ export interface RecordHead {
   readonly label: string | null;
   /** ASYNC_WAL, SYNC_WAL or FSYNC_WAL. */
   readonly durability: number;
+  /** Its writer makes the next commit without waiting for this one, so the turn may wait for that. */
+  readonly isFollowed?: boolean;
 }
 
 export class RecordWriter {

@@ -45,6 +45,10 @@ import { TurnWaiters } from './turn_waiters.ts';
 const BLOCKING_BYTES_MAX = 256 * 1024;
 /** Bytes logged before the native CRC is worth its loading time. */
 const NATIVE_CRC_AFTER_BYTES = 4 * 1024 * 1024;
+/** A turn waits for at most this many commits that follow each other. */
+const FOLLOWED_COMMITS_MAX = 32;
+/** It stops waiting after this many rounds of the event loop without one, as their writer may be blocked. */
+const IDLE_ROUNDS_MAX = 3;
 
 /**
  * Where a turn writes and syncs. `blocking` does both in this thread, `overlapped` writes in this
@@ -91,6 +95,9 @@ export class LogWriter {
   #openHigh = 0;
   #openLow = 0;
   #openDurability = 0;
+  #isOpenFollowed = false;
+  /** Rounds of the event loop that the scheduled turn has waited since the last commit. */
+  #idleRounds = 0;
   /** A scheduled turn has not taken the gathering batch yet; a running one has. */
   #state: 'idle' | 'scheduled' | 'running' = 'idle';
   /** The number of waiting commits that the scheduled turn treats as a single writer's. */
@@ -210,6 +217,7 @@ export class LogWriter {
     this.#openHigh = tsoHigh;
     this.#openLow = tsoLow;
     this.#openDurability = durability;
+    this.#isOpenFollowed = head.isFollowed === true;
     this.#encoder.begin(this.#gathering, this.#limit(), head);
   }
 
@@ -236,6 +244,8 @@ export class LogWriter {
     const low = this.#openLow;
     const segment = this.#space.current!;
     this.#gathering.addCommit(size, high, low, durability);
+    if (this.#isOpenFollowed) this.#gathering.followedCount++;
+    this.#idleRounds = 0;
     if (segment.firstHigh === 0 && segment.firstLow === 0) {
       segment.firstHigh = high;
       segment.firstLow = low;
@@ -513,14 +523,24 @@ export class LogWriter {
   #startEarly(): void {
     const batch = this.#gathering;
     if (this.#state !== 'scheduled' || !batch.hasFsync || batch.splitAt >= 0) return;
+    if (this.#expectsCommit()) return;
     if (this.#pace.startsEarly(batch.waiterCount)) void this.#takeTurn(this.#backgroundMode());
   }
 
   readonly #startScheduled = (): void => {
     // The turn may have started early.
     if (this.#state !== 'scheduled' || this.#failure !== null) return;
-    void this.#takeTurn(this.#isQuick(Infinity) ? 'blocking' : this.#backgroundMode());
+    if (this.#expectsCommit() && this.#idleRounds++ < IDLE_ROUNDS_MAX)
+      this.#env.timers.soon(this.#startScheduled);
+    else void this.#takeTurn(this.#isQuick(Infinity) ? 'blocking' : this.#backgroundMode());
   };
+
+  /** Returns whether only writers that are about to commit again wait for the gathering batch. */
+  #expectsCommit(): boolean {
+    const { followedCount, recordCount } = this.#gathering;
+    if (followedCount === 0 || followedCount >= FOLLOWED_COMMITS_MAX) return false;
+    return followedCount === recordCount && !this.#isSyncWanted && this.#waiters.count === 0;
+  }
 
   /** Returns the mode of a turn that may not block. Even a write can wait for a stalled disk. */
   #backgroundMode(): TurnMode {

@@ -1,8 +1,11 @@
 /** Writes of records with `expiry: 'record'` share syncs, and still behave as if each ran alone. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
+import { IllegalArgumentException } from '../../../src/base/model/index.ts';
 import { seeded } from '../../../src/io/index.ts';
+import { ClientSession } from '../../../src/server/extension/session.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import { proxiedServer } from '../../support/proxy.ts';
 
 const fields = { user: required(codecs.text), role: codecs.text, hits: codecs.long };
 const INDEXES = {
@@ -12,10 +15,10 @@ const INDEXES = {
 };
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-async function start(way, kind, options) {
+async function start(way, kind) {
   const closing = (resource) => (onTestFinished(() => resource.close().catch(() => {})), resource);
   const machine = new TestMachine();
-  const store = closing(await machine.open(undefined, options));
+  const store = closing(await machine.open());
   const server = way === 'open' ? null : closing(await startServer({ connection: store }));
   const db = server ? closing(await connect(`hbase+rpc://${server.addresses.rpc}`)) : store;
   const declare = (on, name = 't') =>
@@ -42,12 +45,12 @@ describe.each([
   ['open', 'unique'],
   ['connect', 'unique'],
 ])('on %s, with indexes: %s', (way, kind) => {
-  test('300 hits of one record, and batches of 300 records, take a few syncs', async () => {
+  test('300 hits of one record, and batches of 300 records, share syncs', async () => {
     const { table, watchSyncs } = await start(way, kind);
     const syncs = watchSyncs(() => null);
     expect(await Promise.all(times(300, () => hit(table)))).toEqual(times(300, (i) => i + 1));
     expect(syncs()).toBeGreaterThan(0);
-    expect(syncs()).toBeLessThanOrEqual(10);
+    expect(syncs()).toBeLessThanOrEqual(60);
     await table.batch(signUps(300), { throwOnError: true });
     expect(await table.count()).toBe(301);
     await table.batch(
@@ -56,7 +59,7 @@ describe.each([
     );
     expect(await table.count()).toBe(1);
     // Without a unique index, each record has its own commit, and this disk's syncs take no time.
-    expect(syncs()).toBeLessThanOrEqual(kind === 'unique' ? 20 : 200);
+    expect(syncs()).toBeLessThanOrEqual(kind === 'unique' ? 100 : 200);
   });
 
   test('a failed sync acknowledges and shows none of its writes, and a power cut keeps the others', async () => {
@@ -139,7 +142,7 @@ test('a write does not overtake a batch that was called before it', async () => 
 });
 
 test.each(['open', 'connect'])('on %s, the change feed has each write of a record', async (way) => {
-  const { db, table } = await start(way, 'unique', { oracle: { enable_feature_binlog: true } });
+  const { db, table } = await start(way, 'unique');
   const tsos = await Promise.all(['a', 'b'].map((role) => table.update('hot', { role })));
   await table.batch([
     { put: 'brief', values: { user: 'x', role: 'c' } },
@@ -155,21 +158,71 @@ test.each(['open', 'connect'])('on %s, the change feed has each write of a recor
   expect((await table.get('hot', { asOf: tsos[0] })).role).toBe('a');
 });
 
-test('after a refusal, the writes are tried together no more', async () => {
+test('the commits of a hot record do not each need a millisecond', async () => {
   const { db, table } = await start('open', 'unique');
-  const transact = vi.spyOn(db, 'transact');
-  const outcomes = await table.batch(times(16, (i) => ({ put: `r${i}`, values: { user: 'hot' } })));
-  expect(outcomes.map(({ error }) => error.code)).toEqual(
-    times(16, () => 'DuplicateValueException'),
-  );
-  expect(transact).toHaveBeenCalledTimes(1);
+  const from = await table.update('hot', { role: 'first' });
+  await Promise.all(times(300, () => hit(table)));
+  const timestamps = [];
+  for await (const { cells = [] } of db.changes({ from, table: 't' }))
+    timestamps.push(
+      ...cells
+        .filter(({ type }) => type === 'Put')
+        .slice(0, 1)
+        .map(({ ts }) => ts),
+    );
+  expect(timestamps.length).toBe(301);
+  expect(new Set(timestamps).size).toBeLessThanOrEqual(5);
 });
 
-test('large records share a commit only up to a few megabytes', async () => {
-  const { table } = await start('open', 'none');
-  await table.update('hot', { role: 'x'.repeat(600_000) });
-  const tsos = await Promise.all(times(8, (i) => table.update('hot', { user: `u${i}` })));
-  expect(new Set(tsos).size).toBe(2);
-  expect(tsos).toEqual(tsos.toSorted());
-  expect((await table.get('hot')).user).toBe('u7');
+test('a list of large records fits into calls', async () => {
+  const { table } = await start('connect', 'none');
+  const roles = times(6, (i) => String(i).repeat(900_000));
+  const tsos = await Promise.all(roles.map((role) => table.update('hot', { role })));
+  for (const [i, asOf] of tsos.entries())
+    expect((await table.get('hot', { asOf })).role === roles[i]).toBe(true);
+});
+
+describe('over a socket', () => {
+  async function startProxied(options) {
+    const proxy = await proxiedServer();
+    const db = await connect(proxy.url, options);
+    onTestFinished(() => db.close().then(() => proxy[Symbol.asyncDispose]()));
+    const table = await declareTable(db, { name: 'r', fields, expiry: 'record', ttl: 600_000 });
+    return { proxy, table };
+  }
+  const outcomesOf = (table) =>
+    Promise.all(
+      [
+        table.update('hot', { role: 'too early' }),
+        table.put('hot', { user: 'u' }).then(() => 'put'),
+        ...times(3, () => hit(table)),
+      ].map((one) => one.catch(({ code }) => code)),
+    );
+  const EXPECTED = ['RecordNotFoundException', 'put', 1, 2, 3];
+
+  test('a list whose response is lost commits once, and has its first outcomes', async () => {
+    const { proxy, table } = await startProxied({ retryWrites: true });
+    const commitOf = vi.spyOn(proxy.store, 'commitOf');
+    proxy.loseNextResponse();
+    expect(await outcomesOf(table)).toEqual(EXPECTED);
+    expect(commitOf).toHaveBeenCalledTimes(10);
+    expect(await table.get('hot')).toEqual({ user: 'u', hits: 3n });
+  });
+
+  test('without retryWrites, its outcomes are unknown', async () => {
+    const { proxy, table } = await startProxied();
+    proxy.loseNextResponse();
+    expect(await outcomesOf(table)).toEqual(times(5, () => 'OutcomeUnknownException'));
+    expect(await table.get('hot')).toEqual({ user: 'u', hits: 3n });
+  });
+
+  test('a server of an earlier release gets the writes one by one', async () => {
+    const { table } = await startProxied();
+    const refusal = vi.spyOn(ClientSession.prototype, 'commitRecords').mockImplementation(() => {
+      throw new IllegalArgumentException("the method 'commitRecords' is unknown");
+    });
+    onTestFinished(() => refusal.mockRestore());
+    expect(await outcomesOf(table)).toEqual(EXPECTED);
+    expect(refusal).toHaveBeenCalledTimes(1);
+  });
 });

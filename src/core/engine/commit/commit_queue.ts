@@ -56,6 +56,8 @@ export interface CommitOptions {
   /** Label of a transaction, for the feed; null for none. */
   readonly label: string | null;
   readonly timing: Timing;
+  /** As in `RecordHead`. */
+  readonly isFollowed?: boolean;
   /** The transaction whose commit this is. */
   readonly transaction?: bigint | null;
   /** Called with the TSO before the cells are copied, to write it into values. Must not throw. */
@@ -108,6 +110,7 @@ export class CommitQueue {
     tsoLow: 0,
     nonce: null,
     label: null,
+    isFollowed: false,
     transaction: null,
     durability: SKIP_WAL,
   };
@@ -216,6 +219,7 @@ export class CommitQueue {
     header.label = options.label;
     header.transaction = options.transaction ?? null;
     header.durability = options.durability;
+    header.isFollowed = options.isFollowed === true;
     this.#log.begin(header);
   }
 

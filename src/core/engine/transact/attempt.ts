@@ -326,6 +326,7 @@ export class Attempt {
       nonce: this.nonce,
       label,
       timing: NATIVE_TIMING,
+      isFollowed: this.#operations.onApplied !== null,
     });
     this.#releaseParts();
     return { state: 'done', tso: readPoint.appliedTso };

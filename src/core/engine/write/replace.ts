@@ -3,7 +3,7 @@ import { NO_BYTES } from '../../../base/cell/index.ts';
 import { ALL_TIME, normalizeRead } from '../../../base/model/index.ts';
 import type { Cell, Column, ReadSpec, Result } from '../../../base/model/index.ts';
 import { cellKeysOf, hasTtl, markerScan, selects } from '../../../base/mutation/index.ts';
-import { joinPlans, planReplace } from '../../../base/mutation/index.ts';
+import { joinPlans, mayExpireFirst, planReplace } from '../../../base/mutation/index.ts';
 import type { ReplacePlan, Replacement, RowSurvey } from '../../../base/mutation/index.ts';
 import type { ReadMoment } from '../../../storage/region/index.ts';
 import { ROW_LEAD_MS_MAX } from '../commit/row_times.ts';
@@ -77,7 +77,7 @@ function divideScope(
     }));
   const unread = all.filter(({ family }) => {
     const { newVersionBehavior, versions } = settingsOf(table, family);
-    return newVersionBehavior && (versions > 1 || hasTtl(replacement));
+    return newVersionBehavior && (versions > 1 || mayExpireFirst(replacement));
   });
   return { read: all.filter((one) => !unread.includes(one)), unread };
 }
