@@ -67,7 +67,10 @@ export interface Replacement extends CallerMutation {
   readonly scope: ReadSpec;
   /** The put must not be older, because of markers of its own transaction; 0 for none. */
   readonly leastTs: bigint;
-  /** The caller knows that no stored version in the scope expires after the new cells. */
+  /**
+   * No stored version in the scope expires after the new cells. The replace must then be the only
+   * write of its transaction.
+   */
   readonly outlasts?: boolean;
 }
 

@@ -81,6 +81,8 @@ export class MutationBuffer {
   hasBefore = false;
   /** The minimum commit timestamp that the markers of a replace require; 0 for none. */
   leastMs = 0;
+  /** No stored version of its columns expires after its puts, so an index need not erase them. */
+  outlasts = false;
   /**
    * The edits that follow a marker in their transaction. They get the commit's timestamp plus 1.
    */
@@ -106,6 +108,7 @@ export class MutationBuffer {
     this.latestMarker = false;
     this.hasBefore = false;
     this.leastMs = 0;
+    this.outlasts = false;
     this.#hasFloors = false;
     this.old = this.late = this.inheritedTtls = null;
     this.#ordered = true;

@@ -138,6 +138,7 @@ export async function rewrite(
     return { mutations, sums: [] };
   }
   let sums: Uint8Array[] = [];
+  let isAlone = mayOverwrite === true;
   for (const mutation of mutations) {
     if (isDelta(mutation)) {
       // A counter of an expired record starts at 0 again.
@@ -146,6 +147,7 @@ export async function rewrite(
       sums = await backend.change(mutation);
     }
     if (applyTo(values, rule, mutation, sums)) continue;
+    isAlone = false;
     backend.write(withoutCells(mutation, ({ family }) => isOfRecord(rule, family)));
   }
   const givenMs = parseCell(values.get(columnKey(rule.family, QUALIFIER))).deadlineMs;
@@ -165,7 +167,7 @@ export async function rewrite(
   const columns = [...new Set([rule.family, ...families, ...maps])];
   const options = leftMs === Infinity ? { columns } : { columns, ttl: Math.max(1, leftMs) };
   const { durability = 0, nonce = null } = mutations[0] ?? {};
-  const outlasts = mayOverwrite === true && !isNew && overwrites(rule, found!, nowMs, leftMs);
+  const outlasts = isAlone && !isNew && overwrites(rule, found!, nowMs, leftMs);
   const replacement = { ...toReplacement(row, cells, options), durability, nonce, outlasts };
   const isIdle = found === null && cells.length === 0;
   if (!isIdle || backend.checksOnlyColumns !== true) await backend.replace(replacement);

@@ -130,6 +130,7 @@ export class OwnWrites {
   #orders: Map<string, RowOrder<Write>> | null = null;
   #encoder: CellEncoder | null = null;
   #leastMs = 0;
+  #outlasts = false;
   /** No row of the snapshot has a later time. */
   #latestMs = 0;
   /** The rows' times at their first use, because a provisional timestamp must not change. */
@@ -266,6 +267,7 @@ export class OwnWrites {
     );
     this.#orderOf(row).addReplace(replacement, Number(leastTs));
     this.#leastMs = Math.max(this.#leastMs, Number(leastTs));
+    this.#outlasts = replacement.outlasts === true;
     if (deletion !== null) this.addBlind(deletion);
     this.addBlind(replacement);
   }
@@ -330,6 +332,7 @@ export class OwnWrites {
       const from = buffer.count;
       this.#encode(buffer, write);
       buffer.leastMs = this.#leastMs;
+      buffer.outlasts = this.#outlasts;
       const asked = (write.record === null ? write.mutation.durability : 0) || requested;
       const own = chooseDurability(this.#table, buffer, from, asked, byDefault);
       strongest = Math.max(strongest, own);
