@@ -130,6 +130,13 @@ export const MUTANTS = [
     to: 'rule.ttlMs',
   },
   {
+    promise: 'write of an expiring record',
+    name: 'concurrent writes of a record get the last TSO',
+    file: 'src/base/records/expiry/record_commits.ts',
+    from: 'return Promise.all(outcomes);',
+    to: 'const all = await Promise.all(outcomes); return all.map((one) => ({ ...one, tso: all.at(-1).tso }));',
+  },
+  {
     promise: 'required later',
     name: 'a field that was required later hides its record',
     file: 'src/base/records/record_schema.ts',
