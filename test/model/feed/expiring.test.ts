@@ -100,7 +100,7 @@ describe.each(['open', 'connect'])('on %s', (way) => {
         expect(await table.get(row, { asOf: tso })).toEqual(record);
 
       // No earlier write of a record may come back when its last one expires.
-      await machine.clock.advance(2 * SHORT_MS);
+      machine.clock.advance(2 * SHORT_MS);
       for (const [row, { isShort }] of model) if (isShort) model.delete(row);
       expect(await table.getMany(ROWS)).toEqual(ROWS.map((row) => model.get(row)?.values ?? null));
       if (seed % 2 === 1) expect(await table.index('byUser').count()).toBe(model.size + 1);

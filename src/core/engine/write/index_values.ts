@@ -122,7 +122,8 @@ export function changeOf(
     return { next: null, leastMs: usesCommitTime ? leastMs : ts, eraseTs: ts, fault };
   }
   const fault = ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value) ? TTL_OVERWRITE : null;
-  const beneath = ttlMs === 0 || buffer.outlasts ? [] : putTimes.filter((one) => one > hiddenTs && one < ts);
+  const beneath =
+    ttlMs === 0 || buffer.outlasts ? [] : putTimes.filter((one) => one > hiddenTs && one < ts);
   const eraseTs = Math.max(-1, ...beneath);
   if (eraseTs < AT_COMMIT) leastMs = Math.max(leastMs, eraseTs + 1);
   return { next, leastMs: usesCommitTime ? leastMs : ts, eraseTs, fault };
