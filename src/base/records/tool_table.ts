@@ -1,33 +1,67 @@
 /** The table through which the command line and the console write, by its saved types alone. */
-import { TYPES_ATTRIBUTE, columnName } from '../model/index.ts';
-import type { IndexHolder, PortableConnection, PortableTable } from '../model/index.ts';
-import { cellKeysOf, type CallerMutation } from '../mutation/index.ts';
+import { unescapedBytes } from '../cell/index.ts';
+import { overriding } from '../../io/index.ts';
+import { firstKeyOnlyFilter } from '../filter/index.ts';
+import { TYPES_ATTRIBUTE, columnName, familyOfName, fieldTypeIn } from '../model/index.ts';
+import { mapsOfFamily, readSavedTypes } from '../model/index.ts';
+import type { Condition, IndexHolder, PortableConnection, PortableTable } from '../model/index.ts';
+import { cellKeysOf, toByteMutation, type CallerMutation } from '../mutation/index.ts';
 import { withRecordExpiry } from './expiry/expiring_table.ts';
-import { readExpiryRule } from './expiry/expiry_rule.ts';
+import { familyTtlMs, readExpiryRule } from './expiry/expiry_rule.ts';
+import { needsRewrite } from './expiry/rewrite.ts';
 import { maintaining } from './indexes/hbase_indexes.ts';
 import { KnownIndexes } from './indexes/known_indexes.ts';
 import { noteToolWrite } from './lapsed_fields.ts';
+import { RecordPresence } from './record_presence.ts';
+
+type Puts = 'records' | 'cells' | 'edits';
+
+const columnsOf = (put: CallerMutation): string[] =>
+  cellKeysOf(put).map(({ family, qualifier }) => columnName(family, qualifier));
 
 /**
  * Returns a table whose writes keep the indexes and the expiry of records. If `puts` is 'records',
  * a put with all required fields renews the deadline. Any other put keeps it, unless it has a
- * `ttl`. If `puts` is 'edits', a write of a record that has expired is not processed.
+ * `ttl`. If `puts` is 'edits', which needs a Cellar store, a put into a declared table writes nothing
+ * and returns null if its record has expired or was deleted.
  */
 export async function openToolTable(
   db: PortableConnection,
   name: string,
   described: IndexHolder | null,
-  puts: 'records' | 'cells' | 'edits',
+  puts: Puts,
 ): Promise<PortableTable> {
   if (described?.attributes[TYPES_ATTRIBUTE] === undefined) return db.table(name);
+  const table = await keepingRecords(db, name, described, puts);
+  if (puts !== 'edits' || !readSavedTypes(described).isDeclared) return table;
+  const rule = readExpiryRule(described);
+  const put: PortableTable['put'] = async (row, values, options) => {
+    const mutation = { put: row, values, options };
+    const checked = toByteMutation(mutation);
+    // The rewrite of an expiring record has its own condition.
+    if (rule !== null && needsRewrite(rule, checked)) return table.put(row, values, options);
+    const families = new Set(columnsOf(checked).map((column) => ownerOf(described, column)));
+    const conditions = [...families].map((family) => ({ row, ...presenceOf(described, family) }));
+    const { processed, tso } = await db.table(name).mutateRows([mutation], { conditions });
+    return processed ? tso : null;
+  };
+  return overriding(table, { put });
+}
+
+async function keepingRecords(
+  db: PortableConnection,
+  name: string,
+  described: IndexHolder,
+  puts: Puts,
+): Promise<PortableTable> {
   const table = maintaining(db, name, described);
   // The HTTP API comes here for each write, and most tables need no parse of their types.
-  if (!/"(expiry|lapsed)"/.test(described.attributes[TYPES_ATTRIBUTE])) return table;
+  if (!/"(expiry|lapsed)"/.test(described.attributes[TYPES_ATTRIBUTE]!)) return table;
   await noteToolWrite(db, name, described);
   const rule = readExpiryRule(described);
   if (rule === null) return table;
   const renews = (put: CallerMutation): boolean => {
-    const given = cellKeysOf(put).map(({ family, qualifier }) => columnName(family, qualifier));
+    const given = columnsOf(put);
     return puts === 'records' && rule.required.every((one) => given.includes(one));
   };
   const indexes = KnownIndexes.of(db, name, described);
@@ -38,4 +72,30 @@ export async function openToolTable(
     presence: null,
     creates: puts !== 'edits',
   });
+}
+
+/** Returns the family of the declaration that has this column, or null if none is known. */
+function ownerOf(table: IndexHolder, column: string): string | null {
+  const saved = readSavedTypes(table);
+  if (fieldTypeIn(saved, column) === undefined) return null;
+  const family = familyOfName(column);
+  if (!saved.maps.has(family)) return family;
+  const owners = [...saved.owners.values(), ...[...saved.fields.keys()].map(familyOfName)];
+  return owners.find((owner) => mapsOfFamily(saved, owner).includes(family)) ?? null;
+}
+
+/** Returns the condition that a row has a record of this family's declaration, or for null any cell. */
+function presenceOf(table: IndexHolder, family: string | null): Condition {
+  if (family === null) return { filter: firstKeyOnlyFilter() };
+  const saved = readSavedTypes(table);
+  const fields = [...saved.fields.keys()].filter((name) => familyOfName(name) === family);
+  // Under a TTL, a row without a required field has expired. Elsewhere an edit may repair it.
+  const expires = familyTtlMs(table, family) < Infinity;
+  const required = fields.filter(
+    (name) => expires && saved.required.has(name) && !saved.lapsed.has(name),
+  );
+  const unescaped = (name: string): string => Buffer.from(unescapedBytes(name)).toString();
+  // A map whose owner is not saved may be all that the record has.
+  const maps = [...saved.maps.keys()].filter((map) => (saved.owners.get(map) ?? family) === family);
+  return new RecordPresence(required.map(unescaped), [...fields.map(unescaped), ...maps]).condition;
 }

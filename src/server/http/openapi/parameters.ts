@@ -57,7 +57,7 @@ function rowSchemas(): Record<string, Schema> {
       names,
     ),
     columns: list('Families and family:qualifier columns to delete. Absent: the row.', names),
-    edit: flag("With expiry: 'record', refuses the put if the record no longer exists."),
+    edit: flag('In a declared table, refuses the put if the record no longer exists.'),
     encoding: oneOf('Default text: UTF-8, with \\xNN for other bytes.', 'text', 'base64'),
     families: list('Names, or objects such as {"name":"f","VERSIONS":3}.', {
       items: { type: ['string', 'object'] },

@@ -1,0 +1,103 @@
+/** The console's edit of a cell changes a record, and never brings one back. */
+import { expect, onTestFinished, test } from 'vitest';
+import {
+  codecs,
+  declareTable,
+  mapOf,
+  open,
+  realEnv,
+  required,
+  startServer,
+} from '../../../../src/index.ts';
+import { TestClock } from '../../../../src/testing/index.ts';
+
+const FIELDS = { email: required(codecs.text), größe: codecs.text, tags: mapOf(codecs.text) };
+const ADA = { email: 'old', größe: 'm', tags: { a: 'b' } };
+
+async function start(more = {}) {
+  const clock = new TestClock();
+  const store = await open(undefined, { env: { ...realEnv(), clock } });
+  const server = await startServer({ connection: store, http: { port: 0 } });
+  onTestFinished(() => server.close().then(() => store.close()));
+  const table = await declareTable(store, { name: 't', fields: FIELDS, ...more });
+  const put = async (cells, body = {}) => {
+    const response = await fetch(`${server.addresses.http}/api/tables/t/put`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ row: 'ada', cells, edit: true, ...body }),
+    });
+    return { ...(await response.json()), status: response.status };
+  };
+  return { store, clock, table, put };
+}
+
+const REFUSED = { status: 400, message: expect.stringContaining('was deleted') };
+
+test.each([
+  ['a plain table', {}],
+  ['an indexed table', { indexes: { byEmail: { on: ['email'], unique: true } } }],
+  ['values that expire', { ttl: '1h' }],
+  ['records that expire', { ttl: '1h', expiry: 'record' }],
+  ['no required field', { fields: { ...FIELDS, email: codecs.text } }],
+])('with %s, an edit needs its record', async (_, more) => {
+  const { store, table, put } = await start(more);
+  await store.admin.addFamily('t', 'other');
+  const edits = [{ 'd:email': 'new' }, { 'd:größe': 'l' }, { 'tags:c': 'd' }, { 'other:q': 'v' }];
+  await table.put('ada', ADA);
+  for (const cells of edits) expect(await put(cells)).toMatchObject({ status: 200, hidden: [] });
+  expect(await table.get('ada')).toEqual({ email: 'new', größe: 'l', tags: { a: 'b', c: 'd' } });
+  if ('indexes' in more) expect(await table.index('byEmail').get(['new'])).not.toBe(null);
+  await table.delete('ada');
+  for (const cells of edits) expect(await put(cells)).toMatchObject(REFUSED);
+  expect(await table.raw.get('ada')).toBe(null);
+  await put({ 'd:email': 'created' }, { edit: false });
+  expect((await table.get('ada')).email).toBe('created');
+});
+
+test('other cells of the row do not stand in for the record', async () => {
+  const { store, table, put } = await start();
+  await store.admin.addFamily('t', 'n');
+  const notes = await declareTable(store, {
+    name: 't',
+    family: 'n',
+    fields: { text: codecs.text },
+  });
+  await notes.put('ada', { text: 'a' });
+  await table.raw.put('ada', { 'd:undeclared': 'v' });
+  for (const cells of [{ 'd:email': 'new' }, { 'n:text': 'b', 'd:email': 'new' }])
+    expect(await put(cells)).toMatchObject(REFUSED);
+  for (const cells of [{ 'n:text': 'c' }, { 'd:undeclared': 'w' }])
+    expect((await put(cells)).status).toBe(200);
+  expect([await table.get('ada'), await notes.get('ada')]).toEqual([null, { text: 'c' }]);
+  await table.raw.put('ada', { 'tags:a': 'b' });
+  expect((await put({ 'd:email': 'new' })).status).toBe(200);
+});
+
+test('the last values of an expired record do not bring it back', async () => {
+  const { clock, table, put } = await start({ ttl: '1h' });
+  await table.put('ada', ADA);
+  await clock.advance(40 * 60_000);
+  await table.update('ada', { größe: 'l' });
+  await clock.advance(40 * 60_000);
+  expect(await put({ 'd:email': 'new' })).toMatchObject(REFUSED);
+  expect([await table.get('ada'), await table.raw.exists('ada')]).toEqual([null, true]);
+});
+
+test('an edit can add a required field that a row lacks, and reports a hidden cell', async () => {
+  const { table, put } = await start();
+  await table.raw.put('ada', { 'd:größe': 'm' });
+  await put({ 'd:email': 'new' });
+  expect(await table.get('ada')).toEqual({ email: 'new', größe: 'm', tags: {} });
+  await table.raw.delete('ada', { columns: ['tags:a'], ts: 2n ** 60n });
+  expect((await put({ 'tags:a': 'b' }, { ts: '5' })).hidden).toEqual(['tags:a']);
+});
+
+test('no edit outlives a delete that runs beside it', async () => {
+  const { table, put } = await start();
+  await table.put('ada', ADA);
+  const edits = Array.from({ length: 30 }, (_, i) => put({ 'd:email': `new${i}` }));
+  await Promise.race(edits);
+  await table.delete('ada');
+  await Promise.all(edits);
+  expect(await table.raw.get('ada')).toBe(null);
+});
