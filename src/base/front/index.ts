@@ -10,6 +10,7 @@ export * from './changes.ts';
 export * from './delete_range.ts';
 export * from './loads.ts';
 export * from './operation_list.ts';
+export type { PrefixScope } from './prefix_scan.ts';
 export * from './reads.ts';
 export * from './record_operations.ts';
 export * from './row_keys.ts';

@@ -6,6 +6,7 @@ import { compareBytes, equalBytes, toStringBinary } from '../cell/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { WrongRegionException } from '../model/index.ts';
 import type { Result, ScanSpec } from '../model/index.ts';
+import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import { isInRegion } from '../mutation/index.ts';
 import type { RegionBounds } from '../mutation/index.ts';
 import type { TransactRegion } from './transact_options.ts';
@@ -14,6 +15,8 @@ import type { TransactRegion } from './transact_options.ts';
 export interface PrefixScope extends TransactRegion {
   /** Null with a server of an earlier release, which does not report them. */
   readonly bounds: RegionBounds | null;
+  /** Returns whether `test` holds for the table's split policy; false if that is unknown. Never rejects. */
+  testPolicy(test: (groups: SplitGroups) => boolean): boolean | Promise<boolean>;
 }
 
 interface RegionReader {

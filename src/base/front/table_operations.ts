@@ -10,7 +10,7 @@ import {
 } from '../model/index.ts';
 import type { Bytes, Condition, Mutation, ReadOptions, ReadSpec } from '../model/index.ts';
 import type { ReplaceOptions, Result, ScanOptions, SteadyReads } from '../model/index.ts';
-import type { TimeRangeSpec, Values } from '../model/index.ts';
+import type { Mistakes, TimeRangeSpec, Values } from '../model/index.ts';
 import { comparisonHolds } from '../mutation/condition.ts';
 import {
   needsNewestVersion,
@@ -21,6 +21,8 @@ import {
 } from '../mutation/index.ts';
 import type { CallerMutation } from '../mutation/index.ts';
 import type { OperationList } from './operation_list.ts';
+import { guardPrefix } from './prefix_guard.ts';
+import type { PrefixGuard } from './prefix_guard.ts';
 import { scanInTransaction } from './prefix_scan.ts';
 import type { PrefixScope, TransactScan } from './prefix_scan.ts';
 import { allOf, existsIn, isFound } from './transaction_backend.ts';
@@ -31,10 +33,20 @@ export class TableOperations {
   readonly list: OperationList;
   readonly backend: TransactionBackend;
   readonly #prefix: PrefixScope | null;
+  readonly #guard: PrefixGuard | null;
+  readonly #unguarded: TransactionBackend;
 
-  constructor(list: OperationList, backend: TransactionBackend, prefix: PrefixScope | null) {
+  /** Throws IllegalArgumentException under `strict`, for a prefix that a split may cut. */
+  constructor(
+    list: OperationList,
+    backend: TransactionBackend,
+    prefix: PrefixScope | null,
+    mistakes: Mistakes,
+  ) {
     this.list = list;
-    this.backend = backend;
+    this.#guard = prefix && guardPrefix(list, backend, prefix, mistakes);
+    this.#unguarded = backend;
+    this.backend = this.#guard ?? backend;
     this.#prefix = prefix;
   }
 
@@ -57,9 +69,10 @@ export class TableOperations {
   /** For `keeps`, see `TransactScan`. */
   scan(options: ScanOptions | undefined, keeps: TransactScan['keeps']): Promise<Result[]> {
     return this.list.add(false, () => {
-      const spec = readable(normalizeScan(options));
+      const given = readable(normalizeScan(options));
+      const spec = this.#guard?.checkScan(given) ?? given;
       const hasPrefix = toArgumentBytes(options?.prefix ?? '', 'prefix').length > 0;
-      return () => scanInTransaction(this.backend, this.#prefix, { spec, hasPrefix, keeps });
+      return () => scanInTransaction(this.#unguarded, this.#prefix, { spec, hasPrefix, keeps });
     });
   }
 
@@ -81,7 +94,9 @@ export class TableOperations {
   /** Runs the reads of an index as one operation, so that no write comes between them. */
   readAsOne<T>(run: (reads: SteadyReads) => T | Promise<T>): Promise<T> {
     return this.list.add(true, () => {
-      if (this.#prefix === null) return () => run(steadyReadsIn(this.backend));
+      // On Apache HBase, the backend itself refuses the scan of the entries.
+      const isOpen = this.#prefix?.covers === 'region' && this.backend.checksOnlyColumns === true;
+      if (this.#prefix === null || isOpen) return () => run(steadyReadsIn(this.#unguarded));
       throw new IllegalArgumentException(
         'A prefix transaction cannot read an index, whose records lie in any region: use db.transact',
       );

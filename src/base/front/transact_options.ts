@@ -9,18 +9,24 @@ import {
   shown,
   toArgumentBytes,
 } from '../model/index.ts';
-import type { Nonce, TransactOptions, TransactTarget, WorkOptions } from '../model/index.ts';
+import type { Bytes, Nonce, TransactOptions, TransactTarget, WorkOptions } from '../model/index.ts';
 import { toStringBinary } from '../cell/index.ts';
 import { LABEL_BYTES_MAX, nonceBytes, toDurability } from '../mutation/index.ts';
 
 const REGION_NAMES: ReadonlySet<string> = new Set(['durability', 'attemptsMax', 'nonce']);
 const STORE_NAMES: ReadonlySet<string> = new Set([...REGION_NAMES, 'isolation', 'label']);
+const TARGET_NAMES: ReadonlySet<string> = new Set(['prefix', 'region']);
 const ATTEMPTS_MAX = 50;
+
+/** Marks the `{ prefix }` that a typed table has made of a whole key. */
+export const IS_WHOLE_KEY: unique symbol = Symbol('is whole key');
 
 /** The region of `table.transact`, by a row or prefix in it, or by its name. */
 export interface TransactRegion {
   readonly table: string;
   readonly target: Uint8Array | { readonly region: string };
+  /** With 'prefix', only the rows that begin with `target`. 'key' is a prefix that has only one row. */
+  readonly covers: 'region' | 'prefix' | 'key';
 }
 
 export interface TransactRequest {
@@ -55,16 +61,30 @@ export function toRegionTransact(
   options: TransactOptions = {},
   mistakes: Mistakes = Mistakes.IGNORED,
 ): TransactRequest & { readonly region: TransactRegion } {
-  return toRequest({ table, target: toTarget(target) }, work, options, mistakes);
+  return toRequest(toRegion(table, target, mistakes), work, options, mistakes);
 }
 
-function toTarget(target: TransactTarget): TransactRegion['target'] {
-  if (typeof target !== 'object' || target === null || isBytes(target) || !('region' in target)) {
-    return Buffer.from(toArgumentBytes(target, 'The target of transact'));
+function toRegion(table: string, given: TransactTarget, mistakes: Mistakes): TransactRegion {
+  if (typeof given !== 'object' || given === null || isBytes(given) || Array.isArray(given)) {
+    const target = Buffer.from(toArgumentBytes(given as Bytes, 'The target of transact'));
+    return { table, target, covers: 'region' };
   }
-  const { region } = target;
-  requireText('The region of transact', region);
-  return { region };
+  const { prefix, region } = given as { prefix?: Bytes; region?: string };
+  if (region !== undefined || ('region' in given && !('prefix' in given))) {
+    requireText('The region of transact', region);
+    // Released programs may pass an object with further members.
+    if (prefix !== undefined) {
+      const text = "transact ignores 'prefix' beside 'region', and covers the whole region";
+      mistakes.report('CELLAR_BAD_OPTION', text, { table, option: 'prefix' });
+    }
+    return { table, target: { region: region! }, covers: 'region' };
+  }
+  checkOptionNames(given, TARGET_NAMES, 'the target of transact');
+  const target = Buffer.from(toArgumentBytes(prefix!, 'The prefix of transact'));
+  if (target.length > 0) return { table, target, covers: IS_WHOLE_KEY in given ? 'key' : 'prefix' };
+  throw new IllegalArgumentException(
+    `The prefix of transact is empty: for all rows of table ${table}, use db.transact`,
+  );
 }
 
 function toRequest<Region extends TransactRegion | null>(

@@ -51,7 +51,7 @@ export function transactionTable(
   prefix: PrefixScope | null = null,
   mistakes: Mistakes = Mistakes.IGNORED,
 ): GuardingTable {
-  const parts = new RecordOperations(list, backend, prefix);
+  const parts = new RecordOperations(list, backend, prefix, mistakes);
   const table: TransactTable = {
     name: backend.name,
     get: (row, options) => parts.get(row, options),

@@ -111,7 +111,7 @@ export interface PortableTable {
     values: Values,
     options?: Omit<IncrementOptions, 'nonce'>,
   ): Promise<WithOptionalTso<MutationResult>>;
-  /** Runs `work` as a transaction in one region. See {@link Table.transact}. */
+  /** Runs `work` as a transaction on one prefix or region. See {@link Table.transact}. */
   transact<T>(
     target: TransactTarget,
     work: (tx: PortableTransaction) => Promise<T>,
@@ -320,10 +320,10 @@ export interface Table extends PortableTable {
    */
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult>;
   /**
-   * Runs `work` as a serializable transaction in one region: that of a key prefix or row, or the
-   * one named. `work` sees its own writes, and runs again after a conflict. Throws what `work`
-   * throws (then nothing is written), WrongRegionException for a row outside the region, and
-   * TransactionConflictException after `attemptsMax` conflicts.
+   * Runs `work` as a serializable transaction on the rows of `target`, usually `{ prefix }`. `work`
+   * sees its own writes, and runs again after a conflict. Throws what `work` throws (then nothing is
+   * written), WrongRegionException for any other row, and TransactionConflictException after
+   * `attemptsMax` conflicts.
    */
   transact<T>(
     target: TransactTarget,
@@ -349,10 +349,10 @@ export interface Table extends PortableTable {
 }
 
 /**
- * Selects the region of `table.transact`: by a key prefix or row in it, or by its encoded or full
- * name.
+ * The rows of `table.transact`. `{ prefix }` covers exactly the rows that begin with it. The others
+ * cover a whole region: that of a row or a bare prefix, or the one of this encoded or full name.
  */
-export type TransactTarget = Bytes | { readonly region: string };
+export type TransactTarget = { readonly prefix: Bytes } | Bytes | { readonly region: string };
 
 /** The options of {@link Table.transact}. */
 export interface TransactOptions {

@@ -12,6 +12,9 @@ export const MISTAKES = {
   CELLAR_UNSET_FOLDER: 'Pass a folder, or the option inMemory: true',
   CELLAR_DURATION_IN_SECONDS: "Write the duration with its unit, such as '30d'",
   CELLAR_HIDDEN_PUT: 'To overwrite a row, use replace(row, values) or a transaction',
+  CELLAR_SPLITTABLE_PREFIX:
+    'Set SPLIT_POLICY to DelimitedKeyPrefixRegionSplitPolicy with a delimiter that the prefix contains, or to KeyPrefixRegionSplitPolicy with at most its length',
+  CELLAR_OUTSIDE_PREFIX: 'Pass the target { prefix } to stay within the prefix, or use db.transact',
   CELLAR_REPEATED_FLAG: 'Give the flag once; a list takes commas',
   CELLAR_EMPTY_PATH: 'Name the folder, or write . for the working directory',
 } as const;

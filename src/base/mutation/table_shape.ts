@@ -16,6 +16,7 @@ import {
   listFamilies,
 } from '../model/index.ts';
 import { isReplacement, limitedSizeAt } from './mutation.ts';
+import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import type { ByteMutation } from './mutation.ts';
 
 /** The part of a table's descriptor that decides which cells it takes. */
@@ -23,6 +24,8 @@ export interface TableShape {
   readonly name: string;
   readonly settings: { readonly maxCellSizeBytes: number };
   readonly families: readonly { readonly settings: { readonly nameBytes: Uint8Array } }[];
+  /** Only in the shapes that a server sends. Releases up to 0.7.0 omit it. */
+  readonly splitGroups?: SplitGroups;
 }
 
 /** The rows of a region. An empty `endKey` stands for the table's end. */

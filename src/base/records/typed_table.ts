@@ -1,5 +1,5 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
-import { toError } from '../../io/index.ts';
+import { isBytes, toError } from '../../io/index.ts';
 import type { CheckAndMutateResult, GroupTransaction, OperationOutcome } from '../model/api.ts';
 import type { PortableConnection, Table, TransactTarget } from '../model/api.ts';
 import { saveColumnTypes } from '../model/column_types/save.ts';
@@ -32,6 +32,7 @@ import { mistakesOf } from '../model/mistakes.ts';
 import { checkDelete } from '../front/call_checks.ts';
 import { checkSelectorsIn } from '../front/selectors.ts';
 import { withSummary } from '../front/summary.ts';
+import { IS_WHOLE_KEY } from '../front/transact_options.ts';
 import { PARTS, WRITE_IF_FOUND, partsOf, shortcutOf } from '../front/transaction_table.ts';
 import type { GuardedWrite, GuardingTable } from '../front/index.ts';
 
@@ -155,8 +156,7 @@ function transactOn(
   ...[given, work, options]: Parameters<TableMethods['transact']>
 ): Promise<unknown> {
   try {
-    const isRegion = typeof given === 'object' && given !== null && 'region' in given;
-    const target = isRegion ? (given as TransactTarget) : records.schema.bound(given, 'start');
+    const target = targetOf(records.schema, given);
     // The table refuses work that is no function.
     if (typeof work !== 'function')
       return writableTable(table, records).transact(target, work, options);
@@ -166,6 +166,20 @@ function transactOn(
   } catch (error) {
     return Promise.reject(toError(error));
   }
+}
+
+/** Returns the target with its key encoded. The table checks its members. */
+function targetOf(schema: RecordSchema, given: unknown): TransactTarget {
+  const { key } = schema;
+  if (typeof given !== 'object' || given === null || isBytes(given) || Array.isArray(given))
+    return schema.bound(given, 'start');
+  const { prefix, region } = given as { prefix?: readonly unknown[]; region?: string };
+  if (key === undefined || prefix === undefined || region !== undefined)
+    return given as TransactTarget;
+  const target = { ...given, prefix: key.prefix(prefix) };
+  return prefix.length < key.parts.length
+    ? target
+    : Object.assign(target, { [IS_WHOLE_KEY]: true });
 }
 
 /** Returns the checked spec of a delete. The views for indexes and deadlines may not pass it on. */

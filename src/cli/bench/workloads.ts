@@ -75,7 +75,7 @@ function transfers({ driver, table, distribution }: Bench): Workload {
     const [first, amount] = [driver.random.int(ACCOUNTS), 1 + driver.random.int(100)];
     const rows = [`${prefix}${first}`, `${prefix}${(first + 1) % ACCOUNTS}`];
     const amounts = [-amount, amount];
-    await table.transact(prefix, async (tx) => {
+    await table.transact({ prefix }, async (tx) => {
       const found = await Promise.all(rows.map((row) => tx.get(row, { columns: [BALANCE] })));
       for (const [i, row] of rows.entries()) {
         tx.put(row, { [BALANCE]: (found[i]?.int64(BALANCE) ?? 0n) + BigInt(amounts[i]!) });

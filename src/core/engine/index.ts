@@ -55,7 +55,6 @@ export type { Steps } from './read/steps.ts';
 export { RowIntents } from './state/row_intents.ts';
 export { SortedRows } from './state/sorted_rows.ts';
 export { middleRow } from './admin/split_point.ts';
-export { splitPolicyOf } from './admin/split_policy.ts';
 export { withoutFaults } from './admin/schema_faults.ts';
 export { captureTables } from './admin/checkpoint.ts';
 export type { Capture, CapturedFile, CapturedTable } from './admin/checkpoint.ts';

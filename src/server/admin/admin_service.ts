@@ -1,7 +1,8 @@
 /** AdminService: the calls that clients, tools and replication sources make to a region server. */
 import type { RegionService, TableState } from '../../core/engine/index.ts';
 import { DoNotRetryIOException } from '../../base/model/index.ts';
-import { middleRow, splitPolicyOf } from '../../core/engine/index.ts';
+import { splitPolicyOf } from '../../base/model/descriptors/split_policy.ts';
+import { middleRow } from '../../core/engine/index.ts';
 import type { Region } from '../../storage/region/index.ts';
 import {
   decodeRegionSpecifier,

@@ -333,9 +333,9 @@ export interface TypedTable<C, K = Bytes, T extends PortableTable = Table, R = f
     operations: readonly TypedMutation<C, K, R>[],
     options: { readonly conditions: readonly RecordCondition<C, K>[] },
   ): Promise<MutateRowsResult>;
-  /** Runs `work` as {@link Table.transact} does, in the region of a key or of its first parts. */
+  /** Runs `work` as {@link Table.transact} does. A prefix is a key or its first parts. */
   transact<V>(
-    target: KeyPrefix<K> | { readonly region: string },
+    target: { readonly prefix: KeyPrefix<K> } | KeyPrefix<K> | { readonly region: string },
     work: (tx: TypedTransaction<C, K, TransactionOf<T>, R>) => Promise<V>,
     options?: TransactOptions,
   ): Promise<TransactResult<V>>;

@@ -12,7 +12,7 @@ import {
   SPLIT_POLICY_KEY,
 } from '../../../base/model/index.ts';
 import type { FamilySchema, TableDefaults, TableSchema } from '../../../base/model/index.ts';
-import { isSplitPolicy } from './split_policy.ts';
+import { isSplitPolicy } from '../../../base/model/descriptors/split_policy.ts';
 
 const COMPACTION_POLICY = 'hbase.hstore.defaultengine.compactionpolicy.class';
 const FIFO_POLICY = 'org.apache.hadoop.hbase.regionserver.compactions.FIFOCompactionPolicy';

@@ -20,8 +20,8 @@ import { normalizationOf } from './normalizer.ts';
 import { checkSplitRow, staleRegionError } from './region_changes.ts';
 import type { RegionChanges } from './region_changes.ts';
 import { middleRow } from './split_point.ts';
-import { splitPolicyOf } from './split_policy.ts';
-import type { SplitPolicy } from './split_policy.ts';
+import { splitPolicyOf } from '../../../base/model/descriptors/split_policy.ts';
+import type { SplitPolicy } from '../../../base/model/descriptors/split_policy.ts';
 import type { TableState } from '../state/table_state.ts';
 
 export interface SplitterDependencies {

@@ -116,11 +116,12 @@ export class Caller {
     const { catalog } = this.#engine;
     const shapeOf = (name: string): TableShape | Error => {
       try {
-        const { settings, families } = catalog.writable(name);
+        const { settings, families, current } = catalog.writable(name);
         return {
           name,
           settings: { maxCellSizeBytes: settings.maxCellSizeBytes },
           families: families.map(({ settings: { nameBytes } }) => ({ settings: { nameBytes } })),
+          splitGroups: current.splitGroups,
         };
       } catch (error) {
         return toError(error);

@@ -15,6 +15,8 @@ import type {
   TableSchema,
   TableSettings,
 } from '../../../base/model/index.ts';
+import { splitGroupsOf } from '../../../base/model/descriptors/split_policy.ts';
+import type { SplitGroups } from '../../../base/model/descriptors/split_policy.ts';
 import { durabilityNumber } from '../../../base/mutation/index.ts';
 import { regionIndexOf } from '../../../storage/region/index.ts';
 import type { Region } from '../../../storage/region/index.ts';
@@ -69,6 +71,7 @@ export class TableVersion {
   readonly indexes: TableIndexes | null;
   readonly #indexByName: ReadonlyMap<string, number>;
   readonly #columns = new Map<string, ResolvedColumn>();
+  #splitGroups: SplitGroups | null = null;
 
   constructor(fields: TableVersionFields) {
     this.describedTso = fields.describedTso;
@@ -86,6 +89,10 @@ export class TableVersion {
       const own = durabilityNumber(settings.durability);
       return own === 0 ? durabilityNumber(this.settings.durability) : own;
     });
+  }
+
+  get splitGroups(): SplitGroups {
+    return (this.#splitGroups ??= splitGroupsOf(this.configured));
   }
 
   /** Returns a version that differs in these fields. */

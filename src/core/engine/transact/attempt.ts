@@ -5,7 +5,12 @@
  * waits for the read point before the caller gets it.
  */
 import { OperationList, transactionTable } from '../../../base/front/index.ts';
-import type { TransactRegion, TransactRequest, WorkOutcome } from '../../../base/front/index.ts';
+import type {
+  PrefixScope,
+  TransactRegion,
+  TransactRequest,
+  WorkOutcome,
+} from '../../../base/front/index.ts';
 import { DuplicateValueException } from '../../../base/model/index.ts';
 import type { TransactTable } from '../../../base/model/index.ts';
 import type { RegionBounds } from '../../../base/mutation/index.ts';
@@ -195,7 +200,13 @@ export class Attempt {
     this.#writtenRows?.set(table, view.writes.rows);
     this.#views.push(view);
     const { region } = this.#request;
-    const prefix = region && { table: table.name, target: region.target, bounds };
+    const prefix: PrefixScope | null = region && {
+      table: table.name,
+      target: region.target,
+      covers: region.covers,
+      bounds,
+      testPolicy: (test) => test(table.current.splitGroups),
+    };
     this.#tables.push(transactionTable(this.#operations, view, prefix, this.#request.mistakes));
     return this.#tables.at(-1)!;
   }

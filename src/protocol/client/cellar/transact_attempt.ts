@@ -14,6 +14,7 @@ import {
   transactionTable,
 } from '../../../base/front/index.ts';
 import type {
+  PrefixScope,
   TransactRequest,
   TransactionBackend,
   WorkOutcome,
@@ -32,6 +33,7 @@ import type {
   ScanSpec,
   TransactTable,
 } from '../../../base/model/index.ts';
+import type { SplitGroups } from '../../../base/model/descriptors/split_policy.ts';
 import { checkCells, checkRow, isReplacement } from '../../../base/mutation/index.ts';
 import type { CallerMutation, RegionBounds, TableShape } from '../../../base/mutation/index.ts';
 import type {
@@ -162,9 +164,11 @@ export class RemoteAttempt {
   run<T>(work: (tx: never) => Promise<T>): Promise<WorkOutcome<T>> {
     const { region } = this.#request;
     const boundsNow = (): RegionBounds | null => this.#step.region ?? null;
-    const prefix = region && {
+    const prefix: PrefixScope | null = region && {
       table: region.table,
       target: region.target,
+      covers: region.covers,
+      testPolicy: (test) => this.#testPolicy(region.table, test),
       get bounds() {
         return boundsNow();
       },
@@ -179,6 +183,25 @@ export class RemoteAttempt {
     };
     const wide = this.#step.nowMs === undefined ? { table, [LACKS_STORE_TIME]: true } : { table };
     return this.#operations.runWork(() => work((region ? table(region.table) : wide) as never));
+  }
+
+  #testPolicy(name: string, test: (groups: SplitGroups) => boolean): boolean | Promise<boolean> {
+    const invoker = this.#invoker;
+    const shape = this.#shapes?.get(name);
+    if (this.#shapes !== null && (shape === undefined || isError(shape))) return false;
+    const groups = (shape as TableShape | undefined)?.splitGroups;
+    if (groups === undefined) {
+      return invoker.session.policies.test(name, test, (limits) =>
+        invoker.withLimits(limits).read(['admin'], 'describeTable', name),
+      );
+    }
+    if (this.#unchecked === null) return test(groups);
+    // A guessed policy or region must not cause a report. Under `strict`, the next attempt throws it.
+    const again = (): boolean | Promise<boolean> => this.#testPolicy(name, test);
+    if (!this.#request.mistakes.isStrict)
+      return test(groups) && this.#calls.begun.then(again, () => false);
+    this.#unchecked.push(() => void (this.#isVoid ||= again() !== false));
+    return false;
   }
 
   #backend(name: string): TransactionBackend {

@@ -40,7 +40,6 @@ import {
   Fields,
   MessageWriter,
   decodeNamespace,
-  decodeTable,
   decodeTableName,
   encodeNamespace,
   encodeTable,
@@ -151,7 +150,7 @@ export class HBaseAdmin implements PortableAdmin {
   /** HBase replaces the whole descriptor, so of two concurrent changes one may undo the other. */
   #alter(what: string, name: string, change: (old: TableSchema) => TableSchema): Promise<void> {
     return this.#on(what, name, async (calls, table) => {
-      const schema = encodeTable(change(await readSchema(calls, table)));
+      const schema = encodeTable(change(await calls.schema(table)));
       await calls.procedure('ModifyTable', { name: encodeTableName(table), schema });
     });
   }
@@ -229,7 +228,7 @@ export class HBaseAdmin implements PortableAdmin {
 
   describeTable(name: string): Promise<TableDescription> {
     return this.#on('describeTable', name, async (calls, table) => ({
-      ...(await readSchema(calls, table)),
+      ...(await calls.schema(table)),
       enabled: (await calls.state(table)) === 'ENABLED',
       splits: (await calls.regions(table)).map(({ startKey }) => Uint8Array.from(startKey)),
     }));
@@ -423,13 +422,6 @@ export class HBaseAdmin implements PortableAdmin {
       notOnHBase('normalize', "the master's normalizer runs in the background"),
     );
   }
-}
-
-async function readSchema(calls: AdminCalls, table: string): Promise<TableSchema> {
-  const request = { names: [encodeTableName(table)], includeSystem: true };
-  const [schema] = (await calls.read('GetTableDescriptors', request)).schemas;
-  if (schema === undefined) throw tableNotFound(table);
-  return decodeTable(new Fields(schema));
 }
 
 /** Throws if no region could be split. */

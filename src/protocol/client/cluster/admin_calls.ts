@@ -1,11 +1,14 @@
 /** The calls that make up one administrative operation. */
 import { NO_BYTES } from '../../../base/cell/index.ts';
+import type { TableSchema } from '../../../base/model/index.ts';
 import { decodeResponse, encodeRequest } from '../../wire/admin/codec.ts';
 import type { AdminMethod, AdminRequest, AdminResponse } from '../../wire/admin/schema.ts';
+import { Fields, decodeTable, encodeTableName } from '../../wire/index.ts';
 import { errorOfFailure } from '../errors.ts';
 import { requestOf } from '../rpc/session.ts';
 import type { Operation } from '../rpc/session.ts';
 import type { Cluster } from './cluster.ts';
+import { tableNotFound } from './locator.ts';
 import type { Region, TableState } from './locator.ts';
 import { copyMessage } from './registry.ts';
 
@@ -31,6 +34,14 @@ export class AdminCalls {
 
   regions(table: string | null): Promise<Region[]> {
     return this.#cluster.locator.list(this.#op, table);
+  }
+
+  /** Returns a table's descriptor. Throws TableNotFoundException. */
+  async schema(table: string): Promise<TableSchema> {
+    const request = { names: [encodeTableName(table)], includeSystem: true };
+    const [schema] = (await this.read('GetTableDescriptors', request)).schemas;
+    if (schema === undefined) throw tableNotFound(table);
+    return decodeTable(new Fields(schema));
   }
 
   read<M extends AdminMethod>(method: M, request: AdminRequest<M>): Promise<AdminResponse<M>> {

@@ -4,18 +4,20 @@
  * that was read, and applies the writes. If a condition fails, the work runs again.
  */
 import { OperationList, tooManyConflicts, transactionTable } from '../../../base/front/index.ts';
-import type { TransactRegion, TransactRequest } from '../../../base/front/index.ts';
+import type { PrefixScope, TransactRegion, TransactRequest } from '../../../base/front/index.ts';
 import { toBytes } from '../../../base/cell/index.ts';
 import { UnknownRegionException, shown } from '../../../base/model/index.ts';
 import type {
   PortableRegion,
   PortableTransaction,
+  TableSchema,
   TransactResult,
 } from '../../../base/model/index.ts';
 import type { ByteMutation } from '../../../base/mutation/index.ts';
 import { notOnHBase } from '../errors.ts';
 import type { Limits } from '../options.ts';
 import type { Operation } from '../rpc/session.ts';
+import { AdminCalls } from './admin_calls.ts';
 import type { Cluster } from './cluster.ts';
 import { callMultiRow } from './multi_row.ts';
 import { OutsideWrites } from './own_writes.ts';
@@ -42,6 +44,12 @@ export async function transact<T>(
   if (request.nonce !== null) throw notOnHBase('A nonce', 'record the transaction in a row');
   const run = <R>(step: (op: Operation) => Promise<R>): Promise<R> =>
     session.run(`a transaction on table ${table}`, limits, step, true);
+  const describe = (own: Limits): Promise<TableSchema> => {
+    const read = (op: Operation): Promise<TableSchema> => new AdminCalls(cluster, op).schema(table);
+    return session.run(`describeTable of table '${table}'`, own, read, true);
+  };
+  const testPolicy: PrefixScope['testPolicy'] = (test) =>
+    session.policies.test(table, test, describe);
   const outside = new OutsideWrites(table);
   for (let attempts = 1; attempts <= attemptsMax; attempts++) {
     const region = await run((op) => findRegion(op, cluster, request.region));
@@ -52,9 +60,10 @@ export async function transact<T>(
         const call = { method: 'transact', table, rows: tx.rows, mutations: writes, conditions };
         return callMultiRow(op, cluster, call);
       });
+    const prefix: PrefixScope = { ...request.region, bounds: region, testPolicy };
     const list = new OperationList();
     const outcome = await cluster.work.run(outside, () =>
-      list.runWork(() => work(transactionTable(list, tx, null, request.mistakes))),
+      list.runWork(() => work(transactionTable(list, tx, prefix, request.mistakes))),
     );
     // An error that the work derived from inconsistent reads is not the caller's to see.
     const writes = 'error' in outcome ? [] : await tx.writes(durability);

@@ -4,6 +4,7 @@ import { StoreException, withCallers } from '../../../io/index.ts';
 import { StoreClosedException } from '../../../base/model/index.ts';
 import type { Nonce } from '../../../base/model/index.ts';
 import type { RpcRequest } from '../../wire/client/index.ts';
+import { DescribedPolicies } from '../described_policies.ts';
 import {
   AuthenticationException,
   OutcomeUnknownException,
@@ -32,6 +33,7 @@ export function requestOf(method: string, message: Uint8Array, priority: number 
 export class Session {
   readonly settings: Settings;
   readonly env: ClientEnv;
+  readonly policies: DescribedPolicies;
   /** By service, then by address. */
   readonly #channels = new Map<string, Map<string, Channel>>();
   #nonceGroup = 0n;
@@ -47,6 +49,7 @@ export class Session {
   constructor(settings: Settings, env: ClientEnv) {
     this.settings = settings;
     this.env = env;
+    this.policies = new DescribedPolicies(settings.mistakes.isStrict);
   }
 
   get isClosing(): boolean {

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { scanInTransaction } from '../../../../src/base/front/prefix_scan.ts';
 import { partsOf } from '../../../../src/base/front/index.ts';
+import type { PrefixScope } from '../../../../src/base/front/index.ts';
 import { codecs, declareTable, orderedKey, required, typedTable } from '../../../../src/index.ts';
 import type { Table } from '../../../../src/index.ts';
 import { normalizeScan } from '../../../../src/base/model/index.ts';
@@ -145,7 +146,8 @@ test('a server that reports no bounds is asked for the rows at the ends of the s
     const scanned = db.table('t').transact({ region: encodedName }, (tx) => {
       const scan = { spec: normalizeScan(options), hasPrefix: 'prefix' in options, keeps: null };
       // The backend cuts a scan to the region in silence, as such a server does.
-      return scanInTransaction(partsOf(tx).backend, { table: 't', target, bounds: null }, scan);
+      const scope = { table: 't', target, covers: 'region', bounds: null } as PrefixScope;
+      return scanInTransaction(partsOf(tx).backend, scope, scan);
     });
     const found = await scanned.then(
       ({ value }) => value.map((one) => one.rowText).join(),

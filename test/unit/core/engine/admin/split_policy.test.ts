@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { open } from '../../../../../src/embedded/index.ts';
 import { SILENT, openEngine } from '../../../../../src/core/engine/index.ts';
 import { normalizationOf } from '../../../../../src/core/engine/admin/normalizer.ts';
-import { splitPolicyOf } from '../../../../../src/core/engine/admin/split_policy.ts';
+import { splitPolicyOf } from '../../../../../src/base/model/descriptors/split_policy.ts';
 import { seeded, simEnv } from '../../../../../src/io/index.ts';
 import { DoNotRetryIOException, parseTable } from '../../../../../src/base/model/index.ts';
 import type { TableSpec } from '../../../../../src/base/model/index.ts';

@@ -6,13 +6,11 @@
  * A prefix policy without its setting is refused. HBase then splits anywhere, which can put the
  * rows of one prefix into different regions.
  */
-import {
-  DoNotRetryIOException,
-  ENTRY_ROW_MARK,
-  SPLIT_POLICY_KEY,
-  indexStateOf,
-} from '../../../base/model/index.ts';
-import type { TableSchema } from '../../../base/model/index.ts';
+import { DoNotRetryIOException } from '../errors.ts';
+import { indexStateOf } from '../indexes/definition.ts';
+import { ENTRY_ROW_MARK } from '../indexes/entries.ts';
+import type { TableSchema } from './schema.ts';
+import { SPLIT_POLICY_KEY } from './table_defaults.ts';
 
 /** Above this region count, IncreasingToUpperBoundRegionSplitPolicy uses the maximum file size. */
 const INCREASING_REGIONS_MAX = 100;
@@ -23,6 +21,18 @@ const PREFIX_LENGTH_NAMES: readonly string[] = [
 const DEFAULT_POLICY = 'SteppingSplitPolicy';
 const DELIMITER_NAME = 'DelimitedKeyPrefixRegionSplitPolicy.delimiter';
 
+/**
+ * The rows that no split separates: those with the same first `length` bytes, or with the same bytes
+ * up to the first `delimiter`. With neither, a split may fall between any two rows. On the wire.
+ */
+export interface SplitGroups {
+  readonly length?: number;
+  readonly delimiter?: Uint8Array;
+}
+
+const NO_GROUPS: SplitGroups = {};
+const ONE_GROUP: SplitGroups = { length: 0 };
+
 export interface SplitPolicy {
   readonly name: string;
   /** Regions are never split, not even on request. HBase: RegionSplitPolicy#canSplit. */
@@ -31,6 +41,8 @@ export interface SplitPolicy {
   sizeMax(regionCount: number): number;
   /** The key at which a split at `row` is made. */
   splitRow(row: Uint8Array): Uint8Array;
+  /** Omitted by a policy that splits at any row. */
+  readonly groups?: SplitGroups;
 }
 
 export interface SplitSizes {
@@ -82,6 +94,29 @@ export function splitPolicyOf(
   }
 }
 
+/** Returns the groups of a table's policy. A class that is unknown here may keep any rows together. */
+export function splitGroupsOf(schema: TableSchema): SplitGroups {
+  try {
+    const sizes = { maxFileSizeBytes: 0, memstoreFlushSizeBytes: 0 };
+    return splitPolicyOf(schema, sizes).groups ?? NO_GROUPS;
+  } catch (error) {
+    if (!(error instanceof DoNotRetryIOException)) throw error;
+    return isSplitPolicy(schema.attributes['SPLIT_POLICY']!) ? NO_GROUPS : ONE_GROUP;
+  }
+}
+
+/** Returns the first bytes of `key` that name its group, or null if it is too short to name one. */
+export function groupOf({ length, delimiter }: SplitGroups, key: Uint8Array): Uint8Array | null {
+  if (length !== undefined) return key.length < length ? null : key.subarray(0, length);
+  const at = delimiter === undefined ? -1 : indexOf(key, delimiter);
+  return at < 0 ? null : key.subarray(0, at + delimiter!.length);
+}
+
+const indexOf = (row: Uint8Array, delimiter: Uint8Array): number =>
+  delimiter.length === 1
+    ? row.indexOf(delimiter[0]!)
+    : Buffer.from(row.buffer, row.byteOffset, row.length).indexOf(delimiter);
+
 function buildPolicy(given: string, schema: TableSchema, sizes: SplitSizes): SplitPolicy {
   const name = policyNamed(given);
   const { maxFileSizeBytes } = sizes;
@@ -105,19 +140,25 @@ function buildPolicy(given: string, schema: TableSchema, sizes: SplitSizes): Spl
     case 'BusyRegionSplitPolicy':
       return { name, isDisabled: false, sizeMax: increasing, splitRow: sameRow };
     case 'DisabledRegionSplitPolicy':
-      return { name, isDisabled: true, sizeMax: () => Infinity, splitRow: sameRow };
+      return {
+        name,
+        isDisabled: true,
+        sizeMax: () => Infinity,
+        splitRow: sameRow,
+        groups: ONE_GROUP,
+      };
     case 'KeyPrefixRegionSplitPolicy': {
       const length = prefixLengthOf(schema);
       const splitRow = (row: Uint8Array): Uint8Array => (isEntry(row) ? row : row.slice(0, length));
-      return { name, isDisabled: false, sizeMax: increasing, splitRow };
+      return { name, isDisabled: false, sizeMax: increasing, splitRow, groups: { length } };
     }
     case 'DelimitedKeyPrefixRegionSplitPolicy': {
       const delimiter = delimiterOf(schema);
       const splitRow = (row: Uint8Array): Uint8Array => {
-        const at = Buffer.from(row.buffer, row.byteOffset, row.length).indexOf(delimiter);
+        const at = indexOf(row, delimiter);
         return at < 0 || isEntry(row) ? row : row.slice(0, at);
       };
-      return { name, isDisabled: false, sizeMax: increasing, splitRow };
+      return { name, isDisabled: false, sizeMax: increasing, splitRow, groups: { delimiter } };
     }
     case undefined:
       throw new DoNotRetryIOException(`SPLIT_POLICY ${given} of table ${schema.name} is unknown`);

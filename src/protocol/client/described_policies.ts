@@ -1,0 +1,59 @@
+/**
+ * The split policies of a connection's tables, for servers that do not send them with a transaction:
+ * Apache HBase, and Cellar up to 0.7.0. They serve only to find probable mistakes.
+ */
+import { splitGroupsOf } from '../../base/model/descriptors/split_policy.ts';
+import type { SplitGroups } from '../../base/model/descriptors/split_policy.ts';
+import type { TableSchema } from '../../base/model/index.ts';
+import type { Limits } from './options.ts';
+
+/** Transactions share a read, so the limits of none of them apply to it. */
+const LIMITS: Limits = { timeoutMs: 5000, signal: undefined };
+
+interface Policy {
+  /** Null if the table could not be described, as for a user who lacks that permission. */
+  groups: SplitGroups | null | Promise<SplitGroups | null>;
+  hasShownMistake: boolean;
+}
+
+export class DescribedPolicies {
+  readonly #isStrict: boolean;
+  readonly #tables = new Map<string, Policy>();
+
+  constructor(isStrict: boolean) {
+    this.#isStrict = isStrict;
+  }
+
+  /**
+   * As `PrefixScope#testPolicy`. The table may have been altered, so a kept policy is read again
+   * before it causes a first warning or any refusal.
+   */
+  test(
+    table: string,
+    test: (groups: SplitGroups) => boolean,
+    describe: (limits: Limits) => Promise<TableSchema>,
+  ): boolean | Promise<boolean> {
+    let policy = this.#tables.get(table);
+    if (policy !== undefined && !(policy.groups instanceof Promise)) {
+      if (policy.groups === null || !test(policy.groups)) return false;
+      if (policy.hasShownMistake && !this.#isStrict) return true;
+      policy = undefined;
+    }
+    const current = policy ?? this.#read(table, describe);
+    return Promise.resolve(current.groups).then((groups) => {
+      const holds = groups !== null && test(groups);
+      current.hasShownMistake ||= holds;
+      return holds;
+    });
+  }
+
+  #read(table: string, describe: (limits: Limits) => Promise<TableSchema>): Policy {
+    const groups: Promise<SplitGroups | null> = describe(LIMITS)
+      .then(splitGroupsOf)
+      .catch(() => null)
+      .then((found) => (policy.groups = found));
+    const policy: Policy = { groups, hasShownMistake: false };
+    this.#tables.set(table, policy);
+    return policy;
+  }
+}
