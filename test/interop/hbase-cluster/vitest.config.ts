@@ -24,6 +24,7 @@ const PROJECTS = {
     'test/unit/protocol/client/copying.test.ts',
     'test/unit/tools/migration/cluster_schemas.test.ts',
     KEYS,
+    'test/interop/hbase-cluster/prefix.cluster.ts',
   ],
   zk: [...API, PAGES],
   faults: FAULTS,

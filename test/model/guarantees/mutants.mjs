@@ -73,6 +73,13 @@ export const MUTANTS = [
     to: 'continue;',
   },
   {
+    promise: 'covers exactly its rows',
+    name: 'an open scan of a prefix reads its whole region',
+    file: 'src/base/front/prefix_guard.ts',
+    from: 'return { ...spec, from, to };',
+    to: 'return spec;',
+  },
+  {
     promise: 'A scan in a prefix',
     name: 'a scan omits the rows after its region',
     file: 'src/base/front/prefix_scan.ts',

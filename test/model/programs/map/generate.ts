@@ -89,7 +89,8 @@ class Generator extends Choices {
     if (!this.#has.transactions || !this.oneIn(3)) return this.#call();
     const target = this.some(2, { prefix: this.#prefix(), scans: true });
     const operations = this.list(7, () => this.#operation(IN_TRANSACTION, target.prefix));
-    return { kind: 'transact', ...target, ...this.#style(), operations };
+    const exact = target.prefix !== undefined && this.#values % 3 > 0 && { exact: true as const };
+    return { kind: 'transact', ...target, ...exact, ...this.#style(), operations };
   }
 
   #call(): Call {

@@ -32,8 +32,8 @@ export interface LoadStep extends Style {
 export type Step =
   | Call
   | LoadStep
-  /** With a prefix it is `table.transact`, and otherwise `db.transact`. */
-  | ({ kind: 'transact'; prefix?: string; scans?: true } & Operations & Style)
+  /** With a prefix it is `table.transact`, and otherwise `db.transact`. `exact` passes `{ prefix }`. */
+  | ({ kind: 'transact'; prefix?: string; exact?: true; scans?: true } & Operations & Style)
   | { kind: 'deleteRange'; prefix: string }
   /** Repeats steps with new values and, if it `spreads`, on new rows. */
   | { kind: 'burst'; times?: number; spreads?: true; steps: Step[] }

@@ -33,6 +33,8 @@ export class MapRun {
     await this.#context.db.admin.createTable({
       name: this.#context.name,
       families: Object.entries(versions).map(([name, VERSIONS]) => ({ name, VERSIONS })),
+      SPLIT_POLICY: 'KeyPrefixRegionSplitPolicy',
+      METADATA: { 'KeyPrefixRegionSplitPolicy.prefix_length': '1' },
       ...(splitAt && { SPLITS: [splitAt] }),
     });
     await this.#runSteps([...steps, { kind: 'compare' }]);

@@ -48,6 +48,7 @@ export async function runTransaction(
 ) {
   const { operations, prefix = '' } = step;
   const expected = operations.map((one) => map.apply(one));
+  const isExact = step.exact === true && prefix !== '';
   const work = async (tx: GroupTransaction) => {
     for (const [i, operation] of operations.entries()) {
       const call = new Arguments(step).call(tx, operation);
@@ -55,11 +56,27 @@ export async function runTransaction(
       const value = convertInTransaction(operation, await call);
       expectOneOf(`map: tx.${operation.kind}`, { value }, [expected[i]]);
     }
+    if (isExact) return checkReach(tx, map, prefix);
     if (!step.scans) return;
     const rows = scan(map, {}).filter((row) => row.startsWith(prefix));
     expectList('map: tx.scan', (await tx.scan({ prefix })).map(showRow), rows);
   };
-  await (prefix ? table.transact(prefix, work) : db.transact((tx) => work(tx.table(name))));
+  const target = isExact ? { prefix } : prefix;
+  await (prefix ? table.transact(target, work) : db.transact((tx) => work(tx.table(name))));
+}
+
+/** With `{ prefix }`, the table seems to have only the rows of the prefix, wherever its regions end. */
+async function checkReach(tx: GroupTransaction, map: SortedMap, prefix: string) {
+  for (const reversed of [false, true]) {
+    const rows = scan(map, reversed ? { reversed } : {}).filter((row) => row.startsWith(prefix));
+    expectList('map: open tx.scan', (await tx.scan({ reversed })).map(showRow), rows);
+  }
+  const other = prefix === 'a' ? 'b1' : 'a1';
+  const calls = [() => tx.get(other), () => tx.delete(other), () => tx.scan({ start: other })];
+  for (const call of calls) {
+    const code = await (async () => void (await call()))().catch((error) => error.code);
+    expectOneOf('map: a row of another prefix', code, ['WrongRegionException']);
+  }
 }
 
 /** The loads take effect at the commit, after the steps that `run` has made meanwhile. */
