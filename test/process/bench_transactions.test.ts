@@ -8,6 +8,7 @@ test.each([
   ['ledger', ['accounts', [1], { owner: 'x', balance: 1 }], 'sum of the balances'],
   ['tpcc', ['warehouses', [0], { name: 'x', tax: 0, paid: -1 }], 'paid in warehouses'],
   ['tpcc-prefix', ['stock', [0, 0], { sold: -1 }], 'stock sold'],
+  ['tpcc-prefix-exact', ['stock', [0, 0], { sold: -1 }], 'stock sold'],
 ])('%s', async (books, damage, complaint) => {
   await using db = await library.open();
   const store = await booksInCellar(books, library, db);

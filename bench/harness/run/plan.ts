@@ -14,7 +14,7 @@ export interface Layout extends Shape {
 export type RowKind = 'people' | 'members' | 'accounts' | 'texts' | 'blobs';
 
 /** The peers run both kinds of TPC-C alike. */
-export type Books = 'ledger' | 'tpcc' | 'tpcc-prefix';
+export type Books = 'ledger' | 'tpcc' | 'tpcc-prefix' | 'tpcc-prefix-exact';
 
 /** Operations that callers repeat. The Java client takes `one` for the key of the counter. */
 export interface Mix extends Omit<Shares, 'keys' | 'modify'> {

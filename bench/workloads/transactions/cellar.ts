@@ -7,6 +7,7 @@ import { headKeys, orderWrites, paymentWrites } from './store.ts';
 import type { BooksStore, Heads, OpenBooks, Writes } from './store.ts';
 
 type Library = typeof Cellar;
+type Target = Key | { readonly prefix: Key };
 type Found = { readonly row: Key; readonly values: Fields };
 
 /** The parts of a typed table that are used here. Its fields are known only at run time. */
@@ -24,7 +25,7 @@ interface Table extends View {
   within(
     tx: Cellar.WideTransaction,
   ): View & { index(name: 'by'): { scan(range: object): Promise<Found[]> } };
-  transact(prefix: Key, work: (tx: View) => Promise<boolean>): Promise<{ value: boolean }>;
+  transact(target: Target, work: (tx: View) => Promise<boolean>): Promise<{ value: boolean }>;
 }
 
 async function declare(
@@ -131,6 +132,7 @@ const sharedKey = (name: TableName, [warehouse, a = 0, b = 0, c = 0]: Key): Key 
 async function byPrefixTransactions(
   library: Library,
   db: Cellar.StoreConnection,
+  targetOf: (prefix: Key) => Target,
 ): Promise<BooksStore> {
   const fields = Object.fromEntries(
     Object.values<TableShape>(TPCC).flatMap((one) => Object.entries(one.fields)),
@@ -171,7 +173,7 @@ async function byPrefixTransactions(
           orderWrites(order, [found[0]!, found[1]!, found[2]!], items, found.slice(3)),
         );
       };
-      return shop.transact([customer[0]!], work).then(valueOf);
+      return shop.transact(targetOf([customer[0]!]), work).then(valueOf);
     },
     async pay({ customer, last, amount }) {
       const named =
@@ -184,7 +186,7 @@ async function byPrefixTransactions(
       const key = named === null ? customer : customer.with(2, named[1]!.row[3]!);
       const work = async (tx: View): Promise<boolean> =>
         write(tx, paymentWrites(key, amount, (await tx.getMany(headRows(key))) as never));
-      return shop.transact([key[0]!], work).then(valueOf);
+      return shop.transact(targetOf([key[0]!]), work).then(valueOf);
     },
     close: () => db.close(),
   };
@@ -196,8 +198,8 @@ export const booksInCellar = (
   library: Library,
   db: Cellar.StoreConnection,
 ): Promise<BooksStore> =>
-  books === 'tpcc-prefix'
-    ? byPrefixTransactions(library, db)
+  books === 'tpcc-prefix' || books === 'tpcc-prefix-exact'
+    ? byPrefixTransactions(library, db, (prefix) => (books === 'tpcc-prefix' ? prefix : { prefix }))
     : byWideTransactions(library, db, books === 'ledger' ? LEDGER : TPCC);
 
 export const cellar: OpenBooks = async (books, { dir, dist }) => {

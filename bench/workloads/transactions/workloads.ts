@@ -35,5 +35,6 @@ export function planTransactions(timing: Timing, scale: Scale, callers: number):
     dataset('ledger', 10_000, (rows) => `a ledger of ${rows} accounts`),
     dataset('tpcc', 5000, (rows) => `TPC-C with ${rows} items, by \`db.transact\``),
     dataset('tpcc-prefix', 5000, (rows) => `TPC-C with ${rows} items, by prefix transactions`),
+    dataset('tpcc-prefix-exact', 5000, (rows) => `TPC-C with ${rows} items, by \`{ prefix }\``),
   ];
 }
