@@ -77,7 +77,7 @@ function toRegion(table: string, given: TransactTarget, mistakes: Mistakes): Tra
       const text = "transact ignores 'prefix' beside 'region', and covers the whole region";
       mistakes.report('CELLAR_BAD_OPTION', text, { table, option: 'prefix' });
     }
-    return { table, target: { region: region! }, covers: 'region' };
+    return { table, target: { region }, covers: 'region' };
   }
   checkOptionNames(given, TARGET_NAMES, 'the target of transact');
   const target = Buffer.from(toArgumentBytes(prefix!, 'The prefix of transact'));

@@ -74,7 +74,9 @@ async function checkReach(tx: GroupTransaction, map: SortedMap, prefix: string) 
   const other = prefix === 'a' ? 'b1' : 'a1';
   const calls = [() => tx.get(other), () => tx.delete(other), () => tx.scan({ start: other })];
   for (const call of calls) {
-    const code = await (async () => void (await call()))().catch((error) => error.code);
+    const code = await Promise.resolve()
+      .then<unknown>(call)
+      .catch((error) => error.code);
     expectOneOf('map: a row of another prefix', code, ['WrongRegionException']);
   }
 }

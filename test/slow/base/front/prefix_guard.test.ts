@@ -43,7 +43,7 @@ async function tableOf(db, name: string, policy: object, rows: (string | Buffer)
 
 /** Makes servers answer as those up to 0.7.0, whose shapes have no split policy. */
 function withoutPoliciesInShapes() {
-  const { tableShapes } = ClientSession.prototype;
+  const tableShapes = Reflect.get(ClientSession.prototype, 'tableShapes');
   const spy = vi.spyOn(ClientSession.prototype, 'tableShapes');
   spy.mockImplementation(function (this: ClientSession) {
     const shapes = [...tableShapes.call(this)];
