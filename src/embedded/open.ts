@@ -26,6 +26,7 @@ import {
   TRANSACTIONS_CHECKS,
   XA_CHECKS,
   checkChanges,
+  followConnection,
   toTransact,
   withChecks,
 } from '../base/front/index.ts';
@@ -91,6 +92,7 @@ export const BEFORE_CLOSE: WeakMap<StoreConnection, { close(): Promise<void> }> 
 export class StoreConnection extends EmbeddedConnection implements TransactionalConnection {
   static {
     withChecks(this.prototype, { setKnob: CONNECTION_CHECKS['setKnob']! });
+    followConnection(this.prototype);
   }
 
   /** The operations of two-phase transactions, which {@link Transactions} describes. */

@@ -6,18 +6,57 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Timers } from './env.ts';
+import { systemTimers } from './real/timers.ts';
+
+/** Whether the process runs tests: by convention, or under Vitest, Jest or `node:test`. */
+export const IS_UNDER_TEST: boolean =
+  process.env['NODE_ENV'] === 'test' ||
+  ['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_CONTEXT'].some((name) => Boolean(process.env[name]));
+
+const REAL_TIMERS: Pick<Timers, 'soon'> = { soon: (task) => void systemTimers.setImmediate(task) };
+
+/** A value that code inherits from its caller, between `open` and the matching `close`. */
+export class InheritedValue<T> {
+  readonly #storage = new AsyncLocalStorage<T | undefined>();
+  #openCount = 0;
+
+  get isOpen(): boolean {
+    return this.#openCount > 0;
+  }
+
+  /** The value of the running code. It may be that of a scope that has closed. */
+  get current(): T | undefined {
+    return this.#openCount === 0 ? undefined : this.#storage.getStore();
+  }
+
+  open(): void {
+    this.#openCount++;
+  }
+
+  /** Returns what `call` returns. It and all that it starts have this value. */
+  run<R>(value: T | undefined, call: () => R): R {
+    return this.#openCount === 0 ? call() : this.#storage.run(value, call);
+  }
+
+  close(timers: Pick<Timers, 'soon'> = REAL_TIMERS): void {
+    // Scopes come in series, and switching the tracking on costs more than one of them.
+    if (--this.#openCount === 0) timers.soon(this.#stopIfIdle);
+  }
+
+  readonly #stopIfIdle = (): void => {
+    if (this.#openCount === 0) this.#storage.disable();
+  };
+}
 
 /** The ids of transactions, the outermost first. */
 export type WorkScope = readonly string[];
 
 export const NO_SCOPE: WorkScope = [];
 
-const storage = new AsyncLocalStorage<WorkScope>();
-let openCount = 0;
+const scopes = new InheritedValue<WorkScope>();
 
 /** Returns the scope of the running code. It may name transactions that have ended. */
-export const currentScope = (): WorkScope =>
-  openCount === 0 ? NO_SCOPE : (storage.getStore() ?? NO_SCOPE);
+export const currentScope = (): WorkScope => scopes.current ?? NO_SCOPE;
 
 /** Calls `work` synchronously in this scope, and settles as it does. */
 export async function runInScope<T>(
@@ -25,16 +64,11 @@ export async function runInScope<T>(
   timers: Pick<Timers, 'soon'>,
   work: () => T | Promise<T>,
 ): Promise<T> {
-  if (openCount === 0 && scope.length === 0) return work();
-  openCount++;
+  if (!scopes.isOpen && scope.length === 0) return work();
+  scopes.open();
   try {
-    return await storage.run(scope, work);
+    return await scopes.run(scope, work);
   } finally {
-    // Retries come in series, and switching the tracking on costs more than one of them.
-    if (--openCount === 0) timers.soon(stopIfIdle);
+    scopes.close(timers);
   }
-}
-
-function stopIfIdle(): void {
-  if (openCount === 0) storage.disable();
 }

@@ -6,6 +6,7 @@
  */
 export * from './batch.ts';
 export * from './call_checks.ts';
+export * from './beside_tx.ts';
 export * from './changes.ts';
 export * from './delete_range.ts';
 export * from './loads.ts';

@@ -15,6 +15,8 @@ export const MISTAKES = {
   CELLAR_SPLITTABLE_PREFIX:
     'Set SPLIT_POLICY to DelimitedKeyPrefixRegionSplitPolicy with a delimiter that the prefix contains, or to KeyPrefixRegionSplitPolicy with at most its length',
   CELLAR_OUTSIDE_PREFIX: 'Pass the target { prefix } to stay within the prefix, or use db.transact',
+  CELLAR_WRITE_BESIDE_TX: 'Write through tx, as with within(tx), or after the transaction',
+  CELLAR_READ_BESIDE_TX: 'Read the row through tx, as with within(tx)',
   CELLAR_REPEATED_FLAG: 'Give the flag once; a list takes commas',
   CELLAR_EMPTY_PATH: 'Name the folder, or write . for the working directory',
 } as const;

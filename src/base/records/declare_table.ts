@@ -38,6 +38,7 @@ import type {
   TableSchema,
   TypesChange,
 } from '../model/index.ts';
+import { unfollowed } from '../front/beside_tx.ts';
 import { DECLARED_CHECKS, withChecks } from '../front/call_checks.ts';
 import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
@@ -140,7 +141,11 @@ export function declareTable<
   D extends PortableConnection = PortableConnection,
   const I extends Indexes<F> = Record<never, never>,
 >(db: D, declaration: TableDeclaration<F, K, I>): Promise<DeclaredTable<F, K, TableOf<D>, true, I>>;
-export async function declareTable(
+export function declareTable(...args: Parameters<typeof declareOn>): Promise<unknown> {
+  return unfollowed(() => declareOn(...args));
+}
+
+async function declareOn(
   db: PortableConnection,
   declaration: TableDeclaration<Fields, unknown, unknown>,
   surplus?: unknown,

@@ -29,6 +29,7 @@ import { RecordSchema } from './record_schema.ts';
 import { notFound } from './record_writes.ts';
 import { recordsOf, type Records } from './records.ts';
 import { mistakesOf } from '../model/mistakes.ts';
+import { followView } from '../front/beside_tx.ts';
 import { checkDelete } from '../front/call_checks.ts';
 import { checkSelectorsIn } from '../front/selectors.ts';
 import { withSummary } from '../front/summary.ts';
@@ -131,6 +132,7 @@ export function tableView(table: Table, records: Records): TableMethods {
     },
     saveTypes: async (admin) => saveColumnTypes(admin, table.name, new Map(), schema.types()),
   };
+  followView(view, table, schema);
   withSummary(view, 'TypedTable', () => ({ name: table.name, fields: [...schema.fields.keys()] }));
   return awaitingLapses(view, records, (result, noted) =>
     (result as Promise<unknown>).finally(() => noted),
@@ -241,6 +243,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
       return tx.increment(row, amounts, options).then((named) => decodeSums(Object.values(named)));
     return writeIfFound(tx, records, row, [{ increment: row, amounts, options }], decodeSums);
   };
+  followView(view, raw as TransactTable, schema);
   if (records.lapsed === null) return view;
   return awaitingLapses(view, records, (result, noted) => {
     if (PARTS in raw) partsOf(raw).list.require(noted);

@@ -6,6 +6,7 @@
  * a row only when it has handled all earlier keys, so it knows whether its reader has that record.
  */
 import { mapKeyOf } from '../cell/index.ts';
+import { unfollowed } from '../front/index.ts';
 import { interruptible, invariant, nextTurn, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, StoreStatus } from '../model/index.ts';
 import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
@@ -154,7 +155,7 @@ class SharedFeed {
         const keys = all.slice(at, (at += count));
         // A member that joins during this read needs none of it: its own first read is later.
         const columns = (this.#columns ??= testedColumns(this.#members));
-        const results = await table.getMany(keys, { columns });
+        const results = await unfollowed(() => table.getMany(keys, { columns }));
         const bytes = results.reduce((sum, result) => sum + (result?.byteLength ?? 0), 0);
         count = Math.min(BATCH_ROWS, Math.ceil((BATCH_BYTES * keys.length) / bytes));
         await this.#append(

@@ -7,6 +7,7 @@
  * its commit is visible. So every write is followed by a read of its row.
  */
 import { NO_BYTES, compareBytes } from '../cell/index.ts';
+import { unfollowed } from '../front/index.ts';
 import { StoreException, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
 import type { WatchEvent } from '../model/index.ts';
@@ -166,7 +167,8 @@ class Pass<T> {
     const { start, stop } = this.#rows;
     const range = { start: last ?? start, startInclusive: last === null, stop };
     const limits = { limit: PAGE_ROWS, maxResultSizeBytes: PAGE_BYTES, signal: this.#signal };
-    await using scanner = this.#table.scan({ ...this.#watch.read, ...range, ...limits });
+    const options = { ...this.#watch.read, ...range, ...limits };
+    await using scanner = unfollowed(() => this.#table.scan(options));
     return await scanner.nextBatch(PAGE_ROWS);
   }
 
@@ -175,7 +177,7 @@ class Pass<T> {
       const keys = touched.slice(at, at + this.#getRows);
       at += keys.length;
       const results = await untilAborted(this.#signal, () =>
-        this.#table.getMany(keys, this.#watch.read),
+        unfollowed(() => this.#table.getMany(keys, this.#watch.read)),
       );
       const found = results.filter((result) => result !== null);
       if (found.length > 0)

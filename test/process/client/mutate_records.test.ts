@@ -254,7 +254,7 @@ describe.each(BACKENDS)('$name', (backend) => {
   });
 
   test.runIf(backend.isNative)('indexes that the client maintains are not bypassed', async () => {
-    const accounts = await declareTable(overriding<Any>(db, { isCellar: false }) as Any, {
+    const accounts = await declareTable(overriding<Any>(db, { isCellar: false }), {
       name: `${prefix}_indexed`,
       fields: ACCOUNT,
       indexes: { byOwner: { on: ['owner'] } },

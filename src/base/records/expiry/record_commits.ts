@@ -7,6 +7,7 @@ import { failed } from '../../model/conveniences.ts';
 import type { Column, Nonce, OperationOutcome, PortableTable, Table } from '../../model/index.ts';
 import { cellKeysOf, isDelta, type CallerMutation } from '../../mutation/index.ts';
 import type { Done } from '../../front/batch.ts';
+import { ownWork } from '../../front/beside_tx.ts';
 import { partsOf } from '../../front/transaction_table.ts';
 import type { RowWork } from '../indexes/hbase_indexes.ts';
 import type { RecordPresence } from '../record_presence.ts';
@@ -118,6 +119,6 @@ async function commitOne(
     return work(tx);
   };
   const options = nonce === undefined ? RETRIES : { ...RETRIES, nonce };
-  const { tso, value } = await table.transact(mutations[0]!.row, watched, options);
+  const { tso, value } = await table.transact(mutations[0]!.row, ownWork(watched), options);
   return { ...value.done, tso };
 }

@@ -40,6 +40,7 @@ import {
 } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
 import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
+import { ownWork } from '../../front/beside_tx.ts';
 import { deleteRange } from '../../front/delete_range.ts';
 import { WRITE_IF_FOUND } from '../../front/transaction_table.ts';
 import type { GuardingTable } from '../../front/transaction_table.ts';
@@ -238,7 +239,7 @@ class IndexedWrite {
   async run(work: RowWork, options?: TransactOptions): Promise<Done> {
     const { value } = await this.#table.transact(
       this.#key,
-      (tx) => this.#attempt(tx, work),
+      ownWork((tx: PortableTransaction) => this.#attempt(tx, work)),
       options,
     );
     const deletes = [...value.old, ...this.#abandoned].map(([{ index }, row, token]) => ({

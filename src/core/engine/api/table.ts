@@ -7,6 +7,7 @@ import {
   TABLE_CHECKS,
   checkAndMutateAll,
   deleteRange,
+  followTable,
   mutateRows,
   toCheckedWrite,
   toExists,
@@ -99,6 +100,7 @@ import { EmbeddedScanner } from './scanner.ts';
 export class EmbeddedTable implements Table, IndexHost {
   static {
     withChecks(reportingTo(Mistakes.IGNORED, this.prototype), TABLE_CHECKS);
+    followTable(this.prototype);
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
   }
 

@@ -7,6 +7,7 @@ import {
   XA_CHECKS,
   afterQueuedWrites,
   checkChanges,
+  followConnection,
   sharingWriteQueue,
   toRead,
   toScan,
@@ -170,6 +171,7 @@ const XA_METHODS = {
 export class ExtensionConnection {
   static {
     withChecks(this.prototype, CONNECTION_CHECKS);
+    followConnection(this.prototype);
     withSummary(this.prototype, 'Connection', (self) => {
       const { folder, session } = self.#invoker;
       return {

@@ -6,6 +6,7 @@ import {
   checkExplainTarget,
   deleteRange,
   failed,
+  followTable,
   mutateRows,
   sendBatch,
   toCheckedWrite,
@@ -165,7 +166,9 @@ export function serverTable(
         work,
       ),
   };
-  return withChecks(reportingTo(invoker.session.settings.mistakes, table), TABLE_CHECKS);
+  withChecks(reportingTo(invoker.session.settings.mistakes, table), TABLE_CHECKS);
+  followTable(table);
+  return table;
 }
 
 /** Returns the request, after reporting a put that it would hide. */

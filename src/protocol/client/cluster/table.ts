@@ -1,9 +1,10 @@
 /** A table over HBase's native protocol. */
 import {
-  TABLE_CHECKS,
   FIRST_KEY,
+  TABLE_CHECKS,
   checkAndMutateAll,
   deleteRange,
+  followTable,
   mutateRows,
   sendBatch,
   toCheckedWrite,
@@ -98,6 +99,7 @@ type Changed = WithOptionalTso<MutationResult>;
 export class HBaseTable implements PortableTable {
   static {
     withChecks(this.prototype, TABLE_CHECKS);
+    followTable(this.prototype);
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
   }
 
