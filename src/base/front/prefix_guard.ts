@@ -5,7 +5,7 @@
 import { afterPrefix, compareBytes, compareRanges, toStringBinary } from '../cell/index.ts';
 import { Mistakes, WrongRegionException } from '../model/index.ts';
 import type { MistakeCode, ReadSpec, Result, ScanSpec } from '../model/index.ts';
-import { groupOf } from '../model/descriptors/split_policy.ts';
+import { groupLengthOf } from '../model/descriptors/split_policy.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import { justAfter } from '../model/read_spec.ts';
 import type { RankedRecord } from '../model/records/record_encoder.ts';
@@ -110,7 +110,7 @@ export class PrefixGuard implements TransactionBackend {
   checkPolicy(): void {
     const prefix = this.#prefix;
     this.#reportIf(
-      (groups) => groupOf(groups, prefix) === null,
+      (groups) => groupLengthOf(groups, prefix) === null,
       'CELLAR_SPLITTABLE_PREFIX',
       () => `The split policy of table ${this.name} may cut the prefix ${quoted(prefix)}`,
     );
@@ -154,7 +154,7 @@ export class PrefixGuard implements TransactionBackend {
   #reportOutside(used: Uint8Array | string, isOutside: (group: Uint8Array) => boolean): void {
     const prefix = this.#prefix;
     this.#reportIf(
-      (groups) => isOutside(groupOf(groups, prefix) ?? prefix),
+      (groups) => isOutside(prefix.subarray(0, groupLengthOf(groups, prefix) ?? prefix.length)),
       'CELLAR_OUTSIDE_PREFIX',
       () => {
         const what = typeof used === 'string' ? used : `uses row ${quoted(used)}`;

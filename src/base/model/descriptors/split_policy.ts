@@ -105,16 +105,17 @@ export function splitGroupsOf(schema: TableSchema): SplitGroups {
   }
 }
 
-/** Returns the first bytes of `key` that name its group, or null if it is too short to name one. */
-export function groupOf({ length, delimiter }: SplitGroups, key: Uint8Array): Uint8Array | null {
-  if (length !== undefined) return key.length < length ? null : key.subarray(0, length);
+/** Returns how many first bytes of `key` name its group, or null if it is too short to name one. */
+export function groupLengthOf({ length, delimiter }: SplitGroups, key: Uint8Array): number | null {
+  if (length !== undefined) return key.length < length ? null : length;
   const at = delimiter === undefined ? -1 : indexOf(key, delimiter);
-  return at < 0 ? null : key.subarray(0, at + delimiter!.length);
+  return at < 0 ? null : at + delimiter!.length;
 }
 
+/** Each `{ prefix }` transaction searches a short key, for which Buffer's native call is slower. */
 const indexOf = (row: Uint8Array, delimiter: Uint8Array): number =>
   delimiter.length === 1
-    ? row.indexOf(delimiter[0]!)
+    ? Uint8Array.prototype.indexOf.call(row, delimiter[0]!)
     : Buffer.from(row.buffer, row.byteOffset, row.length).indexOf(delimiter);
 
 function buildPolicy(given: string, schema: TableSchema, sizes: SplitSizes): SplitPolicy {
