@@ -93,7 +93,7 @@ test('a thousand small reads take one call, also with little request memory', as
 
 test('a client that does not ask for cut lists, as of release 0.7.0, gets all outcomes', async () => {
   const table = await start();
-  const { transactCalls } = ClientSession.prototype;
+  const transactCalls = Reflect.get(ClientSession.prototype, 'transactCalls');
   using calls = vi.spyOn(ClientSession.prototype, 'transactCalls');
   calls.mockImplementation(function (id, list) {
     return transactCalls.call(this, id, list);

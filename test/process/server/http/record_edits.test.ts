@@ -76,9 +76,9 @@ test('other cells of the row do not stand in for the record', async () => {
 test('the last values of an expired record do not bring it back', async () => {
   const { clock, table, put } = await start({ ttl: '1h' });
   await table.put('ada', ADA);
-  await clock.advance(40 * 60_000);
+  clock.advance(40 * 60_000);
   await table.update('ada', { größe: 'l' });
-  await clock.advance(40 * 60_000);
+  clock.advance(40 * 60_000);
   expect(await put({ 'd:email': 'new' })).toMatchObject(REFUSED);
   expect([await table.get('ada'), await table.raw.exists('ada')]).toEqual([null, true]);
 });
