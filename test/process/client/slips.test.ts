@@ -284,7 +284,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
 };
 /** Methods that are marked `@internal`, and `maintain`, which has a dry run and a test of its own. */
 const OTHERS: Readonly<Record<string, string>> = {
-  db: 'recordExport commitOf followRows touchedRows httpUrl callServer clusterStatus',
+  db: 'recordExport commitOf commitRecords followRows touchedRows httpUrl callServer clusterStatus',
   admin: 'maintain clusterStatus',
   table: 'atReadPoint fillIndex refreshIndex noteUniqueIndex',
   transactions: `pending known adopt setKnob close loadCells streamLoad end isActive forget heuristic
