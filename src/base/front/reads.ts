@@ -3,6 +3,7 @@ import { copyArgument } from '../model/argument_copy.ts';
 import {
   IllegalArgumentException,
   READ_DEFAULT,
+  SnapshotTooOld,
   forExistence,
   normalizeRead,
   normalizeScan,
@@ -64,4 +65,20 @@ export function checkExplainTarget(target: ExplainTarget): ExplainTarget {
   throw new IllegalArgumentException(
     `what to explain is { get: row, options } or { scan: options }, not ${shown(target)}`,
   );
+}
+
+/**
+ * Reads a repeat's result as of the first commit or, if that history is gone, as of now. An error
+ * would make the client believe that nothing was written.
+ */
+export async function readRepeated<T>(
+  tso: bigint,
+  read: (at: { readonly asOf?: bigint }) => Promise<T>,
+): Promise<T> {
+  try {
+    return await read({ asOf: tso });
+  } catch (error) {
+    if (!(error instanceof SnapshotTooOld)) throw error;
+    return read({});
+  }
 }

@@ -4,7 +4,12 @@
  */
 export * from './declare_table.ts';
 export { readExpiryRule, type ExpiryRule } from './expiry/expiry_rule.ts';
-export { commitInOrder, readOutcome, type RecordCommit } from './expiry/record_commits.ts';
+export {
+  commitInOrder,
+  readOutcomes,
+  sizeOfWrites,
+  type RecordCommit,
+} from './expiry/record_commits.ts';
 export { findRecord, needsRewrite, toChange } from './expiry/rewrite.ts';
 export { maintaining } from './indexes/hbase_indexes.ts';
 export * from './indexes/index_admin.ts';

@@ -1,5 +1,6 @@
 /** Calls methods by name, from a fixed list. */
-import { IllegalArgumentException, Mistakes, shown } from '../../base/model/index.ts';
+import { IllegalArgumentException, Mistakes } from '../../base/model/index.ts';
+import { unknownMethodText } from '../../protocol/wire/extension/index.ts';
 
 export const methodNames = (names: string): ReadonlySet<unknown> => new Set(names.split(/\s+/));
 
@@ -14,8 +15,7 @@ export function callMethod(
   method: unknown,
   args: readonly unknown[],
 ): unknown {
-  if (!allowed.has(method))
-    throw new IllegalArgumentException(`the method ${shown(method)} is unknown`);
+  if (!allowed.has(method)) throw new IllegalArgumentException(unknownMethodText(method));
   // A name of its own makes earlier releases refuse the call, whose conditions they would ignore.
   const name = method === 'mutateRowsIf' ? 'mutateRows' : (method as string);
   const call = Reflect.get(object, name) as () => unknown;

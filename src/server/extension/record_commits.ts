@@ -1,13 +1,11 @@
 /** Commits a client's list of writes of expiring records, each at most once. */
-import { failed, toRequest, writeQueueOf } from '../../base/front/index.ts';
+import { toRequest, writeQueueOf } from '../../base/front/index.ts';
 import { IllegalArgumentException, requireArray, requireObject } from '../../base/model/index.ts';
 import type { Operation, OperationOutcome, PortableTable } from '../../base/model/index.ts';
-import { RecordPresence, commitInOrder, readOutcome } from '../../base/records/index.ts';
+import { RecordPresence, commitInOrder, readOutcomes } from '../../base/records/index.ts';
 import type { RecordCommit } from '../../base/records/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import type { SentRecordCommit } from '../../protocol/wire/extension/index.ts';
-
-const NO_RECORD: OperationOutcome = { ok: true, tso: null, result: null, processed: false };
 
 /**
  * Returns the outcomes of the writes before the first that is refused. The client runs that one
@@ -25,15 +23,8 @@ export function commitRecords(
   // The first call of a repeated list may still be running, for a socket that its client has lost.
   return writeQueueOf(connection).run(`${nonce.group}/${nonce.nonce}`, async () => {
     const tsos = await Promise.all(list.map((one) => connection.commitOf(one.nonce!)));
-    const count = tsos.findLastIndex((tso) => tso !== null) + 1;
-    // A list ends at a refusal, so an earlier write without a commit has found no record.
-    const earlier = tsos
-      .slice(0, count)
-      .map(async (tso, i) =>
-        tso === null ? NO_RECORD : readOutcome(table, list[i]!, tso).catch(failed),
-      );
-    const later = await commitInOrder(table, list.slice(count), true);
-    return [...(await Promise.all(earlier)), ...later];
+    const earlier = await readOutcomes(table, list, tsos);
+    return [...earlier, ...(await commitInOrder(table, list.slice(earlier.length), true))];
   });
 }
 
@@ -41,6 +32,8 @@ function toCommit(sent: SentRecordCommit): RecordCommit {
   requireObject(sent, 'The write of a record');
   const { rule, operations, renews, isGuarded, presence, nonce } = sent;
   requireObject(rule, 'The expiry of a record');
+  requireArray(rule.maps, 'The maps of a record');
+  if (presence) requireArray(presence, 'The test of a record');
   requireArray(operations, 'The operations of a record');
   const mutations = operations.flatMap((one) => {
     const request = toRequest(one as Operation);

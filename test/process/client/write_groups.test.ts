@@ -1,10 +1,13 @@
 /** Writes of records with `expiry: 'record'` share syncs, and still behave as if each ran alone. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
-import { IllegalArgumentException } from '../../../src/base/model/index.ts';
+import { codecs, connect, declareTable, open, required, startServer } from '../../../src/index.ts';
+import { IllegalArgumentException, SnapshotTooOld } from '../../../src/base/model/index.ts';
+import { EmbeddedTable } from '../../../src/core/engine/api/table.ts';
+import { TransactMemory } from '../../../src/core/engine/transact/memory.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { ClientSession } from '../../../src/server/extension/session.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import { scratchFolder } from '../../support/processes.ts';
 import { proxiedServer } from '../../support/proxy.ts';
 
 const fields = { user: required(codecs.text), role: codecs.text, hits: codecs.long };
@@ -176,11 +179,43 @@ test('the commits of a hot record do not each need a millisecond', async () => {
 
 test('a list of large records fits into calls', async () => {
   const { table } = await start('connect', 'none');
-  const roles = times(6, (i) => String(i).repeat(900_000));
+  using calls = vi.spyOn(ClientSession.prototype, 'commitRecords');
+  const roles = times(6, (i) => String(i).repeat(i === 2 ? 2_200_000 : 700_000));
   const tsos = await Promise.all(roles.map((role) => table.update('hot', { role })));
+  expect(calls.mock.calls.map(([, list]) => list.length)).toEqual([2, 1, 2]);
   for (const [i, asOf] of tsos.entries())
     expect((await table.get('hot', { asOf })).role === roles[i]).toBe(true);
 });
+
+test('the commits of a large record do not pile up in the memory of transactions', async () => {
+  await using db = await open(scratchFolder());
+  const table = await declareTable(db, { name: 't', fields, expiry: 'record' });
+  await table.put('hot', { user: 'x'.repeat(600_000) });
+  const take = Reflect.get(TransactMemory.prototype, 'take');
+  using takes = vi.spyOn(TransactMemory.prototype, 'take');
+  let heldMax = 0;
+  takes.mockImplementation(function (bytes) {
+    take.call(this, bytes);
+    heldMax = Math.max(heldMax, db.engine.transactBytes);
+  });
+  expect(await Promise.all(times(16, () => hit(table)))).toEqual(times(16, (i) => i + 1));
+  expect(heldMax).toBeGreaterThan(600_000);
+  expect(heldMax).toBeLessThan(6_000_000);
+});
+
+test.each([{ rule: {} }, { presence: 5 }, { operations: [] }])(
+  'a list with %j is refused as a whole',
+  async (wrong) => {
+    const { table } = await start('connect', 'none');
+    using call = vi.spyOn(ClientSession.prototype, 'commitRecords');
+    call.mockImplementationOnce(function (name, [first, second]) {
+      return this.commitRecords(name, [first, { ...second, ...wrong }]);
+    });
+    const codes = await Promise.all(times(2, () => hit(table).catch(({ code }) => code)));
+    expect(codes).toEqual(times(2, () => 'IllegalArgumentException'));
+    expect((await table.get('hot')).hits).toBe(0n);
+  },
+);
 
 describe('over a socket', () => {
   async function startProxied(options) {
@@ -216,13 +251,42 @@ describe('over a socket', () => {
     expect(await table.get('hot')).toEqual({ user: 'u', hits: 3n });
   });
 
-  test('a server of an earlier release gets the writes one by one', async () => {
-    const { table } = await startProxied();
-    const refusal = vi.spyOn(ClientSession.prototype, 'commitRecords').mockImplementation(() => {
+  test('a repeated list has its outcomes although their history is gone', async () => {
+    const { proxy, table } = await startProxied({ retryWrites: true });
+    const get = Reflect.get(EmbeddedTable.prototype, 'get');
+    using gets = vi.spyOn(EmbeddedTable.prototype, 'get');
+    gets.mockImplementation(async function (row, options) {
+      if (options?.asOf !== undefined) throw new SnapshotTooOld('the history is gone');
+      return get.call(this, row, options);
+    });
+    proxy.loseNextResponse();
+    expect(await outcomesOf(table)).toEqual([...EXPECTED.slice(0, 2), 3, 3, 3]);
+  });
+
+  /** Makes servers refuse lists, as those up to release 0.7.0 do. */
+  function refuseLists() {
+    return vi.spyOn(ClientSession.prototype, 'commitRecords').mockImplementation(() => {
       throw new IllegalArgumentException("the method 'commitRecords' is unknown");
     });
-    onTestFinished(() => refusal.mockRestore());
+  }
+
+  test('a server of an earlier release gets the writes one by one, and one list a socket', async () => {
+    const { proxy, table } = await startProxied();
+    using refusal = refuseLists();
     expect(await outcomesOf(table)).toEqual(EXPECTED);
+    expect(await Promise.all(times(2, () => hit(table)))).toEqual([4, 5]);
     expect(refusal).toHaveBeenCalledTimes(1);
+    proxy.cut();
+    await table.get('hot');
+    expect(await Promise.all(times(2, () => hit(table)))).toEqual([6, 7]);
+    expect(refusal).toHaveBeenCalledTimes(2);
+  });
+
+  test('a list commits once although an earlier release gets its repeat', async () => {
+    const { proxy, table } = await startProxied({ retryWrites: true });
+    onTestFinished(() => void vi.restoreAllMocks());
+    proxy.loseNextResponse(() => (refuseLists(), proxy.cut()));
+    expect(await outcomesOf(table)).toEqual(EXPECTED);
+    expect(await table.get('hot')).toEqual({ user: 'u', hits: 3n });
   });
 });

@@ -4,10 +4,11 @@
  * Only the store's process sees that moment, and a client therefore sends the list there.
  */
 import { failed } from '../../model/conveniences.ts';
-import type { Column, Nonce, OperationOutcome, PortableTable, Table } from '../../model/index.ts';
+import type { Column, Nonce, OperationOutcome, PortableTable, Result } from '../../model/index.ts';
 import { cellKeysOf, isDelta, type CallerMutation } from '../../mutation/index.ts';
 import type { Done } from '../../front/batch.ts';
 import { ownWork } from '../../front/beside_tx.ts';
+import { readRepeated } from '../../front/reads.ts';
 import { partsOf } from '../../front/transaction_table.ts';
 import type { RowWork } from '../indexes/hbase_indexes.ts';
 import type { RecordPresence } from '../record_presence.ts';
@@ -16,6 +17,10 @@ import { needsRewrite, rewrite, toChange } from './rewrite.ts';
 
 /** Apache HBase does not queue conflicting writers, so one may lose many times. */
 export const RETRIES = { attemptsMax: 1000 };
+
+/** A list waits for its commits at this size, because each holds its memory until it is durable. */
+const PENDING_BYTES = 2 * 1024 * 1024;
+const NO_RECORD: OperationOutcome = { ok: true, tso: null, result: null, processed: false };
 
 /** A write of one record, or the delete of its row. */
 export interface RecordCommit {
@@ -35,13 +40,16 @@ export interface RecordCommit {
 export interface RecordCommitter {
   /**
    * Runs `commitInOrder` in the store's process. Returns the outcomes of the first writes; the others
-   * are not committed. Returns null if that process is of an earlier release.
+   * are not committed. Returns null, with none committed, if that process is of an earlier release.
    */
   commitRecords(table: string, list: readonly RecordCommit[]): Promise<OperationOutcome[] | null>;
 }
 
 export const testOf = (presence: RecordPresence | null): IsRecord =>
   presence?.isRecord ?? ((): boolean => true);
+
+export const sizeOfWrites = (mutations: readonly CallerMutation[]): number =>
+  mutations.reduce((bytes, { from, to }) => bytes + to - from, 0);
 
 const summedColumns = ({ mutations }: RecordCommit): Column[] =>
   mutations
@@ -81,9 +89,25 @@ export async function readOutcome(
   tso: bigint,
 ): Promise<Done> {
   const [{ row }, columns] = [commit.mutations[0]!, summedColumns(commit)];
-  const result =
-    columns.length === 0 ? null : await (table as Table).get(row, { columns, asOf: tso });
+  const read = (at: object): Promise<Result | null> => table.get(row, { columns, ...at });
+  const result = columns.length === 0 ? null : await readRepeated(tso, read);
   return { ok: true, tso, result, processed: true };
+}
+
+/**
+ * Returns the outcomes of a list whose response was lost, up to its last commit. `tsos` has the commit
+ * of each write, or null. Never rejects.
+ */
+export function readOutcomes(
+  table: PortableTable,
+  list: readonly RecordCommit[],
+  tsos: readonly (bigint | null)[],
+): Promise<OperationOutcome[]> {
+  const count = tsos.findLastIndex((tso) => tso !== null) + 1;
+  // A sent list ends at a refusal, so an earlier write without a commit has found no record.
+  const read = async (tso: bigint | null, i: number): Promise<OperationOutcome> =>
+    tso === null ? NO_RECORD : readOutcome(table, list[i]!, tso).catch(failed);
+  return Promise.all(tsos.slice(0, count).map(read));
 }
 
 /**
@@ -96,13 +120,18 @@ export async function commitInOrder(
   stopsAtRefusal: boolean = false,
 ): Promise<OperationOutcome[]> {
   const outcomes: Promise<OperationOutcome>[] = [];
+  let pendingBytes = 0;
   for (const commit of list) {
-    let onApplied!: () => void;
-    const applied = new Promise<null>((resolve) => (onApplied = () => resolve(null)));
+    let onApplied!: (bytes: number) => void;
+    const applied = new Promise<number>((resolve) => (onApplied = resolve));
     const outcome = commitOne(table, commit, onApplied).catch(failed);
     const early = await Promise.race([applied, outcome]);
-    if (stopsAtRefusal && early?.ok === false) break;
+    if (typeof early === 'number') pendingBytes += early;
+    else if (stopsAtRefusal && !early.ok) break;
     outcomes.push(outcome);
+    if (pendingBytes < PENDING_BYTES) continue;
+    await Promise.all(outcomes);
+    pendingBytes = 0;
   }
   return Promise.all(outcomes);
 }
@@ -110,13 +139,14 @@ export async function commitInOrder(
 async function commitOne(
   table: PortableTable,
   commit: RecordCommit,
-  onApplied: () => void,
+  onApplied: (bytes: number) => void,
 ): Promise<Done> {
   const { mutations, nonce } = commit;
   const work = toWork(commit, true);
-  const watched: RowWork = (tx) => {
-    partsOf(tx).list.onApplied = onApplied;
-    return work(tx);
+  const watched: RowWork = async (tx) => {
+    const result = await work(tx);
+    partsOf(tx).list.onApplied = () => onApplied(sizeOfWrites(result.mutations));
+    return result;
   };
   const options = nonce === undefined ? RETRIES : { ...RETRIES, nonce };
   const { tso, value } = await table.transact(mutations[0]!.row, ownWork(watched), options);

@@ -8,27 +8,10 @@ import { toError } from '../../../io/index.ts';
 import { mapKeyOf, u64 } from '../../../base/cell/index.ts';
 import { put, remove } from '../../../storage/manifest/index.ts';
 import type { Edit, NoncesRecord } from '../../../storage/manifest/index.ts';
-import { SnapshotTooOld } from '../../../base/model/index.ts';
 import { tsoFrom } from '../../../storage/tso/index.ts';
 import { NONCE_RECORD_SIZE, NONCE_SIZE, NonceTable } from './nonce_table.ts';
 
 export const NONCE_KEPT_MS: number = 30 * 60 * 1000;
-
-/**
- * Reads a repeat's result as of the first commit or, if that history is gone, as of now. An error
- * would make the client believe that nothing was written.
- */
-export async function readRepeated<T>(
-  tso: bigint,
-  read: (at: { readonly asOf?: bigint }) => Promise<T>,
-): Promise<T> {
-  try {
-    return await read({ asOf: tso });
-  } catch (error) {
-    if (!(error instanceof SnapshotTooOld)) throw error;
-    return read({});
-  }
-}
 
 export class Nonces {
   readonly #nowMs: () => number;

@@ -2,7 +2,7 @@
  * Runs mutations in byte form, for the embedded table and for RPC alike, and makes repeats of a nonce
  * harmless.
  */
-import { toRead } from '../../../base/front/index.ts';
+import { readRepeated, toRead } from '../../../base/front/index.ts';
 import { u32 } from '../../../base/cell/index.ts';
 import type { CheckAndMutateResult, ReadSpec, Result } from '../../../base/model/index.ts';
 import { MUTATE_APPEND } from '../../../base/mutation/index.ts';
@@ -10,7 +10,6 @@ import type { ByteCondition, ByteMutation } from '../../../base/mutation/index.t
 import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
-import { readRepeated } from '../commit/nonces.ts';
 import type { WriteDependencies } from './dependencies.ts';
 import type { TableState } from '../state/table_state.ts';
 import { NO_FLOOR, columnAt, encodeCells } from './encode_cells.ts';

@@ -3,8 +3,8 @@ import { selectRows, toChanges } from '../../../base/front/index.ts';
 import type { WatchedRows } from '../../../base/records/index.ts';
 import { interruptible, untilAborted } from '../../../io/index.ts';
 import type { Change, ChangesOptions } from '../../../base/model/change.ts';
-import type { ReadyFeeds } from '../../wire/extension/index.ts';
-import { UnsupportedOperationException, messageOf } from '../errors.ts';
+import { lacksMethod, type ReadyFeeds } from '../../wire/extension/index.ts';
+import { UnsupportedOperationException } from '../errors.ts';
 import { codeOf } from '../rpc/session.ts';
 import type { Invoker } from './invoker.ts';
 
@@ -74,7 +74,7 @@ async function openWatch(base: Invoker, rows: WatchedRows, signal: AbortSignal):
   } catch (error) {
     // After an abort, the server may still open the feed.
     opened.then((id) => base.release(id)).catch(() => undefined);
-    if (!messageOf(error).includes("the method 'watchOpen' is unknown")) throw error;
+    if (!lacksMethod(error, 'watchOpen')) throw error;
     throw new UnsupportedOperationException(
       'watch needs a later release than 0.4.0 in the server, or in the process that holds the folder: upgrade it',
     );

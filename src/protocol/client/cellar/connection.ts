@@ -335,7 +335,7 @@ export class ExtensionConnection {
 
   /** @internal See `RecordCommitter`. */
   commitRecords(table: string, list: readonly RecordCommit[]): Promise<OperationOutcome[] | null> {
-    return commitRecordsRemotely(this.#invoker, table, list);
+    return commitRecordsRemotely(this.#invoker, this.table(table), list);
   }
 
   /** @internal See `WatchSource`. */

@@ -12,6 +12,7 @@ import {
   decodeValues,
   encodeCall,
   isLongRead,
+  lacksMethod,
   refusesGetters,
   setFollows,
   withoutGetters,
@@ -112,6 +113,8 @@ export class Link {
   readonly #queue = new CallQueue(() => this.#local !== null);
   /** The socket on which the durability was sent, and the default that its peer applies. */
   #greeted: { readonly channel: Channel; readonly durability: number } | null = null;
+  /** For a method, the last socket whose peer did not know it. */
+  readonly #lacking = new Map<string, Channel>();
 
   constructor(session: Session, options: LinkOptions) {
     this.session = session;
@@ -126,6 +129,11 @@ export class Link {
   /** The store, if this process holds it and no earlier call is still on its way there; else null. */
   get direct(): LocalCall | null {
     return this.#queue.isEmpty ? this.#local : null;
+  }
+
+  /** Returns whether the peer of the open socket has refused this method as unknown. */
+  lacks(method: string): boolean {
+    return this.#local === null && this.#lacking.get(method)?.isClosed === false;
   }
 
   /** Encodes the call before it returns, sends it in its turn, and returns the method's result. */
@@ -180,8 +188,10 @@ export class Link {
       const isCancellable = isLongRead(method) || method === 'transactBegin';
       if (response === null && mayBeRunning && isCancellable) this.#cancel(place);
     }
-    if (response[0] !== true) throw response[1];
-    return response[1];
+    if (response[0] === true) return response[1];
+    if (this.#local === null && lacksMethod(response[1], method))
+      this.#lacking.set(method, this.session.channel(this.#options.address, EXTENSION_SERVICE));
+    throw response[1];
   }
 
   #cancel({ number }: CallPlace): void {

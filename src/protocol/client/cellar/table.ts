@@ -39,7 +39,7 @@ import type {
 import type { ScanOptions } from '../../../base/model/index.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
 import { cellKeysOf, checkLostPut, ownRow } from '../../../base/mutation/index.ts';
-import type { HiddenReport } from '../../wire/extension/index.ts';
+import { lacksMethod, type HiddenReport } from '../../wire/extension/index.ts';
 import { UnsupportedOperationException, lacksReplace } from '../errors.ts';
 import {
   WriteArguments,
@@ -195,15 +195,13 @@ function runBatch(
   });
 }
 
-/** The released servers announce no features. They refuse a replace, alone or in a batch, like this. */
-const UNKNOWN_REPLACE = /^(the method 'replace' is unknown|An operation needs one of)/;
-
-const UNKNOWN_ROWS_WRITE = /^(the method 'mutateRowsIf' is unknown|mutateRows takes puts and)/;
-
+/** Earlier releases lack a method, or refuse an operation in the list of a method that they have. */
 function explained(error: unknown): unknown {
   const { message } = toError(error);
-  if (UNKNOWN_REPLACE.test(message)) return lacksReplace();
-  if (!UNKNOWN_ROWS_WRITE.test(message)) return error;
+  if (lacksMethod(error, 'replace') || message.startsWith('An operation needs one of'))
+    return lacksReplace();
+  if (!lacksMethod(error, 'mutateRowsIf') && !message.startsWith('mutateRows takes puts and'))
+    return error;
   return new UnsupportedOperationException(
     'mutateRows with more than puts and deletes needs a later release than 0.6.0 in the server, or in the process that holds the folder: upgrade it, or use transact',
   );

@@ -10,6 +10,8 @@
  * the connection, and `follows` is that of the unanswered call before it, or 0. Releases up to 0.2.0
  * neither send nor read these three, nor the optional members of the types below.
  */
+import { toError } from '../../../io/index.ts';
+import { shown } from '../../../base/model/index.ts';
 import type { HiddenPut, Nonce, Result } from '../../../base/model/index.ts';
 import type { RegionBounds, TableShape } from '../../../base/mutation/index.ts';
 import type { ExpiryRule } from '../../../base/records/index.ts';
@@ -129,3 +131,11 @@ export interface TaskStep {
   readonly result: unknown;
 }
 export { credentialsRefusal } from './credentials.ts';
+
+/** Returns the message of a server's refusal of a method. Clients match it, so it must not change. */
+export const unknownMethodText = (method: unknown): string =>
+  `the method ${shown(method)} is unknown`;
+
+/** Returns whether a server has refused a method that its release lacks. It announces no features. */
+export const lacksMethod = (error: unknown, method: string): boolean =>
+  toError(error).message.startsWith(unknownMethodText(method));
