@@ -51,6 +51,13 @@ class Run {
     if (!this.#tables.has(table)) this.#tables.set(table, new TableUses(table, this.mistakes));
     return this.#tables.get(table)!;
   }
+
+  /** Returns the work's result. Throws under `strict` if the work has forgotten `tx` altogether. */
+  readonly finish = (result: unknown): unknown => {
+    const all = [...this.#tables.values()];
+    if (!all.some(({ isInTx }) => isInTx)) for (const uses of all) uses.endWithoutTx();
+    return result;
+  };
 }
 
 /** The runs that the running code is part of. */
@@ -133,9 +140,12 @@ function runWork(run: Run, work: Method, tx: object): unknown {
   };
   runs.open();
   try {
-    // The transaction gets the work's own promise, and so ends no later than in production.
     const result = runs.run([...run.outer, run], () => Promise.resolve(work(tx)));
     result.then(end, end);
+    const finished = result.then(run.finish);
+    if (run.mistakes.isStrict) return finished;
+    // The transaction gets the work's own promise, and so ends no later than in production.
+    finished.catch(() => undefined);
     return result;
   } catch (error) {
     end();

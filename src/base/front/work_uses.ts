@@ -1,6 +1,7 @@
 /**
  * The rule for calls beside `tx`. Two are probable mistakes: a write beside `tx` to a table that `tx`
- * uses, and a write through `tx` to a row that was read only beside it.
+ * uses, and a write through `tx` to a row that was read only beside it. Work that never uses `tx` is
+ * taken to have meant it for the tables that it both reads and writes.
  */
 import { mapKeyOf, toStringBinary } from '../cell/index.ts';
 import type { Mistakes, ScanSpec } from '../model/index.ts';
@@ -20,6 +21,16 @@ export class TableUses {
   constructor(table: string, mistakes: Mistakes) {
     this.#table = table;
     this.#mistakes = mistakes;
+  }
+
+  get isInTx(): boolean {
+    return this.#isInTx;
+  }
+
+  /** Notes that the work has ended without any use of `tx`. */
+  endWithoutTx(): void {
+    if (this.#besideWrite !== null && this.#readBeside.size > 0)
+      this.#reportWrite(this.#besideWrite);
   }
 
   readBeside(row: Uint8Array): void {
@@ -56,7 +67,7 @@ export class TableUses {
   }
 
   #reportWrite(method: string): void {
-    const text = `A transaction uses table ${this.#table}, and its work calls ${method} on that table beside tx. That write is not rolled back, and is repeated after a conflict`;
+    const text = `A transaction's work uses table ${this.#table}, and calls ${method} on it beside tx. That write is not rolled back, and is repeated after a conflict`;
     this.#mistakes.report('CELLAR_WRITE_BESIDE_TX', text, { table: this.#table });
   }
 }

@@ -165,6 +165,23 @@ describe.each(BACKENDS)('$name', (backend) => {
     expect(await run(table, others)).toEqual([READ]);
   });
 
+  test.skipIf(backend.isNative)('work that forgets tx altogether warns at its end', async () => {
+    const table = await declared();
+    await db.transact(async () => void (await audit.put(A, ONE), await table.get(A)));
+    await db.transact(async (tx: Any) => {
+      await audit.put(A, await audit.get(A));
+      await table.within(tx).get(A);
+    });
+    expect(codes).toEqual([]);
+    await db.transact(async () => void (await table.put(A, await table.get(A))));
+    expect(codes).toEqual([WRITE]);
+
+    await using strict = await open(undefined, { inMemory: true, strict: true });
+    const own = await declared({}, strict);
+    const forgetful = strict.transact(async () => void (await own.put(A, await own.get(A))));
+    await expect(forgetful).rejects.toMatchObject({ mistake: WRITE });
+  });
+
   test('correct work does not warn', async () => {
     const table = await declared({ expiry: 'record' });
     await using other = await open();
