@@ -13,8 +13,9 @@ export const MISTAKES = {
   CELLAR_DURATION_IN_SECONDS: "Write the duration with its unit, such as '30d'",
   CELLAR_HIDDEN_PUT: 'To overwrite a row, use replace(row, values) or a transaction',
   CELLAR_SPLITTABLE_PREFIX:
-    'Set SPLIT_POLICY to DelimitedKeyPrefixRegionSplitPolicy with a delimiter that the prefix contains, or to KeyPrefixRegionSplitPolicy with at most its length',
-  CELLAR_OUTSIDE_PREFIX: 'Pass the target { prefix } to stay within the prefix, or use db.transact',
+    "Set SPLIT_POLICY to DelimitedKeyPrefixRegionSplitPolicy, and in METADATA 'DelimitedKeyPrefixRegionSplitPolicy.delimiter' to a delimiter that the prefix contains. For prefixes of one length, set KeyPrefixRegionSplitPolicy and 'KeyPrefixRegionSplitPolicy.prefix_length'",
+  CELLAR_OUTSIDE_PREFIX:
+    'For rows of several prefixes, use db.transact. The target { prefix } keeps a transaction within one',
   CELLAR_WRITE_BESIDE_TX: 'Write through tx, as with within(tx), or after the transaction',
   CELLAR_READ_BESIDE_TX: 'Read the row through tx, as with within(tx)',
   CELLAR_REPEATED_FLAG: 'Give the flag once; a list takes commas',

@@ -1,6 +1,7 @@
 /** Declares a typed table: creates it, or brings it in line with the declaration. */
 import { realEnv, toError } from '../../io/index.ts';
 import { partFormOf } from '../model/column_types/key_parts.ts';
+import { splitGroupsOf } from '../model/descriptors/split_policy.ts';
 import {
   IllegalArgumentException,
   IndexNotReadyException,
@@ -56,7 +57,7 @@ import { LapsedFields, planPresence } from './lapsed_fields.ts';
 import { alwaysRequired } from './record_presence.ts';
 import { RecordSchema } from './record_schema.ts';
 import { watchRecords } from './record_watch.ts';
-import { recordsOf } from './records.ts';
+import { recordsOf, type Records } from './records.ts';
 import { familyChanges, refuseShorterTtl, retentionOf } from './retention.ts';
 import { tableView } from './typed_table.ts';
 
@@ -209,7 +210,12 @@ async function declareOn(
     indexes: new KnownIndexes(db, name, saved, indexNames),
     expiry: rule?.family === family ? rule : null,
     lapsed: await LapsedFields.of(db, name, described, family, schema),
+    splitGroups: splitGroupsOf(described),
   });
+  return declaredView(db, name, records);
+}
+
+function declaredView(db: PortableConnection, name: string, records: Records): unknown {
   const view = Object.assign(tableView(db.table(name) as Table, records), {
     watch: (options?: object) => watchRecords(db, name, records, options),
     dropIndex: (index: string) => dropIndex(db, name, index),

@@ -1,8 +1,9 @@
 /** The calls of a typed table that take a list of operations: `batch` and `mutateRows`. */
-import { mapKeyOf, toStringBinary } from '../cell/index.ts';
+import { equalBytes, mapKeyOf, toStringBinary } from '../cell/index.ts';
 import { familyFilter } from '../filter/index.ts';
 import { checkSelector } from '../front/selectors.ts';
 import { failed, sendBatch } from '../model/conveniences.ts';
+import { groupLengthOf, type SplitGroups } from '../model/descriptors/split_policy.ts';
 import { IllegalArgumentException, checkOptionNames, requireObject } from '../model/index.ts';
 import type { Bytes, ColumnCodecs, Mutation, Operation, OperationOutcome } from '../model/index.ts';
 import { RecordNotFoundException, mistakesOf, requireArray, shown } from '../model/index.ts';
@@ -18,6 +19,7 @@ import { allOf, isPlain } from './value_filters.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
 const ROWS_OPTIONS: ReadonlySet<string> = new Set(['conditions']);
+const LISTED_MAX = 5;
 const CONDITION_MEMBERS: ReadonlySet<string> = new Set(['row', 'where']);
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
@@ -107,12 +109,14 @@ export async function mutateRecords(
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
   options: { readonly conditions?: unknown } = {},
 ): Promise<MutateRowsResult | bigint | null> {
-  const { schema, expiry, indexes } = records;
+  const { schema, expiry, indexes, splitGroups } = records;
   const call = { mistakes: mistakesOf(table), operation: 'mutateRows', table: table.name };
   if (expiry !== null) throw needsTransact(call, "write records with expiry: 'record'");
   if (indexes?.maintained.length) throw needsTransact(call, 'maintain indexes on Apache HBase');
   const tested = parseConditions(call, schema, options);
-  const { mutations, changed } = toRowsWrite(call, records, operations);
+  const { mutations, rows, changed } = toRowsWrite(call, records, operations);
+  if (splitGroups !== null)
+    checkOneGroup(call, splitGroups, [...rows, ...tested.map(({ row }) => row)]);
   const present = new Map(
     [...changed, ...tested.map(({ row }) => row)].map((row) => [mapKeyOf(row), row]),
   );
@@ -129,6 +133,21 @@ export async function mutateRecords(
   // A caller without conditions does not expect that nothing is written.
   if (!outcome.processed) throw someNotFound(changed);
   return outcome.tso;
+}
+
+/** Reports rows that a split may separate, after which the call would always fail. */
+function checkOneGroup(
+  { mistakes, table }: CheckedCall,
+  groups: SplitGroups,
+  rows: readonly Uint8Array[],
+): void {
+  const [first] = rows;
+  if (first === undefined) return;
+  const length = groupLengthOf(groups, first) ?? Infinity;
+  const other = rows.find((row) => !equalBytes(row.subarray(0, length), first.subarray(0, length)));
+  if (other === undefined) return;
+  const text = `mutateRows on table ${table} uses the rows ${quoted(first)} and ${quoted(other)}, and will fail once a split has separated them`;
+  mistakes.report('CELLAR_OUTSIDE_PREFIX', text, { table, option: 'mutateRows' });
 }
 
 /** Returns the row of each condition, and the filter of its `where` or null. */
@@ -171,14 +190,14 @@ function parseConditions(
   });
 }
 
-/** Returns the mutations of the operations, and the rows that must be records already. */
+/** Returns the mutations of the operations, their rows, and those that must be records already. */
 function toRowsWrite(
   call: CheckedCall,
   records: Records,
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
-): { mutations: Mutation[]; changed: Uint8Array[] } {
+): { mutations: Mutation[]; rows: Iterable<Uint8Array>; changed: Uint8Array[] } {
   requireArray(operations, 'operations');
-  const written = new Set<string>();
+  const written = new Map<string, Uint8Array>();
   const changed: Uint8Array[] = [];
   const mutations = Array.from(operations).flatMap((one) => {
     const { operation } = toStep(one, records);
@@ -188,14 +207,15 @@ function toRowsWrite(
     const own = [isChange ? operation.action : (operation as Mutation)].flat();
     const row = Buffer.from(toRow(rowOf(own[0]!)));
     // Each write starts from the stored record, so the second would not see the first.
-    if (written.has(mapKeyOf(row)))
-      throw needsTransact(call, `write record '${toStringBinary(row)}' twice`);
-    written.add(mapKeyOf(row));
+    if (written.has(mapKeyOf(row))) throw needsTransact(call, `write record ${quoted(row)} twice`);
+    written.set(mapKeyOf(row), row);
     if (isChange) changed.push(row);
     return own;
   });
-  return { mutations, changed };
+  return { mutations, rows: written.values(), changed };
 }
+
+const quoted = (row: Uint8Array): string => `'${toStringBinary(row)}'`;
 
 const needsTransact = ({ table }: CheckedCall, what: string): Error =>
   new IllegalArgumentException(`mutateRows on table ${table} cannot ${what}: use transact`);
@@ -203,7 +223,8 @@ const needsTransact = ({ table }: CheckedCall, what: string): Error =>
 /** The store does not say which condition has failed. */
 function someNotFound(rows: readonly Uint8Array[]): Error {
   if (rows.length === 1) return recordNotFound(rows[0]!);
+  const listed = rows.slice(0, LISTED_MAX).map(quoted).join(', ');
   return new RecordNotFoundException(
-    `Cannot change ${rows.length} records, the first of them '${toStringBinary(rows[0]!)}': at least one does not exist. To create it, use put`,
+    `At least one of the records ${listed}${rows.length > LISTED_MAX ? ', …' : ''} does not exist. To create it, use put`,
   );
 }

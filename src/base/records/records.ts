@@ -1,5 +1,6 @@
 /** The state that all views of one typed table share. */
 import type { RecordKind } from '../front/index.ts';
+import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import { toRow } from '../model/index.ts';
 import { preparedSpecOf } from '../model/read_spec.ts';
 import { ownRow } from '../mutation/index.ts';
@@ -19,6 +20,8 @@ interface Declared {
   /** Null if each value expires alone. */
   readonly expiry: ExpiryRule | null;
   readonly lapsed: LapsedFields | null;
+  /** Those of the split policy at the time of the declaration. */
+  readonly splitGroups: SplitGroups | null;
 }
 
 export interface Records extends Declared {
@@ -29,7 +32,13 @@ export interface Records extends Declared {
   readonly kind: RecordKind | null;
 }
 
-const UNDECLARED: Declared = { isOnHBase: false, indexes: null, expiry: null, lapsed: null };
+const UNDECLARED: Declared = {
+  isOnHBase: false,
+  indexes: null,
+  expiry: null,
+  lapsed: null,
+  splitGroups: null,
+};
 
 export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED): Records {
   const reads = new RecordReads(schema);

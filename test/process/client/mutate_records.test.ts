@@ -1,7 +1,7 @@
 /** `mutateRows` of a declared table, on every backend, against a map of plain objects. */
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { codecs, declareTable, mapOf, orderedKey, required } from '../../../src/index.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { codecs, declareTable, mapOf, open, orderedKey, required } from '../../../src/index.ts';
 import { withDefault } from '../../../src/index.ts';
 import type { PortableConnection } from '../../../src/index.ts';
 import { overriding } from '../../../src/io/index.ts';
@@ -244,6 +244,36 @@ describe.each(BACKENDS)('$name', (backend) => {
     }
     expect(await recordsOf(accounts.scan())).toEqual({ a: { balance: 1n } });
     expect(await accounts.raw.count()).toBe(2);
+  });
+
+  test('records that a split may separate are a probable mistake', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    onTestFinished(() => warn.mockRestore());
+    const codes = () => warn.mock.calls.splice(0).map(([, options]) => (options as Any).code);
+    const key = orderedKey('text', 'text');
+    const [cash, savings, other] = [
+      ['ada', 'cash'],
+      ['ada', 'savings'],
+      ['adam', 'cash'],
+    ];
+    const [accounts, guarded] = [
+      await declare({ key, fields: ACCOUNT }),
+      await declare({ key, fields: ACCOUNT }),
+    ];
+    const plain = await declare({ fields: ACCOUNT });
+    await transfer(accounts, cash, savings, 1n);
+    await plain.mutateRows([{ delete: 'ada' }], { conditions: [{ row: 'ada' }] });
+    expect(codes()).toEqual([]);
+    await transfer(accounts, cash, other, 1n);
+    await guarded.mutateRows([{ delete: cash }], { conditions: [{ row: other }] });
+    await transfer(plain, 'ada', 'adam', 1n);
+    expect(codes()).toEqual(Array(3).fill('CELLAR_OUTSIDE_PREFIX'));
+
+    await using strict = await open(undefined, { inMemory: true, strict: true });
+    const own: Any = await declareTable(strict, { name: 't', key, fields: ACCOUNT });
+    const puts = [cash, other].map((put) => ({ put, values: { balance: 1n } }));
+    await expect(own.mutateRows(puts)).rejects.toMatchObject({ mistake: 'CELLAR_OUTSIDE_PREFIX' });
+    expect(await own.count()).toBe(0);
   });
 
   test('records that expire as a whole need a transaction', async () => {
