@@ -31,6 +31,7 @@ interface Setting {
 export abstract class Site {
   /** Programs use the first. Concurrent transactions use a second too, where there can be one. */
   connections: Db[] = [];
+  readonly isRemote: boolean = true;
   protected readonly setting: Setting;
 
   constructor(setting: Setting) {
@@ -105,6 +106,8 @@ export abstract class Site {
 
 /** It has no serving side that could go away. */
 class Embedded extends Site {
+  override readonly isRemote = false;
+
   async open() {
     this.connections = [await this.openStore()];
   }

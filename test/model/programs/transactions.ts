@@ -26,6 +26,9 @@ interface Effects {
   isInterrupted: boolean;
 }
 
+const writesToMissingFamily = (step: WorkStep) =>
+  'row' in step && step.kind !== 'get' && step.flaw?.in === 'family';
+
 export async function runTransaction(context: Context, step: TransactStep) {
   await context.settle();
   const effects: Effects = {
@@ -53,16 +56,24 @@ export async function runTransaction(context: Context, step: TransactStep) {
   );
   const outcome = await outcomeOf(call, (result) => result.value);
   const last = attempts.at(-1);
+  // Only the server may say that a family is missing, so the work runs again to get that error.
+  const mayRerun = context.site.isRemote && step.work.some(writesToMissingFamily);
+  const orRerun = (counts: number[]) => (mayRerun ? [...counts, counts.at(-1)! + 1] : counts);
 
   if (effects.invalidations > 0) {
-    expectOneOf('writes that invalidated their own transaction', effects.invalidations, [1]);
+    expectOneOf(
+      'writes that invalidated their own transaction',
+      effects.invalidations,
+      orRerun([1]),
+    );
     expectOneOf('failure of an invalidated transaction', 'error' in outcome, [true]);
-    expectOneOf('attempts of an invalidated transaction', attempts.length, [1, 2]);
+    expectOneOf('attempts of an invalidated transaction', attempts.length, orRerun([1, 2]));
   } else {
     const allowed = last?.aborts.length ? [...last.aborts] : [{ value: 'done' }];
     if (label < 0 || label > SAFE_LABEL) allowed.push({ error: 'IllegalArgumentException' });
     expectOneOf('transact', outcome, allowed);
-    if (!effects.isInterrupted) expectOneOf('attempts without a conflict', attempts.length, [0, 1]);
+    if (!effects.isInterrupted)
+      expectOneOf('attempts without a conflict', attempts.length, orRerun([0, 1]));
     if ('value' in outcome) await last!.commit();
   }
   if (effects.closing) await effects.closing.then(() => context.site.reopen());
