@@ -25,6 +25,7 @@ export const PROGRAM_PARTS = {
   bench: under('dist/cli/bench'),
   cluster: under('dist/protocol/client/cluster'),
   rest: under('dist/protocol/gateway/rest', 'dist/server/gateway/rest'),
+  thrift: under('dist/protocol/gateway/thrift'),
   regex: under('dist/base/filter/regex'),
   openapi: under('dist/server/http/openapi'),
   schedule: under('dist/tools/backup/schedule/(?!settings)\\w+'),
