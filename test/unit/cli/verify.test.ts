@@ -27,6 +27,17 @@ test.each([
   expect(ran.stdout).toContain(path);
 });
 
+test('a backup beside a series whose only export was killed does not make it intact', async () => {
+  const cli = new CliHarness(openEngine);
+  await cli.env.fs.ensureFolder('out/0001-000001-20270103T020000Z');
+  for (const line of ['create t f', 'put t r f:q v', 'backup create out'])
+    expect(await cli.run(words(line)), line).toMatchObject({ status: 0 });
+  expect(await cli.run(words('verify out'))).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/0001-.* holds an export that was not finished/),
+  });
+});
+
 test('a series is named by its chain, and fails while an older chain is still needed', async () => {
   const cli = new CliHarness(openEngine);
   const run = (line: string) => cli.run(words(line));

@@ -101,8 +101,9 @@ test.each(
   await expect(server.reset('late')).rejects.toThrow("there is no fixture 'late'");
 });
 
-test('a pin of a beforeAll stays, and one of a nested beforeAll warns', async () => {
+test('a pin of a beforeAll stays with a setting, and one of a nested beforeAll warns', async () => {
   const { db, reset, endTest } = await start();
+  await db.setKnob('label_num_threshold', 77);
   await db.snapshot({ name: 'early' });
   for (let i = 0; i < 2; i++) {
     await reset();
