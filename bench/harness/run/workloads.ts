@@ -160,11 +160,11 @@ function guest(layout: Layout, { turnMs: ms }: Timing): Dataset {
   return dataset('guest', layout, [
     load(layout),
     once('delay', 'longest delay of the event loop', 'ms', { kind: 'serve', ms }),
-    once('memory', 'peak anonymous memory at work', 'MiB', {
+    once('memory', 'peak anonymous memory under load', 'MiB', {
       kind: 'served',
       cost: 'peakMebibytes',
     }),
-    once('cpu', 'processor at work', '% of a core', { kind: 'served', cost: 'cpuPercent' }),
+    once('cpu', 'processor under load', '% of a core', { kind: 'served', cost: 'cpuPercent' }),
     once('idle-memory', 'anonymous memory after an idle minute', 'MiB', {
       kind: 'idle-memory',
       ms,
