@@ -8,6 +8,7 @@ import {
   SYSTEM_NAMESPACE,
   TableNotEnabledException,
   canonicalTableName,
+  isOnHBase,
   parseTableName,
   withoutEntries,
 } from '../../../base/model/index.ts';
@@ -63,6 +64,8 @@ export async function askForSurvey(
   store: PortableConnection,
   request: SurveyRequest,
 ): Promise<HeldSurvey | null> {
+  // Such a connection throws if its `backups` is read.
+  if (isOnHBase(store)) return null;
   const invoker = TASK_INVOKERS.get((store as { readonly backups?: object }).backups ?? store);
   if (invoker === undefined) return null;
   // The search for damage reads every file.

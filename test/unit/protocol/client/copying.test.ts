@@ -4,6 +4,8 @@ import { connect, encodeCellBlock } from '../../../../src/protocol/client/index.
 import { startServer } from '../../../../src/index.ts';
 import type { PortableTable } from '../../../../src/index.ts';
 import { MessageWriter } from '../../../../src/protocol/wire/index.ts';
+import { memoryEnv } from '../../../../src/io/index.ts';
+import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
 import { HBASE_URL, dropAll, uniqueName } from '../../../support/backends.ts';
 
 const rawCells = async (table: PortableTable) =>
@@ -47,6 +49,27 @@ test('cells are copied with their types, timestamps and tags', async () => {
       isRepeatable: true,
     });
     expect((await db.table(name).get('r'))?.cells[0]?.ts).toBe(10n);
+  } finally {
+    await dropAll(db, name);
+  }
+});
+
+test('a connection to Apache HBase exports its tables, although it has no `backups`', async () => {
+  await using server = await startServer();
+  await using db = await connect(HBASE_URL ?? `hbase+rpc://${server.addresses.rpc}`, {
+    native: true,
+  });
+  const name = uniqueName();
+  await db.admin.createTable({ name, families: ['f'] });
+  try {
+    await db.table(name).put('a', { 'f:a': '1' }, { ts: 10 });
+    const env = memoryEnv();
+    await exportTables(db, env, [name], '/out', { endTime: 20 });
+    await importTables(server.connection, env, '/out', {
+      rename: { [name]: 'copy' },
+      create: true,
+    });
+    expect(await shown(server.connection.table('copy'))).toEqual([[10n, 'Put', 'a/a/1/']]);
   } finally {
     await dropAll(db, name);
   }
