@@ -98,7 +98,7 @@ async function cellar(dist: string): Promise<QueryProduct> {
   const cli = path.join(dist, 'cli/main.cjs');
   return {
     async open(dir) {
-      const db = await open(dir);
+      const db = await (dir === undefined ? open() : open(dir));
       return { declare: (...args) => declare(db, ...args), close: () => db.close() };
     },
     load: (dir, table, csv) =>
