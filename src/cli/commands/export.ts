@@ -320,6 +320,9 @@ function addImport(program: Command, context: CliContext): void {
         ...unbuiltWarnings(one.table, one.unbuiltIndexes),
         ...(one.warnings ?? []),
       ]);
+      if (done?.length === 0) {
+        warnings.push(`nothing was imported: the newest export in ${dirs.at(-1)} has no tables`);
+      }
       warn(context, warnings);
     });
 }

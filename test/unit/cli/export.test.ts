@@ -41,6 +41,27 @@ test('a nightly export says why it is full, and only what is wrong goes to stand
   expect((await run('export --all out --incremental-or-full --since out')).status).toBe(2);
 });
 
+test('the export of an empty store into a series, and its import, cause warnings', async () => {
+  const run = await shop();
+  await run('export --all out --incremental-or-full');
+  await run('create spare f --data typo');
+  await run('disable spare --data typo');
+  await run('drop spare --data typo');
+  expect(await run('export --all out --incremental-or-full --data typo')).toEqual({
+    status: 0,
+    stdout: expect.stringMatching(/to out\/0002-000001-.*begins a chain: the store has no tables/s),
+    stderr: expect.stringMatching(/^warning: .*import takes only the newest chain[^\n]*\n$/),
+  });
+  expect(await run('import out --create --data copy')).toEqual({
+    status: 0,
+    stdout: '',
+    stderr: expect.stringMatching(/^warning: nothing was imported.* out has no tables\n$/),
+  });
+  await run('export --all out --incremental-or-full');
+  expect(await run('import out --create --data copy')).toMatchObject({ status: 0, stderr: '' });
+  expect((await run('scan orders --data copy')).stdout).toContain('3 row(s)');
+});
+
 test('a bound is read as a typed key', async () => {
   const run = await shop();
   const bounds = ['--prefix [acme]', '--stop [zeta]', '--start [acme,2]'];

@@ -19,6 +19,7 @@ import { measureOut, removeUnfinished } from './export_folder.ts';
 /** A job waits for another one until that has written nothing for so long. */
 const STALL_MS = 10 * 60_000;
 const OWN_FOLDER = 'import takes only the newest chain, so give each job a folder of its own';
+const RIGHT_STORE = 'import takes only the newest chain, so check that the job has the right store';
 const EXCLUDED = ['since', 'startTime', 'versions', 'asOf', 'skipDamaged'];
 
 /** An export whose TSO is held, and which has written nothing yet. */
@@ -142,6 +143,8 @@ function findBreak(chain: readonly ChainExport[], next: PlannedExport): Break | 
   const known = [...next.tables, ...next.disabled];
   const gone = tablesKnownTo(manifest).find((name) => !known.includes(name));
   if (gone !== undefined) {
+    // The id of a store comes with its tables, so an empty one may also be another store.
+    if (known.length === 0) return { why: 'the store has no tables', remedy: RIGHT_STORE };
     if (next.isOfAll) return { why: `table ${gone} was dropped` };
     return { why: `${dir} has table ${gone}, which is not named now`, remedy: OWN_FOLDER };
   }
