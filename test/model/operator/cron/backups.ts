@@ -14,8 +14,8 @@ import { check } from '../world.ts';
 import { type Shop, TARGETS } from './shop.ts';
 
 const NIGHTLY = { incremental: 'or-full' } as const;
-/** Even a backup without commits takes seconds at this rate. */
-const SLOW = { ...NIGHTLY, bytesPerSecondMax: 100 };
+/** Even a backup without commits, of some 150 bytes, takes ten times `WAIT_MS_MAX` at this rate. */
+const SLOW = { ...NIGHTLY, bytesPerSecondMax: 10 };
 const WAIT_MS_MAX = 1500;
 
 export class BackupJobs {
