@@ -31,13 +31,16 @@ function predict({ model }: Context, operation: RowOperation) {
   return { expected, acknowledge: writes ? model.write(operation.row, cells) : () => undefined };
 }
 
+/** The refusal of a repeated write says nothing about its first attempt, and is only the cause. */
+const unwrapRefusal = <T>(call: Promise<T>, wasInterrupted: () => boolean) =>
+  call.catch((error) => {
+    throw wasInterrupted() && error.code === 'OutcomeUnknownException' ? error.cause : error;
+  });
+
 async function write(context: Context, args: Arguments, operation: RowOperation) {
   const { expected, acknowledge } = predict(context, operation);
   const wasInterrupted = context.watchConnection();
-  const call = args.call(context.table, operation).catch((error) => {
-    // The refusal of a repeated write says nothing about its first attempt, and is only the cause.
-    throw wasInterrupted() && error.code === 'OutcomeUnknownException' ? error.cause : error;
-  });
+  const call = unwrapRefusal(args.call(context.table, operation), wasInterrupted);
   expectOneOf(operation.kind, await outcomeOf(call, (one) => convertReturned(operation, one)), [
     expected,
   ]);
@@ -104,10 +107,11 @@ async function mutateRow(context: Context, args: Arguments, { row, operations }:
     .filter((one) => 'error' in one);
   const acknowledge = errors.length === 0 ? draft.commit() : null;
   const mutations = args.lend(operations.map((operation) => args.element(operation)));
+  const wasInterrupted = context.watchConnection();
   const call = args.pass(() => context.table.mutateRow(args.bytes(row), mutations));
   expectOneOf(
     'mutateRow',
-    await outcomeOf(call, () => null),
+    await outcomeOf(unwrapRefusal(call, wasInterrupted), () => null),
     acknowledge ? [{ value: null }] : errors,
   );
   acknowledge?.();

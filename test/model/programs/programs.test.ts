@@ -17,6 +17,22 @@ describe.each(WAYS)('on %s', (way) => {
   afterAll(() => runner.close());
 
   test.each(seeds(40))('program %i does what the model does', (seed) => runner.run(generate(seed)));
+
+  // Few seeds lose the connection while a refused write is under way.
+  const refused = { kind: 'delete', row: 's', flaw: { in: 'family', choice: 0 } };
+  test.each([
+    refused,
+    { kind: 'mutateRow', row: 's', operations: [refused] },
+    { kind: 'batch', bulk: 0, value: 'v', operations: [refused] },
+  ])('a $kind that is repeated after a crash reports its refusal', (call) =>
+    runner.run({
+      steps: [
+        { kind: 'get', row: 's' },
+        { ...call, unawaited: true },
+        { kind: 'event', event: { kind: 'crash' } },
+      ],
+    }),
+  );
 });
 
 describe.each(CLOCKS.flatMap((clock) => WAYS.map((way) => [way, clock] as const)))(
