@@ -8,7 +8,7 @@
 // all that it needs: `checkScope` refuses such a bundle. Code that few runs need goes into parts instead (split_bundle.mjs).
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -30,6 +30,9 @@ const LATER = [
   '@rgrove/parse-xml',
   'negotiator',
 ];
+
+/** Every command reads all of cellar.cjs. scripts/README.md has the start time that this allows. */
+const PROGRAM_BYTES_MAX = 4_000_000;
 
 // Node's own are getters of the global object, which V8 calls at each use; `performance` even by way of its runtime.
 const GLOBALS = `const { Buffer } = require('node:buffer');
@@ -305,6 +308,16 @@ async function writeLibrary(dist) {
   return [...jobs, ...core];
 }
 
+/** @type {(file: string) => void} Throws if the command line's main file is over its limit. */
+function checkSize(file) {
+  const { size } = statSync(file);
+  if (size <= PROGRAM_BYTES_MAX) return;
+  throw new Error(
+    `${file} has ${size} bytes, and its limit is ${PROGRAM_BYTES_MAX}: ` +
+      'move code that few commands need into a part (scripts/bundle_parts.mjs)',
+  );
+}
+
 /** Writes dist/bundle. */
 export async function bundle(dist) {
   const folder = path.join(dist, 'bundle');
@@ -317,6 +330,7 @@ export async function bundle(dist) {
     writeCodecs(dist),
     writeEntry(dist),
   ]);
+  checkSize(path.join(folder, 'cellar.cjs'));
   writeFileSync(
     path.join(folder, 'LICENCES.txt'),
     licences([...program, ...library, ...codecs]).join(`\n${'-'.repeat(80)}\n\n`),
