@@ -238,13 +238,13 @@ export async function connectionOf(
 }
 
 /** As the public `open` (shared/open.ts), for a store that answers no commands. */
-export function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
+export function openEmbedded(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   return openStore(dir, arguments.length === 0 ? { inMemory: true } : options, 'program');
 }
 
 /**
- * As `open`. A `tool` may lack the settings of the program that owns the store, and may only be
- * looking at it, so it starts no maintenance unless it writes. A `holder` is a program that calls
+ * As `openEmbedded`. A `tool` may lack the settings of the program that owns the store, and may only
+ * be looking at it, so it starts no maintenance unless it writes. A `holder` is a program that calls
  * `inheritBackups` next. The `server` is such a holder, of a folder that a program may own.
  * `onWait` runs while a command holds the folder, or another store the lease of the backups.
  */

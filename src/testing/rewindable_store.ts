@@ -4,7 +4,7 @@ import { StoreClosedException, mistakesOf, reportingTo } from '../base/model/ind
 import type { Change, ChangesOptions } from '../base/model/change.ts';
 import { MemoryImage } from '../core/engine/index.ts';
 import type { RegionService } from '../core/engine/index.ts';
-import { StoreConnection, connectionOf, open } from '../embedded/index.ts';
+import { StoreConnection, connectionOf, openEmbedded } from '../embedded/index.ts';
 import type { StoreOptions } from '../embedded/index.ts';
 import { forwarding, interruptible, nextTurn } from '../io/index.ts';
 import type { Clock, Env } from '../io/index.ts';
@@ -33,7 +33,11 @@ export class RewindableStore extends StoreConnection {
     let store: RewindableStore | null = null;
     const lastTso = (): bigint => store?.engine.readPoint.appliedTso ?? 0n;
     const clock = env.clock instanceof TestClock ? env.clock : new ForwardClock(env.clock, lastTso);
-    const first = await open(undefined, { ...options, inMemory: true, env: { ...env, clock } });
+    const first = await openEmbedded(undefined, {
+      ...options,
+      inMemory: true,
+      env: { ...env, clock },
+    });
     return (store = new RewindableStore(first, clock));
   }
 

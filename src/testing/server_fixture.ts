@@ -1,7 +1,7 @@
 /** A server for the tests of one file, under any runner that has hooks. */
 import { IllegalArgumentException } from '../base/model/index.ts';
 import type { Connection } from '../base/model/index.ts';
-import { open } from '../embedded/index.ts';
+import { openEmbedded } from '../embedded/index.ts';
 import type { StoreConnection } from '../embedded/index.ts';
 import { RealFs, folderlessEnv } from '../io/index.ts';
 import { startServer, startServerWith } from '../server/index.ts';
@@ -47,7 +47,7 @@ export function serverFixture(hooks: TestHooks, options: ServerFixtureOptions = 
       // A simulated disk must keep the store's files, so that its faults reach them.
       own = await (env === undefined || env.fs instanceof RealFs
         ? RewindableStore.open({ strict }, env ?? folderlessEnv())
-        : open(undefined, { strict, inMemory: true, env }));
+        : openEmbedded(undefined, { strict, inMemory: true, env }));
     }
     const db = connection ?? own!;
     if (db instanceof RewindableStore) {

@@ -2,7 +2,7 @@
  * A machine with a simulated disk and a stepped clock, which a test can crash. Unlike the
  * simulator's, it runs on the real event loop, so the code under test needs no driver.
  */
-import { open } from '../embedded/index.ts';
+import { openEmbedded } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { InlineExecutor, SeededRandom, SimFs, realEnv } from '../io/index.ts';
 import type { Env, FsFault, FsOp } from '../io/index.ts';
@@ -64,7 +64,11 @@ export class TestMachine {
   async open(dir: string = '/data', options: StoreOptions = {}): Promise<StoreConnection> {
     const connections = this.#connections;
     const env = this.#env;
-    const connection = await open(dir, { logSegmentBytes: LOG_SEGMENT_BYTES, ...options, env });
+    const connection = await openEmbedded(dir, {
+      logSegmentBytes: LOG_SEGMENT_BYTES,
+      ...options,
+      env,
+    });
     for (const other of connections) if (other.engine.isClosed) connections.delete(other);
     connections.add(connection);
     return connection;

@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { seeded } from '../../src/io/index.ts';
 import { startServer } from '../../src/server/index.ts';
@@ -28,7 +28,7 @@ const jobs: Job[] = [];
 
 beforeAll(async () => {
   top = mkdtempSync(path.join(os.tmpdir(), 'cellar-once-'));
-  store = await open(path.join(top, 'data'));
+  store = await openEmbedded(path.join(top, 'data'));
   server = await startServer({ connection: store, http: { port: 0 } });
 });
 
@@ -206,7 +206,7 @@ describe('servers of their own', () => {
 
   /** Serves the folder from here, at a port that a process has left. */
   async function serve(dir: string, port: string): Promise<StoreConnection> {
-    const connection = await open(dir);
+    const connection = await openEmbedded(dir);
     closers.push(() => connection.close());
     const started = await startServer({ connection, http: { port: Number(port) } });
     closers.push(() => started.close());
@@ -254,7 +254,7 @@ describe('servers of their own', () => {
     const stores: StoreConnection[] = [];
     const servers = [away.url];
     for (const dir of [dirs[0]!, dirs[2]!]) {
-      const connection = await open(dir);
+      const connection = await openEmbedded(dir);
       closers.push(() => connection.close());
       await connection.admin.createTable({ name: 't', families: ['f'] });
       const started = await startServer({ connection, http: { port: 0 } });

@@ -11,7 +11,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { verifyBackups } from '../../src/tools/backup/index.ts';
 import { verifyExport } from '../../src/tools/transfer/index.ts';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 import { startServer } from '../../src/server/index.ts';
@@ -78,7 +78,7 @@ const filesBelow = (dir: string): string[] =>
     : [];
 
 async function fill(dir: string): Promise<StoreConnection> {
-  const store = await open(dir, { env });
+  const store = await openEmbedded(dir, { env });
   await store.admin.createTable({ name: 't', families: ['f'] });
   await store.table('t').batch(
     Array.from({ length: ROWS }, (_, i) => ({
@@ -95,7 +95,7 @@ async function countIn(
   table: string,
   opened: StoreConnection | null = null,
 ): Promise<number | null> {
-  const store = opened ?? (await open(dir, { env }));
+  const store = opened ?? (await openEmbedded(dir, { env }));
   const count = (await store.admin.tableExists(table)) ? await store.table(table).count() : null;
   if (opened === null) await store.close();
   return count;

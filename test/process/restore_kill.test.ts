@@ -9,7 +9,7 @@ import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 
@@ -27,7 +27,7 @@ let backups: string;
 beforeAll(async () => {
   top = mkdtempSync(path.join(os.tmpdir(), 'cellar-restore-kill-'));
   backups = path.join(top, 'backups');
-  const store = await open(path.join(top, 'data'), { env, ...OPTIONS });
+  const store = await openEmbedded(path.join(top, 'data'), { env, ...OPTIONS });
   await store.admin.createTable({ name: 'a', families: ['f'], SPLITS: ['m'] });
   await store.admin.createTable({ name: 'b', families: ['f'] });
   await store.backups.create(backups);
@@ -42,7 +42,7 @@ beforeAll(async () => {
   for (const [i, size] of SIZES.entries()) await prepare(store, `job-${i}`, ['a', 'b'], size);
   await store.backups.create(backups, { incremental: true });
   await store.close();
-  const there = await open(path.join(top, 'there'), { env, ...OPTIONS });
+  const there = await openEmbedded(path.join(top, 'there'), { env, ...OPTIONS });
   await there.admin.createTable({ name: 'own', families: ['f'] });
   await prepare(there, 'own', ['own'], 1);
   await there.close();
@@ -90,7 +90,7 @@ const JOBS = SIZES.map((_, i) => `job-${i}`);
 
 /** Answers whether the tables have come; if so everything is there, and can be decided. */
 async function judge(dir: string, own: readonly string[]): Promise<boolean> {
-  const store = await open(dir, { env, ...OPTIONS });
+  const store = await openEmbedded(dir, { env, ...OPTIONS });
   const tables = (await store.admin.listTables()).filter((name) => name !== 'own');
   const isThere = tables.length > 0;
   expect(tables).toEqual(isThere ? ['a', 'b'] : []);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import { contentOf } from '../support/transactions.ts';
 
 const CHILD = path.join(import.meta.dirname, 'fixtures', 'txn_until_killed.mjs');
@@ -28,7 +28,7 @@ async function run(dir: string, spill: number, killAt: number, what: string): Pr
 
 /** What was answered holds; the rows are there once or not at all, in the store, in its past and in the feed. Gives the state. */
 async function judge(dir: string, told: string): Promise<string> {
-  const connection = await open(dir, { oracle: { enable_feature_binlog: true } });
+  const connection = await openEmbedded(dir, { oracle: { enable_feature_binlog: true } });
   try {
     const [found] = await connection.transactions.list();
     const state = found?.state ?? 'ABORTED';

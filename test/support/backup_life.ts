@@ -1,6 +1,6 @@
 /** A store whose transactions are prepared and decided while a model keeps what it must hold at each moment. */
 import { expect } from 'vitest';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../src/embedded/index.ts';
 import { seeded, simEnv } from '../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../src/io/index.ts';
@@ -13,7 +13,7 @@ export const OPTIONS: StoreOptions = { ...SMALL, transactions: { txn_spill_bytes
 export const DEADLINE_MS = 20_000_000;
 
 export const openAt = (env: SimEnv, dir: string): Promise<StoreConnection> =>
-  open(dir, { ...OPTIONS, env });
+  openEmbedded(dir, { ...OPTIONS, env });
 
 /** A transaction as the model knows it. */
 export interface Known {

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { Work } from '../../src/tools/work/index.ts';
 import { checkFolder, repairFolder } from '../../src/storage/check/index.ts';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 
 export const env = realEnv({ workersMax: 0 });
@@ -26,7 +26,7 @@ export function flip(path: string, at: number) {
 
 /** The value of f:q by `<table> <row>`. */
 export async function rowsIn(dir: string, options = {}) {
-  const db = await open(dir, { env, autoCompact: false, ...options });
+  const db = await openEmbedded(dir, { env, autoCompact: false, ...options });
   try {
     const rows = new Map<string, string>();
     for (const table of await db.admin.listTables()) {

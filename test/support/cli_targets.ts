@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { expect } from 'vitest';
 import { connect } from '../../src/protocol/client/index.ts';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import type { ServerAddresses, ServerOptions } from '../../src/server/index.ts';
 import { HBASE_URL, dropAll } from './backends.ts';
@@ -38,22 +38,22 @@ function reached(cli: CliHarness, flags: string[], close: (prefix: string) => Pr
 }
 
 export const onFolder = async (): Promise<Reached> =>
-  reached(new CliHarness(open), ['--data', 'store'], () => Promise.resolve());
+  reached(new CliHarness(openEmbedded), ['--data', 'store'], () => Promise.resolve());
 
 /** Serves the folder `store`. Without `url` the commands name the folder. */
 export async function onServer(
   options: ServerOptions,
   url?: (addresses: ServerAddresses) => string,
 ) {
-  const cli = new CliHarness(open);
-  const store = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+  const cli = new CliHarness(openEmbedded);
+  const store = await openEmbedded('store', { env: cli.env, logSegmentBytes: 65_536 });
   const server = await startServer({ ...options, connection: store });
   const flags = url === undefined ? ['--data', 'store'] : ['--server', url(server.addresses)];
   return { ...reached(cli, flags, () => server.close().then(() => store.close())), store, server };
 }
 
 export async function onHBase(): Promise<Reached> {
-  return reached(new CliHarness(open), ['--server', HBASE_URL!], async (prefix) => {
+  return reached(new CliHarness(openEmbedded), ['--server', HBASE_URL!], async (prefix) => {
     await using db = await connect(HBASE_URL!);
     await dropAll(db, prefix);
   });

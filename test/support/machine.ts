@@ -1,10 +1,10 @@
 /** Stores on a simulated machine, for the suites about users' disks and clocks. */
-import { open, type StoreConnection, type StoreOptions } from '../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection, type StoreOptions } from '../../src/embedded/index.ts';
 import type { Env, SimEnv } from '../../src/io/index.ts';
 
 /** Opens a store with small log segments. */
 export const openOn = (env: Env, options: StoreOptions = {}, dir = '/db') =>
-  open(dir, { env, blockingSync: false, logSegmentBytes: 65_536, ...options });
+  openEmbedded(dir, { env, blockingSync: false, logSegmentBytes: 65_536, ...options });
 
 /** Drives the machine through `work`. */
 export const on = <T>(env: SimEnv, work: () => Promise<T>): Promise<T> => env.drive(work());

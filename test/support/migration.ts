@@ -1,7 +1,7 @@
 /** A store and a cluster: Apache HBase if CELLAR_HBASE has its URL, else a Cellar server. */
 import { randomBytes } from 'node:crypto';
 import { connect } from '../../src/protocol/client/index.ts';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import { memoryEnv } from '../../src/io/index.ts';
 import type { PortableTable, ScanOptions } from '../../src/base/model/index.ts';
 import { startServer } from '../../src/server/index.ts';
@@ -15,7 +15,7 @@ export async function sides() {
   const url = HBASE_URL ?? `hbase+rpc://${server!.addresses.rpc}`;
   const cluster = await connect(url, { native: true });
   const env = memoryEnv();
-  const openStore = () => open('store', { env, logSegmentBytes: 65_536 });
+  const openStore = () => openEmbedded('store', { env, logSegmentBytes: 65_536 });
   const both = {
     url,
     cluster,

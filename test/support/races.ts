@@ -1,7 +1,7 @@
 /** Stops work at a chosen place, so that something else can happen just then. */
 import { restoreBackup } from '../../src/tools/backup/index.ts';
 import { LATEST, TYPE_PUT } from '../../src/base/cell/index.ts';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { HFileWriter } from '../../src/storage/hfile/index.ts';
 import type { SimEnv } from '../../src/io/index.ts';
@@ -52,7 +52,7 @@ export async function prepare(
 
 export async function restored(env: SimEnv, table = 't'): Promise<string[]> {
   await restoreBackup(env, '/backups', '/restored');
-  await using store = await open('/restored', { ...SMALL, env });
+  await using store = await openEmbedded('/restored', { ...SMALL, env });
   return await contentOf(store, table);
 }
 

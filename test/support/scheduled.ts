@@ -2,7 +2,7 @@
 import { onTestFinished } from 'vitest';
 import { listBackups, restoreBackup } from '../../src/tools/backup/index.ts';
 import type { RestoreOptions } from '../../src/tools/backup/index.ts';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import type { BackupScheduleOptions, StoreConnection } from '../../src/embedded/index.ts';
 import { MemoryBuckets, overriding } from '../../src/io/index.ts';
 import type { Env, FileSystem, OpenBucket } from '../../src/io/index.ts';
@@ -74,7 +74,7 @@ export class Site {
     };
     const option = backup === null ? undefined : { to: TO, ...backup };
     this.to = option?.to ?? this.to;
-    this.db = await open('/data', { env, logSegmentBytes: 65_536, backup: option });
+    this.db = await openEmbedded('/data', { env, logSegmentBytes: 65_536, backup: option });
   }
 
   put(row: string, value: string | Uint8Array = row) {
@@ -101,7 +101,7 @@ export class Site {
     const dir = `/restored${this.#restores++}`;
     const { env } = this;
     await restoreBackup(env, this.to, dir, options);
-    const copy = await open(dir, { env, logSegmentBytes: 65_536 });
+    const copy = await openEmbedded(dir, { env, logSegmentBytes: 65_536 });
     const rows = await copy.table('t').scan().toArray();
     await copy.close();
     await this.fs.remove(dir);

@@ -8,7 +8,7 @@ import { pino } from 'pino';
 import type { Logger } from 'pino';
 import { afterAll, onTestFinished } from 'vitest';
 import { runCli } from '../../src/cli/run.ts';
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import type { RunningServer, ServerOptions } from '../../src/server/index.ts';
@@ -56,7 +56,7 @@ export async function cellar(command: string): Promise<{ status: number; text: s
     terminal: null,
     progressStream: null,
     variables: {},
-    openStore: (folder, access) => open(folder, { env, ...access }),
+    openStore: (folder, access) => openEmbedded(folder, { env, ...access }),
     serveHost: null,
     onInterrupt: () => () => undefined,
   });

@@ -1,5 +1,5 @@
 /** What the suites of transactions share: a store with them on a simulated machine. */
-import { open } from '../../src/embedded/index.ts';
+import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../src/embedded/index.ts';
 import { simEnv } from '../../src/io/index.ts';
 import type { SimEnv } from '../../src/io/index.ts';
@@ -9,7 +9,7 @@ import type { AsOf } from '../../src/base/model/index.ts';
 export const SMALL: StoreOptions = { blockingSync: false, logSegmentBytes: 65_536 };
 
 export function openOn(env: SimEnv, options: StoreOptions = {}): Promise<StoreConnection> {
-  return open('/data', { ...SMALL, env, ...options });
+  return openEmbedded('/data', { ...SMALL, env, ...options });
 }
 
 /** Every visible cell of a table as `row column=value`. */

@@ -1,6 +1,6 @@
 /** The oracle and the commit queue of a store in memory. Each call is awaited before the next. */
 import type Benchmark from 'benchmark';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 
 const ROWS = 10_000;
 const WARM_UP_MS = 1000;
@@ -18,13 +18,13 @@ async function addAwaited(
 }
 
 export async function addOracle(suite: Benchmark.Suite): Promise<void> {
-  const db = await open();
+  const db = await openEmbedded();
   await addAwaited(suite, 'oracle: allocate one TSO', () => db.engine.oracle.allocate(1));
   suite.on('complete', () => void db.close());
 }
 
 export async function addCommitQueue(suite: Benchmark.Suite): Promise<void> {
-  const db = await open();
+  const db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: ['f'] });
   const table = db.table('t');
   const rows = Array.from({ length: ROWS }, (_, i) => Buffer.from(`row${i}`));

@@ -1,6 +1,6 @@
 /** Answers on the wire: the frame of a get of one cell, and of a scan of a hundred, as the server encodes them. */
 import type Benchmark from 'benchmark';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { Result } from '../../../src/base/model/index.ts';
 import {
   ProtoWriter,
@@ -13,7 +13,7 @@ const FIELD_RESULT = 1;
 const WRITER_SIZE = 64 * 1024;
 
 async function results(): Promise<Result[]> {
-  const connection = await open();
+  const connection = await openEmbedded();
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const table = connection.table('t');
   for (let i = 0; i < ROWS; i++) {

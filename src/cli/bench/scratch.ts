@@ -1,7 +1,7 @@
 /** The table and the folder of one run: the checks before they are made, and their removal. */
 import { tmpdir } from 'node:os';
 import { isOnHBase } from '../../base/model/index.ts';
-import { open } from '../../embedded/index.ts';
+import { openEmbedded } from '../../embedded/index.ts';
 import { DiskFullException, StoreException, measureSync, parentOf } from '../../io/index.ts';
 import type { Env, FileSystem, SyncMeasure } from '../../io/index.ts';
 import { OutcomeUnknownException } from '../../protocol/client/index.ts';
@@ -69,7 +69,9 @@ export async function withScratch(
     if (flags.server !== undefined) return await withStore(context, flags, onServer);
     if (flags.memory !== true) await env.fs.ensureFolder(folder);
     const sync = flags.memory === true ? null : await measureSync(env, folder);
-    await using store = await (sync === null ? open() : open(`${folder}/store`, { env }));
+    await using store = await (sync === null
+      ? openEmbedded()
+      : openEmbedded(`${folder}/store`, { env }));
     await createTable(store, name, flags);
     const target = `a scratch store in ${sync === null ? 'memory' : folder}`;
     await work({ ...place, store, sync, target, durability: store.status().durability });

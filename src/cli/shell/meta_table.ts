@@ -3,7 +3,7 @@
  * states that the connection reports. It has no columns that name a server.
  */
 import { toStringBinary } from '../../base/cell/index.ts';
-import { open } from '../../embedded/index.ts';
+import { openEmbedded } from '../../embedded/index.ts';
 import { mapExistingTables } from '../../base/model/existing_tables.ts';
 import type {
   PortableConnection,
@@ -19,7 +19,7 @@ export const META_TABLE = 'hbase:meta';
 /** Returns the matching rows of hbase:meta, in that table's order. Throws as a scan does. */
 export async function scanMeta(store: PortableConnection, options: ScanOptions): Promise<Result[]> {
   const { start = '', stop = '', stopInclusive, reversed, limit, ...rest } = options;
-  await using copy = await open();
+  await using copy = await openEmbedded();
   await copy.admin.createTable({ name: 'meta', families: ['info', 'rep_barrier', 'table'] });
   const meta = copy.table('meta');
   await mapExistingTables(await store.admin.listTables(), async (name) => {

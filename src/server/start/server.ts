@@ -1,7 +1,7 @@
 /** Starts and stops the listeners that serve one store. */
 import type { Socket } from 'node:net';
 import type { RequestMemory } from '../../protocol/budget/index.ts';
-import { Fixtures, StoreConnection, open } from '../../embedded/index.ts';
+import { Fixtures, StoreConnection, openEmbedded } from '../../embedded/index.ts';
 import type { Logger } from '../../core/engine/index.ts';
 import { SERVER_CHECKS, checkSlowRequestMs, withChecks } from '../../base/front/index.ts';
 import { checkGatewayLimits, resolveGatewayLimits } from '../../protocol/gateway/index.ts';
@@ -88,7 +88,7 @@ export async function startServerWithin(
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
   // Without an `env`, the store gets a file system of its own, and refuses backups and forks.
   const own = { inMemory: true, ...(options.env && { env }) };
-  const connection = options.connection ?? (await open(undefined, own));
+  const connection = options.connection ?? (await openEmbedded(undefined, own));
   const server = new Server(connection, env, memory, options, lasting);
   try {
     await server.start();

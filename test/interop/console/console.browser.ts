@@ -7,7 +7,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { ApiOptions } from '../../../src/server/index.ts';
@@ -17,7 +17,7 @@ const MARKUP = '<img src=x onerror="document.title=1"><script>document.title=1</
 
 /** Serves table `shop`: rows r000 to r059 in three regions, flushed, and a prepared transaction. */
 async function shop(api: ApiOptions = {}) {
-  const store = await open('/data', { env: memoryEnv() });
+  const store = await openEmbedded('/data', { env: memoryEnv() });
   const families = [{ name: 'd', VERSIONS: 5 }, 'e'];
   await store.admin.createTable({ name: 'shop', families, SPLITS: ['r010', 'r040'] });
   const table = store.table('shop');

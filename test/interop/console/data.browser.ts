@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { declareTable, typedTable } from '../../../src/base/records/index.ts';
 import { codecs, mapOf, orderedKey, readColumnTypes } from '../../../src/base/model/index.ts';
@@ -13,7 +13,7 @@ const NOTE = 'Green tea,\r\n"loose" \\x41';
 
 /** Serves `stock`, whose columns have types, and `t`, which is empty and has none. */
 async function stock() {
-  const store = await open('/data', { env: memoryEnv() });
+  const store = await openEmbedded('/data', { env: memoryEnv() });
   await store.admin.createTable({ name: 'stock', families: ['d'] });
   await store.admin.createTable({ name: 't', families: ['f'] });
   const typed = typedTable(store.table('stock'), {

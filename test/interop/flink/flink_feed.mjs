@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const ROOT = path.resolve(fileURLToPath(import.meta.url), '../../../..');
 const load = (name) => import(pathToFileURL(path.join(ROOT, 'dist', name, 'index.js')).href);
-const { open } = await load('embedded');
+const { openEmbedded: open } = await load('embedded');
 const { memoryEnv, seeded } = await load('io');
 const { FeedFormatter } = await load('core/feed');
 

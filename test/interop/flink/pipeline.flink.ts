@@ -1,7 +1,7 @@
 /** Cellar, an aggregate over its changes, and Cellar again, under writers and kills. */
 import { expect, test } from 'vitest';
 import type { RemoteConnection } from '../../../src/protocol/client/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { scratchFolder } from '../../support/processes.ts';
 import { until, useCluster } from './cluster.ts';
 import { serveFolder } from './tables.ts';
@@ -19,7 +19,7 @@ const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 
 async function createStore(): Promise<string> {
   const data = scratchFolder();
-  await using store = await open(data);
+  await using store = await openEmbedded(data);
   const orders = { name: 'orders', families: ['d'], SPLITS: ['15', '3', '6'] };
   await store.admin.createTable({ ...orders, CHANGE_BEFORE: true });
   await store.admin.createTable({ name: 'totals', families: ['d'] });

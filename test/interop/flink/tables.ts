@@ -1,14 +1,14 @@
 /** The Cellar server of a Flink test, and the SQL that declares tables. */
 import { connect } from '../../../src/protocol/client/index.ts';
 import type { RemoteConnection } from '../../../src/protocol/client/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { Result, TableSpec } from '../../../src/base/model/index.ts';
 import { scratchFolder, serve } from '../../support/processes.ts';
 
 /** Starts a server with these tables, in a process that ends with the test. */
 export async function serveTables(...tables: TableSpec[]) {
   const data = scratchFolder();
-  const store = await open(data);
+  const store = await openEmbedded(data);
   for (const table of tables) await store.admin.createTable(table);
   await store.close();
   return serveFolder(data);

@@ -53,7 +53,8 @@ function skipNotPrograms(file: string): void {
 
 function publicNames(release: Release): Set<string> {
   const surface = surfaceOf(release).join('\n');
-  return new Set([...surface.match(/(?<=^export (\w+\/)?)\w+$/gm)!, 'memoryEnv', 'openEngine']);
+  const exported = surface.match(/(?<=^export (\w+\/)?)\w+$/gm)!;
+  return new Set([...exported, 'memoryEnv', 'openEmbedded', 'openEngine']);
 }
 
 /** Applies the release's corrections. Throws for one that changes nothing. */

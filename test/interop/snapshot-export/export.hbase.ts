@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../src/protocol/client/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { MIXED_OPTIONS, snapshotMixedTable } from '../../support/mixed_table.ts';
 import { SCHEMA_CASES } from '../../support/schema_cases.ts';
 import { cellsOf, contentOf } from '../../support/store.ts';
@@ -29,7 +29,7 @@ const exportTo = (root: string) =>
 
 beforeAll(async () => {
   work = await mkdtemp(path.join(tmpdir(), 'cellar-snapshot-export-'));
-  await using store = await open(`${work}/store`, MIXED_OPTIONS);
+  await using store = await openEmbedded(`${work}/store`, MIXED_OPTIONS);
   // There a put after a delete is visible only by its write number.
   const ordered = { name: 'n', VERSIONS: 2, NEW_VERSION_BEHAVIOR: true };
   await snapshotMixedTable(store, `${work}/load`, [ordered]);

@@ -1,5 +1,5 @@
 /** The fuzz target for the replies of the Java kit. An input is replies, each after its length. */
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { classesOfJvm } from '../../../src/server/index.ts';
 import * as jvm from '../../../src/server/callbacks/jvm.ts';
 import { createTable, unlessRefused, type FuzzTarget } from './target.ts';
@@ -8,10 +8,10 @@ const SUCCEEDED = 0;
 const SEEK_NEXT_USING_HINT = 6;
 const NO_MESSAGE = new Uint8Array(0);
 
-let opening: ReturnType<typeof open> | null = null;
+let opening: ReturnType<typeof openEmbedded> | null = null;
 
 async function openStore() {
-  const store = await open();
+  const store = await openEmbedded();
   await createTable(store);
   return store;
 }

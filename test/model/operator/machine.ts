@@ -1,6 +1,6 @@
 /** The operator's machine: runs each command as a process of its own, and can interrupt it. */
 import { runCli } from '../../../src/cli/run.ts';
-import { open, type StoreConnection } from '../../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection } from '../../../src/embedded/index.ts';
 import { InvariantError, isUnreadable, simEnv } from '../../../src/io/index.ts';
 import type { FsOp, SeededRandom, SimEnv } from '../../../src/io/index.ts';
 
@@ -122,7 +122,7 @@ export class Machine {
       env,
       work: { isStopped: () => ctrlC?.aborted === true },
       cli: (argv, printed, input = '') => runCommandLine({ env, ctrlC, printed, input }, argv),
-      open: (dir, mustExist = true) => open(dir, { ...STORE_OPTIONS, env, mustExist }),
+      open: (dir, mustExist = true) => openEmbedded(dir, { ...STORE_OPTIONS, env, mustExist }),
       progress: 0,
     };
   }
@@ -207,7 +207,7 @@ async function runCommandLine(
     terminal: null,
     progressStream: null,
     variables: {},
-    openStore: (dir, access) => open(dir, { ...STORE_OPTIONS, env, ...access }),
+    openStore: (dir, access) => openEmbedded(dir, { ...STORE_OPTIONS, env, ...access }),
     serveHost: null,
     onInterrupt: (handler) => {
       ctrlC?.addEventListener('abort', handler);

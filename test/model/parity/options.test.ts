@@ -1,6 +1,6 @@
 /** Options whose effect is not a stored cell, and the rules that only transactions have. */
 import { expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
 import { startContext } from './harness.ts';
 
@@ -22,7 +22,7 @@ const PUTS = {
 /** Runs `work` on a store whose clock stands still unless it waits. */
 async function withStore(work) {
   const env = simEnv({ seed: 1 });
-  const db = await env.drive(open(undefined, { env }));
+  const db = await env.drive(openEmbedded(undefined, { env }));
   await env.drive(db.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 3 }] }));
   await env.drive(work(db, db.table('t')));
   await env.drive(db.close());

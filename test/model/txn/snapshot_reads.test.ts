@@ -1,6 +1,6 @@
 /** Reads of a two-phase snapshot transaction, against a map. */
 import { expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import type { Result } from '../../../src/base/model/index.ts';
 import { codeOf, contentOf, onStore } from '../../support/transactions.ts';
@@ -84,7 +84,7 @@ test('only an OPEN snapshot transaction reads, and only tables as they were at i
   }));
 
 test('a scan of a transaction may have more rows than a call may have arguments', async () => {
-  const connection = await open();
+  const connection = await openEmbedded();
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const puts = Array.from({ length: 130_000 }, (_, i) => ({ put: `${i}`, values: { 'f:q': '' } }));
   await connection.table('t').batch(puts);

@@ -9,7 +9,7 @@ import { randomInt } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { SILENT } from '../../../src/core/engine/index.ts';
 import { SeededRandom } from '../../../src/io/index.ts';
@@ -73,7 +73,7 @@ class Year {
     };
     limitFolder(disk, '/data/data/', 3 * this.liveBytes);
     disk.failWhen = () => (core.operations++, null);
-    this.db = await open('/data', {
+    this.db = await openEmbedded('/data', {
       env: { ...core.env, random: this.random.fork() },
       logSegmentBytes: SEGMENT_BYTES,
       compactionBytesPerSecond: BYTES_PER_SECOND,

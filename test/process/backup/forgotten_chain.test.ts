@@ -1,7 +1,7 @@
 /** The WAL that a store keeps for a chain which nobody continues. */
 import { readdirSync, truncateSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
 import { startServer } from '../../../src/server/index.ts';
@@ -14,7 +14,7 @@ async function forgetChain() {
   const top = scratchFolder();
   const [dir, to, warn] = [`${top}/store`, `${top}/backups`, vi.fn()];
   const logger = { debug() {}, info() {}, warn, error() {} };
-  const db = await open(dir, { logSegmentBytes: 65_536, logger });
+  const db = await openEmbedded(dir, { logSegmentBytes: 65_536, logger });
   await db.admin.createTable({ name: 't', families: ['f'] });
   await db.backups.create(to);
   const { id } = await db.backups.create(to);
@@ -29,7 +29,7 @@ async function forgetChain() {
   const segments = () => readdirSync(archive).sort();
   await db.close();
   truncateSync(`${archive}/${segments().at(-1)}`, 2 ** 30 + 1);
-  const reopened = await open(dir, { logSegmentBytes: 65_536, logger });
+  const reopened = await openEmbedded(dir, { logSegmentBytes: 65_536, logger });
   const warnings = () => warn.mock.calls.map(([, text]) => text);
   return { db: reopened, dir, to, id, warnings, segments };
 }

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { check, env, repair, rowsIn } from '../../support/check.ts';
 
 const root = fs.realpathSync(fs.mkdtempSync(`${tmpdir()}/cellar-links-`));
@@ -19,7 +19,7 @@ async function linkedStore(name: string) {
   const top = fs.mkdtempSync(`${root}/`);
   const [a, b, disk] = [`${top}/a`, `${top}/b`, `${top}/disk`];
   {
-    await using db = await open(a, options);
+    await using db = await openEmbedded(a, options);
     await db.admin.createTable({ name: 't', families: ['f'] });
     await db.table('t').put('r', { 'f:q': 'v' });
     await db.admin.flush();
@@ -35,12 +35,14 @@ describe.each(['wal', 'data', 'manifest'])('a linked %s/', (name) => {
   test('a copy is refused before, during and after an open of the original', async () => {
     const { a, b } = await linkedStore(name);
     copy(a, b);
-    await expect(open(b, options)).rejects.toThrow(`the store in ${a} uses it. Make a copy`);
+    await expect(openEmbedded(b, options)).rejects.toThrow(
+      `the store in ${a} uses it. Make a copy`,
+    );
     {
-      await using _ = await open(a, options);
-      await expect(open(b, options)).rejects.toThrow('symbolic link');
+      await using _ = await openEmbedded(a, options);
+      await expect(openEmbedded(b, options)).rejects.toThrow('symbolic link');
     }
-    await expect(open(b, options)).rejects.toThrow('symbolic link');
+    await expect(openEmbedded(b, options)).rejects.toThrow('symbolic link');
     await expect(repair(b)).rejects.toThrow('symbolic link');
     await expect(repair(b, true)).rejects.toThrow('symbolic link');
     expect((await check(b)).findings).toMatchObject([
@@ -67,7 +69,7 @@ test('an outdated copy is refused after the original has moved, until the claim 
   copy(a, b);
   await expectWhole(a);
   fs.renameSync(a, `${a}2`);
-  await expect(open(b, options)).rejects.toThrow(`delete ${disk}/.cellar-owner/claim`);
+  await expect(openEmbedded(b, options)).rejects.toThrow(`delete ${disk}/.cellar-owner/claim`);
   await expectWhole(`${a}2`);
   fs.rmSync(`${a}2`, { recursive: true });
   fs.rmSync(`${disk}/.cellar-owner/claim`);
@@ -79,7 +81,7 @@ test('a new store takes links that were made for it, and is repaired through the
   for (const name of ['a', 'disk']) fs.mkdirSync(`${top}/${name}`);
   fs.symlinkSync(`${top}/disk`, `${top}/a/wal`, 'junction');
   {
-    await using db = await open(`${top}/a`, options);
+    await using db = await openEmbedded(`${top}/a`, options);
     await db.admin.createTable({ name: 't', families: ['f'] });
     await db.table('t').put('r', { 'f:q': 'v' });
     await db.admin.flush();
@@ -103,7 +105,7 @@ test.runIf(process.platform === 'linux').each([true, false])(
       spawnSync.mockRestore();
       syncBuiltinESMExports();
     });
-    await using _ = await open(fs.mkdtempSync(`${root}/`), { ...options, logger });
+    await using _ = await openEmbedded(fs.mkdtempSync(`${root}/`), { ...options, logger });
     const said = warn.mock.calls.map(([, text]) => text);
     expect(said).toEqual(hasFlock ? [] : [expect.stringContaining('could not take flock')]);
   },
@@ -112,14 +114,14 @@ test.runIf(process.platform === 'linux').each([true, false])(
 test("a reader's lock keeps writers out and leaves the folder as it is", async () => {
   const { a, b } = await linkedStore('data');
   {
-    await using _ = await open(a, options);
+    await using _ = await openEmbedded(a, options);
     expect(await env.fs.lockFolderToRead!(a)).toBeNull();
     copy(a, b);
   }
   const state = () => [fs.statSync(b).mtimeMs, fs.readFileSync(`${b}/LOCK`, 'utf8')];
   const before = state();
   const lock = await env.fs.lockFolderToRead!(b);
-  await expect(open(b, options)).rejects.toThrow('is in use');
+  await expect(openEmbedded(b, options)).rejects.toThrow('is in use');
   await lock!.release();
   expect(state()).toEqual(before);
 });

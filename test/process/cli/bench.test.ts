@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readIndexes } from '../../../src/base/model/index.ts';
 import { Driver } from '../../../src/cli/bench/driver.ts';
 import { WORKLOADS } from '../../../src/cli/bench/workloads.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { connect } from '../../../src/protocol/client/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { HBASE_URL } from '../../support/backends.ts';
@@ -23,7 +23,7 @@ const NAMES = INDEXED_NAMES.filter((name) => name !== 'lookups');
 const SMALL = '--rows 300 --time 0.02 --callers 4 --dir /disk';
 
 async function machine() {
-  const cli = new CliHarness(open);
+  const cli = new CliHarness(openEmbedded);
   await cli.env.fs.ensureFolder('/disk');
   const bench = (flags: string, options?: RunOptions) =>
     cli.run(['bench', ...words(`${SMALL} ${flags}`)], options);
@@ -38,7 +38,11 @@ async function machine() {
 /** A server in memory, or Apache HBase, with a table of its user. */
 async function served(isHBase = false, options = {}) {
   const own = await machine();
-  const store = await open('/served', { env: own.cli.env, logSegmentBytes: 65_536, ...options });
+  const store = await openEmbedded('/served', {
+    env: own.cli.env,
+    logSegmentBytes: 65_536,
+    ...options,
+  });
   const server = await startServer({ ...OWN_PORTS, connection: store });
   const url = isHBase ? HBASE_URL! : `hbase+rpc://${server.addresses.rpc}`;
   const db = await connect(url);

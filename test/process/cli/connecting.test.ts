@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { connectOptionsOf } from '../../../src/cli/targets/connect_options.ts';
 import type { CliIo } from '../../../src/cli/runtime/context.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { proxiedServer } from '../../support/proxy.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 import { OWN_PORTS, onServer } from '../../support/cli_targets.ts';
@@ -140,7 +140,7 @@ test.each(['http', 'rpc'] as const)(
   async (kind) => {
     await using other = await onServer(OWN_PORTS);
     const cli = new CliHarness();
-    await using store = await open('store', { env: cli.env });
+    await using store = await openEmbedded('store', { env: cli.env });
     await store.setAddress(other.server.addresses[kind]);
     const { status, stderr } = await cli.run(words('create t f'));
     expect([status, stderr]).toEqual([1, expect.stringContaining('serves another store')]);

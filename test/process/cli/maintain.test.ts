@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../../src/protocol/client/index.ts';
 import type { ServerConnection } from '../../../src/protocol/client/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import type { Admin } from '../../../src/base/model/index.ts';
 import { openShared } from '../../../src/shared/index.ts';
@@ -14,7 +14,7 @@ const root = scratchFolder();
 /** Returns the folder of a store whose only cell expired a month ago. */
 async function makeOldStore(name: string): Promise<string> {
   const clock = new TestClock(Date.now() - 30 * 86_400_000);
-  await using db = await open(`${root}/${name}`, { env: { ...realEnv(), clock } });
+  await using db = await openEmbedded(`${root}/${name}`, { env: { ...realEnv(), clock } });
   await db.admin.createTable({ name: 'old', families: ['f'] });
   await db.table('old').put('r', { 'f:q': 'v' }, { ttl: 1000 });
   await db.admin.flush();
@@ -22,7 +22,7 @@ async function makeOldStore(name: string): Promise<string> {
 }
 
 async function serve(dir: string) {
-  const connection = await open(dir);
+  const connection = await openEmbedded(dir);
   onTestFinished(() => connection.close());
   return serverWithTable({ connection, port: 0 });
 }

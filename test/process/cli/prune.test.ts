@@ -2,7 +2,7 @@
 import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ApiClient, ApiException } from '../../../src/protocol/client/txn/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 
 const root = scratchFolder();
@@ -25,7 +25,7 @@ const PRUNE = 'backup prune ~/b --keep 1 --data ~/db';
 
 test('a served store prunes its own chains, and all with --all-stores', async () => {
   const { dir, run, ids } = await site();
-  const connection = await open(`${dir}/served`);
+  const connection = await openEmbedded(`${dir}/served`);
   onTestFinished(() => connection.close());
   await serverWithTable({ connection, port: 0 });
   for (let i = 0; i < 2; i++) await run('backup create ~/b --data ~/served');
@@ -64,7 +64,7 @@ test('a prune of the wrong folder or store says so', async () => {
 
 test('a prune through a server of an earlier release names the way out', async () => {
   const { dir, run } = await site();
-  const connection = await open(`${dir}/served`);
+  const connection = await openEmbedded(`${dir}/served`);
   onTestFinished(() => connection.close());
   await serverWithTable({ connection, port: 0 });
   using _old = vi.spyOn(ApiClient.prototype, 'postLines').mockImplementation(() => {

@@ -1,6 +1,6 @@
 /** The commands speak of a declared table's keys, fields and values. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import {
   codecs,
   connect,
@@ -33,7 +33,7 @@ const ordersIn = (db: Connection, name: string) =>
 /** Runs `work` on the target's store, which a folder's commands must find closed. */
 async function inStore<T>(target: Reached, work: (db: Connection) => Promise<T>): Promise<T> {
   if ('store' in target) return work(target.store as Connection);
-  await using db = await open('store', { env: target.cli.env, logSegmentBytes: 65_536 });
+  await using db = await openEmbedded('store', { env: target.cli.env, logSegmentBytes: 65_536 });
   return await work(db);
 }
 
@@ -235,7 +235,7 @@ test('diff of two stores shows each side in its own types', async () => {
     ['one', codecs.int, 5],
     ['two', codecs.double, 0.5],
   ] as const) {
-    await using db = await open(folder, { env: target.cli.env });
+    await using db = await openEmbedded(folder, { env: target.cli.env });
     await (await declareTable(db, { name: 't', fields: { n } })).put('r', { n: value }, { ts: 1 });
   }
   const { stdout } = await target.run('diff one two --typed');

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { programName, shellWord } from '../../../src/cli/runtime/program_name.ts';
 import { runServe } from '../../../src/cli/server/serve.ts';
 import type { ServeHost, ServeOptions } from '../../../src/cli/server/serve.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { FolderLockedException, realEnv } from '../../../src/io/index.ts';
 import { BindException } from '../../../src/server/index.ts';
 
@@ -49,7 +49,7 @@ class Run {
     this.#ready = new Promise((resolve) => (ready = resolve));
     const host: ServeHost = {
       env: realEnv({ workersMax: 0 }),
-      open,
+      open: openEmbedded,
       stdout: {
         write: (text) => {
           this.out += text;
@@ -178,7 +178,7 @@ test('a stop while the demo is loading closes the store', async () => {
   run.stop();
   expect(await run.status).toBe(0);
   expect(run.out).toBe('');
-  await (await open(dir)).close();
+  await (await openEmbedded(dir)).close();
 });
 
 test('a port in use: named, and the folder is free again', async () => {
@@ -188,7 +188,7 @@ test('a port in use: named, and the folder is free again', async () => {
   const second = new Run({ dir, httpPort });
   await expect(second.status).rejects.toThrow(BindException);
   await expect(second.status).rejects.toThrow(`port ${httpPort} on 127.0.0.1 is in use`);
-  await (await open(dir)).close();
+  await (await openEmbedded(dir)).close();
   first.stop();
   await first.status;
 });

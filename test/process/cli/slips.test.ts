@@ -6,7 +6,7 @@ import { PROTECTING_FLAGS, SELECTING_FLAGS } from '../../../src/cli/options/flag
 import { programOf } from '../../../src/cli/run.ts';
 import { CliContext, type CliIo } from '../../../src/cli/runtime/context.ts';
 import { processHost } from '../../../src/cli/server/serve.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { codecs, declareTable } from '../../../src/index.ts';
 import type { Connection } from '../../../src/base/model/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
@@ -162,12 +162,12 @@ interface World extends AsyncDisposable {
 
 /** Builds a store with what the command needs: backups, an export, a cluster, and so on. */
 async function worldFor(name: string, isServed: boolean): Promise<World> {
-  const cli = new CliHarness(open);
+  const cli = new CliHarness(openEmbedded);
   const needs = (word: string): boolean => CHANGING[name]!.includes(word);
-  const openStore = (): ReturnType<typeof open> =>
-    open('/store', { env: cli.env, logSegmentBytes: 65_536 });
+  const openStore = (): ReturnType<typeof openEmbedded> =>
+    openEmbedded('/store', { env: cli.env, logSegmentBytes: 65_536 });
   const withStore = async <T>(
-    work: (db: Awaited<ReturnType<typeof open>>) => Promise<T>,
+    work: (db: Awaited<ReturnType<typeof openEmbedded>>) => Promise<T>,
   ): Promise<T> => {
     if (served !== null) return work(served);
     await using db = await openStore();
@@ -306,9 +306,9 @@ describe.for(['a folder', 'a connection'])('on %s', (target) => {
 });
 
 async function withTables(): Promise<(command: string) => Promise<Ran>> {
-  const cli = new CliHarness(open);
+  const cli = new CliHarness(openEmbedded);
   {
-    await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+    await using db = await openEmbedded('store', { env: cli.env, logSegmentBytes: 65_536 });
     await fill(db, 'old');
     await db.admin.createTable({ name: 'c', families: ['f'] });
   }
@@ -323,7 +323,7 @@ test.for(Object.entries(SERVERS))('%s refuses an empty --config', async ([name, 
   // `serve` writes to the process's own stream.
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
-  const ran = await new CliHarness(open).run(argv, { onInterrupt: (stop) => stop() });
+  const ran = await new CliHarness(openEmbedded).run(argv, { onInterrupt: (stop) => stop() });
   expect(ran.status).not.toBe(0);
   expect(ran.stderr + write.mock.calls.join()).toContain('--config is empty');
 });

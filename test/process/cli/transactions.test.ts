@@ -4,7 +4,7 @@ import { LISTENER_SETTINGS } from '../../../src/cli/server/config_file.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
 import { openFolder, cliLogger } from '../../../src/cli/server/store.ts';
@@ -77,7 +77,7 @@ describe.each(['folder', 'server'])('on a %s', (where) => {
       if ('audit' in facts) audits.push(facts);
     };
     const logger = { debug: silent, info: silent, warn, error: silent };
-    const connection = await open(dir, { logger });
+    const connection = await openEmbedded(dir, { logger });
     await fill(connection);
     let target: string[];
     if (where === 'server') {
@@ -158,7 +158,7 @@ describe.each(['folder', 'server'])('on a %s', (where) => {
 
   test('knobs are listed and set', async () => {
     const dir = folder();
-    const connection = await open(dir);
+    const connection = await openEmbedded(dir);
     let target = ['--data', dir];
     if (where === 'server') {
       closers.push(() => connection.close());
@@ -194,7 +194,7 @@ describe.each(['folder', 'server'])('on a %s', (where) => {
 
 test('the environment and a config file come over what the store keeps', async () => {
   const dir = folder();
-  await (await open(dir)).close();
+  await (await openEmbedded(dir)).close();
   await cellar(['config', 'set', 'txn_max_prepared', '11', '--data', dir]);
   const file = `${dir}.json`;
   writeFileSync(file, '{"txn_max_prepared": 22, "enable_feature_binlog": true}');
@@ -255,7 +255,7 @@ const ADDED = [
 
 test('config lists every documented knob with type, unit, default, changeable', async () => {
   const dir = folder();
-  await (await open(dir)).close();
+  await (await openEmbedded(dir)).close();
   const { out } = await cellar(['config', 'list', '--json', '--data', dir]);
   const knobs = out
     .trim()

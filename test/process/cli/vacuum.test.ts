@@ -3,7 +3,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../../src/protocol/client/index.ts';
 import type { ServerConnection } from '../../../src/protocol/client/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 
 const root = scratchFolder();
@@ -36,7 +36,7 @@ test('the command on a folder', async () => {
 });
 
 test("the command follows a folder's server", async () => {
-  const connection = await open(`${root}/served`);
+  const connection = await openEmbedded(`${root}/served`);
   onTestFinished(() => connection.close());
   await serverWithTable({ connection, port: 0 });
   await expectErasedByCommand(`${root}/served`);

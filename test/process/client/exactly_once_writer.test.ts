@@ -17,7 +17,7 @@ import { StoreException, seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import { TransactionException } from '../../../src/base/model/index.ts';
 import type { Transactions } from '../../../src/base/model/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 
 const PARTITIONS = 4;
@@ -37,7 +37,7 @@ class Cluster {
   }
 
   async start(address: string): Promise<void> {
-    const connection = await open(`/${address}`, { env: this.env, blockingSync: false });
+    const connection = await openEmbedded(`/${address}`, { env: this.env, blockingSync: false });
     if (!(await connection.admin.tableExists('t'))) {
       await connection.admin.createTable({ name: 't', families: ['f'] });
     }

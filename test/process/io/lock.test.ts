@@ -16,7 +16,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { lockRealFolder } from '../../../src/io/lock/take.ts';
 
 const LIBRARY = new URL('../../../dist/bundle/library.js', import.meta.url).href;
@@ -33,7 +33,7 @@ beforeEach(async () => {
   top = mkdtempSync(path.join(tmpdir(), 'cellar-lock-'));
   // Longer than the address of a Unix socket can be.
   dir = path.join(top, 'd'.repeat(120));
-  await using db = await open(dir);
+  await using db = await openEmbedded(dir);
   await db.admin.createTable({ name: 't', families: ['f'] });
 });
 
@@ -63,16 +63,16 @@ function startWriter(name: string, prefix: string[] = []) {
 }
 
 async function rowsIn(folder: string): Promise<string[]> {
-  await using db = await open(folder);
+  await using db = await openEmbedded(folder);
   return (await db.table('t').scan().nextBatch(10)).map((row) => row.rowText);
 }
 
 test('a stalled holder keeps the folder, even without its LOCK file', async () => {
   const writer = startWriter('a');
   expect(await writer.next()).toBe('written');
-  await expect(open(dir)).rejects.toMatchObject({ ...LOCKED, holderPid: writer.child.pid });
+  await expect(openEmbedded(dir)).rejects.toMatchObject({ ...LOCKED, holderPid: writer.child.pid });
   rmSync(path.join(dir, 'LOCK'));
-  await expect(open(dir)).rejects.toMatchObject(LOCKED);
+  await expect(openEmbedded(dir)).rejects.toMatchObject(LOCKED);
   expect(await writer.resume()).toMatch(/^(LockLost|LogFailed)Exception$/);
   await kill(writer.child);
   expect(await rowsIn(dir)).toEqual(['a-1']);
@@ -129,7 +129,7 @@ test("a displaced holder's late writes do not reach its successor's files", asyn
 });
 
 test('a store whose folder was removed closes without an error', async () => {
-  const db = await open(dir);
+  const db = await openEmbedded(dir);
   await db.table('t').put('r', { 'f:q': '' });
   rmSync(dir, { recursive: true });
   await expect(db.close()).resolves.toBeUndefined();
@@ -142,13 +142,13 @@ test('the lock ends with its worker thread', async () => {
     setInterval(() => {}, 1000);`;
   const worker = new Worker(code, { eval: true });
   await once(worker, 'message');
-  await expect(open(dir)).rejects.toMatchObject(LOCKED);
+  await expect(openEmbedded(dir)).rejects.toMatchObject(LOCKED);
   await worker.terminate();
   expect(await rowsIn(dir)).toEqual([]);
 });
 
 test('an open folder can be copied, and the copy opens', async () => {
-  await using db = await open(dir);
+  await using db = await openEmbedded(dir);
   await db.table('t').put('r', { 'f:q': '' });
   cpSync(dir, path.join(top, 'copy'), { recursive: true });
   expect(await rowsIn(path.join(top, 'copy'))).toEqual(['r']);
@@ -158,7 +158,7 @@ test('an open folder can be copied, and the copy opens', async () => {
 test("another host's lock on a network disk is taken only on request", async () => {
   const record = { token: 'abc', pid: 1, sinceMs: 1, boot: 'b', host: 'db7', disk: 'network' };
   writeFileSync(path.join(dir, 'LOCK'), JSON.stringify(record));
-  await expect(open(dir)).rejects.toThrow(/host db7.*cellar unlock/);
+  await expect(openEmbedded(dir)).rejects.toThrow(/host db7.*cellar unlock/);
   await (await lockRealFolder(dir, { address: null, displacesRemote: true }, 20)).release();
   expect(await rowsIn(dir)).toEqual([]);
 });

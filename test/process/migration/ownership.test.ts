@@ -1,6 +1,6 @@
 /** A push or a pull changes only what is its own, and a refusal changes nothing. */
 import { describe, expect, test, vi } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import {
   pullStatus,
@@ -472,7 +472,7 @@ describe('pull', TIMEOUT, () => {
 });
 
 test('a push and a pull notice another cluster at their URL', async () => {
-  await using store = await open('store', { env: memoryEnv() });
+  await using store = await openEmbedded('store', { env: memoryEnv() });
   await using first = await startServer({ port: 0 });
   const address = first.addresses.rpc!;
   const url = `hbase+rpc://${address}`;

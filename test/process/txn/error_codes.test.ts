@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, test } from 'vitest';
 import { ApiClient, RemoteTransactions } from '../../../src/protocol/client/txn/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';
 import { StoreException, memoryEnv, realEnv } from '../../../src/io/index.ts';
 import type { Env, FsOp, SimFs } from '../../../src/io/index.ts';
@@ -336,11 +336,11 @@ async function world(via: Route, options: StoreOptions, heard: Heard): Promise<W
   const real = memoryEnv();
   const fs = real.fs as SimFs;
   const env = { ...real, fs, clock: { ...bound(real) } };
-  const first = await open('/data', { env });
+  const first = await openEmbedded('/data', { env });
   await first.admin.createTable({ name: 't', families: ['f'] });
   await first.transactions.fence('somebody');
   await first.close();
-  const connection = await open('/data', { env, ...options });
+  const connection = await openEmbedded('/data', { env, ...options });
   closers.push(() => connection.close());
   const server = await startServer({ connection, http: { port: 0 } });
   closers.push(() => server.close());

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import {
@@ -193,7 +193,7 @@ interface Started {
 
 async function start(which: string, options: StoreOptions = {}, dir?: string): Promise<Started> {
   const env = dir === undefined ? { env: memoryEnv() } : {};
-  const connection = await open(dir, { ...env, ...options });
+  const connection = await openEmbedded(dir, { ...env, ...options });
   closers.push(() => connection.close());
   if (!(await connection.admin.tableExists('t'))) {
     await connection.admin.createTable({ name: 't', families: ['f'] });

@@ -1,7 +1,7 @@
 /** What the options of backups, restores and forks do with transactions that are PREPARED: on a folder, and on a server that has it open. */
 import { describe, expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/run.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
@@ -23,7 +23,7 @@ class Place {
   #store: StoreConnection | null = null;
 
   async fill(): Promise<void> {
-    const store = await open('/store', { env: this.env, ...OPTIONS });
+    const store = await openEmbedded('/store', { env: this.env, ...OPTIONS });
     this.#store = store;
     for (const name of ['a', 'b']) await store.admin.createTable({ name, families: ['f'] });
     await store.table('a').put('r', { 'f:q': 'v' });
@@ -70,7 +70,7 @@ class Place {
       terminal: null,
       progressStream: null,
       variables: { USER: 'tester' },
-      openStore: (dir, access) => open(dir, { env, ...access, ...OPTIONS }),
+      openStore: (dir, access) => openEmbedded(dir, { env, ...access, ...OPTIONS }),
       serveHost: null,
       onInterrupt: () => () => undefined,
     });

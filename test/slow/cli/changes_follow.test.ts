@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/run.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { memoryEnv, realEnv, seeded } from '../../../src/io/index.ts';
 import type { SeededRandom } from '../../../src/io/index.ts';
@@ -160,7 +160,7 @@ async function dump(connection: StoreConnection, table: string): Promise<string[
 
 describe.each(['folder', 'server'])('changes --follow on a %s', (where) => {
   test('the cells that arrive while it follows rebuild the table bit for bit', async () => {
-    const connection = await open('/data', {
+    const connection = await openEmbedded('/data', {
       env: memoryEnv(),
       oracle: { enable_feature_binlog: true },
       transactions: { txn_spill_bytes: 60 },
@@ -203,12 +203,12 @@ describe.each(['folder', 'server'])('changes --follow on a %s', (where) => {
 });
 
 test('MIN_DELTA, which prints at the end of its window, cannot follow', async () => {
-  await using connection = await open('/data', { env: memoryEnv() });
+  await using connection = await openEmbedded('/data', { env: memoryEnv() });
   expect(await new Follower(['--data', 'any', '--mode', 'MIN_DELTA'], connection).status).toBe(2);
 });
 
 test.each(['folder', 'server'])('a gap in debezium goes to standard error: %s', async (place) => {
-  const connection = await open('/data', { env: memoryEnv() });
+  const connection = await openEmbedded('/data', { env: memoryEnv() });
   closers.push(() => connection.close());
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const skipped = await connection.table('t').put('a', { 'f:q': '' }, { durability: 'SKIP_WAL' });

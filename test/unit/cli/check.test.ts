@@ -1,6 +1,6 @@
 /** `cellar check`: a store that is whole, one whose oracle has lost its state, which is repaired, one with a damaged ledger. */
 import { expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { hiddenName } from '../../../src/core/engine/index.ts';
 import { Manifest, ONLY, put, remove } from '../../../src/storage/manifest/index.ts';
 import { LEDGER_TABLE } from '../../../src/core/txn/index.ts';
@@ -42,7 +42,7 @@ class Machine {
 }
 
 async function filled(cli: Machine): Promise<bigint> {
-  const store = await open('store', { env: cli.env });
+  const store = await openEmbedded('store', { env: cli.env });
   await store.admin.createTable({ name: 't', families: ['f'] });
   const tso = await store.table('t').put('r', { 'f:q': '1' });
   await store.transactions.fence('p');
@@ -77,7 +77,7 @@ test('a lost state of the oracle is repaired above every TSO found, or above a f
   expect((await cli.run(words('check --repair --dry-run'))).stdout).toContain('lost state');
   expect((await cli.run(words('check --repair'))).status).toBe(0);
   const put = async (): Promise<bigint> => {
-    const store = await open('store', { env: cli.env });
+    const store = await openEmbedded('store', { env: cli.env });
     const tso = await store.table('t').put('r', { 'f:q': '2' });
     await store.close();
     return tso;
@@ -92,7 +92,7 @@ test('a lost state of the oracle is repaired above every TSO found, or above a f
   // What was done is remembered.
   const later = await cli.run(words('check --repair'));
   expect(later.stdout).toMatch(/oracle +ok +at \d+; it was repaired: TSOs allocated earlier/);
-  await expect(open('store', { env: cli.env, tsoFloor: -1n })).rejects.toThrow('tsoFloor');
+  await expect(openEmbedded('store', { env: cli.env, tsoFloor: -1n })).rejects.toThrow('tsoFloor');
 });
 
 test('a floor raises the TSOs of a healthy store, by at most 30 minutes', async () => {
@@ -100,7 +100,7 @@ test('a floor raises the TSOs of a healthy store, by at most 30 minutes', async 
   await filled(cli);
   const inMinutes = (minutes: number) => BigInt(cli.env.clock.nowMs() + minutes * 60_000) << 18n;
   const next = async (options = {}): Promise<bigint> => {
-    await using store = await open('store', { env: cli.env, ...options });
+    await using store = await openEmbedded('store', { env: cli.env, ...options });
     return await store.table('t').put('r', { 'f:q': '2' });
   };
   for (const typo of [inMinutes(31), inMinutes(0) * 10n]) {
@@ -139,7 +139,7 @@ test('a store ahead of the clock: check names the remedy', async () => {
 test('a damaged ledger is told, with its file', async () => {
   const cli = new Machine();
   await filled(cli);
-  const store = await open('store', { env: cli.env });
+  const store = await openEmbedded('store', { env: cli.env });
   const ledger = store.engine.catalog.find(hiddenName(LEDGER_TABLE))!;
   await store.engine.background.flushTable(ledger);
   const files = [...store.engine.manifest.all('file')].filter(

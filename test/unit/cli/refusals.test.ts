@@ -1,12 +1,12 @@
 /** A command of several steps that is refused leaves what it found. */
 import { expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 /** Table t has a row and a prepared transaction, which refuses a drop or truncation. */
 async function withPrepared(isEnabled: boolean) {
-  const cli = new CliHarness(open);
-  await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+  const cli = new CliHarness(openEmbedded);
+  await using db = await openEmbedded('store', { env: cli.env, logSegmentBytes: 65_536 });
   await db.admin.createTable({ name: 't', families: ['f'] });
   const txn = db.transaction({ label: 'left' });
   await txn.begin();
@@ -32,7 +32,7 @@ test.each([
 test.each(['create nowhere:t f', 'namespace create hbase', 'import absent --create'])(
   '%s leaves no new store',
   async (command) => {
-    const cli = new CliHarness(open);
+    const cli = new CliHarness(openEmbedded);
     expect((await cli.run(words(command))).status).toBe(1);
     expect(await cli.env.fs.stat('store')).toBeNull();
   },
@@ -48,9 +48,9 @@ test('load --create leaves no table if no line can be loaded', async () => {
 
 test('deleteall by prefix says how far it got before a locked row', async () => {
   const transactions = { txn_intent_wait_ms: 0 };
-  const cli = new CliHarness((dir, options) => open(dir, { ...options, transactions }));
+  const cli = new CliHarness((dir, options) => openEmbedded(dir, { ...options, transactions }));
   {
-    await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+    await using db = await openEmbedded('store', { env: cli.env, logSegmentBytes: 65_536 });
     await db.admin.createTable({ name: 't', families: ['f'] });
     for (const row of ['r1', 'r2', 'r3']) await db.table('t').put(row, { 'f:q': 'v' });
     const txn = db.transaction({ label: 'left', isolation: 'snapshot' });

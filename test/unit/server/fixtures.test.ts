@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { Fixtures } from '../../../src/embedded/fixtures.ts';
 import { MovableStore } from '../../../src/server/start/movable_store.ts';
@@ -152,7 +152,7 @@ test("HBase's clients and the shell list a user's snapshots, whatever their name
   const shell = ['shell', '--server', `hbase+rpc://${rpc}`, '-e', 'list_snapshots'];
   for (const text of [
     Buffer.from(message).toString(),
-    (await new CliHarness(open).run(shell)).stdout,
+    (await new CliHarness(openEmbedded).run(shell)).stdout,
   ]) {
     expect(text).toContain('fixture.mine');
     expect(text).not.toContain('fixture.start');
@@ -160,7 +160,9 @@ test("HBase's clients and the shell list a user's snapshots, whatever their name
 });
 
 test('a fixture stays hidden when a reset of the clock replaces the store', async () => {
-  const movable = await MovableStore.open(memoryEnv().clock, (env) => open(undefined, { env }));
+  const movable = await MovableStore.open(memoryEnv().clock, (env) =>
+    openEmbedded(undefined, { env }),
+  );
   const { connection } = movable;
   const fixtures = new Fixtures(connection, undefined, movable);
   await connection.admin.createTable({ name: 't', families: ['f'] });

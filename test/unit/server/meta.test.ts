@@ -1,7 +1,7 @@
 /** hbase:meta as a table: its rows, their order, and how they follow the catalog. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { END, WAIT } from '../../../src/base/cell/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { normalizeScan } from '../../../src/base/model/index.ts';
 import type { ScanOptions } from '../../../src/base/model/index.ts';
@@ -15,7 +15,7 @@ let cluster: Cluster;
 let place: ServerPlace;
 
 beforeAll(async () => {
-  connection = await open();
+  connection = await openEmbedded();
   place = new ServerPlace({ startCode: 1700, clusterId: 'id', advertised: null });
   place.rpcPort = 16020;
   cluster = await Cluster.start(connection.service, place);

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RequestMemory } from '../../../src/protocol/budget/index.ts';
-import { open } from '../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { RestartableServer } from '../../../src/server/index.ts';
 import { FrameClient } from './rpc/frame_client.ts';
@@ -10,7 +10,7 @@ import { getRequest, message, nested, region } from './rpc/messages.ts';
 
 async function serve(listeners: object = { port: 0 }) {
   const env = memoryEnv();
-  const connection = await open();
+  const connection = await openEmbedded();
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const folders = { defaultFs: { uri: 'test://one', dir: '/disk' }, snapshotDir: '/root' };
   const server = new RestartableServer(

@@ -2,14 +2,14 @@
 import { describe, expect, test, vi } from 'vitest';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { LEASE_NAME, LeaseNote, handOver } from '../../../../src/tools/backup/chain/lease_note.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { overriding } from '../../../../src/io/index.ts';
 import { BUCKET, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const OPTION = { restoreIfMissing: true, lease: '1s', closeTimeout: 600 };
 
 const openAt = (site: Site, dir: string, more = {}) =>
-  open(dir, {
+  openEmbedded(dir, {
     env: site.env,
     logSegmentBytes: 65_536,
     backup: { to: site.to, ...OPTION },
@@ -85,7 +85,7 @@ describe.each([TO, BUCKET])('in %s', (to) => {
     await site.db.backups.sync();
     site.machine.clock.advance(1);
     await restoreBackup(site.env, to, '/back', { asOf });
-    await using back = await open('/back', { env: site.env, logSegmentBytes: 65_536 });
+    await using back = await openEmbedded('/back', { env: site.env, logSegmentBytes: 65_536 });
     await back.backups.create(to, { promote: true });
     await site.db.close();
     await using next = await openAt(site, '/next');

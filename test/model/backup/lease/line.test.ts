@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { LeaseNote } from '../../../../src/tools/backup/chain/lease_note.ts';
 import { pruneBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { repairFolder } from '../../../../src/storage/check/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { overriding } from '../../../../src/io/index.ts';
 import { TestMachine } from '../../../../src/testing/test_machine.ts';
 import { Work } from '../../../../src/tools/work/index.ts';
@@ -54,7 +54,7 @@ async function restoreByHand(site: Site) {
 }
 
 const openAt = (site: Site, dir: string, env = site.env) =>
-  open(dir, { env, logSegmentBytes: 65_536, backup: { to: site.to, ...OPTION } });
+  openEmbedded(dir, { env, logSegmentBytes: 65_536, backup: { to: site.to, ...OPTION } });
 
 describe.each([TO, BUCKET])('in %s', (to) => {
   test.each([repair, restoreByHand])('a folder goes on after %o', async (mend) => {
@@ -150,7 +150,11 @@ test.each([
   const site = await begin(BUCKET);
   await removeStore(site);
   await restoreBackup(site.env, BUCKET, '/staging');
-  site.db = await open(dir, { env: site.env, logSegmentBytes: 65_536, backup: { to: BUCKET } });
+  site.db = await openEmbedded(dir, {
+    env: site.env,
+    logSegmentBytes: 65_536,
+    backup: { to: BUCKET },
+  });
   await site.db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
   await site.put('b');
   await expect(site.db.backups.sync()).rejects.toThrow('--promote');
@@ -210,7 +214,7 @@ test('a kill at each write of a promotion leaves one of the two lines, and can b
     await removeStore(site);
     await restoreBackup(site.env, BUCKET, '/back', { asOf });
     const promote = async () => {
-      await using back = await open('/back', { env: site.env, logSegmentBytes: 65_536 });
+      await using back = await openEmbedded('/back', { env: site.env, logSegmentBytes: 65_536 });
       await back.backups.create(BUCKET, { promote: true });
     };
     let left = writes;
@@ -236,7 +240,7 @@ test('a kill at each write of a promotion leaves one of the two lines, and can b
 test('a promotion succeeds against a holder that backs up without a pause', async () => {
   const site = await begin(BUCKET);
   await restoreBackup(site.env, BUCKET, '/back');
-  await using back = await open('/back', { env: site.env, logSegmentBytes: 65_536 });
+  await using back = await openEmbedded('/back', { env: site.env, logSegmentBytes: 65_536 });
   // The holder's next backup falls between the promotion's announcement and its manifest.
   let holder: Promise<unknown> | undefined;
   site.buckets.before = async ({ kind, url }) => {
@@ -283,7 +287,11 @@ test('a start names a newer backup that it does not restore', async () => {
   const site = await runOldVolume();
   const lines: string[] = [];
   const logger = pino({ level: 'warn' }, { write: (line) => void lines.push(line) });
-  site.db = await open('/data', { env: site.env, logger, backup: { to: BUCKET, ...OPTION } });
+  site.db = await openEmbedded('/data', {
+    env: site.env,
+    logger,
+    backup: { to: BUCKET, ...OPTION },
+  });
   const [, id] = /starts without the commits of backup ([\w-]+)/.exec(lines.join());
   expect(await site.restored({ id })).toEqual({ a: 'a', old: 'old' });
 });

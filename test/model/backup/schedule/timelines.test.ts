@@ -1,7 +1,7 @@
 /** Automatic backups of stores that are restored, copied or set back. */
 import { expect, test } from 'vitest';
 import { deleteBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { remove } from '../../../../src/storage/manifest/index.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
@@ -9,7 +9,7 @@ import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 const DIVERGED = [expect.stringContaining('has diverged')];
 
 async function runStaging(site: Site, keep = '7d') {
-  const db = await open('/staging', { env: site.machine.env, backup: { to: TO, keep } });
+  const db = await openEmbedded('/staging', { env: site.machine.env, backup: { to: TO, keep } });
   await db.table('t').put('a', { 'f:q': 'masked' });
   await db.close();
 }

@@ -1,6 +1,6 @@
 /** Maintenance as a program sees it, on a machine whose weeks pass at once. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { open, openStore } from '../../../../src/embedded/index.ts';
+import { openEmbedded, openStore } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { SILENT } from '../../../../src/core/engine/index.ts';
 import { put, remove } from '../../../../src/storage/manifest/index.ts';
@@ -22,7 +22,7 @@ async function setUp(options: StoreOptions = {}, spec: object = {}) {
   const logger = { ...SILENT, warn: (_: object, text: string) => void warnings.push(text) };
   const reopen = async () => {
     const env = { ...machine.env, clock };
-    const db = await open('/data', { env, logger, logSegmentBytes: 65_536, ...options });
+    const db = await openEmbedded('/data', { env, logger, logSegmentBytes: 65_536, ...options });
     onTestFinished(() => db.close().catch(() => undefined));
     return db;
   };
@@ -71,7 +71,7 @@ describe('dead data', () => {
 
   test('goes in a store in memory', async () => {
     const machine = new TestMachine();
-    await using db = await open(undefined, { env: machine.env });
+    await using db = await openEmbedded(undefined, { env: machine.env });
     await fill(db);
     await machine.elapse(21 * DAY);
     expect(await cellsOf(db)).toBe(1);

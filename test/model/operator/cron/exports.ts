@@ -3,7 +3,7 @@
  * of the last export, unless the import has warned of a new chain. A new chain needs a reason, and
  * no export warns.
  */
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { ExportManifest } from '../../../../src/tools/transfer/index.ts';
 import { DAY, OPTIONS } from '../weeks/site.ts';
 import { check } from '../world.ts';
@@ -48,7 +48,7 @@ export class ExportJob {
     const shop = this.#shop;
     const { site } = shop;
     const env = site.envOf();
-    const copy = await open(COPY, { ...OPTIONS, env });
+    const copy = await openEmbedded(COPY, { ...OPTIONS, env });
     const { warnings = [] } = (await copy.backups.import(SERIES, { create: true }))[0]!;
     await copy.close();
     if (this.#copy !== 'of an older chain') {

@@ -1,5 +1,5 @@
 /** The source of the theme `cron`: a declared table at its defaults, and each state that it has had. */
-import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection } from '../../../../src/embedded/index.ts';
 import { codecs, declareTable, required } from '../../../../src/index.ts';
 import type { Env } from '../../../../src/io/index.ts';
 import type { Journal } from '../../sim/journal.ts';
@@ -74,7 +74,7 @@ export class Shop {
 
   /** Returns how the store in `dir` differs from the source as of `tso`, or null if it does not. */
   async compare(env: Env, dir: string, tso: bigint) {
-    await using db = await open(dir, { ...OPTIONS, env });
+    await using db = await openEmbedded(dir, { ...OPTIONS, env });
     const found = new Map();
     for await (const { row, values } of (await declare(db)).scan()) found.set(row, values);
     const wanted = textOf(this.#states.findLast((state) => state.tso <= tso)!.sessions);

@@ -5,7 +5,7 @@
  */
 import { listBackups, restoreBackup, verifyBackups } from '../../../../src/tools/backup/index.ts';
 import { loadCrc32c } from '../../../../src/base/codec/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { Journal } from '../../sim/journal.ts';
 import { OPTIONS } from '../weeks/site.ts';
 import { check } from '../world.ts';
@@ -260,7 +260,7 @@ const rollBack: Event = async (platform, current) => {
   // A new chain may have begun after that point.
   const restored = restoreBackup(env, TO, '/data', { asOf, ...id });
   if ((await (platform.mayAsk ? attempt(restored) : restored)) === null) return;
-  await using db = await open('/data', { ...OPTIONS, env });
+  await using db = await openEmbedded('/data', { ...OPTIONS, env });
   await db.backups.create(TO, { promote: true, standalone: true });
   platform.promised = new Set(rows);
   platform.era++;
@@ -296,7 +296,7 @@ async function expectRestorable(platform: Platform) {
   const { env } = new Container(platform);
   const restored = restoreBackup(env, TO, '/data');
   if ((await (platform.mayAsk ? attempt(restored) : restored)) === null) return;
-  await using db = await open('/data', { ...OPTIONS, env });
+  await using db = await openEmbedded('/data', { ...OPTIONS, env });
   platform.expectLine(await rowsOf(db), 'a restore');
 }
 

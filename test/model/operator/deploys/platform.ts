@@ -1,5 +1,5 @@
 /** The platform of the theme `deploys`: containers with a disk each, one bucket, and their model. */
-import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection } from '../../../../src/embedded/index.ts';
 import { InlineExecutor, MemoryBuckets, SeededRandom, SimFs } from '../../../../src/io/index.ts';
 import { StoreException, overriding, simEnv, within } from '../../../../src/io/index.ts';
 import type { Bucket, Env, SimEnv } from '../../../../src/io/index.ts';
@@ -159,7 +159,7 @@ export class Platform {
   async start(one: Container, restoreIfMissing = true) {
     const backup = { to: TO, restoreIfMissing, every: 20_000, keep: this.keepMs };
     one.isDiskless = (await one.fs.stat('/data/manifest/CURRENT')) === null;
-    const db = await open('/data', { ...OPTIONS, env: one.env, backup });
+    const db = await openEmbedded('/data', { ...OPTIONS, env: one.env, backup });
     one.era = this.era;
     one.rows = await rowsOf(db);
     if (one.isDiskless) this.expectLine(one.rows, 'a start');

@@ -1,7 +1,7 @@
 /** What the status and `keep` promise, judged by restores. */
 import { listBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
 import type { RestoreOptions } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { BackupStatus } from '../../../../src/base/model/index.ts';
 import { physicalMsOf } from '../../../../src/storage/tso/index.ts';
 import { check } from '../world.ts';
@@ -18,7 +18,7 @@ export function tryRestore(site: Site, options: RestoreOptions = {}) {
       if (!(error instanceof Error && 'code' in error)) throw error;
       return error;
     }
-    const db = await open('/judged', { ...OPTIONS, env });
+    const db = await openEmbedded('/judged', { ...OPTIONS, env });
     return (await db.table('t').scan().toArray()).map(({ rowText }) => rowText);
   });
 }

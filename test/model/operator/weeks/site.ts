@@ -1,5 +1,5 @@
 /** The machine of the theme `weeks`: copies of one store that share a target, and their model. */
-import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection } from '../../../../src/embedded/index.ts';
 import { MemoryBuckets, SeededRandom, simEnv } from '../../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../../src/io/index.ts';
 import type { Journal } from '../../sim/journal.ts';
@@ -102,7 +102,9 @@ export class Site {
   async open(copy: Copy, backsUp = true) {
     const keep = copy === this.production ? KEEP_MS : DAY / 4;
     const backup = backsUp ? { to: this.to, keep } : undefined;
-    copy.db ??= await this.machine.drive(open(copy.dir, { ...OPTIONS, env: this.envOf(), backup }));
+    copy.db ??= await this.machine.drive(
+      openEmbedded(copy.dir, { ...OPTIONS, env: this.envOf(), backup }),
+    );
     return copy.db;
   }
 

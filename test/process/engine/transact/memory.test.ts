@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { TRANSACT_BYTES_MIN, TransactMemory } from '../../../../src/core/engine/transact/memory.ts';
 import { settingsOf } from '../../../../src/core/engine/options.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 
 test('a transaction that can never fit is refused for good, one beside others for now', () => {
   const server = { transactBytes: 0, settings: settingsOf({}) };
@@ -17,7 +17,7 @@ test('a transaction that can never fit is refused for good, one beside others fo
 });
 
 test('the rows that a transaction reads count, and are released when it fails', async () => {
-  await using store = await open();
+  await using store = await openEmbedded();
   await store.admin.createTable({ name: 't', families: ['f'] });
   const table = store.table('t');
   const value = Buffer.alloc(8 * 1024 * 1024);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { statusLines } from '../../../../src/cli/commands/stats.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { ApiOptions } from '../../../../src/server/http/api/index.ts';
@@ -49,7 +49,7 @@ afterEach(async () => {
 async function startApi(api: ApiOptions = {}, options: StoreOptions = {}): Promise<Api> {
   const dir = mkdtempSync(path.join(tmpdir(), 'cellar-api-'));
   closers.push(async () => rmSync(dir, { recursive: true, force: true }));
-  const connection = await open(path.join(dir, 'data'), options);
+  const connection = await openEmbedded(path.join(dir, 'data'), options);
   closers.push(() => connection.close());
   await connection.admin.createTable({ name: 't1', families: ['d', 'e'] });
   const server = await startServer({ connection, http: { port: 0, api } });

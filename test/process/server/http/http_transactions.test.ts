@@ -12,7 +12,7 @@ import {
   toBytes,
   writeKeyValue,
 } from '../../../../src/base/cell/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
@@ -35,7 +35,7 @@ interface Served {
 }
 
 async function serve(options: StoreOptions = {}): Promise<Served> {
-  const connection = await open('/data', { env: memoryEnv(), ...options });
+  const connection = await openEmbedded('/data', { env: memoryEnv(), ...options });
   closers.push(() => connection.close());
   await connection.admin.createTable({ name: 't', families: ['f', 'g'] });
   const server = await startServer({ connection, http: { port: 0 } });
@@ -409,7 +409,7 @@ test('a snapshot transaction reads its own writes over HTTP', async () => {
 });
 
 test('a server is closed in order after its store', async () => {
-  const connection = await open('/data', { env: memoryEnv() });
+  const connection = await openEmbedded('/data', { env: memoryEnv() });
   const server = await startServer({ connection, port: 0 });
   await connection.close();
   await expect(server.close()).resolves.toBeUndefined();

@@ -1,6 +1,6 @@
 /** Exports, backups, restores and forks of a store that a server has open: the same commands, through its HTTP API. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
@@ -13,7 +13,7 @@ let address: string;
 
 beforeEach(async () => {
   cli = new CliHarness();
-  store = await open('store', { env: cli.env });
+  store = await openEmbedded('store', { env: cli.env });
   const api = { auth: { users: [{ name: 'root', password: 'secret', admin: true }] } };
   server = await startServer({ connection: store, http: { port: 0, api } });
   address = server.addresses.http!;
@@ -212,7 +212,7 @@ test('only administrators may, and paths are absolute', async () => {
 });
 
 test('a server in memory exports to the machine’s files, and imports from them', async () => {
-  await using memory = await open();
+  await using memory = await openEmbedded();
   await memory.admin.createTable({ name: 't', families: ['f'] });
   await memory.table('t').put('m', { 'f:q': '1' });
   await using own = await startServer({ connection: memory, env: cli.env, http: { port: 0 } });

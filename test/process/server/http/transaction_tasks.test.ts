@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ApiClient, RemoteTransactions } from '../../../../src/protocol/client/txn/index.ts';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { plainOf } from '../../../../src/base/codec/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import type {
@@ -40,7 +40,7 @@ interface Served {
 }
 
 async function serve(name: string, tables: readonly string[]): Promise<Served> {
-  const connection = await open(path.join(top, name), OPTIONS);
+  const connection = await openEmbedded(path.join(top, name), OPTIONS);
   closers.push(() => connection.close());
   for (const table of tables) await connection.admin.createTable({ name: table, families: ['f'] });
   const server = await startServer({ connection, http: { port: 0 } });
@@ -202,7 +202,7 @@ test('backups between prepare and commit, and in the midst of many', async () =>
   for (const one of taken) {
     const dir = path.join(top, `restored-${one.id}`);
     await restoreBackup(env, path.join(top, 'backups'), dir, { id: one.id });
-    const restored = await open(dir, OPTIONS);
+    const restored = await openEmbedded(dir, OPTIONS);
     const { transactions } = restored;
     for (const [label, { state, tso }] of client.known) {
       if (state !== 'COMMITTED' || tso! > one.toTso) continue;
@@ -240,7 +240,7 @@ test('a restore task brings what is prepared into another server, not into the o
   const dir = path.join(top, 'fork');
   await task(source.url, { task: 'fork', dir, options: {} });
   await client.rollback('forked');
-  const fork = await open(dir, OPTIONS);
+  const fork = await openEmbedded(dir, OPTIONS);
   closers.push(() => fork.close());
   expect(await fork.transactions.commit({ label: 'forked' })).toMatchObject({ state: 'COMMITTED' });
   expect((await rowsIn(fork)).get('forked')).toBe(3);

@@ -1,7 +1,7 @@
 /** Connections of the native RPC: set-up, what is refused and how, and that nobody can make the server hold too much. */
 import { createHash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { u32 } from '../../../../src/base/cell/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
@@ -32,7 +32,7 @@ const clients: FrameClient[] = [];
 const servers: RunningServer[] = [];
 
 beforeAll(async () => {
-  connection = await open();
+  connection = await openEmbedded();
   await connection.admin.createTable({ name: 't', families: ['f'] });
   region = (await connection.regions('t'))[0]!.name;
   server = await startServer({ connection, port: 0 });

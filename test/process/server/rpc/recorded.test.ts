@@ -9,7 +9,7 @@ import { Duplex } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
 import { u32 } from '../../../../src/base/cell/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { AllowedPaths } from '../../../../src/server/access/allowed_paths.ts';
@@ -35,7 +35,7 @@ let protocol: RpcServer;
 let regions: string[];
 
 beforeAll(async () => {
-  connection = await open();
+  connection = await openEmbedded();
   await connection.admin.createTable({
     name: 'fx',
     families: [{ name: 'f', VERSIONS: 3 }],

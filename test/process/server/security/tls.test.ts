@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from '../../../../src/protocol/client/index.ts';
 import { ApiClient } from '../../../../src/protocol/client/txn/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { ExactlyOnceWriter } from '../../../../src/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { startServer, startTsoServer } from '../../../../src/server/index.ts';
@@ -123,7 +123,7 @@ test.each<[string, ServerOptions, string]>([
   'commands follow a served folder and trust its certificate: %s',
   async (name, options, flags) => {
     const folder = `${dir}/${name}`;
-    await using connection = await open(folder, { env });
+    await using connection = await openEmbedded(folder, { env });
     await using server = await serverWithTable({ ...options, connection });
     expect(await cellar(`put t r f:q v --data ${folder}${flags}`)).toMatchObject({ status: 0 });
     expect((await cellar(`scan t --data ${folder}${flags}`)).text).toContain('value=v');

@@ -1,6 +1,6 @@
 /** Commands that name a folder which a server has open, without --server: snapshots, `at`, `restore DEST DIR`, `wal replay --hfiles`. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
@@ -12,7 +12,7 @@ let server: RunningServer;
 
 beforeEach(async () => {
   cli = new CliHarness();
-  store = await open('store', { env: cli.env, transactions: { txn_spill_bytes: 100 } });
+  store = await openEmbedded('store', { env: cli.env, transactions: { txn_spill_bytes: 100 } });
   server = await startServer({ connection: store, http: { port: 0 } });
   await store.admin.createTable({ name: 't', families: ['f'] });
   await store.table('t').put('r', { 'f:q': '1' }, { ts: 5 });

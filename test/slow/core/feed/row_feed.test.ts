@@ -1,6 +1,6 @@
 /** Leased pins, and the rows' changes after them, under an operator's actions. */
 import { expect, test, vi } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import type { ChangeCell, RowFeedOptions } from '../../../../src/core/feed/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
@@ -200,7 +200,7 @@ test('a pin outlasts a restart, and an older copy of the folder knows neither it
     expect(store.leasedPins.list()).toMatchObject([{ tso, owner: 'test' }]);
     await store.close();
 
-    store = await open('/copy', { ...SMALL, ...FED, env });
+    store = await openEmbedded('/copy', { ...SMALL, ...FED, env });
     await store.table('c').put('r', { 'f:q': 'after the position' });
     await expect(store.leasedPins.renew(tso, LEASE)).rejects.toThrow('older copy');
     await expect(drain(store, tso)).rejects.toThrow('older copy');

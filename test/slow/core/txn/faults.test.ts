@@ -5,7 +5,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { EmbeddedTable, hiddenName } from '../../../../src/core/engine/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { DiskFullException, StoreException, simEnv } from '../../../../src/io/index.ts';
@@ -266,7 +266,7 @@ test('a restore has the cells of a transaction from its commit on, whole', async
       await connection.close();
       for (const [i, asOf] of [...moments, tso!, tso! - 1n].entries()) {
         await restoreBackup(env, '/backups', `/restored${i}`, { asOf });
-        const restored = await open(`/restored${i}`, { ...SMALL, env });
+        const restored = await openEmbedded(`/restored${i}`, { ...SMALL, env });
         const own = `b f:q=own ${moments.findLastIndex((moment) => moment <= asOf)}`;
         const isIn = asOf >= tso!;
         expect((await contentOf(restored)).sort()).toEqual([...(isIn ? wanted() : []), own].sort());

@@ -1,7 +1,7 @@
 /** Missing or shortened files of transactions: no rows are lost silently, and each remedy works. */
 import { describe, expect, test } from 'vitest';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { hiddenName } from '../../../../src/core/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { LEDGER_REMEDY, STAGED_REMEDY } from '../../../../src/storage/manifest/index.ts';
@@ -84,7 +84,7 @@ describe.each(['missing', 'shortened'])('%s', (how) => {
       expect(await faultsOf(db)).toEqual([]);
       await db.backups.create('/backups', { incremental: true });
       await restoreBackup(env, '/backups', '/restored');
-      await using restored = await open('/restored', { ...SMALL, env });
+      await using restored = await openEmbedded('/restored', { ...SMALL, env });
       expect(await contentOf(restored)).toHaveLength(ROWS.length);
       await db.close();
     }),
@@ -104,7 +104,7 @@ describe.each(['missing', 'shortened'])('%s', (how) => {
       });
       expect(JSON.stringify(await faultsOf(damaged))).toContain(LEDGER_REMEDY);
       await damaged.backups.export(['t'], '/out');
-      await using fresh = await open('/new', { ...SMALL, env });
+      await using fresh = await openEmbedded('/new', { ...SMALL, env });
       await fresh.backups.import('/out', { create: true });
       expect(await contentOf(fresh)).toHaveLength(ROWS.length);
     }));

@@ -1,6 +1,6 @@
 /** Time-outs, deadlines over restarts, clocks that are set, labels that are forgotten. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv, simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
@@ -124,7 +124,7 @@ describe('time-outs', () => {
 
   test('more than so many are forgotten, the oldest first, and thousands at once', async () => {
     const options = { transactions: { label_num_threshold: 100 } };
-    const connection = await open(undefined, { env: memoryEnv(), ...options });
+    const connection = await openEmbedded(undefined, { env: memoryEnv(), ...options });
     const { transactions } = connection;
     const { expiry, metrics } = transactions;
     const end = (label: string): Promise<unknown> =>
@@ -221,7 +221,7 @@ describe('clocks', () => {
     ): Promise<SimEnv> => {
       await machine.drive(
         (async (): Promise<void> => {
-          const connection = await open('/data', { env: machine, blockingSync: false });
+          const connection = await openEmbedded('/data', { env: machine, blockingSync: false });
           await work(connection);
         })(),
         100_000_000,

@@ -3,7 +3,7 @@
  * xa.test.ts, every error code through the API and REST in error_codes.test.ts.
  */
 import { afterEach, describe, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { TransactionException } from '../../../../src/base/model/index.ts';
 import type { TransactionName, Transactions } from '../../../../src/base/model/index.ts';
@@ -75,7 +75,7 @@ afterEach(async () => {
 });
 
 async function start(options: StoreOptions = {}): Promise<StoreConnection> {
-  const connection = await open(undefined, { env: memoryEnv(), ...options });
+  const connection = await openEmbedded(undefined, { env: memoryEnv(), ...options });
   closers.push(() => connection.close());
   await connection.admin.createTable({ name: 't', families: ['f'] });
   return connection;

@@ -2,7 +2,7 @@
 import { fastify } from 'fastify';
 import { expect, onTestFinished, test } from 'vitest';
 import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
-import { Fixtures, open } from '../../../../src/embedded/index.ts';
+import { Fixtures, openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HttpServer } from '../../../../src/server/http/app.ts';
 import { HTTP_LIMITS } from '../../../../src/server/http/limits.ts';
@@ -23,7 +23,7 @@ async function documentOf(url: string) {
 }
 
 test('the document has exactly the registered routes, and describes each parameter', async () => {
-  const connection = await open();
+  const connection = await openEmbedded();
   const http = await HttpServer.start({
     connection,
     env: realEnv({ workersMax: 0 }),

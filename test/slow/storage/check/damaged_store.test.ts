@@ -6,7 +6,7 @@ import {
   pruneBackups,
   prunedIds,
 } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv, type SimFs } from '../../../../src/io/index.ts';
 import { runTask } from '../../../../src/tools/tasks/index.ts';
 
@@ -15,7 +15,12 @@ const key = (i: number) => `r${String(i).padStart(4, '0')}`;
 async function storeWith(family = {}, options = {}) {
   const { fs, clock, random, timers, executor } = memoryEnv();
   const env = { fs, clock, random, timers, executor };
-  const db = await open('/store', { env, autoCompact: false, blockCacheBytes: 0, ...options });
+  const db = await openEmbedded('/store', {
+    env,
+    autoCompact: false,
+    blockCacheBytes: 0,
+    ...options,
+  });
   await db.admin.createTable({ name: 't', families: [{ name: 'f', BLOCKSIZE: 1024, ...family }] });
   const fill = async (from: number, count: number) => {
     const rows = Array.from({ length: count }, (_, i) => key(from + i));

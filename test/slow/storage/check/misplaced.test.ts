@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { check, env, filesIn, repair, rowsIn } from '../../../support/check.ts';
 
 const top = fs.mkdtempSync(`${tmpdir()}/cellar-misplaced-`);
@@ -30,7 +30,7 @@ async function expectLosslessRepair(dir: string, rows: Map<string, string>) {
 /** One commit, flushed into two files of the same size, cell count and write number. */
 async function twins(name: string, row: string, column: string) {
   const dir = `${top}/${name}`;
-  const db = await open(dir, { env });
+  const db = await openEmbedded(dir, { env });
   await db.admin.createTable({ name: 't', families: ['f', 'g'], SPLITS: ['m'] });
   await db.transact(async (tx) => {
     tx.table('t').put('a', { 'f:q': '1' });
@@ -63,7 +63,7 @@ test.each([
   ['are renamed', (a: string) => fs.renameSync(a, a.replace(/\d\d\.wal$/, '77.wal'))],
 ])('log segments %s', async (name, misplace) => {
   const dir = `${top}/${name}`;
-  const db = await open(dir, { env, logSegmentBytes: 65536 });
+  const db = await openEmbedded(dir, { env, logSegmentBytes: 65536 });
   await db.admin.createTable({ name: 't', families: ['f'] });
   const rows = new Map<string, string>();
   for (let i = 0; i < 8; i++) {

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, expect, test } from 'vitest';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { javascriptChecksums, putChecksums } from '../../../../src/storage/hfile/checksums.ts';
 import { Manifest, put } from '../../../../src/storage/manifest/index.ts';
 import { check, env, filesIn, flip, repair, rowsIn } from '../../../support/check.ts';
@@ -17,7 +17,7 @@ const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
 /** A closed store with rows r000 to r099 in one file of small blocks, and r100 in the log. */
 async function storeIn(name: string, family = {}) {
   const dir = `${top}/${name}`;
-  const db = await open(dir, { env });
+  const db = await openEmbedded(dir, { env });
   await db.admin.createTable({ name: 'T', families: [{ name: 'f', BLOCKSIZE: 1024, ...family }] });
   const rows = Array.from({ length: 100 }, (_, i) => key(i));
   await db
@@ -58,7 +58,7 @@ test.each([
 ])('after the $by of $damaged, a reader of the feed gets the gaps $gaps', async (given) => {
   const { dir, file } = await storeIn(`feed ${given.by} ${given.damaged}`);
   const readFeed = async (from: bigint) => {
-    await using db = await open(dir, { env });
+    await using db = await openEmbedded(dir, { env });
     const changes = [];
     for await (const change of db.changes({ from })) changes.push(change);
     return changes;
@@ -67,7 +67,7 @@ test.each([
   const path = given.damaged === 'logged' ? `${dir}/wal/0000000001.wal` : file;
   flip(path, fs.readFileSync(path).indexOf(given.damaged));
   if (given.by === 'repair') await repair(dir);
-  else await (await open(dir, { env, salvage: true })).close();
+  else await (await openEmbedded(dir, { env, salvage: true })).close();
   await repair(dir);
   for (let opens = 0; opens < 2; opens++) {
     const gaps = (await readFeed(tso)).filter(({ kind }) => kind === 'gap');
@@ -127,7 +127,7 @@ test.each(['flipped', 'missing'])('the log archive restarts after a %s segment',
   const dir = `${top}/archive-${how}`;
   const backups = `${dir}-backups`;
   const options = { env, logSegmentBytes: 65_536 };
-  const db = await open(dir, options);
+  const db = await openEmbedded(dir, options);
   await db.admin.createTable({ name: 'T', families: ['f'] });
   await db.backups.create(backups);
   for (let i = 0; i < 10; i++) await db.table('T').put(key(i), { 'f:q': 'x'.repeat(30_000) });
@@ -145,7 +145,7 @@ test.each(['flipped', 'missing'])('the log archive restarts after a %s segment',
   expect(filesIn(dir)).toContain(`lost+found/${first}`);
   expect((await check(dir)).findings).toEqual([]);
   {
-    await using again = await open(dir, options);
+    await using again = await openEmbedded(dir, options);
     await expect(again.backups.create(backups, { incremental: true })).rejects.toThrow('full');
     await again.backups.create(backups);
   }
@@ -156,7 +156,7 @@ test.each(['flipped', 'missing'])('the log archive restarts after a %s segment',
 test('after the loss of the whole WAL, the feed has a gap and then the new commits', async () => {
   const dir = `${top}/no-wal`;
   const options = { env, logSegmentBytes: 65_536, oracle: { enable_feature_binlog: true } };
-  const db = await open(dir, options);
+  const db = await openEmbedded(dir, options);
   await db.admin.createTable({ name: 'T', families: ['f'] });
   const from = await db.table('T').put('first', { 'f:q': '' });
   for (let i = 0; i < 10; i++) await db.table('T').put(key(i), { 'f:q': 'x'.repeat(30_000) });
@@ -165,7 +165,7 @@ test('after the loss of the whole WAL, the feed has a gap and then the new commi
   fs.rmSync(`${dir}/wal`, { recursive: true });
 
   await repair(dir);
-  await using again = await open(dir, options);
+  await using again = await openEmbedded(dir, options);
   const tso = await again.table('T').put('new', { 'f:q': '' });
   const changes = [];
   for await (const change of again.changes({ from })) {

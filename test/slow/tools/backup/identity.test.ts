@@ -15,7 +15,7 @@ import {
 import { openReadOnly, withLogSource } from '../../../../src/tools/transfer/index.ts';
 import { writeBackup } from '../../../support/backup_manifest.ts';
 import { recordOf } from '../../../../src/tools/backup/create/classify.ts';
-import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection } from '../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { put, remove } from '../../../../src/storage/manifest/index.ts';
 import { copyTree, treeOf } from '../../../support/copy_tree.ts';
@@ -28,7 +28,7 @@ class Site {
   #restores = 0;
 
   async with<T>(dir: string, work: (store: StoreConnection) => Promise<T>): Promise<T> {
-    await using store = await open(dir, { ...SMALL, env: this.env });
+    await using store = await openEmbedded(dir, { ...SMALL, env: this.env });
     if (!(await store.admin.tableExists('t'))) {
       await store.admin.createTable({ name: 't', families: ['f'] });
     }

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { deleteBackups } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { BUCKET, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const OPTION = { restoreIfMissing: true };
@@ -35,7 +35,7 @@ describe.each([TO, BUCKET])('from %s', (to) => {
   test('the backups of an unrelated store do not fail a start that the lease guides', async () => {
     const site = await Site.start({ to, ...OPTION });
     await site.db.close();
-    await using other = await open('/other', { env: site.env });
+    await using other = await openEmbedded('/other', { env: site.env });
     await other.backups.create(to);
     await site.fs.remove('/data');
     await site.open({ to, ...OPTION });
@@ -57,7 +57,7 @@ test('without a lease, a store warns while an unrelated one would fail its next 
   site.buckets.hasConditions = false;
   await site.open({ to, ...OPTION });
   await site.pass();
-  await using other = await open('/other', { env: site.env });
+  await using other = await openEmbedded('/other', { env: site.env });
   const { id } = await other.backups.create(to);
   await site.pass();
   expect(site.status.warnings).toEqual([expect.stringContaining('restoreIfMissing will fail')]);

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { buildAside } from '../../../../src/tools/backup/common/store_place.ts';
 import { restoreBackup } from '../../../../src/tools/backup/restore/restore.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { IoException, realEnv } from '../../../../src/io/index.ts';
 
 const env = realEnv({ workersMax: 0 });
@@ -23,7 +23,7 @@ test.each([
   ['empty/.', 'empty'],
   ['link', 'empty'],
 ])('%s is the folder %s', async (given, want) => {
-  await buildAside(env, `${dir}/${given}`, async (at) => (await open(at, { env })).close());
+  await buildAside(env, `${dir}/${given}`, async (at) => (await openEmbedded(at, { env })).close());
   expect(readdirSync(`${dir}/${want}`)).toContain('manifest');
 });
 
@@ -39,7 +39,7 @@ test.each([[[]], [['lost+found']], [['.restoring']]])(
     const mount = await env.fs.realPath(`${dir}/empty`);
     for (const name of names) mkdirSync(`${mount}/${name}`);
     const options = { env, logSegmentBytes: 65_536 };
-    await using source = await open(`${dir}/source`, options);
+    await using source = await openEmbedded(`${dir}/source`, options);
     await source.admin.createTable({ name: 't', families: ['f'] });
     await source.table('t').put('r', { 'f:q': 'v' });
     await source.backups.create(`${dir}/b`);
@@ -52,7 +52,7 @@ test.each([[[]], [['lost+found']], [['.restoring']]])(
     await restoreBackup(mounted, `${dir}/b`, mount);
     expect(readdirSync(mount)).not.toContain('.restoring');
     expect(readdirSync(mount).includes('lost+found')).toBe(names[0] === 'lost+found');
-    await using restored = await open(mount, options);
+    await using restored = await openEmbedded(mount, options);
     expect((await restored.table('t').get('r'))?.text('f:q')).toBe('v');
   },
 );
@@ -62,7 +62,7 @@ test.each(['fork', 'export'])(
   async (kind) => {
     const volume = `${dir}/empty`;
     mkdirSync(`${volume}/lost+found`);
-    await using db = await open(`${dir}/source`, { env, logSegmentBytes: 65_536 });
+    await using db = await openEmbedded(`${dir}/source`, { env, logSegmentBytes: 65_536 });
     await db.admin.createTable({ name: 't', families: ['f'] });
     await db.table('t').put('r', { 'f:q': 'v' });
     const write = () =>
@@ -70,7 +70,7 @@ test.each(['fork', 'export'])(
     await write();
     await expect(write()).rejects.toThrow(IoException);
     expect(readdirSync(volume)).toContain('lost+found');
-    await using copy = await open(kind === 'fork' ? volume : `${dir}/copy`, { env });
+    await using copy = await openEmbedded(kind === 'fork' ? volume : `${dir}/copy`, { env });
     if (kind === 'export') await copy.backups.import(volume, { create: true });
     expect((await copy.table('t').get('r'))?.text('f:q')).toBe('v');
   },

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { entriesOf } from '../../../../src/tools/backup/chain/format.ts';
 import { listBackups, mergeBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { verifyBackups } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { contentOf, onStore, openOn } from '../../../support/transactions.ts';
@@ -42,7 +42,7 @@ test('a chain has no cell, new or old, that its commits wrote to other tables', 
       expect([text.includes('kept'), text.includes('secret')]).toEqual([true, false]);
       expect((await verifyBackups(env, '/b', null)).faults).toEqual([]);
       expect(await restoreBackup(env, '/b', dir)).toMatchObject({ tables, commits: 32 });
-      const restored = await open(dir, { env, logSegmentBytes: 65_536 });
+      const restored = await openEmbedded(dir, { env, logSegmentBytes: 65_536 });
       for (const table of tables) {
         const cellsIn = async (store: typeof db) =>
           (await store.table(table).scan().toArray()).map(({ cells }) => cells);
@@ -75,7 +75,7 @@ async function expectChainContinues(db: StoreConnection, env: SimEnv, cells: str
   expect((await env.fs.list('/b')).filter((name) => name.startsWith('.partial'))).toEqual([]);
   expect((await readBackups(env)).includes('secret')).toBe(false);
   expect(await restoreBackup(env, '/b', '/r')).toMatchObject({ tables: ['t'], commits: 32 });
-  const restored = await open('/r', { env, logSegmentBytes: 65_536 });
+  const restored = await openEmbedded('/r', { env, logSegmentBytes: 65_536 });
   expect(await contentOf(restored)).toEqual(cells);
   await restored.close();
 }

@@ -3,7 +3,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest
 import { loadCrc32 } from '../../../../src/base/codec/fast_crc.ts';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { verifyExport } from '../../../../src/tools/transfer/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { FolderLockedException, simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
@@ -23,7 +23,7 @@ beforeAll(async () => void (await loadCrc32()));
 beforeEach(async () => {
   env = simEnv({ seed: 1 });
   await within(async () => {
-    store = await open('/data', { env, blockingSync: false });
+    store = await openEmbedded('/data', { env, blockingSync: false });
     await store.admin.createTable({ name: 't', families: ['f'] });
     await store
       .table('t')
@@ -83,7 +83,7 @@ test('two restores of one folder: the second is refused, and harms nothing', asy
       FolderLockedException,
     );
     await first;
-    const restored = await open('/new', { env, blockingSync: false });
+    const restored = await openEmbedded('/new', { env, blockingSync: false });
     expect(await restored.table('t').count()).toBe(ROWS);
     await restored.close();
   });

@@ -1,6 +1,6 @@
 /** One incremental backup at a time for each target, whoever takes it. */
 import { expect, test } from 'vitest';
-import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection } from '../../../../src/embedded/index.ts';
 import { MemoryBuckets, simEnv, type SimEnv } from '../../../../src/io/index.ts';
 import {
   listBackups,
@@ -28,7 +28,7 @@ async function onChain(
   env.buckets = new MemoryBuckets(env.clock).open;
   const run = async () => {
     const backup = isScheduled ? { to, every: '10s', ...more } : undefined;
-    await using db = await open('/data', { ...SMALL, env, backup });
+    await using db = await openEmbedded('/data', { ...SMALL, env, backup });
     await db.admin.createTable({ name: 't', families: ['f'] });
     await (isScheduled ? db.backups.sync() : db.backups.create(to));
     await db.table('t').put('slow', { 'f:q': Buffer.alloc(60_000) });
@@ -42,7 +42,7 @@ async function expectOneChain(env: SimEnv, to: string, rowCount: number) {
   expect(new Set(parents).size).toBe(parents.length);
   expect((await verifyBackups(env, to, null)).faults).toEqual([]);
   await restoreBackup(env, to, '/restored');
-  await using restored = await open('/restored', { ...SMALL, env });
+  await using restored = await openEmbedded('/restored', { ...SMALL, env });
   expect(await contentOf(restored)).toHaveLength(rowCount);
 }
 

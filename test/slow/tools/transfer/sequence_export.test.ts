@@ -1,6 +1,6 @@
 /** Exports of many chunks, which are written while the next ones fill. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { DiskFullException, memoryEnv } from '../../../../src/io/index.ts';
 import { contentOf } from '../../../support/store.ts';
 
@@ -18,7 +18,7 @@ test('every length and size of timestamp comes back, behind a slow disk; a write
     };
     return handle;
   };
-  const connection = await open('/data', { env });
+  const connection = await openEmbedded('/data', { env });
   for (const name of ['t', 'back']) await connection.admin.createTable({ name, families: ['f'] });
   await connection.table('t').batch(
     Array.from({ length: 3200 }, (_, i) => ({

@@ -1,6 +1,6 @@
 /** The limits of regular expressions, and of the messages that quote them. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { compileRegex } from '../../../../src/base/filter/regex/index.ts';
 import { MESSAGE_LENGTH_MAX } from '../../../../src/io/index.ts';
 import { REGEX_STEPS_MAX } from '../../../../src/base/filter/regex/limits.ts';
@@ -25,7 +25,7 @@ test.each(['needle', '.*needle', 'a.*needle', '^.*?needle$', '(?<=a)needle'])(
 );
 
 test('an error keeps the start and the end of a long message', async () => {
-  await using store = await open();
+  await using store = await openEmbedded();
   await store.admin.createTable({ name: 't', families: ['f'] });
   const filter = `ValueFilter(=,'regexstring:${'a'.repeat(50_000)}')`;
   const error = (await store

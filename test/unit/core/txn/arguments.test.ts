@@ -1,6 +1,6 @@
 /** What the types forbid where a store is opened and transactions begin: typed errors, as everywhere else. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 
 /** As a caller without types sees them. */
 interface Loose {
@@ -13,7 +13,7 @@ interface Loose {
 const REFUSED = { code: 'IllegalArgumentException' };
 
 test('arguments of transactions', async () => {
-  const connection = await open();
+  const connection = await openEmbedded();
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const loose = connection as unknown as Loose;
   for (const work of [undefined, null, 7, {}]) {
@@ -27,7 +27,7 @@ test('arguments of transactions', async () => {
 });
 
 test('options of open', async () => {
-  const loose = { open } as unknown as Loose;
+  const loose = { open: openEmbedded } as unknown as Loose;
   for (const options of [null, 7, 'x']) {
     await expect(loose.open(undefined, options)).rejects.toMatchObject(REFUSED);
   }

@@ -1,7 +1,7 @@
 /** Every knob of oracle and transactions: from a file, the environment and a flag, and changed while the store is open, with its effect. */
 import { describe, expect, test } from 'vitest';
 import { readConfig } from '../../../../src/cli/server/config_file.ts';
-import { KNOBS, open } from '../../../../src/embedded/index.ts';
+import { KNOBS, openEmbedded } from '../../../../src/embedded/index.ts';
 import type { KnobDescription, StoreConnection } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { Env } from '../../../../src/io/index.ts';
@@ -38,7 +38,7 @@ async function opened(
 ): Promise<Record<string, Value>> {
   const { knobs } = await readConfig({ env, ...sources });
   // An offset of the clock would let the store refuse to write.
-  const connection = await open('/data', { env, ...knobs });
+  const connection = await openEmbedded('/data', { env, ...knobs });
   const found = Object.fromEntries(connection.knobs().map(({ name, value }) => [name, value]));
   await connection.close();
   return found;
@@ -47,7 +47,7 @@ async function opened(
 describe('all knobs', () => {
   test('from the store, a file, the environment, a flag, the later over the earlier', async () => {
     const env = memoryEnv();
-    const first = await open('/data', { env });
+    const first = await openEmbedded('/data', { env });
     const kept = KNOBS.filter(({ changeable }) => changeable);
     for (const knob of kept) await first.setKnob(knob.name, valueOf(knob, 1), { keep: true });
     await first.close();
@@ -97,7 +97,7 @@ describe('all knobs', () => {
   });
 
   test('change while the store is open, or say that they do not', async () => {
-    const connection = await open(undefined, { env: memoryEnv() });
+    const connection = await openEmbedded(undefined, { env: memoryEnv() });
     for (const knob of KNOBS) {
       const value = valueOf(knob, 1);
       const shown = (): Value => connection.knobs().find(({ name }) => name === knob.name)!.value;
@@ -283,7 +283,7 @@ describe('changed while the store is open, it counts at once', () => {
 
   test.each(Object.keys(EFFECTS))('%s', async (name) => {
     const { value, seen, before, after } = EFFECTS[name]!;
-    const connection = await open(undefined, { env: memoryEnv() });
+    const connection = await openEmbedded(undefined, { env: memoryEnv() });
     await connection.admin.createTable({ name: 't', families: ['f'] });
     expect(await seen(connection, 'first')).toEqual(before);
     await connection.setKnob(name, value);

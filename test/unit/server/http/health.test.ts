@@ -1,6 +1,6 @@
 /** `/health` beside each kind of trouble, and the slow log. */
 import { expect, test, vi } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { SimFs } from '../../../../src/io/index.ts';
 import { RequestLog } from '../../../../src/server/metrics/request_log.ts';
@@ -11,10 +11,13 @@ import { served } from './served.ts';
 
 test('503 while the oracle refuses every write', async () => {
   const env = memoryEnv();
-  const ahead = await open('/data', { env, oracle: { tso_time_offset_debug_mode: 7_200_000 } });
+  const ahead = await openEmbedded('/data', {
+    env,
+    oracle: { tso_time_offset_debug_mode: 7_200_000 },
+  });
   await ahead.admin.createTable({ name: 't', families: ['f'] });
   await ahead.close();
-  await using connection = await open('/data', { env });
+  await using connection = await openEmbedded('/data', { env });
   await using server = await serverWithTable({ connection, port: 0 });
   await expect(connection.table('t').put('r', { 'f:q': 'v' })).rejects.toThrow(
     'behind the last TSO',
@@ -33,14 +36,14 @@ test.each([
 ])('degraded from the read of a damaged %s until the file is gone', async (_name, offsetIn) => {
   const env = memoryEnv();
   const fs = env.fs as SimFs;
-  const first = await open('/old', { env });
+  const first = await openEmbedded('/old', { env });
   await first.admin.createTable({ name: 't', families: ['f'] });
   await first.table('t').put('r', { 'f:q': 'v' });
   await first.admin.flush();
   await first.close();
   const path = fs.paths().find((name) => name.includes('/default/t/'))!;
   fs.flip(path, offsetIn(fs.peek(path).length));
-  await using connection = await open('/old', { env });
+  await using connection = await openEmbedded('/old', { env });
   await using server = await serverWithTable({ connection, port: 0 });
   const health = async (): Promise<unknown> => {
     const response = await fetch(`${server.addresses.http}/health`);

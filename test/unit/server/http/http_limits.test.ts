@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';
 import type { HttpLimits, RunningServer, ServerOptions } from '../../../../src/server/index.ts';
@@ -69,7 +69,7 @@ test('closing ends a request that does not finish in time', async () => {
 
 test('closing does not wait for a followed feed', async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'cellar-follow-'));
-  const connection = await open(dir);
+  const connection = await openEmbedded(dir);
   onTestFinished(async () => {
     await connection.close();
     rmSync(dir, { recursive: true });

@@ -1,6 +1,6 @@
 /** Fixtures and resets over HTTP and from the command line: what they do, and who may ask for them. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer, ServerOptions } from '../../../../src/server/index.ts';
@@ -66,7 +66,10 @@ test.each([
   { api: {}, status: 403, tables: ['t'] },
   { api: { allowReset: true }, status: 200, tables: [] },
 ])('a store in a folder, with $api: $status', async ({ api, status, tables }) => {
-  await using connection = await open('/data', { env: memoryEnv(), logSegmentBytes: 65_536 });
+  await using connection = await openEmbedded('/data', {
+    env: memoryEnv(),
+    logSegmentBytes: 65_536,
+  });
   await using server = await filled({ connection, http: { port: 0, api } });
   expect(await post(server, 'fixture?fixture=a')).toBe(status);
   expect(await post(server, 'reset')).toBe(status);

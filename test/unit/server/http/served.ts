@@ -1,14 +1,14 @@
 /** A server over a store in memory with table `t` (families `f` and `g`), closed after the test. */
 import { request } from 'node:http';
 import { onTestFinished } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreOptions } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { HttpLimits } from '../../../../src/server/index.ts';
 
 export async function served(options: StoreOptions = {}, limits: Partial<HttpLimits> = {}) {
-  const connection = await open('/data', { env: memoryEnv(), ...options });
+  const connection = await openEmbedded('/data', { env: memoryEnv(), ...options });
   await connection.admin.createTable({ name: 't', families: ['f', 'g'] });
   const server = await startServer({ connection, http: { port: 0, limits } });
   onTestFinished(async () => {

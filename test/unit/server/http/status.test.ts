@@ -1,6 +1,6 @@
 /** `/api/status`: requests of both protocols are counted, and slow ones are described. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import type { StatusJson } from '../../../../src/server/http/api/shapes.ts';
 import { startServer } from '../../../../src/server/index.ts';
@@ -9,7 +9,7 @@ import { FrameClient } from '../rpc/frame_client.ts';
 import { getRequest } from '../rpc/messages.ts';
 
 test('requests are counted, and a slow call is listed with its table', async () => {
-  const connection = await open();
+  const connection = await openEmbedded();
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const env = realEnv({ workersMax: 0 });
   const server = await startServer({ connection, env, port: 0 });

@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
@@ -21,7 +21,7 @@ let name: Uint8Array;
 
 beforeEach(async () => {
   dir = mkdtempSync(path.join(tmpdir(), 'cellar-bulk-')).replaceAll('\\', '/');
-  connection = await open(`${dir}/store`);
+  connection = await openEmbedded(`${dir}/store`);
   await connection.admin.createTable({ name: 't', families: ['f'] });
   name = (await connection.regions('t'))[0]!.name;
   server = await startServer({ connection, port: 0 });
@@ -111,7 +111,7 @@ test.each(['f', 'f/.tmp'])('a file in %s of an unfinished export is refused', as
 });
 
 test('a store in memory loads files of the machine', async () => {
-  await using memory = await open();
+  await using memory = await openEmbedded();
   await memory.admin.createTable({ name: 't', families: ['f'] });
   const at = (await memory.regions('t'))[0]!.name;
   await using own = await startServer({ connection: memory, port: 0, allowedPaths: [dir] });
@@ -132,6 +132,6 @@ test('a store that is closed during a load waits for it', async () => {
   const closed = connection.close();
   go();
   await Promise.all([loaded, closed]);
-  connection = await open(`${dir}/store`);
+  connection = await openEmbedded(`${dir}/store`);
   expect(await connection.table('t').exists('py-007')).toBe(true);
 });

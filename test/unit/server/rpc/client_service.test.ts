@@ -1,6 +1,6 @@
 /** ClientService at the level of frames: what each call answers, and what it refuses as HBase does. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
@@ -38,7 +38,7 @@ let table = '';
 let tables = 0;
 
 beforeAll(async () => {
-  connection = await open();
+  connection = await openEmbedded();
   server = await startServer({ connection, port: 0 });
   client = await FrameClient.connect(server.addresses.rpc!);
 });

@@ -1,7 +1,7 @@
 /** Increments where time runs out, where they have to wait, and where they are repeated late. */
 import { expect, test } from 'vitest';
 import { LATEST } from '../../../../src/base/cell/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import {
   DELETE,
@@ -32,7 +32,7 @@ test.each(['the wire', 'the API', 'an append'])(
         else await table.append('r', { 'f:n': 'x' });
       }
     }
-    await using again = await open('/data', { env });
+    await using again = await openEmbedded('/data', { env });
     const { ts, value } = (await again.table('t').get('r'))!.cells[0]!;
     const want = way === 'an append' ? [0, 0, 0, 0, 0, 0, 0, 0, 120, 120, 120, 120, 120] : [5];
     expect([ts, [...value.subarray(-want.length)]]).toEqual([LATEST - 1n, want]);
@@ -78,7 +78,7 @@ test('a repeated increment gets its result although its history has expired', as
 });
 
 test('a repeated increment of the embedded API also gets its result without that history', async () => {
-  await using store = await open(undefined, { historyRetentionMs: 0 });
+  await using store = await openEmbedded(undefined, { historyRetentionMs: 0 });
   await store.admin.createTable({ name: 't', families: ['f'] });
   const table = store.table('t');
   const options = { nonce: { group: 1n, nonce: 7n } };

@@ -1,6 +1,6 @@
 /** Mutations at the edge of what a cell can be. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { CellBlock, ProtoReader, readMutation } from '../../../../src/protocol/wire/index.ts';
 import { contentOf } from '../../../support/transactions.ts';
@@ -31,7 +31,7 @@ test('a row is not deleted up to a negative time: the log could not be read agai
     const request = mutateRequest(at.name, { type: DELETE, row: 'r', ts: 2n ** 64n - 1n });
     expect(await outcomeOf(at.client.call('Mutate', request))).toBe('DoNotRetryIOException');
   }
-  await (await open('/data', { env })).close();
+  await (await openEmbedded('/data', { env })).close();
 });
 
 test('the marker of a family has no qualifier, whichever the client names', async () => {

@@ -1,6 +1,6 @@
 /** The paging protocol of scans. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { seeded } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
@@ -20,7 +20,7 @@ let table = '';
 let tables = 0;
 
 beforeAll(async () => {
-  connection = await open();
+  connection = await openEmbedded();
   server = await startServer({ connection, port: 0 });
   client = await FrameClient.connect(server.addresses.rpc!);
 });
@@ -228,7 +228,7 @@ test('a client without codec finds whole results in the message', async () => {
 
 describe('time', () => {
   test('a long search sends heartbeats with a cursor', async () => {
-    const own = await open();
+    const own = await openEmbedded();
     await own.admin.createTable({ name: 't', families: ['f'] });
     const rows = own.table('t');
     const batch = Array.from({ length: 30_000 }, (_, i) => ({

@@ -1,5 +1,5 @@
 /** A server for one test: a table `t` of one region, and a client of it. */
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
@@ -23,7 +23,7 @@ export interface ServedOptions {
 
 /** The store has a log, on a disk in memory. Family `f` keeps three versions. */
 export async function served(options: ServedOptions = {}): Promise<Served> {
-  const store = await open('/data', {
+  const store = await openEmbedded('/data', {
     env: memoryEnv(),
     logSegmentBytes: 65_536,
     ...options.store,

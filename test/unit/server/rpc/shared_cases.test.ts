@@ -1,6 +1,6 @@
 /** Public reports about clients and the wire: those that no other test is about. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
@@ -31,7 +31,7 @@ let tables = 0;
 let table = '';
 
 beforeAll(async () => {
-  connection = await open();
+  connection = await openEmbedded();
   server = await startServer({ connection, port: 0 });
   client = await FrameClient.connect(server.addresses.rpc!);
 });

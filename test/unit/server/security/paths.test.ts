@@ -2,7 +2,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { connect } from '../../../../src/protocol/client/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { AllowedPaths } from '../../../../src/server/access/allowed_paths.ts';
 import { startServer } from '../../../../src/server/index.ts';
@@ -82,7 +82,7 @@ test('tasks are refused outside the roots, before anything is written', async ()
 
 describe('a bulk load', () => {
   const exported = (async (): Promise<string> => {
-    await using db = await open();
+    await using db = await openEmbedded();
     await db.admin.createTable({ name: 't', families: ['f'] });
     await db.table('t').put('r', { 'f:q': 'v' });
     await db.backups.export(['t'], `${dir}/hfiles`, { format: 'hfile' });
@@ -106,7 +106,7 @@ describe('a bulk load', () => {
   }
 
   test('without roots removes files only from the staging folder', async () => {
-    await using connection = await open(`${dir}/store`, { env });
+    await using connection = await openEmbedded(`${dir}/store`, { env });
     await using server = await serverWithTable({ connection, port: 0 });
     const foreign = await hfileIn(`${outside}/kept`);
     await overRpc(server, 'BulkLoadHFile', foreign);

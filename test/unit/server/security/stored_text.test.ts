@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { fromStringBinary } from '../../../../src/base/cell/index.ts';
 import { createLogger } from '../../../../src/cli/server/store.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { escapeFormulas } from '../../../../src/base/text/index.ts';
 import { CliHarness } from '../../../support/cli.ts';
 import { scratchFolder } from '../../../support/security.ts';
@@ -34,7 +34,7 @@ test.each([
   ['f', 1],
   ['=f', 3],
 ])('CSV of family %s has version %i and no formula, and imports whole', async (family, version) => {
-  await using db = await open();
+  await using db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: [family] });
   for (const text of [...FIELDS.map(([field]) => field).filter(Boolean), '\\x3D']) {
     await db.table('t').put(text, { [`${family}:${text}`]: text });
@@ -80,7 +80,7 @@ const CONTROL = /(?!\n)[\p{Cc}\p{Bidi_Control}]/u;
 
 test('no command sends a stored control character to a terminal', async () => {
   const cli = new CliHarness();
-  const db = await open('store', { env: cli.env });
+  const db = await openEmbedded('store', { env: cli.env });
   await db.admin.createTable({ name: 't', families: ['f'], METADATA: { note: HOSTILE } });
   await db.table('t').put(HOSTILE, { [`f:${HOSTILE}`]: HOSTILE });
   await db.close();
@@ -99,7 +99,7 @@ test('no command sends a stored control character to a terminal', async () => {
 
 test('stored names and attributes are escaped in a pipe too, and forge no line', async () => {
   const cli = new CliHarness();
-  const db = await open('store', { env: cli.env });
+  const db = await openEmbedded('store', { env: cli.env });
   const text = `${HOSTILE}\nforged`;
   const families = [{ name: 'f', CONFIGURATION: { note: text } }];
   await db.admin.createTable({ name: 't', families, METADATA: { note: text } });

@@ -1,6 +1,6 @@
 /** Features of HBase's files that Cellar lacks are refused as unsupported, not as corrupt. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { javascriptChecksums, putChecksums } from '../../../../src/storage/hfile/checksums.ts';
 import { TRAILER_SIZE } from '../../../../src/storage/hfile/metadata.ts';
 import { memoryEnv, type SimFs } from '../../../../src/io/index.ts';
@@ -43,7 +43,7 @@ test.each([
 ])('$feature', async ({ feature, change }) => {
   const env = memoryEnv();
   const fs = env.fs as SimFs;
-  await using db = await open('/store', { env });
+  await using db = await openEmbedded('/store', { env });
   const family = { name: 'f', COMPRESSION: 'GZ', DATA_BLOCK_ENCODING: 'ROW_INDEX_V1' };
   if (!feature.startsWith('compression')) family.COMPRESSION = 'NONE';
   for (const name of ['source', 't']) await db.admin.createTable({ name, families: [family] });

@@ -1,6 +1,6 @@
 /** No commit, and no company of commits, outgrows a record of the manifest. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { Manifest, put } from '../../../../src/storage/manifest/index.ts';
 import { SHARED_BYTES_MAX } from '../../../../src/storage/manifest/journal.ts';
@@ -20,7 +20,7 @@ test('no value is longer than is reckoned', () => {
 
 test('a table that is too large to describe is refused, and writes go on', async () => {
   const options = { env: memoryEnv(), logSegmentBytes: 65_536 };
-  const store = await open('/data', options);
+  const store = await openEmbedded('/data', options);
   const text = 'x'.repeat(MIB);
   const METADATA = Object.fromEntries(Array.from({ length: 256 }, (_, i) => [`a${i}`, text]));
   await expect(
@@ -32,7 +32,7 @@ test('a table that is too large to describe is refused, and writes go on', async
   await store.admin.createTable({ name: 't', families: ['f'] });
   await store.table('t').put('r', { 'f:q': 'v' });
   await store.close();
-  await using again = await open('/data', options);
+  await using again = await openEmbedded('/data', options);
   expect(await again.admin.listTables()).toEqual(['t']);
   expect((await again.table('t').get('r'))?.text('f:q')).toBe('v');
 });

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { openSource, readCells } from '../../../../src/tools/transfer/formats/import_source.ts';
 import { HFileWriter } from '../../../../src/storage/hfile/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
@@ -14,7 +14,7 @@ const SPLIT = 'root/data/default/check_split';
 const CENTURY_MS = 100 * 365 * 86_400_000;
 
 async function store() {
-  const db = await open();
+  const db = await openEmbedded();
   onTestFinished(() => db.close());
   const cellsOf = async () =>
     (await db.table('t').scan({ versions: 5 }).nextBatch(1000)).flatMap((row) =>

@@ -1,7 +1,7 @@
 /** The log is given up while somebody comes to need it; two stores change while they are compared. */
 import { expect, test } from 'vitest';
 import { diffStores } from '../../../../src/tools/transfer/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { onStore } from '../../../support/transactions.ts';
 import { hold } from '../../../support/races.ts';
@@ -61,7 +61,7 @@ test('a feed that begins during a pass is refused, and does not leave commits ou
 
 test('stores are compared as they were when the comparison began', () =>
   onStore(1, async (store, env) => {
-    await using other = await open('/other', { env, logSegmentBytes: 65_536 });
+    await using other = await openEmbedded('/other', { env, logSegmentBytes: 65_536 });
     await other.admin.createTable({ name: 't', families: ['f', 'g'] });
     for (const name of ['u', 'v']) {
       for (const side of [store, other]) await side.admin.createTable({ name, families: ['f'] });

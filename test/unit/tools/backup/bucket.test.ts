@@ -8,7 +8,7 @@ import {
   verifyBackups,
 } from '../../../../src/tools/backup/index.ts';
 import { BucketException, MemoryBuckets, simEnv } from '../../../../src/io/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { INCREMENTAL, STAGED, X, prepare } from '../../../support/races.ts';
 import { BUCKET, DAY, Site } from '../../../support/scheduled.ts';
 import { SMALL, contentOf, onStore } from '../../../support/transactions.ts';
@@ -42,7 +42,7 @@ test('staged files and unlogged cells survive a merge and a restore, without tem
     expect((await verifyBackups(env, BUCKET, null)).faults).toEqual([]);
     await restoreBackup(env, BUCKET, '/new');
     for (const dir of ['/tmp', '/new/tmp/bulk']) expect(await env.fs.list(dir)).toEqual([]);
-    await using copy = await open('/new', { ...SMALL, env });
+    await using copy = await openEmbedded('/new', { ...SMALL, env });
     for (const one of [store, copy]) await one.transactions.commit(X);
     expect(await contentOf(copy)).toEqual(await contentOf(store));
   }));
@@ -89,7 +89,7 @@ test('a restore fetches the backups of a chain side by side', () =>
     };
     await restoreBackup(env, BUCKET, '/new');
     expect(most).toBe(3);
-    await using restored = await open('/new', { ...SMALL, env });
+    await using restored = await openEmbedded('/new', { ...SMALL, env });
     expect(await contentOf(restored)).toHaveLength(4);
   }));
 
@@ -192,7 +192,7 @@ test('a folder that is named like a URL still takes backups', async () => {
   // Windows allows no colon in a name, so such a folder cannot exist there.
   const env = simEnv({ seed: 1, personality: 'linux' });
   const backUp = async () => {
-    await using store = await open('/data', { ...SMALL, env });
+    await using store = await openEmbedded('/data', { ...SMALL, env });
     await store.admin.createTable({ name: 't', families: ['f'] });
     await env.fs.ensureFolder('/app/s3:/b');
     return await store.backups.create('/app/s3:/b');

@@ -7,7 +7,7 @@ import {
   restoreBackup,
   verifyBackups,
 } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { SMALL, onStore } from '../../../support/transactions.ts';
 
 test.each([{ chains: 1 }, { ageMs: 0 }])(
@@ -21,7 +21,7 @@ test.each([{ chains: 1 }, { ageMs: 0 }])(
         ids.push((await store.backups.create('/b', options)).id);
         await env.timers.sleep(10);
       }
-      await using other = await open('/other', { ...SMALL, env });
+      await using other = await openEmbedded('/other', { ...SMALL, env });
       await other.admin.createTable({ name: 't', families: ['f'] });
       await other.backups.create('/b');
       expect(await pruneBackups(env, '/b', rule).then(prunedIds)).toEqual([ids[1]]);

@@ -1,6 +1,6 @@
 /** Backups by hand that run unattended: the fallback to a full one, and a disk that is absent. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { remove } from '../../../../src/storage/manifest/index.ts';
 import { deleteBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
@@ -116,7 +116,7 @@ describe('an absent disk', () => {
       await restoreBackup(env, TO, '/new');
       await unmount(env);
       const logger = { debug() {}, info() {}, warn() {}, error() {} };
-      await using db = await open('/new', { ...SMALL, env, logger, backup: { to: TO } });
+      await using db = await openEmbedded('/new', { ...SMALL, env, logger, backup: { to: TO } });
       for (const backUp of [() => db.backups.create(TO), () => db.backups.sync()]) {
         await expect(backUp()).rejects.toThrow('mount its disk');
       }
@@ -134,10 +134,10 @@ describe('an absent disk', () => {
         await copyTree(env, '/new', '/shipped');
         await env.fs.remove('/mnt');
         const backup = kind === 'automatic' ? { to: TO } : undefined;
-        await using db = await open('/shipped', { ...SMALL, env, backup });
+        await using db = await openEmbedded('/shipped', { ...SMALL, env, backup });
         await (backup ? db.backups.sync() : db.backups.create(TO, OR_FULL));
         await restoreBackup(env, TO, '/again');
-        await using original = await open('/new', { ...SMALL, env });
+        await using original = await openEmbedded('/new', { ...SMALL, env });
         await expect(original.backups.create(TO, OR_FULL)).rejects.toThrow('mount its disk');
       }),
   );
@@ -150,7 +150,7 @@ describe('an absent disk', () => {
       await env.fs.remove(TO);
       const { dir } = store.engine.layout;
       await store.close();
-      await using db = await open(dir, { ...SMALL, env, backup: { to: TO } });
+      await using db = await openEmbedded(dir, { ...SMALL, env, backup: { to: TO } });
       await db.backups.sync();
       expect(await treeOf(env, TO)).not.toBeNull();
     }));

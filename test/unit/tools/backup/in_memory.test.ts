@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 
 let dir: string;
@@ -11,7 +11,7 @@ let store: StoreConnection;
 
 beforeEach(async () => {
   dir = mkdtempSync(path.join(tmpdir(), 'cellar-memory-')).replaceAll('\\', '/');
-  store = await open();
+  store = await openEmbedded();
   await store.admin.createTable({ name: 't', families: ['f'] });
   await store.table('t').put('r', { 'f:q': 'v' });
 });
@@ -24,7 +24,7 @@ afterEach(async () => {
 test.each([{}, { format: 'hfile' }] as const)('an export %o outlives it', async (options) => {
   await store.backups.export(null, `${dir}/out`, options);
   expect(existsSync(`${dir}/out`)).toBe(true);
-  await using other = await open();
+  await using other = await openEmbedded();
   await other.backups.import(`${dir}/out`, { create: true });
   expect((await other.table('t').get('r'))?.text('f:q')).toBe('v');
 });

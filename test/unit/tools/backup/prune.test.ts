@@ -13,7 +13,7 @@ import {
 } from '../../../../src/tools/backup/index.ts';
 import { openReadOnly } from '../../../../src/tools/transfer/index.ts';
 import type { BackupOptions } from '../../../../src/tools/backup/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { ReadOnlyException, type SimEnv } from '../../../../src/io/index.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
@@ -240,7 +240,7 @@ test("a copy's table does not replace the last backup of the original's table of
     await take(store, {});
     await store.close();
     await copyTree(env, store.engine.layout.dir, '/copy');
-    await using copy = await open('/copy', { env });
+    await using copy = await openEmbedded('/copy', { env });
     await copy.admin.createTable({ name: 'gone', families: ['f'] });
     await take(copy, INCREMENTAL);
     expect(await prune(env)).toMatchObject({

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/tools/backup/index.ts';
 import { takeBackup } from '../../../../src/tools/backup/create/create_backup.ts';
 import { sourceOf } from '../../../../src/tools/backup/create/source.ts';
-import { open, type StoreConnection } from '../../../../src/embedded/index.ts';
+import { openEmbedded, type StoreConnection } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { copyTree, treeOf } from '../../../support/copy_tree.ts';
 import { INCREMENTAL, writeToLoad } from '../../../support/races.ts';
@@ -103,7 +103,7 @@ test.each(['restore', 'fork'])('a %s that fails leaves no store', (command) =>
     const run = () =>
       command === 'fork' ? store.backups.fork('/x/new') : restoreBackup(env, '/b', '/x/new');
     expect(await failEach(env, '/x', () => treeOf(env, '/x'), run)).toBeGreaterThan(3);
-    await using made = await open('/x/new', { ...SMALL, env });
+    await using made = await openEmbedded('/x/new', { ...SMALL, env });
     expect(await contentOf(made)).toEqual(['r f:q=1']);
   }),
 );

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 
 test('a chain is recorded under its absolute path, by which it can be released', async () => {
@@ -11,7 +11,7 @@ test('a chain is recorded under its absolute path, by which it can be released',
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const dest = path.join(dir, 'backups');
   mkdirSync(dest);
-  await using db = await open(path.join(dir, 'db'), { env: realEnv({ workersMax: 0 }) });
+  await using db = await openEmbedded(path.join(dir, 'db'), { env: realEnv({ workersMax: 0 }) });
   await db.admin.createTable({ name: 't', families: ['f'] });
   const owners = () => db.engine.archive.needs().map(({ owner }) => owner);
   const { id } = await db.backups.create(path.relative('.', dest));

@@ -1,7 +1,7 @@
 /** Public reports about exports and transactions: those that no other test is about. */
 import { expect, test } from 'vitest';
 import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { Cell, Connection } from '../../../../src/base/model/index.ts';
 
@@ -19,7 +19,7 @@ test.each(['sequencefile', 'jsonl'] as const)(
   '%s: an export of nothing but markers, of family versions too, brings them over',
   async (format) => {
     const env = memoryEnv();
-    const store = await open('source', { env });
+    const store = await openEmbedded('source', { env });
     await store.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 5 }] });
     const table = store.table('t');
     await table.delete('r', { familyVersions: ['f'], ts: 7 });
@@ -27,7 +27,7 @@ test.each(['sequencefile', 'jsonl'] as const)(
     await table.delete('r', { columns: ['f:q'], ts: 9 });
     await table.delete('r', { versions: ['f:q'], ts: 8 });
     await exportTables(store, env, ['t'], 'out', { format, raw: true });
-    const other = await open('other', { env });
+    const other = await openEmbedded('other', { env });
     await other.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 5 }] });
     for (const ts of [4, 7, 8, 9, 10]) await other.table('t').put('r', { 'f:q': 'v' }, { ts });
     await importTables(other, env, 'out', {});
@@ -45,7 +45,7 @@ test.each(['sequencefile', 'jsonl'] as const)(
 );
 
 test('a label used again after an abort is listed twice, each with its own counts', async () => {
-  const store = await open();
+  const store = await openEmbedded();
   await store.admin.createTable({ name: 't', families: ['f'] });
   const { transactions: verbs } = store;
   const put = (row: string): { put: string; values: object } => ({

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { taskOf } from '../../../../src/tools/tasks/index.ts';
 import { CliHarness, words } from '../../../support/cli.ts';
 import { withNewStore } from '../../../../src/cli/targets/new_store.ts';
@@ -44,10 +44,10 @@ describe('cellar push and pull', TIMEOUT, () => {
 
   test('a pull that fails before its first table, or a dry run, leaves no new store', async () => {
     await using s = await sides();
-    const cli = new CliHarness(open);
+    const cli = new CliHarness(openEmbedded);
     const { fs } = cli.env;
     await fs.ensureFolder('empty');
-    await (await open('old', { env: cli.env })).close();
+    await (await openEmbedded('old', { env: cli.env })).close();
     for (const folder of ['absent', 'empty', 'old']) {
       const ran = await cli.run(words(`pull ${s.url} --tables ${s.name} --data ${folder}`));
       expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining(s.name) });
@@ -68,7 +68,7 @@ describe('cellar push and pull', TIMEOUT, () => {
   });
 
   test('a pull that fails later keeps what it has copied', async () => {
-    const cli = new CliHarness(open);
+    const cli = new CliHarness(openEmbedded);
     const pull = async (): Promise<never> => {
       await cli.run(words('create t f --data new'));
       throw new Error('the cluster is gone');
@@ -88,7 +88,7 @@ describe('cellar push and pull', TIMEOUT, () => {
     'pull localhost',
     'pull hbase+rpc://localhost --follow localhost:1 --prefix a',
   ])('%s is a usage error', async (command) => {
-    expect((await new CliHarness(open).run(words(command))).status).toBe(2);
+    expect((await new CliHarness(openEmbedded).run(words(command))).status).toBe(2);
   });
 
   test('options from outside are checked', () => {

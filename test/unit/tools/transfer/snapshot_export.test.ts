@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { exportSnapshot } from '../../../../src/tools/transfer/index.ts';
-import { open } from '../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { readHBaseTable } from '../../../../src/storage/rootdir/index.ts';
 import { memoryEnv, simEnv } from '../../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../../src/io/index.ts';
@@ -34,7 +34,7 @@ async function storeWithSnapshot(env: Env) {
 
 test('halves, loaded and staged files give the cells of the snapshot, and no later ones', async () => {
   const env = memoryEnv();
-  await using store = await open('/data', { env, ...MIXED_OPTIONS });
+  await using store = await openEmbedded('/data', { env, ...MIXED_OPTIONS });
   await snapshotMixedTable(store, '/scratch');
   const wanted = await contentOf(store, 'shop:orders');
   expect(wanted).toContain('r05 f:q@4=loaded');
@@ -46,7 +46,7 @@ test('halves, loaded and staged files give the cells of the snapshot, and no lat
     { name: 'monday', table: 'shop:orders', regions: 3, files: 6 },
   ]);
   expect(await env.fs.list('/out')).toEqual(['.hbase-snapshot', 'archive']);
-  await using copy = await open('/copy', { env, logSegmentBytes: 65_536 });
+  await using copy = await openEmbedded('/copy', { env, logSegmentBytes: 65_536 });
   await copy.backups.import('/out', { create: true });
   expect(await contentOf(copy, 'shop:orders')).toEqual(wanted);
 });
@@ -65,7 +65,7 @@ test('an indexed table arrives without what had expired before a longer ttl', as
   await store.admin.snapshot('s', 't');
   const env = { ...memoryEnv(), clock: machine.clock };
   await exportSnapshot(store.engine, env, 's', '/out');
-  await using copy = await open('/copy', { env, logSegmentBytes: 65_536 });
+  await using copy = await openEmbedded('/copy', { env, logSegmentBytes: 65_536 });
   const tables = await copy.backups.import('/out', { create: true });
   expect(tables[0].builtIndexes).toEqual(['byA']);
   expect((await copy.table('t').scan().toArray()).map(({ rowText }) => rowText)).toEqual(['live']);
@@ -90,7 +90,7 @@ test('the entries of an index, which HBase would scan as rows, are left out', as
   await store.admin.snapshot('s', 't');
   await exportSnapshot(store.engine, env, 's', '/out');
   expect((await treeOf(env, '/out')).join()).not.toContain('/_x');
-  await using copy = await open('/copy', { env, logSegmentBytes: 65_536 });
+  await using copy = await openEmbedded('/copy', { env, logSegmentBytes: 65_536 });
   await copy.backups.import('/out', { create: true });
   expect(await (await declareTable(copy, declaration)).index('byA').count()).toBe(1);
 });
@@ -105,7 +105,7 @@ test('an export of 0.5.0, which has the entries of an index, imports without the
     await cli.env.fs.ensureFolder(dirname(`/out/${path}`));
     await cli.writeFile(`/out/${path}`, Buffer.from(files[path], 'base64'));
   }
-  await using copy = await open('/copy', { env: cli.env, logSegmentBytes: 65_536 });
+  await using copy = await openEmbedded('/copy', { env: cli.env, logSegmentBytes: 65_536 });
   const [{ builtIndexes }] = await copy.backups.import('/out', { create: true });
   expect(builtIndexes).toEqual(['byA']);
   expect((await copy.table('t').scan().toArray()).map(({ rowText }) => rowText)).toEqual(['r']);

@@ -1,6 +1,6 @@
 /** Bulk load, seen from the API: files of HBase's tools and of our writer, whole or not at all. */
 import { describe, expect, test } from 'vitest';
-import { open as openStore } from '../../../../../src/embedded/index.ts';
+import { openEmbedded as openStore } from '../../../../../src/embedded/index.ts';
 import { openEngine } from '../../../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
 import { HFileWriter } from '../../../../../src/storage/hfile/index.ts';

@@ -1,7 +1,7 @@
 /** `admin.vacuum`, judged by a search of every file for a deleted key and value. */
 import { describe, expect, test } from 'vitest';
 import { openReadOnly } from '../../../../../src/tools/transfer/index.ts';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../../src/io/index.ts';
 import { removeSettingsUnder } from '../../../../../src/storage/manifest/index.ts';
@@ -412,7 +412,7 @@ test('the remedy for a dropped table that a snapshot outlived erases it, and spa
   }));
 
 test('vacuums a store in memory', async () => {
-  await using db = await open();
+  await using db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: ['f'] });
   const tso = await db.table('t').put(KEY, { 'f:q': VALUE });
   await db.table('t').delete(KEY);

@@ -1,6 +1,6 @@
 /** A clean close flushes a long WAL, so that the next open has nothing to replay. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
 import { CorruptionException, simEnv } from '../../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../../src/io/index.ts';
@@ -123,7 +123,7 @@ describe('a clean close', () => {
     withTable(async (env, first) => {
       await fill(first, MANY);
       await first.close();
-      const second = await open('/data', { env, blockingSync: false });
+      const second = await openEmbedded('/data', { env, blockingSync: false });
       let commits = 0;
       for await (const change of second.changes()) if (change.kind === 'commit') commits++;
       expect([second.recovery.commits, commits]).toEqual([0, MANY]);

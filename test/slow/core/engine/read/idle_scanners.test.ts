@@ -1,6 +1,6 @@
 /** Idle scanners release flushed memstores, and return what an undisturbed scan returns. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../../src/embedded/index.ts';
 import { SCANS_ACTIVE_MAX } from '../../../../../src/core/engine/read/open_scans.ts';
 import type { Result, ScanOptions, Scanner } from '../../../../../src/base/model/index.ts';
@@ -11,7 +11,10 @@ const ROWS = 40;
 const rowOf = (index: number): string => `r${String(index).padStart(2, '0')}`;
 
 async function openStore(): Promise<StoreConnection> {
-  const store = await open(undefined, { memstoreBytes: 4 * MEBIBYTE, historyRetentionMs: 0 });
+  const store = await openEmbedded(undefined, {
+    memstoreBytes: 4 * MEBIBYTE,
+    historyRetentionMs: 0,
+  });
   await store.admin.createTable({ name: 't', families: ['f', 'g', 'ballast'] });
   return store;
 }

@@ -1,6 +1,6 @@
 /** Writes that nobody awaits: their order, their number in flight, their timeouts and their limit. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../../src/embedded/index.ts';
 import { MemoryWaits } from '../../../../../src/core/engine/commit/memory_waits.ts';
 import { RUNNING_MAX } from '../../../../../src/core/engine/write/table_queue.ts';
@@ -22,7 +22,7 @@ function simulate(options: StoreOptions, work: (rig: Rig) => Promise<void>): Pro
   const env = simEnv({ seed: 1 });
   const run = async (): Promise<void> => {
     const all = { env, blockingSync: false, logSegmentBytes: 256 * KIB, ...options };
-    await using store = await open('/data', all);
+    await using store = await openEmbedded('/data', all);
     await store.admin.createTable({ name: 't', families: ['f'] });
     await work({ env, store, table: store.table('t') });
   };

@@ -1,6 +1,6 @@
 /** What a store remembers of its backups from one run to the next. */
 import { expect, test, vi } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { DAY, MINUTE, Site, TO } from '../../../../support/scheduled.ts';
 
 test('the lag of a store that never got a backup counts from its first run', async () => {
@@ -33,7 +33,7 @@ test('an opener without the option is warned, until a standalone backup', async 
   await site.db.close();
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   for (let i = 0; i < 2; i++) {
-    await using db = await open('/data', { env: site.machine.env, logger });
+    await using db = await openEmbedded('/data', { env: site.machine.env, logger });
     await db.backups.create(TO, { standalone: true });
   }
   expect(logger.warn.mock.calls).toEqual([[{}, expect.stringContaining('without the option')]]);

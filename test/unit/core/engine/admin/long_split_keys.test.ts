@@ -1,12 +1,12 @@
 /** A region's name has its start key in it, and is a row of hbase:meta. */
 import { expect, test } from 'vitest';
 import { ROW_LENGTH_MAX } from '../../../../../src/base/cell/index.ts';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 
 const long = (start: string): string => start.padEnd(ROW_LENGTH_MAX, 'x');
 
 test('a split key that leaves no room for the rest of the name is refused', async () => {
-  await using store = await open();
+  await using store = await openEmbedded();
   const spec = { name: 't', families: ['f'] };
   const made = store.admin.createTable({ ...spec, SPLITS: [long('b')] });
   await expect(made).rejects.toThrow(/Split key of 32767 bytes/);
@@ -15,7 +15,7 @@ test('a split key that leaves no room for the rest of the name is refused', asyn
 });
 
 test('a region of long rows is split at the start of one', async () => {
-  await using store = await open();
+  await using store = await openEmbedded();
   const [namespace, qualifier] = ['n'.repeat(255), 't'.repeat(255)];
   const name = `${namespace}:${qualifier}`;
   await store.admin.createNamespace(namespace);

@@ -1,6 +1,6 @@
 /** Descriptors that pass the checks, and that files or the manifest could not follow. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { BLOCK_SIZE_MAX } from '../../../../../src/storage/hfile/block.ts';
 import { familySettings, parseTable, tableSettings } from '../../../../../src/base/model/index.ts';
 
@@ -20,7 +20,7 @@ test.each(['0', '4000000000'])('the largest block can be read, with cells of %s'
 test.each(['-100000', '9999999999999999999'])(
   'a family with BLOCKSIZE %s can be flushed',
   async (BLOCKSIZE) => {
-    await using store = await open();
+    await using store = await openEmbedded();
     const families = [{ name: 'f', METADATA: { BLOCKSIZE } }];
     await store.admin.createTable({ name: 't', families, configuration: UNCHECKED });
     await store.table('t').put('r', { 'f:q': 'v' });
@@ -42,7 +42,7 @@ test.each([
 test.each([{ a: '\ud800' }, { '\ud800': 'a' }])(
   'half a surrogate pair is refused: %j',
   async (texts) => {
-    await using store = await open();
+    await using store = await openEmbedded();
     const made = store.admin.createTable({ name: 't', families: ['f'], METADATA: texts });
     await expect(made).rejects.toMatchObject({ code: 'IllegalArgumentException' });
     const named = store.admin.createNamespace('n', texts);

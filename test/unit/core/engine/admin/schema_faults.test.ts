@@ -1,14 +1,14 @@
 /** Schemas that HBase's TableDescriptorChecker refuses, and attributes that steer the server. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../../src/io/index.ts';
 import { parseTable } from '../../../../../src/base/model/index.ts';
 import { FIFO, SCHEMA_CASES } from '../../../../support/schema_cases.ts';
 
-const start = () => open('/data', { env: memoryEnv(), logSegmentBytes: 65_536 });
+const start = () => openEmbedded('/data', { env: memoryEnv(), logSegmentBytes: 65_536 });
 
 test('creates and alters are refused as in HBase', async () => {
-  await using store = await open();
+  await using store = await openEmbedded();
   for (const [index, [spec, refusal]] of SCHEMA_CASES.entries()) {
     const [created, altered] = [`created${index}`, `altered${index}`];
     await store.admin.createTable({ name: altered, families: ['f'] });

@@ -1,6 +1,6 @@
 /** When regions are split by themselves, and where; what the normalizer makes of sizes. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { SILENT, openEngine } from '../../../../../src/core/engine/index.ts';
 import { normalizationOf } from '../../../../../src/core/engine/admin/normalizer.ts';
 import { splitPolicyOf } from '../../../../../src/base/model/descriptors/split_policy.ts';
@@ -175,7 +175,7 @@ describe('a policy in CONFIGURATION', () => {
   ])('%s', async (_name, policy, more, splitKey, warningCount) => {
     const warnings: string[] = [];
     const logger = { ...SILENT, warn: (_fields, message) => void warnings.push(message) };
-    await using db = await open(undefined, { logger });
+    await using db = await openEmbedded(undefined, { logger });
     const CONFIGURATION = { [KEY]: policy, ...more };
     await db.admin.createTable({ name: 't', families: ['f'], CONFIGURATION });
     await db.admin.split('t', 'acme/7');
@@ -185,7 +185,7 @@ describe('a policy in CONFIGURATION', () => {
   });
 
   test('refuses no manual split within a group of rows', async () => {
-    await using db = await open();
+    await using db = await openEmbedded();
     const CONFIGURATION = { [KEY]: 'KeyPrefixRegionSplitPolicy', ...LENGTH };
     await db.admin.createTable({ name: 't', families: ['f'], CONFIGURATION });
     for (const row of ['acme/3', 'acme/5', 'acme/7']) await db.admin.split('t', row);

@@ -1,6 +1,6 @@
 /** The store's settings for all tables. As in HBase, a table's own win, and none is stored. */
 import { expect, test } from 'vitest';
-import { open, parseOptions } from '../../../../../src/embedded/index.ts';
+import { openEmbedded, parseOptions } from '../../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../../src/io/index.ts';
 
 const CELL = 'hbase.server.keyvalue.maxsize';
@@ -9,10 +9,10 @@ const large = { 'f:q': Buffer.alloc(2000) };
 
 test('a limit holds for old, altered and truncated tables, and only while it is given', async () => {
   const options = { env: memoryEnv(), logSegmentBytes: 65_536 };
-  let db = await open('/d', options);
+  let db = await openEmbedded('/d', options);
   await db.admin.createTable({ name: 't', families: ['f'] });
   await db.close();
-  db = await open('/d', { ...options, tableDefaults: { [CELL]: '1000' } });
+  db = await openEmbedded('/d', { ...options, tableDefaults: { [CELL]: '1000' } });
   await expect(db.table('t').put('r', large)).rejects.toThrow('limit of 1000 bytes');
   await db.admin.addFamily('t', 'g');
   await expect(db.table('t').put('r', large)).rejects.toThrow('limit of 1000 bytes');
@@ -21,14 +21,14 @@ test('a limit holds for old, altered and truncated tables, and only while it is 
   await db.admin.createTable({ name: 'own', families: ['f'], CONFIGURATION: { [CELL]: '3000' } });
   await db.table('own').put('r', large);
   await db.close();
-  db = await open('/d', options);
+  db = await openEmbedded('/d', options);
   await db.table('t').put('r', large);
   expect(await db.table('t').count()).toBe(1);
   await db.close();
 });
 
 test("a small limit does not bind the store's own tables", async () => {
-  await using db = await open(undefined, { tableDefaults: { [CELL]: '50' } });
+  await using db = await openEmbedded(undefined, { tableDefaults: { [CELL]: '50' } });
   await db.admin.createTable({ name: 't', families: ['f'] });
   const txn = db.transaction({ label: 'x'.repeat(100) });
   await txn.begin();
@@ -39,7 +39,7 @@ test("a small limit does not bind the store's own tables", async () => {
 });
 
 test('sanity checks are off for every change, unless the table turns them on', async () => {
-  await using db = await open(undefined, { tableDefaults: { [SANITY]: 'false' } });
+  await using db = await openEmbedded(undefined, { tableDefaults: { [SANITY]: 'false' } });
   const small = { name: 't', families: ['f'], MEMSTORE_FLUSHSIZE: 4096 };
   await db.admin.createTable(small);
   await db.admin.addFamily('t', { name: 'g', BLOCKSIZE: 10 });
@@ -54,7 +54,7 @@ test('the split policy and the region size decide on splits', async () => {
     'hbase.regionserver.region.split.policy': 'DisabledRegionSplitPolicy',
     'hbase.hregion.max.filesize': '10000',
   };
-  await using db = await open(undefined, { tableDefaults });
+  await using db = await openEmbedded(undefined, { tableDefaults });
   const families = [{ name: 'f', BLOCKSIZE: 1024 }];
   await db.admin.createTable({ name: 'whole', families });
   await db.admin.createTable({
@@ -85,7 +85,7 @@ test.each([
 test.each(['org.example.Observer', 'hdfs:///a.jar|org.example.Observer|1001|a=1'])(
   'the coprocessor %s can be refused',
   async (coprocessor) => {
-    await using db = await open(undefined, { acceptCoprocessors: false });
+    await using db = await openEmbedded(undefined, { acceptCoprocessors: false });
     const table = { name: 't', families: ['f'], METADATA: { COPROCESSOR$1: coprocessor } };
     const refusal = 'the coprocessor org.example.Observer, which';
     await expect(db.admin.createTable(table)).rejects.toThrow(refusal);

@@ -1,7 +1,7 @@
 /** The concurrency rule: versions are immutable and pinned, and only `install` replaces them. */
 import { describe, expect, test, vi } from 'vitest';
 import { restoreBackup, createBackup } from '../../../../../src/tools/backup/index.ts';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../../src/embedded/index.ts';
 import { STALE } from '../../../../../src/core/engine/install/installer.ts';
 import { checkFilesMatch } from '../../../../../src/core/engine/install/version_checks.ts';
@@ -160,7 +160,7 @@ describe('install', () => {
         go();
         await backup;
         await restoreBackup(env, '/backups', '/restored');
-        await using restored = await open('/restored', { ...SMALL, env });
+        await using restored = await openEmbedded('/restored', { ...SMALL, env });
         expect(await contentOf(restored)).toEqual(['a f:q=1', 's f:q=1']);
       },
       STAGED,
@@ -170,7 +170,7 @@ describe('install', () => {
 describe('invariants', () => {
   test.each(['/data', undefined])('a gap between regions stops all writes: in %s', async (dir) => {
     const env = simEnv({ seed: 1 });
-    const store = await env.drive(open(dir, { ...SMALL, env }));
+    const store = await env.drive(openEmbedded(dir, { ...SMALL, env }));
     await env.drive(store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['g', 'm'] }));
     const table = store.engine.catalog.get('t');
     const plan = () => ({ edits: [remove('region', table.regions[1]!.id)] });

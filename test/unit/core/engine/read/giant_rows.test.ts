@@ -1,6 +1,6 @@
 /** Rows too large to be handed out whole. */
 import { describe, expect, test, vi } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../../src/embedded/index.ts';
 import { CellBatch } from '../../../../../src/storage/region/index.ts';
 import { resultsOf } from '../../../../support/store.ts';
@@ -19,7 +19,7 @@ function swellSecondCell(): void {
 }
 
 test.each(['get', 'getSync', 'scan'] as const)('%s refuses one, and reads others', async (way) => {
-  await using store = await open();
+  await using store = await openEmbedded();
   await store.admin.createTable({ name: 't', families: ['f'] });
   const table = store.table('t');
   await table.put('giant', { 'f:a': '1', 'f:b': '2', 'f:c': '3'.repeat(100_000) });
@@ -42,7 +42,7 @@ describe('hbase.table.max.rowsize', () => {
 
   /** Row `r` has exactly what is allowed, row `s` a byte more. */
   async function limited(where: string): Promise<StoreConnection> {
-    const store = await open();
+    const store = await openEmbedded();
     await store.admin.createTable({
       name: 't',
       families: ['f'],

@@ -1,6 +1,6 @@
 /** Reads that take long yield to the event loop, and return what they would have at once. */
 import { expect, test, vi } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../../src/io/index.ts';
 
 const CELLS = 21_000;
@@ -8,7 +8,7 @@ const columnOf = (index: number): string => `f:${String(index).padStart(5, '0')}
 
 async function opened() {
   const env = memoryEnv();
-  const store = await open('/data', { env, logSegmentBytes: 65_536 });
+  const store = await openEmbedded('/data', { env, logSegmentBytes: 65_536 });
   await store.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 2 }] });
   return { store, table: store.table('t'), sleep: vi.spyOn(env.timers, 'sleep') };
 }

@@ -1,10 +1,10 @@
 /** Bulk loads of files that must not be taken. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../../src/io/index.ts';
 
 test("a load does not move the store's own files away; it may copy them", async () => {
-  await using store = await open('/data', { env: memoryEnv() });
+  await using store = await openEmbedded('/data', { env: memoryEnv() });
   for (const name of ['t', 'u']) await store.admin.createTable({ name, families: ['f'] });
   await store.table('t').put('r', { 'f:q': 'v' });
   await store.admin.flush('t');

@@ -1,6 +1,6 @@
 /** Transactions start one after another, unless their work waits. */
 import { expect, test, vi } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { contentOf, onStore } from '../../../../support/transactions.ts';
 
 const add = async (tx, row = 'hot') => {
@@ -55,7 +55,7 @@ test.each([
   ['a late get', (table) => Promise.resolve().then(() => table.get('hot'))],
   ['a get beside tx', async (table, tx) => (await Promise.all([tx.get('x'), table.get('hot')]))[1]],
 ])('work that reads outside tx (%s) conflicts with the commits since its call', async (_, read) => {
-  await using db = await open();
+  await using db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: ['f'] });
   const work = async (tx) => {
     const before = (await read(db.table('t'), tx.table('t')))?.int64('f:n') ?? 0n;
@@ -105,7 +105,7 @@ test('nested transactions, and work that throws, leave the line free', () =>
   }));
 
 test('the line moves under fake timers, past work that waits for one', async () => {
-  await using db = await open();
+  await using db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: ['f'] });
   vi.useFakeTimers({ toFake: ['setTimeout', 'setImmediate', 'queueMicrotask'] });
   try {

@@ -1,12 +1,14 @@
 /** A write since a transaction's moment is a conflict, whatever has become of its region before the transaction looks. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../../src/io/index.ts';
 
 describe.each(['serializable', 'snapshot'] as const)('%s', (isolation) => {
   test.each(['split', 'merge', 'flush'])('no update is lost over a %s', async (change) => {
     const env = simEnv({ seed: 1 });
-    const store = await env.drive(open('/data', { env, blockingSync: false, autoCompact: false }));
+    const store = await env.drive(
+      openEmbedded('/data', { env, blockingSync: false, autoCompact: false }),
+    );
     const { admin } = store;
     await env.drive(admin.createTable({ name: 't', families: ['f'], SPLITS: ['m'] }));
     const table = store.table('t');

@@ -6,7 +6,7 @@ import {
   keyValueSize,
   writeKeyValue,
 } from '../../../../../src/base/cell/index.ts';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../../src/embedded/index.ts';
 import { HFileWriter } from '../../../../../src/storage/hfile/index.ts';
 import { memoryEnv } from '../../../../../src/io/index.ts';
@@ -35,7 +35,7 @@ interface Odd {
 }
 
 async function storeOf(): Promise<StoreConnection> {
-  const store = await open('/data', { env: memoryEnv(), logSegmentBytes: 65_536 });
+  const store = await openEmbedded('/data', { env: memoryEnv(), logSegmentBytes: 65_536 });
   const configuration = { 'hbase.server.keyvalue.maxsize': '100000' };
   await store.admin.createTable({ name: 't', families: ['f'], configuration });
   return store;

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { open } from '../../../../../src/embedded/index.ts';
+import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { TestMachine } from '../../../../../src/testing/test_machine.ts';
 
 test.each([
@@ -26,7 +26,7 @@ test.each([
 });
 
 test('a store in memory refuses the option', async () => {
-  await expect(open(undefined, { backup: { to: '/b' } })).rejects.toThrow('in memory');
+  await expect(openEmbedded(undefined, { backup: { to: '/b' } })).rejects.toThrow('in memory');
 });
 
 test('a store opens although its target fails, and warns without a logger', async () => {
