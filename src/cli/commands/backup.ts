@@ -101,7 +101,10 @@ interface CreateFlags extends TargetOptions {
 }
 
 function addCreate(group: Command, context: CliContext): void {
-  addTargetOptions(addParallel(addBandwidth(group.command('create <BACKUPS>')), 'files copied'))
+  addTargetOptions(
+    addParallel(addBandwidth(group.command('create <BACKUPS>')), 'files copied'),
+    'job',
+  )
     .description('take a backup into BACKUPS: a folder, or s3://BUCKET/PREFIX')
     .option(
       '--tables <TABLE,...>',
@@ -301,6 +304,7 @@ interface RestoreFlags extends TargetOptions {
 function addRestore(program: Command, context: CliContext): void {
   addTargetOptions(
     addParallel(addBandwidth(program.command('restore <BACKUPS> [DIR]')), 'files copied'),
+    'writer',
   )
     .description('restore backups, as of any point in time, into a new or existing store')
     .option('--as-of <TIME>', 'a TSO or a time; default: the newest state', parseAsOf)

@@ -20,7 +20,11 @@ The command uses a new table and a new folder, and removes them at its end.
 /** Adds the command to the program. */
 export function addBenchCommand(program: Command, context: CliContext): void {
   const count = (text: string): number => parseCount(expandExponent(text), 1);
-  addTargetOptions(program.command('bench [WORKLOAD...]'), 'measure this server or cluster')
+  addTargetOptions(
+    program.command('bench [WORKLOAD...]'),
+    'writer',
+    'measure this server or cluster',
+  )
     .description('measure rates and latencies on a table of its own')
     .option('--dir <DIR>', 'where to make the scratch folder; default: the temporary folder')
     .addOption(new Option('--memory', 'measure a store in memory').conflicts('server'))

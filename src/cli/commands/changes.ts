@@ -62,7 +62,7 @@ export function addChangesCommand(program: Command, context: CliContext): void {
         .choices(['base64', 'utf8'])
         .default('utf8'),
     );
-  addTargetOptions(command).action(async (_: unknown, self: Command) => {
+  addTargetOptions(command, 'reader').action(async (_: unknown, self: Command) => {
     const flags = self.optsWithGlobals<ChangesFlags>();
     const wantsRows =
       flags.mode === 'MIN_DELTA' && self.getOptionValueSource('format') === 'default';

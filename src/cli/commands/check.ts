@@ -41,7 +41,7 @@ also sets a lost state of the timestamp oracle above every TSO found, or above -
 
 /** Adds the command to the program. */
 export function addCheckCommand(program: Command, context: CliContext): void {
-  addTargetOptions(addBandwidth(program.command('check')))
+  addTargetOptions(addBandwidth(program.command('check')), 'job')
     .description('verify manifest, regions, store files, log, oracle and transactions')
     .option('--repair', 'salvage what is readable; nothing is deleted')
     .option('--dry-run', 'with --repair: print what it would do and lose, and change nothing')

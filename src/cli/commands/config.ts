@@ -39,6 +39,7 @@ export function addConfigCommands(program: Command, context: CliContext): void {
     .addHelpText('after', HELP);
   addTargetOptions(
     config.command('list').description('list the settings with their values and defaults'),
+    'reader',
   ).action(async (_: unknown, self: Command) => {
     await list(self.optsWithGlobals<ConfigFlags>(), context);
   });
@@ -49,6 +50,7 @@ export function addConfigCommands(program: Command, context: CliContext): void {
       .argument('<VALUE>')
       .description('change a setting: stored in a folder, or live on a running server')
       .option('--keep', 'on a server: also store it for later starts'),
+    'writer',
   ).action(async (name: string, value: string, _: unknown, self: Command) => {
     await set(name, value, self.optsWithGlobals<ConfigFlags>(), context);
   });

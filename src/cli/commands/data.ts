@@ -77,7 +77,7 @@ export function durabilityOption(): Option {
 }
 
 function addPut(program: Command, context: CliContext): void {
-  targetCommand(program, 'put <TABLE> <ROW> <COLUMN> <VALUE> [MORE...]')
+  targetCommand(program, 'put <TABLE> <ROW> <COLUMN> <VALUE> [MORE...]', 'writer')
     .description('write cells of one row; MORE are further columns and values')
     .option('--ts <MS>', "timestamp of the cells, by default the server's", parseInteger)
     .option(
@@ -120,7 +120,7 @@ function pairsOf(words: readonly string[]): [column: string, value: string][] {
 }
 
 function addIncrement(program: Command, context: CliContext): void {
-  targetCommand(program, 'incr <TABLE> <ROW> <COLUMN> [AMOUNT]')
+  targetCommand(program, 'incr <TABLE> <ROW> <COLUMN> [AMOUNT]', 'writer')
     .description('add to a counter of 8 bytes, by default 1, and print its new value')
     .addOption(durabilityOption())
     .addHelpText('after', COUNTER_HELP)
@@ -153,7 +153,7 @@ function addIncrement(program: Command, context: CliContext): void {
 }
 
 function addAppend(program: Command, context: CliContext): void {
-  targetCommand(program, 'append <TABLE> <ROW> <COLUMN> <VALUE>')
+  targetCommand(program, 'append <TABLE> <ROW> <COLUMN> <VALUE>', 'writer')
     .description('add bytes to the end of a value, and print the new value')
     .addOption(durabilityOption())
     .addHelpText('after', BYTES_HELP)
@@ -193,7 +193,7 @@ function addGet(program: Command, context: CliContext): void {
   const get = program
     .command('get <TABLE> <ROW> [COLUMN...]')
     .description('print a row, or some of its families (fam), columns (fam:qual) or fields');
-  addTargetOptions(addOutputOptions(addReadOptions(get)))
+  addTargetOptions(addOutputOptions(addReadOptions(get)), 'reader')
     .addHelpText('after', BYTES_HELP)
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<ReadFlags & OutputFlags & TargetOptions>();
@@ -263,6 +263,7 @@ function addScan(program: Command, context: CliContext): void {
     addOutputOptions(
       addScanOptions(program.command('scan <TABLE>').description('print rows in order')),
     ),
+    'reader',
   )
     .option('--batch <N>', 'maximum cells fetched from a row at a time', (text: string) =>
       parseCount(text, 1),
@@ -285,7 +286,10 @@ function addScan(program: Command, context: CliContext): void {
 }
 
 function addCount(program: Command, context: CliContext): void {
-  addTargetOptions(addScanOptions(program.command('count <TABLE>').description('count rows')))
+  addTargetOptions(
+    addScanOptions(program.command('count <TABLE>').description('count rows')),
+    'job',
+  )
     .addOption(whereOption())
     .addOption(indexOption())
     .addHelpText('after', WHERE_HELP)
@@ -309,7 +313,7 @@ function addCount(program: Command, context: CliContext): void {
 }
 
 function addDelete(program: Command, context: CliContext): void {
-  targetCommand(program, 'delete <TABLE> <ROW> [COLUMN...]')
+  targetCommand(program, 'delete <TABLE> <ROW> [COLUMN...]', 'writer')
     .description('delete a row, or some of its families (fam), columns (fam:qual) or fields')
     .option(
       '--ts <MS>',

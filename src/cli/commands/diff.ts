@@ -34,7 +34,7 @@ interface DiffFlags extends TargetOptions {
 
 /** Adds the command to the program. */
 export function addDiffCommand(program: Command, context: CliContext): void {
-  addTargetOptions(program.command('diff <TABLE_OR_A> [B]'))
+  addTargetOptions(program.command('diff <TABLE_OR_A> [B]'), 'reader')
     .description('list the cells that differ between two points in time, or between two stores')
     .option('--from <TIME>', 'the earlier TSO or time', parseAsOf)
     .option('--to <TIME>', 'the later TSO or time; default: now', parseAsOf)

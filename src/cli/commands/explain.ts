@@ -38,6 +38,7 @@ export function addExplainCommand(program: Command, context: CliContext): void {
         .command('explain <TABLE> [ROW] [COLUMN...]')
         .description('print which regions, files, blocks and cells a read looks at, and why'),
     ),
+    'reader',
   )
     .addHelpText('after', HELP)
     .action(

@@ -116,6 +116,7 @@ export function parsePairs(words: readonly string[] | undefined): Record<string,
 export function addExportCommands(program: Command, context: CliContext): void {
   addTargetOptions(
     addParallel(addBandwidth(program.command('export <TABLES_AND_OUT...>')), 'regions written'),
+    'job',
   )
     .usage('[options] <TABLE...> <OUT>')
     .description('export tables into a folder, all as of one TSO')
@@ -295,6 +296,7 @@ function addImport(program: Command, context: CliContext): void {
       addBandwidth(program.command('import <DIR...>')),
       'tables, or parts for an hbase+… URL, written',
     ),
+    'writer',
   )
     .description('import exports of Cellar or HBase')
     .option('--table <TABLE>', 'target table, for an export of one table')

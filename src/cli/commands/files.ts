@@ -29,7 +29,7 @@ export function addFilesCommands(program: Command, context: CliContext): void {
 }
 
 function addFlush(program: Command, context: CliContext): void {
-  targetCommand(program, 'flush [TABLE]')
+  targetCommand(program, 'flush [TABLE]', 'writer')
     .description('write the memstores of one table, or all, to store files')
     .action(async (table: string | undefined, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
@@ -41,7 +41,7 @@ function addFlush(program: Command, context: CliContext): void {
 }
 
 function addCompact(program: Command, context: CliContext): void {
-  targetCommand(program, 'compact <TABLE>')
+  targetCommand(program, 'compact <TABLE>', 'writer')
     .description('run a compaction')
     .option('--major', 'merge all files of each family, and remove deleted and expired cells')
     .action(async (table: string, _: unknown, command: Command) => {
@@ -64,7 +64,7 @@ function addCompact(program: Command, context: CliContext): void {
 }
 
 function addBulkLoad(program: Command, context: CliContext): void {
-  targetCommand(program, 'bulkload <TABLE> <DIR>')
+  targetCommand(program, 'bulkload <TABLE> <DIR>', 'writer')
     .description('add HFiles to a table in one commit')
     .option('--move', 'move the files instead of copying them')
     .addHelpText('after', BULKLOAD_HELP)

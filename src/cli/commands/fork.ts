@@ -43,7 +43,7 @@ type Runner = (argv: readonly string[], io: CliIo) => Promise<number>;
 
 /** Adds the commands to the program. `run` runs another command line. */
 export function addForkCommands(program: Command, context: CliContext, run: Runner): void {
-  addTargetOptions(program.command('fork <DIR> [NEWDIR]'))
+  addTargetOptions(program.command('fork <DIR> [NEWDIR]'), 'job')
     .usage('[options] [DIR] <NEWDIR>')
     .description('make a writable copy of the store, in a time that does not depend on its size')
     .option('--tables <TABLE,...>', 'only these tables')

@@ -68,7 +68,7 @@ interface LoadFlags extends TargetOptions, FileFlags {
 
 /** Adds the command to the program. */
 export function addLoadCommand(program: Command, context: CliContext): void {
-  const load = targetCommand(program, 'load <TABLE> <FILE>').description(
+  const load = targetCommand(program, 'load <TABLE> <FILE>', 'writer').description(
     'load CSV, TSV or JSON lines',
   );
   addLoadOptions(load)

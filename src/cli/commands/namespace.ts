@@ -7,7 +7,7 @@ import type { TargetOptions } from '../targets/target.ts';
 /** Adds the group `namespace` to the program. */
 export function addNamespaceCommands(program: Command, context: CliContext): void {
   const group = program.command('namespace').description('create, drop and list namespaces');
-  targetCommand(group, 'create <NAME>')
+  targetCommand(group, 'create <NAME>', 'writer')
     .description('create a namespace (and the data folder, if need be)')
     .action(async (name: string, _: unknown, command: Command) => {
       await withStore(
@@ -20,7 +20,7 @@ export function addNamespaceCommands(program: Command, context: CliContext): voi
         { mustExist: false },
       );
     });
-  targetCommand(group, 'drop <NAME>')
+  targetCommand(group, 'drop <NAME>', 'writer')
     .description('drop a namespace without tables')
     .action(async (name: string, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
@@ -28,7 +28,7 @@ export function addNamespaceCommands(program: Command, context: CliContext): voi
         printer.either({ dropped: true, namespace: name }, `Dropped namespace ${name}`);
       });
     });
-  targetCommand(group, 'list')
+  targetCommand(group, 'list', 'reader')
     .description('list namespaces')
     .action(async (_: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {

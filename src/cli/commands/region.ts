@@ -17,7 +17,7 @@ export function addRegionCommands(program: Command, context: CliContext): void {
 }
 
 function addSplit(program: Command, context: CliContext): void {
-  targetCommand(program, 'split <TABLE|REGION> [ROW]')
+  targetCommand(program, 'split <TABLE|REGION> [ROW]', 'writer')
     .description('split a region at ROW; without ROW, split each region in its middle')
     .action(async (target: string, row: string | undefined, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
@@ -32,7 +32,7 @@ function addSplit(program: Command, context: CliContext): void {
 }
 
 function addMerge(program: Command, context: CliContext): void {
-  targetCommand(program, 'merge <TABLE> <REGION> <REGION>')
+  targetCommand(program, 'merge <TABLE> <REGION> <REGION>', 'writer')
     .description('merge two neighbouring regions, named as by stats --regions')
     .action(async (table: string, one: string, other: string, _: unknown, command: Command) => {
       const options = command.optsWithGlobals<TargetOptions>();
@@ -44,7 +44,7 @@ function addMerge(program: Command, context: CliContext): void {
 }
 
 function addNormalize(program: Command, context: CliContext): void {
-  targetCommand(program, 'normalize [TABLE]')
+  targetCommand(program, 'normalize [TABLE]', 'writer')
     .description('split large regions and merge small neighbours, once')
     .action(async (table: string | undefined, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {

@@ -18,7 +18,7 @@ interface ShellFlags extends TargetOptions {
 
 /** Adds the command to the program. */
 export function addShellCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'shell')
+  targetCommand(program, 'shell', 'writer')
     .argument('[DIR]', 'data folder, in place of --data')
     .description("HBase's shell: create, put, get, scan, … (makes the data folder, if need be)")
     .option('-e, --execute <LINE...>', 'run these lines instead of reading any')

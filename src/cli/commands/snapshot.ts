@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { Task, TaskResults } from '../../tools/tasks/index.ts';
 import type { PortableSnapshot, SnapshotDescription } from '../../base/model/index.ts';
-import { addTargetOptions } from '../targets/target.ts';
+import { targetCommand } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { UsageError, type CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
@@ -22,8 +22,7 @@ export function addSnapshotCommands(program: Command, context: CliContext): void
   const snapshot = program
     .command('snapshot')
     .description('take, clone, restore, export and delete table snapshots');
-  const add = (words: string): Command => addTargetOptions(snapshot.command(words));
-  add('create <NAME> <TABLE...>')
+  targetCommand(snapshot, 'create <NAME> <TABLE...>', 'writer')
     .description('take a snapshot of these tables, all as of one TSO')
     .action((name: string, tables: string[], _: unknown, command: Command) =>
       run(context, command, { create: name, tables }, (printer) =>
@@ -33,21 +32,21 @@ export function addSnapshotCommands(program: Command, context: CliContext): void
         ),
       ),
     );
-  add('list [PATTERN]')
+  targetCommand(snapshot, 'list [PATTERN]', 'reader')
     .description('list snapshots; PATTERN is a regular expression over the whole name')
     .action((pattern: string | undefined, _: unknown, command: Command) =>
       run(context, command, { list: pattern ?? null }, (printer, snapshots) => {
         for (const found of snapshots) printer.either({ ...found }, snapshotText(found));
       }),
     );
-  add('delete <NAME>')
+  targetCommand(snapshot, 'delete <NAME>', 'writer')
     .description('delete a snapshot and the files that only it needs')
     .action((name: string, _: unknown, command: Command) =>
       run(context, command, { delete: name }, (printer) =>
         printer.either({ deleted: true, snapshot: name }, `Deleted snapshot ${name}`),
       ),
     );
-  add('clone <NAME> <TABLE...>')
+  targetCommand(snapshot, 'clone <NAME> <TABLE...>', 'writer')
     .description('create a table from a snapshot')
     .addHelpText('after', CLONE_HELP)
     .action((name: string, targets: string[], _: unknown, command: Command) =>
@@ -58,14 +57,14 @@ export function addSnapshotCommands(program: Command, context: CliContext): void
         ),
       ),
     );
-  add('restore <NAME>')
+  targetCommand(snapshot, 'restore <NAME>', 'writer')
     .description('restore a snapshot into its tables, which must be disabled')
     .action((name: string, _: unknown, command: Command) =>
       run(context, command, { restore: name }, (printer) =>
         printer.either({ restored: true, snapshot: name }, `Restored snapshot ${name}`),
       ),
     );
-  add('export <NAME> <DIR>')
+  targetCommand(snapshot, 'export <NAME> <DIR>', 'job')
     .description("write a snapshot in HBase's folder layout, for HBase's tools and clusters")
     .addHelpText('after', EXPORT_HELP)
     .action((name: string, out: string, _: unknown, command: Command) =>

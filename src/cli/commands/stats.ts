@@ -12,7 +12,7 @@ import type { TargetOptions } from '../targets/target.ts';
 
 /** Adds the command to the program. */
 export function addStatsCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'stats')
+  targetCommand(program, 'stats', 'reader')
     .description('print statistics of the store, its files or its regions')
     .option('--files', 'each store and history file: size, level, rows, timestamps, commits, flags')
     .option('--regions', 'each region: borders, files, references, history, memory, load')

@@ -67,7 +67,7 @@ function truncateTable({ admin }: PortableConnection, table: string): Promise<vo
 }
 
 function addCreate(program: Command, context: CliContext): void {
-  targetCommand(program, 'create <TABLE> <FAMILY...>')
+  targetCommand(program, 'create <TABLE> <FAMILY...>', 'writer')
     .description('create a table (and the data folder, if need be)')
     .addHelpText('after', ATTRIBUTE_HELP)
     .action(async (table: string, words: string[], _: unknown, command: Command) => {
@@ -86,7 +86,7 @@ function addCreate(program: Command, context: CliContext): void {
 }
 
 function addList(program: Command, context: CliContext): void {
-  targetCommand(program, 'list [PATTERN]')
+  targetCommand(program, 'list [PATTERN]', 'reader')
     .description('list tables; PATTERN is a regular expression over the whole name')
     .option('--namespace <NAME>', 'only tables of this namespace')
     .action(async (pattern: string | undefined, _: unknown, command: Command) => {
@@ -102,7 +102,7 @@ function addList(program: Command, context: CliContext): void {
 }
 
 function addDescribe(program: Command, context: CliContext): void {
-  targetCommand(program, 'describe <TABLE>')
+  targetCommand(program, 'describe <TABLE>', 'reader')
     .description('print a table, its families and attributes')
     .option('--typed', "show a typed table's key, fields and indexes, as on a terminal")
     .action(async (table: string, _: unknown, command: Command) => {
@@ -125,7 +125,7 @@ function descriptionJson(description: TableDescription): Record<string, unknown>
 }
 
 function addAlter(program: Command, context: CliContext): void {
-  targetCommand(program, 'alter <TABLE> [FAMILY...]')
+  targetCommand(program, 'alter <TABLE> [FAMILY...]', 'writer')
     .description('change attributes of a table and its families, add and drop families')
     .option('--delete <FAMILY...>', 'families to drop')
     .addHelpText('after', ALTER_HELP)
@@ -146,7 +146,7 @@ function addAlter(program: Command, context: CliContext): void {
 }
 
 function addTypes(program: Command, context: CliContext): void {
-  targetCommand(program, 'types <TABLE> [COLUMN=TYPE...]')
+  targetCommand(program, 'types <TABLE> [COLUMN=TYPE...]', 'reader')
     .description("print or set the types of a table's columns")
     .option('--clear', 'remove all types')
     .addHelpText('after', TYPES_HELP)
@@ -192,7 +192,7 @@ function parseTypeChanges(words: readonly string[]): Map<string, ValueType | nul
 }
 
 function addExists(program: Command, context: CliContext): void {
-  targetCommand(program, 'exists <TABLE>')
+  targetCommand(program, 'exists <TABLE>', 'reader')
     .description('print whether there is such a table; exit status 1 if not')
     .action(async (table: string, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
@@ -204,7 +204,7 @@ function addExists(program: Command, context: CliContext): void {
 }
 
 function addDrop(program: Command, context: CliContext): void {
-  targetCommand(program, 'drop <TABLE>')
+  targetCommand(program, 'drop <TABLE>', 'writer')
     .description('drop a table, which must be disabled')
     .option('--force', 'disable it first')
     .action(async (table: string, _: unknown, command: Command) => {
@@ -230,7 +230,7 @@ function addChange(
   description: string,
   change: Change,
 ): void {
-  targetCommand(program, `${name} <TABLE>`)
+  targetCommand(program, `${name} <TABLE>`, 'writer')
     .description(description)
     .action(async (table: string, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {

@@ -23,7 +23,7 @@ export function addTsoCommand(program: Command, context: CliContext): void {
     )
     .option('--local', "the server's own state, not its master's")
     .option('--of <TSO>', 'decode this TSO', parseInteger);
-  addTargetOptions(command).action(async (_: unknown, self: Command) => {
+  addTargetOptions(command, 'reader').action(async (_: unknown, self: Command) => {
     await tso(self.optsWithGlobals<TsoFlags>(), context);
   });
   addTsoServeCommand(command, context);

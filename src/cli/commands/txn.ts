@@ -5,6 +5,7 @@
 import type { Command } from 'commander';
 import { RemoteTransactions } from '../../protocol/client/txn/index.ts';
 import type { TransactionPhase, TransactionStatus, Transactions } from '../../base/model/index.ts';
+import type { Role } from '../targets/command_roles.ts';
 import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
@@ -25,8 +26,12 @@ interface TxnFlags extends TargetOptions {
 
 export function addTxnCommands(program: Command, context: CliContext): void {
   const txn = program.command('txn').description('two-phase transactions: list, show, decide');
-  const add = (command: Command, run: (name: string, flags: TxnFlags) => Promise<void>): void => {
-    addTargetOptions(command.option('--namespace <NS>', 'namespace of the label'));
+  const add = (
+    role: Role,
+    command: Command,
+    run: (name: string, flags: TxnFlags) => Promise<void>,
+  ): void => {
+    addTargetOptions(command.option('--namespace <NS>', 'namespace of the label'), role);
     command.action(async (...given: unknown[]) => {
       const self = given.at(-1) as Command;
       const name = typeof given[0] === 'string' ? given[0] : '';
@@ -34,6 +39,7 @@ export function addTxnCommands(program: Command, context: CliContext): void {
     });
   };
   add(
+    'reader',
     txn
       .command('list')
       .description('list transactions by id, including decided ones')
@@ -44,14 +50,17 @@ export function addTxnCommands(program: Command, context: CliContext): void {
     (_, flags) => list(flags, context),
   );
   add(
+    'reader',
     txn.command('show').argument('<LABEL|ID>').description('show one transaction'),
     (name, flags) => show(name, flags, context),
   );
   add(
+    'writer',
     txn.command('commit').argument('<LABEL|ID>').description('commit a prepared transaction'),
     (name, flags) => decide('commit', name, flags, context),
   );
   add(
+    'writer',
     txn
       .command('rollback')
       .argument('<LABEL|ID>')

@@ -182,7 +182,7 @@ interface ArchiveFlags extends TargetOptions {
 }
 
 function addArchive(group: Command, context: CliContext): void {
-  addTargetOptions(group.command('archive'))
+  addTargetOptions(group.command('archive'), 'reader')
     .description('show which part of the WAL is archived, and why')
     .option('--on', 'keep the log from now on')
     .option('--off', 'keep it no longer than backups and feeds need it')
@@ -227,6 +227,7 @@ function addReplay(group: Command, context: CliContext): void {
   rangeOptions(
     addTargetOptions(
       group.command('replay <SRC>').description("write a log's cells into tables, or HFiles"),
+      'writer',
     ),
   )
     .option('--tables <TABLE,...>', 'only these tables of the log')

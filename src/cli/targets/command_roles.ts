@@ -1,28 +1,28 @@
-/** The commands that read or copy. Only these work beside a program that uses `open`. */
+/** The role of a command, which decides how it uses a data folder beside programs and other commands. */
 import type { Command } from 'commander';
 
-/** These can begin again, so they give the folder up to a program. */
-const JOBS = 'export,backup create,backup prune,backup delete,fork,snapshot export,count,check';
-/** These print as they go, or end at once. A program refuses the forms that write. */
-const READERS = `list,describe,exists,types,index,namespace list,get,scan,explain,diff,changes,stats,snapshot list,tso,txn list,txn show,config list,wal archive`;
-const READERS_IF_DRY = 'maintain,vacuum';
+/**
+ * - A `job` reads or copies, and can begin again. It gives the folder up to a writer.
+ * - A `reader` prints as it goes, or ends at once. A program refuses its forms that write.
+ * - A `writer` needs the folder for itself, so it fails beside a program that uses `open`.
+ */
+export type Role = 'job' | 'reader' | 'writer';
+
+/** The role that a command declares. `writer-unless-dry` is a reader with --dry-run. */
+export type DeclaredRole = Role | 'writer-unless-dry';
 
 export interface RoleFlags {
-  /** The command's words, such as `backup create`. It is no flag: `nameCommand` sets it. */
-  readonly commandName?: string;
+  /** It is no flag: `declareRole` sets it. */
+  readonly commandRole: DeclaredRole;
   readonly dryRun?: boolean;
 }
 
-/** Adds `commandName` to the flags of a subcommand. */
-export function nameCommand(command: Command): Command {
-  const words: string[] = [];
-  for (let one = command; one.parent !== null; one = one.parent) words.unshift(one.name());
-  return command.setOptionValue('commandName', words.join(' '));
-}
+/** Adds `commandRole` to the flags of a subcommand. */
+export const declareRole = (command: Command, role: DeclaredRole): Command =>
+  command.setOptionValue('commandRole', role);
 
-/** Returns the role in which a command holds a folder; undefined for a command that writes. */
-export function roleOf({ commandName = '', dryRun }: RoleFlags): 'job' | 'reader' | undefined {
-  const isIn = (names: string): boolean => names.split(',').includes(commandName);
-  if (isIn(JOBS)) return 'job';
-  return isIn(READERS) || (dryRun === true && isIn(READERS_IF_DRY)) ? 'reader' : undefined;
+/** Returns the role of a command that has these flags. */
+export function roleOf({ commandRole, dryRun }: RoleFlags): Role {
+  if (commandRole !== 'writer-unless-dry') return commandRole;
+  return dryRun === true ? 'reader' : 'writer';
 }

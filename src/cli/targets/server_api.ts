@@ -11,7 +11,7 @@ const DEFAULT_URL = `http://127.0.0.1:${HTTP_PORT}`;
 
 /** Returns a new subcommand whose --server has a default. */
 export const serverCommand = (parent: Command, usage: string): Command =>
-  addTargetOptions(parent.command(usage), `any of its URLs; default: ${DEFAULT_URL}`);
+  addTargetOptions(parent.command(usage), 'writer', `any of its URLs; default: ${DEFAULT_URL}`);
 
 /**
  * Returns the HTTP API of --server, of the server that has --data open, or at the default address.

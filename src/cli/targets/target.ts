@@ -24,8 +24,8 @@ import type { Connection } from '../../base/model/index.ts';
 import { servedCertificatePath } from '../../server/index.ts';
 import { followHolder } from '../../shared/index.ts';
 import type { FollowedHolder } from '../../shared/index.ts';
-import { nameCommand, roleOf } from './command_roles.ts';
-import type { RoleFlags } from './command_roles.ts';
+import { declareRole, roleOf } from './command_roles.ts';
+import type { DeclaredRole, Role, RoleFlags } from './command_roles.ts';
 import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect_options.ts';
 import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
 import type { ConnectFlags } from './connect_options.ts';
@@ -61,15 +61,19 @@ const URL_WITH_PASSWORD = /^[^/]*\/\/[^/]*@/;
 
 const SERVER_HELP = 'in place of a folder: http://…, hbase+rpc://… or hbase+zk://…';
 
-/** Adds --server and the connection options. */
-export function addTargetOptions(command: Command, serverHelp: string = SERVER_HELP): Command {
+/** Gives a command its role, and adds --server and the connection options. */
+export function addTargetOptions(
+  command: Command,
+  role: DeclaredRole,
+  serverHelp: string = SERVER_HELP,
+): Command {
   const server = new Option('--server <URL>', serverHelp).helpGroup(CONNECTION_GROUP);
-  return addConnectOptions(nameCommand(command).addOption(server));
+  return addConnectOptions(declareRole(command, role).addOption(server));
 }
 
 /** Returns a new subcommand of `parent` that takes a target. */
-export const targetCommand = (parent: Command, usage: string): Command =>
-  addTargetOptions(parent.command(usage));
+export const targetCommand = (parent: Command, usage: string, role: DeclaredRole): Command =>
+  addTargetOptions(parent.command(usage), role);
 
 /**
  * Runs `work` on the target and closes it. A store that was created for work that fails is removed.
@@ -85,7 +89,7 @@ export async function withTarget<T>(
 ): Promise<T> {
   const { io } = context;
   const { server } = flags;
-  const named = server === undefined ? roleOf(flags) : undefined;
+  const named = roleOf(flags);
   const role = named === 'job' && !canBeginAgain ? 'reader' : named;
   const run = async (open: (turn: Turn) => Promise<Target>): Promise<T> => {
     const turn = new Turn();
@@ -128,7 +132,7 @@ async function openFolder(
   flags: ConnectFlags,
   io: CliIo,
   access: StoreAccess,
-  role: 'job' | 'reader' | undefined,
+  role: Role,
   turn: Turn,
 ): Promise<Target> {
   if (/^(?:https?|hbase\+\w+):\/\//i.test(folder)) {
@@ -139,7 +143,7 @@ async function openFolder(
   for (; ; await io.env.timers.sleep(POLL_MS)) {
     let locked: FolderLockedException;
     try {
-      const store = await io.openStore(folder, access, role);
+      const store = await io.openStore(folder, access, role === 'writer' ? undefined : role);
       if (role === 'job') turn.hold(io.env, folder);
       return { kind: 'folder', store };
     } catch (error) {
@@ -149,7 +153,7 @@ async function openFolder(
     const { holderAddress, holderPid } = locked;
     const isProgram = holderAddress === null;
     if (isProgram) {
-      if (!(locked instanceof HeldInRoleException) || role === undefined) throw locked;
+      if (!(locked instanceof HeldInRoleException) || role === 'writer') throw locked;
       if (locked.role !== 'program') {
         await patience.waitForCommand(locked);
         continue;

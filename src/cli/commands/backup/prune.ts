@@ -64,7 +64,7 @@ function warnOfShortAge(context: CliContext, rule: PruneRule): void {
 
 /** Adds the two commands to `cellar backup`. */
 export function addDeleteAndPrune(group: Command, context: CliContext): void {
-  addTargetOptions(group.command('delete <BACKUPS> <ID...>'))
+  addTargetOptions(group.command('delete <BACKUPS> <ID...>'), 'job')
     .description('delete backups; with --data, also release the WAL that the store kept for them')
     .option('--cascade', 'also delete the incremental backups that depend on them')
     .option('--dry-run', DRY_RUN)
@@ -75,7 +75,7 @@ export function addDeleteAndPrune(group: Command, context: CliContext): void {
         for (const id of gone) printDeleted(printer, flags, { id }, id);
       });
     });
-  addTargetOptions(addBandwidth(group.command('prune <BACKUPS>')))
+  addTargetOptions(addBandwidth(group.command('prune <BACKUPS>')), 'job')
     .description('delete old chains: a full backup with its incremental ones')
     .requiredOption(
       '--keep <N>',

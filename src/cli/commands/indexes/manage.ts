@@ -37,7 +37,7 @@ interface IndexRun {
 }
 
 export function addIndexCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'index <TABLE> [NAME...]')
+  targetCommand(program, 'index <TABLE> [NAME...]', 'reader')
     .description("list, verify, rebuild or drop a table's indexes")
     .addOption(
       new Option('--verify', 'compare the entries with the records').conflicts(['rebuild', 'drop']),

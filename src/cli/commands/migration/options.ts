@@ -21,15 +21,16 @@ options are for the cluster. A served store connects to the cluster itself, so U
 on its machine.`;
 
 export function addMigrationOptions(command: Command): Command {
-  return addBandwidth(addTargetOptions(command, 'the Cellar server of the local store'))
+  return addBandwidth(addTargetOptions(command, 'writer', 'the Cellar server of the local store'))
     .option('--tables <TABLE,...>', 'only these tables')
     .option('--cluster-user <NAME>', "the user on the cluster; default: the process's");
 }
 
 /** Returns the flags that lead to the local store. */
-export function storeFlagsOf({ data, server, user, token }: MigrationFlags): TargetOptions {
+export function storeFlagsOf(flags: MigrationFlags): TargetOptions {
+  const { data, server, user, token, commandRole } = flags;
   const given = Object.entries({ data, server, user, token });
-  return Object.fromEntries(given.filter(([, value]) => value !== undefined));
+  return { ...Object.fromEntries(given.filter(([, value]) => value !== undefined)), commandRole };
 }
 
 /** Returns the options for the cluster, which never gets the credentials of the store's server. */

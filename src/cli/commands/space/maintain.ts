@@ -13,7 +13,7 @@ cells that a compaction removes stay on the disk as history until their retentio
 
 /** Adds the command to the program. */
 export function addMaintainCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'maintain')
+  targetCommand(program, 'maintain', 'writer-unless-dry')
     .description('do the flushes, compactions and cleanups that are due')
     .option('--dry-run', 'print what is due, and change nothing')
     .addHelpText('after', HELP)

@@ -15,7 +15,7 @@ chain or feed needs is kept, and listed. TABLE may also be a table that was just
 
 /** Adds the command to the program. */
 export function addVacuumCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'vacuum <TABLE>')
+  targetCommand(program, 'vacuum <TABLE>', 'writer-unless-dry')
     .description("remove a table's deleted data and its history from the disk")
     .option('--dry-run', 'print what would be removed and what would keep it, and change nothing')
     .addHelpText('after', HELP)
