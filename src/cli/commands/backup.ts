@@ -61,7 +61,7 @@ export function serverOf(store: Connection): RegionServer {
   throw new UsageError('this command works on a data folder');
 }
 
-/** As `runOrAsk`, and prints a server's warnings of its WAL. A folder's store logs them itself. */
+/** As `runOrAsk`, and prints the warnings of another process. A folder's store logs them itself. */
 export async function runAndWarn<T extends Task<'backup' | 'archive'>>(
   context: CliContext,
   flags: TargetOptions,

@@ -76,9 +76,9 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     isPolled: true,
     onHBase: BACKUP,
     run: async ({ engine }, { dest, options }, work) => {
-      const summary = summaryOf(await createBackup(engine, dest, { ...options, ...work }));
-      const { warnings } = engine.archive;
-      return { ...summary, ...(warnings.length > 0 && { warnings }) };
+      const backup = await createBackup(engine, dest, { ...options, ...work });
+      const warnings = [...(backup.warnings ?? []), ...engine.archive.warnings];
+      return { ...summaryOf(backup), ...(warnings.length > 0 && { warnings }) };
     },
   },
   restore: {

@@ -80,6 +80,18 @@ test('backups, exports and forks have the rows of their start', async () => {
   }
 });
 
+test.each([
+  ['a program', open],
+  ['a holder', openShared],
+  ['no program', null],
+])("a backup's warning reaches the command once beside %s", async (_, how) => {
+  const cwd = scratchFolder();
+  for (const name of ['db', 'other']) await (await open(`${cwd}/${name}`)).close();
+  await using _db = await how?.(`${cwd}/db`, { logger: pino({ enabled: false }) });
+  const { status, stderr } = await runCommand(cwd, 'backup create other --data db');
+  expect([status, stderr.match(/is the data folder of another store/g)?.length]).toEqual([0, 1]);
+});
+
 test('the program stays the only writer', async () => {
   const { cwd, db, cellar } = await openShop();
   expect((await cellar('export t out')).status).toBe(0);

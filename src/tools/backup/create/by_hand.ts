@@ -12,7 +12,11 @@ import type { BackupOptions } from './take.ts';
 import { sourceOf } from './source.ts';
 import { ChainEndedException } from './errors.ts';
 
-type TakenBackup = Backup & { readonly whyFull?: string };
+type TakenBackup = Backup & {
+  readonly whyFull?: string;
+  /** They are logged too. A command in another process does not see that log. */
+  readonly warnings?: readonly string[];
+};
 
 /**
  * Takes a backup into `dest/<id>` and returns its manifest, with the reason if it is a full one in
@@ -27,11 +31,14 @@ export async function createBackup(
 ): Promise<TakenBackup> {
   const { env, logger } = engine;
   const backup = await namingWriter(env, () => takeInTurn(engine, dest, options));
+  const warnings: string[] = [];
   if (!isBucketUrl(dest) && (await hasStore(env.fs, dest).catch(() => false))) {
-    const warning = `${dest} is the data folder of another store, and backups into it fail while that store is open: back up to a folder of its own`;
-    warnOwner(logger, BACKUP_WARNING, warning);
+    warnings.push(
+      `${dest} is the data folder of another store, and backups into it fail while that store is open: back up to a folder of its own`,
+    );
   }
-  return backup;
+  for (const warning of warnings) warnOwner(logger, BACKUP_WARNING, warning);
+  return warnings.length === 0 ? backup : { ...backup, warnings };
 }
 
 async function takeInTurn(
