@@ -14,6 +14,7 @@ export const COMMITS = {
   '0.5.0': '0105fc0e',
   '0.6.0': 'a57c486e',
   '0.7.0': '2c7b09eb',
+  '0.8.0': 'ff094c17',
 };
 export const PUBLISHED = Object.keys(COMMITS);
 const RECORDED = readdirSync(import.meta.dirname).flatMap(
