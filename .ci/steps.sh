@@ -74,12 +74,14 @@ tests() {
 
 # side NAME SECONDS COMMAND…: a check that `collect_side` reports later.
 side() {
-  local name=$1 seconds=$2 started=$SECONDS
+  local name=$1 seconds=$2 started=$SECONDS status
   shift 2
   printf '\n== %s\n' "$name"
   nice -n 5 timeout --foreground --kill-after=10 "$seconds" "$@" </dev/null
-  echo "$? $name" >>"$scratch/side.results"
+  status=$?
+  echo "$status $name" >>"$scratch/side.results"
   printf '(%d s)\n' $((SECONDS - started))
+  return "$status"
 }
 
 # in_background FUNCTION: runs its `side` checks beside the steps that follow.
@@ -94,6 +96,57 @@ collect_side() {
   side_group=''
   cat "$scratch/side.log"
   while read -r status name; do count "$status" "$name"; done <"$scratch/side.results"
+}
+
+# inputs_of STEP [GROUP]: prints the paths that .ci/inputs.txt gives a step and its group.
+inputs_of() {
+  awk -F: -v step=" $1 " -v group=" ${2:-$1} " '
+    /^#/ { next }
+    index(" " $1 " ", step) { isNamed = 1; print $2; next }
+    index(" " $1 " ", group) { print $2 }
+    END { if (!isNamed) print "." }' .ci/inputs.txt
+}
+
+# trees_of PATH…: prints the git tree of src, or - if it is not among the paths, and a hash of the
+# paths' trees, Node's version and the CELLAR_ variables. Fails if a path has uncommitted changes.
+trees_of() {
+  local changes files src=-
+  changes=$(git status --porcelain --untracked-files=all -- "$@" 2>/dev/null) || return 1
+  files=$(git ls-tree -r HEAD -- "$@" 2>/dev/null) || return 1
+  [ -z "$changes" ] && [ -n "$files" ] || return 1
+  if [[ " $* " == *' src '* || " $* " == *' . '* ]]; then src=$(git rev-parse HEAD:./src); fi
+  echo "$src $({ echo "$files"; node --version; env | grep ^CELLAR_ | sort; } | git hash-object --stdin)"
+}
+
+# remembered STEP PATHS COMMAND…: runs the command, unless its last pass was on the same trees.
+# Records a pass only if the paths were committed and the same before and after the command.
+# shellcheck disable=SC2086 # One argument a path.
+remembered() {
+  local key=$1 paths=$2 record=build/passes/$1 trees commit='' last='' result
+  shift 2
+  trees=$(trees_of $paths)
+  [ ! -f "$record" ] || read -r commit last <"$record"
+  if [ -n "$trees" ] && [ "$trees" = "$last" ]; then
+    printf '\n== %s: skipped, unchanged since it passed at %.8s\n' "$key" "$commit"
+    result=skipped
+  elif ! "$@"; then
+    result='not passed' commit=- trees=''
+  elif [ -n "$trees" ] && [ "$trees" = "$(trees_of $paths)" ]; then
+    result=passed commit=$(git rev-parse HEAD)
+    mkdir -p build/passes && echo "$commit $trees" >"$record"
+  else
+    result='passed, not recorded' commit=- trees=''
+  fi
+  table_row "$key" "$result" "$commit" ${trees:-- -} >>"$scratch/passes"
+}
+
+table_row() { printf '%-16s %-21s %-9.8s %-9.8s %.8s\n' "$@"; }
+
+# Prints a row for each call of `remembered`.
+print_passes() {
+  printf '\n'
+  table_row step result commit src inputs
+  cat "$scratch/passes"
 }
 
 summary() {

@@ -1,7 +1,10 @@
-/** Every suite and every test file runs in `.ci/run` or `.ci/full`. */
-import { readFileSync, readdirSync } from 'node:fs';
+/** Every suite and test file runs in `.ci/run` or `.ci/full`, which skip only what has passed. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { posix as path } from 'node:path';
-import { expect, test } from 'vitest';
+import fs from 'fs-extra';
+import { describe, expect, test } from 'vitest';
+import { scratchFolder } from '../support/processes.ts';
 
 /** These scripts record fixtures. They are run by hand and check nothing. */
 const RECORDERS = [
@@ -62,14 +65,17 @@ function findNamed(file) {
   });
 }
 
+const FULL_STEPS = /^STEPS=\(([^)]*)\)/m.exec(read('.ci/full'))[1].trim().split(/\s+/);
+
 test('every suite is a step of the gate or of the full run, and is documented', () => {
   const suites = captures(read('test/suite'), /^ {2}([a-z-]+)\) /gm);
   const gate = captures(codeOf('.ci/run'), /sh test\/suite ([a-z-]+)/g);
-  const full = /^STEPS=\(([^)]*)\)/m.exec(read('.ci/full'))[1].trim().split(/\s+/);
   const page = read('test/README.md');
   expect(suites).toContain('process');
-  expect(suites.filter((name) => !gate.includes(name) && !full.includes(name))).toEqual([]);
-  expect([...suites, ...full].filter((name) => !page.includes(`| \`${name}\` |`))).toEqual([]);
+  expect(suites.filter((name) => !gate.includes(name) && !FULL_STEPS.includes(name))).toEqual([]);
+  expect([...suites, ...FULL_STEPS].filter((name) => !page.includes(`| \`${name}\` |`))).toEqual(
+    [],
+  );
 });
 
 test('every script is found by a test runner, or named by something that runs', () => {
@@ -98,4 +104,111 @@ test('every test that needs Apache HBase is in the suite `cluster`', () => {
   );
   expect(tests).not.toEqual([]);
   expect(tests.filter((file) => !included.includes(file))).toEqual([]);
+});
+
+test('the inputs of a step exist, and hold every script that its suite reaches', () => {
+  const named = captures(codeOf('.ci/inputs.txt'), /^(.+):/gm).flatMap((line) => line.split(' '));
+  const lints = ['lint-java', 'lint-python', 'lint-flink'];
+  expect(named.filter((name) => ![...FULL_STEPS, ...lints, 'full'].includes(name))).toEqual([]);
+  const script = '. .ci/steps.sh; for name; do echo $(inputs_of $name full); done';
+  const steps = [...FULL_STEPS, ...lints];
+  const lines = execFileSync('bash', ['-c', script, 'bash', ...steps], { encoding: 'utf8' });
+  // The corrections name the files of earlier commits.
+  const found = new Map<string, string[]>([['test/interop/releases/exceptions.ts', []]]);
+  const missed = steps.flatMap((step, i) => {
+    const inputs = lines.split('\n')[i].split(' ');
+    expect(inputs.filter((input) => !existsSync(input))).toEqual([]);
+    if (inputs.includes('.')) return [];
+    const line = new RegExp(`^  ${step}\\) .*`, 'm').exec(read('test/suite'))?.[0].split(' ') ?? [];
+    const reached = new Set(SCRIPTS.filter((file) => line.includes(file)));
+    for (const file of reached) {
+      if (!found.has(file)) found.set(file, findNamed(file));
+      for (const next of found.get(file)) reached.add(next);
+    }
+    const isInput = (file) => inputs.some((input) => `${file}/`.startsWith(`${input}/`));
+    return [...reached].filter((file) => !isInput(file)).map((file) => `${step}: ${file}`);
+  });
+  expect(missed).toEqual([]);
+});
+
+/** Returns a repository with the real `.ci`, whose suites and lints run `$DURING` and no more. */
+function repository() {
+  const cwd = scratchFolder();
+  const sh = (line: string, env = {}) =>
+    spawnSync('bash', ['-c', line], { cwd, encoding: 'utf8', env: { ...process.env, ...env } });
+  const stub = 'echo "ran $1"; eval "${DURING:-}"';
+  fs.copySync('.ci', `${cwd}/.ci`);
+  fs.copySync('.gitignore', `${cwd}/.gitignore`);
+  for (const file of ['test/suite', '.ci/lint-kits']) fs.outputFileSync(`${cwd}/${file}`, stub);
+  const files = 'src/a bench/a docs/a kits/python/a node_modules/a scripts/build_if_stale.mjs';
+  for (const file of files.split(' ')) fs.outputFileSync(`${cwd}/${file}`, '');
+  const commit = 'git add -A && git -c user.name=a -c user.email=a@example.com commit -qm a';
+  expect(sh(`git init -q && ${commit}`).status).toBe(0);
+  /** Returns the steps that ran. `soak` reads bench, and `txn` does not. */
+  const full = (env = {}) => captures(sh('bash .ci/full soak txn', env).stdout, /^ran (.*)/gm);
+  return { sh, full, commit };
+}
+
+describe('the full run', () => {
+  const BOTH = ['soak', 'txn'];
+
+  test('skips the steps whose files are those of their last pass, and prints a table', () => {
+    const { sh, full, commit } = repository();
+    expect(full()).toEqual(BOTH);
+    const [head, src] = ['HEAD', 'HEAD:src'].map((name) =>
+      sh(`git rev-parse ${name}`).stdout.slice(0, 8),
+    );
+    sh(`echo >>docs/a; ${commit}`);
+    const again = sh('bash .ci/full soak txn');
+    expect(again.status).toBe(0);
+    expect(again.stdout).not.toMatch(/^ran /m);
+    expect(again.stdout).toMatch(new RegExp(`^soak +skipped +${head} +${src} +\\w{8}$`, 'm'));
+    sh(`echo >>bench/a; ${commit}`);
+    expect(full()).toEqual(['soak']);
+    sh(`echo >>src/a; ${commit}`);
+    expect([full(), full(), full({ CELLAR_YEARS: '1' })]).toEqual([BOTH, [], BOTH]);
+  });
+
+  test('keeps its records out of git', () => {
+    const { sh, full } = repository();
+    full();
+    expect(sh('git status --porcelain').stdout).toBe('');
+    sh('git clean -qfdx -e node_modules');
+    expect(full()).toEqual(BOTH);
+  });
+
+  test.each(['echo >>src/a', 'touch src/new', 'echo >>src/a; git add src', 'rm src/a'])(
+    'neither records nor skips after `%s`',
+    (change) => {
+      const { sh, full } = repository();
+      const undo = 'git reset -q --hard; git clean -qfd';
+      for (const line of [change, undo, change]) {
+        sh(line);
+        expect(full()).toEqual(BOTH);
+      }
+      sh(undo);
+      expect(full()).toEqual([]);
+    },
+  );
+
+  test('records no step that fails, or whose files change while it runs', () => {
+    const { sh, full, commit } = repository();
+    const failed = sh('bash .ci/full soak txn', { DURING: 'false' });
+    expect(failed.status).toBe(1);
+    expect(failed.stdout).toMatch(/^soak +not passed/m);
+    expect(full({ DURING: `echo >>src/a; ${commit}` })).toEqual(BOTH);
+    expect(sh('ls build/passes').stdout).toBe('');
+  });
+});
+
+test('the gate lints a kit again only after a failure or a change of that kit', () => {
+  const { sh, commit } = repository();
+  const lintKit = /^lint_kit\(\).*/m.exec(read('.ci/run'))[0];
+  const script = `. .ci/steps.sh; ${lintKit}; lint_kit python Python`;
+  const runs = (env = {}) => sh(script, env).stdout.includes('ran python');
+  expect([runs({ DURING: 'false' }), runs(), runs()]).toEqual([true, true, false]);
+  sh(`echo >>src/a; ${commit}`);
+  expect(runs()).toBe(false);
+  sh(`echo >>kits/python/a; ${commit}`);
+  expect(runs()).toBe(true);
 });
