@@ -36,10 +36,20 @@ export async function followHolder(
       ended.addEventListener('abort', () => socket.destroy());
       return socket;
     };
+  const connectByRpc = (): Promise<RemoteConnection> => {
+    const gone = new AbortController();
+    const dial = (ended: AbortSignal): Promise<LocalSocket> =>
+      dialFor('rpc')(ended).catch((error: unknown) => {
+        // A program has no successor, so `connect` must not retry until its time is over.
+        if (kind === 'program') gone.abort(error);
+        throw error;
+      });
+    return connect('hbase+rpc://localhost', { ...options, dial, signal: gone.signal });
+  };
   const { env, timeoutMs } = options;
   const limit = timeoutMs === undefined ? {} : { timeoutMs };
   return {
     api: new ApiClient({ url: `the holder of ${folder}`, env, ...limit, dial: dialFor('http') }),
-    connect: () => connect('hbase+rpc://localhost', { ...options, dial: dialFor('rpc') }),
+    connect: connectByRpc,
   };
 }
