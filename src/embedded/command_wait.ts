@@ -1,4 +1,4 @@
-/** How a program that starts gets its folder from a command. */
+/** How a program that starts, or a command that writes, gets its folder from a command. */
 import { HeldInRoleException, isMarked, pause, setMark } from '../io/index.ts';
 
 const POLL_MS = 50;
@@ -7,13 +7,19 @@ const JOB_WAIT_MS = 60_000;
 /** Most reads end within this time. A scan cannot begin again, and may feed this very program. */
 const READER_WAIT_MS = 3_000;
 
+interface Waiter {
+  readonly onWait?: (() => Promise<void>) | undefined;
+  /** A job that gives way to a command does not count that as an attempt. */
+  readonly isCommand?: boolean;
+}
+
 /**
  * Returns the result of `open`. While that finds the folder held by a command that reads or copies,
  * the command is asked to give way. Throws what `open` and `onWait` throw.
  */
 export async function openAfterCommands<T>(
   open: () => Promise<T>,
-  onWait?: () => Promise<void>,
+  { onWait, isCommand = false }: Waiter,
 ): Promise<T> {
   // Pauses are counted, because a test may have faked the clocks.
   for (let waitedMs = 0, limitMs = READER_WAIT_MS; ; waitedMs += POLL_MS) {
@@ -27,7 +33,7 @@ export async function openAfterCommands<T>(
         if (error.role === 'job') error.message += ', which has not given way within a minute';
         throw error;
       }
-      await setMark(error.path, 'program');
+      await setMark(error.path, 'program', isCommand);
     }
     await onWait?.();
     await pause(POLL_MS);

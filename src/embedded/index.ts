@@ -16,6 +16,7 @@ export {
 export type { ServerBackups } from './served.ts';
 export { grantBackups, inheritBackups } from './backup_start.ts';
 export { changesForCommand } from './command_feed.ts';
+export { openAfterCommands } from './command_wait.ts';
 export { copySnapshots } from './copy_snapshots.ts';
 export { Fixtures } from './fixtures.ts';
 export type { FixtureClock, StoreTime } from './fixtures.ts';

@@ -275,7 +275,7 @@ export async function openStore(
     openRegionServer(dir, engineOptions, opener, note);
   // A command and a caller of `openShared` have their own ways to wait.
   const waits = user === 'program' || user === 'server';
-  const engine = await (waits ? openAfterCommands(openEngine, onWait) : openEngine()).catch(
+  const engine = await (waits ? openAfterCommands(openEngine, { onWait }) : openEngine()).catch(
     async (error: unknown) => {
       await start?.lease?.release();
       return adviseSharing(error);

@@ -116,7 +116,7 @@ export interface FileSystem {
 
 /**
  * How a holder without an address treats other processes. A `program` answers commands. A `job` is
- * a command that gives way to a program, and a `reader` is one that cannot. A `server` is about
+ * a command that gives way to a writer, and a `reader` is one that need not. A `server` is about
  * to have an address.
  */
 export type HolderRole = 'program' | 'job' | 'reader' | 'server';

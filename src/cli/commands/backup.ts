@@ -25,6 +25,7 @@ import type { RegionServer } from '../../core/engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf, Connection } from '../../base/model/index.ts';
 import { physicalMsOf } from '../../storage/tso/index.ts';
+import { awaitDisk } from '../targets/destination.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
@@ -34,6 +35,7 @@ import { addDeleteAndPrune } from './backup/prune.ts';
 import { addBandwidth, addParallel, parsePairs } from './export.ts';
 import type { Printer } from '../runtime/output.ts';
 import { runOrAsk } from '../targets/task.ts';
+import { takeAsWriter } from '../targets/turns.ts';
 import { printFaults } from './verify.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 
@@ -129,6 +131,7 @@ function addCreate(group: Command, context: CliContext): void {
         ...(tables === undefined ? {} : { tables: [...new Set(tables.split(','))] }),
         ...(bandwidth === undefined ? {} : { bytesPerSecondMax: bandwidth }),
       };
+      await awaitDisk(context, flags, dest);
       const summary = await runAndWarn(
         context,
         flags,
@@ -380,7 +383,9 @@ async function restore(
   const progress = workProgress(context, 'restoring');
   try {
     return await guarded(context, progress, () =>
-      restoreBackup(context.io.env, dest, dir, { ...options, ...progress.options }),
+      takeAsWriter(() =>
+        restoreBackup(context.io.env, dest, dir, { ...options, ...progress.options }),
+      ),
     );
   } catch (error) {
     if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;

@@ -1,9 +1,11 @@
 /** `cellar changes`: the change feed of a folder or a server, a line a change. */
+import { once } from 'node:events';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../core/feed/index.ts';
 import type { FeedEncoding, FeedFormat, FeedMode } from '../../core/feed/index.ts';
-import { notOnHBase } from '../../protocol/client/index.ts';
+import { toError } from '../../io/index.ts';
+import { ConnectionException, notOnHBase } from '../../protocol/client/index.ts';
 import { tsoFrom } from '../../storage/tso/index.ts';
 import { isOnHBase } from '../../base/model/index.ts';
 import type { TypedText } from '../../base/model/index.ts';
@@ -82,23 +84,34 @@ async function changes(flags: ChangesFlags, context: CliContext): Promise<void> 
     throw new UsageError('--typed needs a format that names the table: use cell or debezium');
   const printer = context.printer(flags);
   const stop = new AbortController();
+  const printFeed = async (target: Target): Promise<void> => {
+    const typesOf = flags.typed === true ? cachedTypes(context, target) : null;
+    const read = typesOf === null ? flags : ({ ...flags, encoding: 'base64' } as const);
+    for await (const plain of readFeed(target, read, stop.signal)) {
+      const line = typesOf === null ? plain : escapeJsonControls(await typedChange(plain, typesOf));
+      const isGap = format === 'debezium' && line.startsWith('{"gap":');
+      if (isGap) await context.io.stderr.write(`${line}\n`);
+      else if (format === 'cell' || !PROGRESS.test(line)) printer.line(line);
+      if (!(await (follow ? printer.flush() : printer.flushIfFull()))) return;
+    }
+  };
   const release = context.io.onInterrupt(() => stop.abort());
   try {
-    await withTarget(context, flags, async (target) => {
-      const typesOf = flags.typed === true ? cachedTypes(context, target) : null;
-      const read = typesOf === null ? flags : ({ ...flags, encoding: 'base64' } as const);
-      for await (const plain of readFeed(target, read, stop.signal)) {
-        const line =
-          typesOf === null ? plain : escapeJsonControls(await typedChange(plain, typesOf));
-        const isGap = format === 'debezium' && line.startsWith('{"gap":');
-        if (isGap) await context.io.stderr.write(`${line}\n`);
-        else if (format === 'cell' || !PROGRESS.test(line)) printer.line(line);
-        if (!(await (follow ? printer.flush() : printer.flushIfFull()))) return;
-      }
+    await withTarget(context, flags, async (target, turn) => {
+      if (!follow || target.kind !== 'folder') return printFeed(target);
+      // No commit can arrive in a folder that the follower holds, so it ends for a writer.
+      turn.hold(context.io.env, context.dataFolder(flags));
+      // The race also ends a follower whose output nobody reads.
+      const needed = once(turn.ended, 'abort').then(() => {
+        const { message } = toError(turn.ended.reason);
+        throw new ConnectionException(`stopped following, because ${message}: follow again`);
+      });
+      return Promise.race([printFeed(target), needed]);
     });
   } catch (error) {
     if (!stop.signal.aborted) throw error;
   } finally {
+    stop.abort();
     release();
   }
   await printer.flush();

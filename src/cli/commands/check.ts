@@ -19,7 +19,8 @@ import { type CliContext, EXIT_FAILED, UsageError } from '../runtime/context.ts'
 import type { Printer } from '../runtime/output.ts';
 import { builtLines, unbuiltWarnings } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
-import { POLL_MS, Patience, Turn, inTurns } from '../targets/turns.ts';
+import { POLL_MS, Patience, Turn, inTurns, takeAsWriter } from '../targets/turns.ts';
+import type { Restart } from '../targets/turns.ts';
 import { guarded, type WorkProgress, workProgress } from '../runtime/work_progress.ts';
 import { addBandwidth } from './export.ts';
 
@@ -41,7 +42,9 @@ also sets a lost state of the timestamp oracle above every TSO found, or above -
 
 /** Adds the command to the program. */
 export function addCheckCommand(program: Command, context: CliContext): void {
-  addTargetOptions(addBandwidth(program.command('check')), 'job')
+  addTargetOptions(addBandwidth(program.command('check')), (options) =>
+    'repair' in options ? 'writer' : 'job',
+  )
     .description('verify manifest, regions, store files, log, oracle and transactions')
     .option('--repair', 'salvage what is readable; nothing is deleted')
     .option('--dry-run', 'with --repair: print what it would do and lose, and change nothing')
@@ -79,21 +82,24 @@ async function check(context: CliContext, flags: CheckFlags, printer: Printer): 
       throwForFolder(error, dir),
     );
   };
-  const patience = new Patience(context.io, true, flags.timeout);
-  for (; ; await env.timers.sleep(POLL_MS)) {
-    try {
-      await inTurns(env, context.dataFolder(flags), () =>
-        onFolder(context, flags, 'checking', checkFiles),
-      );
-      return;
-    } catch (error) {
-      if (error instanceof HeldInRoleException) {
-        if (error.role === 'program') break;
-        await patience.waitForCommand(error);
-      } else if (error instanceof FolderLockedException && error.holderAddress !== null) break;
-      else throw error;
+  /** Returns false if a program or a server has the folder. */
+  const checkIfFree = async (restart: Restart | null): Promise<boolean> => {
+    const patience = new Patience(context.io, true, flags.timeout, restart);
+    for (; ; await env.timers.sleep(POLL_MS)) {
+      try {
+        await onFolder(context, flags, 'checking', checkFiles);
+        return true;
+      } catch (error) {
+        if (!(error instanceof FolderLockedException)) throw error;
+        if (error.holderAddress !== null) return false;
+        if (error instanceof HeldInRoleException) {
+          if (error.role === 'program') return false;
+          await patience.waitForCommand(error);
+        } else if (!patience.waitsForWriter(error)) throw error;
+      }
     }
-  }
+  };
+  if (await inTurns(env, context.dataFolder(flags), checkIfFree)) return;
   return checkOnServer(context, flags, printer);
 }
 
@@ -173,7 +179,7 @@ type FolderJob<T> = (context: CheckContext, dir: string, progress: WorkProgress)
 
 /**
  * Runs a job under the folder's lock, with progress. Returns null after Ctrl-C. Unless it is a
- * repair, the job gives way to a program.
+ * repair, the job gives way to a writer.
  */
 async function onFolder<T>(
   context: CliContext,
@@ -189,11 +195,12 @@ async function onFolder<T>(
     throw new FileNotFoundException(`${dir} holds no store`, dir);
   }
   const writes = flags.repair === true && flags.dryRun !== true;
-  const role = flags.repair === true ? undefined : 'job';
+  const role = flags.commandRole === 'job' ? 'job' : undefined;
+  const take = (): Promise<FolderLock> => env.fs.lockFolder(dir, { address: null, role });
   let lock: Pick<FolderLock, 'release' | 'warning'> | null = null;
   try {
     if (!writes) lock = (await env.fs.lockFolderToRead?.(dir)) ?? null;
-    lock ??= await env.fs.lockFolder(dir, { address: null, role });
+    lock ??= await (writes ? takeAsWriter(take) : take());
   } catch (error) {
     // A read-only medium can be checked without the lock.
     if (writes || !(error instanceof ReadOnlyException)) throw error;
@@ -224,7 +231,9 @@ async function checkOpened(
   printer: Printer,
   finish?: (store: StoreConnection) => Promise<void>,
 ): Promise<void> {
-  const store = await context.io.openStore(dir, { ...options, mustExist: true });
+  const store = await takeAsWriter(() =>
+    context.io.openStore(dir, { ...options, mustExist: true }),
+  );
   try {
     if (!(store instanceof StoreConnection))
       throw new UsageError('this command needs a local store');

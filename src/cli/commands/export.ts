@@ -13,6 +13,7 @@ import { parseTime, readSavedTypes } from '../../base/model/index.ts';
 import { requestExport } from '../../protocol/client/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { AsOf } from '../../base/model/index.ts';
+import { awaitDisk } from '../targets/destination.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseCount, parseVersions } from '../options/arguments.ts';
@@ -176,6 +177,7 @@ async function runExport(
     throw new UsageError('name tables and OUT, or --all and OUT');
   }
   const tables = flags.all === true ? null : named;
+  await awaitDisk(context, flags, out);
   let isOutTable = false;
   const manifest = await requestExport(out, exportOptions(flags), (options) => {
     const taskOn = async (target: Target): Promise<Task<'export'>> => {

@@ -5,6 +5,7 @@ import type { ForkOptions } from '../../tools/transfer/index.ts';
 import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf } from '../../base/model/index.ts';
+import { awaitDisk } from '../targets/destination.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
@@ -58,6 +59,7 @@ export function addForkCommands(program: Command, context: CliContext, run: Runn
         transactions: withoutTransactions === true ? 'leave' : 'restore',
         ...(tables === undefined ? {} : { tables: tables.split(',') }),
       };
+      await awaitDisk(context, flags, dir);
       const done = await runOrAsk(context, flags, { task: 'fork', dir, options }, 'forking');
       if (done === null) return;
       const printer = context.printer(flags);

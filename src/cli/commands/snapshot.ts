@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { Task, TaskResults } from '../../tools/tasks/index.ts';
 import type { PortableSnapshot, SnapshotDescription } from '../../base/model/index.ts';
+import { awaitDisk } from '../targets/destination.ts';
 import { targetCommand } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { UsageError, type CliContext } from '../runtime/context.ts';
@@ -79,6 +80,7 @@ async function runExport(
   out: string,
 ): Promise<void> {
   const task = { task: 'snapshot-export', snapshot, out } as const;
+  await awaitDisk(context, flags, out);
   const exported = await runOrAsk(context, flags, task, 'exporting');
   const printer = context.printer(flags);
   for (const { name, ...facts } of exported ?? []) {

@@ -146,7 +146,9 @@ function addAlter(program: Command, context: CliContext): void {
 }
 
 function addTypes(program: Command, context: CliContext): void {
-  targetCommand(program, 'types <TABLE> [COLUMN=TYPE...]', 'reader')
+  targetCommand(program, 'types <TABLE> [COLUMN=TYPE...]', (options, args) =>
+    'clear' in options || args.length > 1 ? 'writer' : 'reader',
+  )
     .description("print or set the types of a table's columns")
     .option('--clear', 'remove all types')
     .addHelpText('after', TYPES_HELP)

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { formatTso, logicalOf, physicalMsOf } from '../../storage/tso/index.ts';
 import type { OracleSnapshot } from '../../storage/tso/index.ts';
+import { writerWith } from '../targets/command_roles.ts';
 import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
@@ -23,7 +24,7 @@ export function addTsoCommand(program: Command, context: CliContext): void {
     )
     .option('--local', "the server's own state, not its master's")
     .option('--of <TSO>', 'decode this TSO', parseInteger);
-  addTargetOptions(command, 'reader').action(async (_: unknown, self: Command) => {
+  addTargetOptions(command, writerWith('allocate')).action(async (_: unknown, self: Command) => {
     await tso(self.optsWithGlobals<TsoFlags>(), context);
   });
   addTsoServeCommand(command, context);

@@ -16,6 +16,7 @@ import {
   withKnownEnd,
 } from '../../storage/wal/index.ts';
 import type { LogPlace, LogRecord, SegmentVerdict } from '../../storage/wal/index.ts';
+import { writerWith } from '../targets/command_roles.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseCount } from '../options/arguments.ts';
@@ -182,7 +183,7 @@ interface ArchiveFlags extends TargetOptions {
 }
 
 function addArchive(group: Command, context: CliContext): void {
-  addTargetOptions(group.command('archive'), 'reader')
+  addTargetOptions(group.command('archive'), writerWith('on', 'off', 'release'))
     .description('show which part of the WAL is archived, and why')
     .option('--on', 'keep the log from now on')
     .option('--off', 'keep it no longer than backups and feeds need it')

@@ -1,28 +1,37 @@
 /** The role of a command, which decides how it uses a data folder beside programs and other commands. */
-import type { Command } from 'commander';
+import type { Command, OptionValues } from 'commander';
 
 /**
  * - A `job` reads or copies, and can begin again. It gives the folder up to a writer.
- * - A `reader` prints as it goes, or ends at once. A program refuses its forms that write.
+ * - A `reader` prints as it goes, or ends at once.
  * - A `writer` needs the folder for itself, so it fails beside a program that uses `open`.
  */
 export type Role = 'job' | 'reader' | 'writer';
 
-/** The role that a command declares. `writer-unless-dry` is a reader with --dry-run. */
-export type DeclaredRole = Role | 'writer-unless-dry';
+/** A role, or for a command with several forms a function of its options and arguments. */
+export type DeclaredRole = Role | ((options: OptionValues, args: readonly string[]) => Role);
 
 export interface RoleFlags {
   /** It is no flag: `declareRole` sets it. */
-  readonly commandRole: DeclaredRole;
-  readonly dryRun?: boolean;
+  readonly commandRole: Role;
 }
 
-/** Adds `commandRole` to the flags of a subcommand. */
-export const declareRole = (command: Command, role: DeclaredRole): Command =>
-  command.setOptionValue('commandRole', role);
-
-/** Returns the role of a command that has these flags. */
-export function roleOf({ commandRole, dryRun }: RoleFlags): Role {
-  if (commandRole !== 'writer-unless-dry') return commandRole;
-  return dryRun === true ? 'reader' : 'writer';
+/** Adds `commandRole` to the flags that a subcommand's action gets. */
+export function declareRole(command: Command, role: DeclaredRole): Command {
+  return command.hook('preAction', () => {
+    const own = typeof role === 'string' ? role : role(command.opts(), command.args);
+    command.setOptionValue('commandRole', own);
+  });
 }
+
+/** Returns the role of a command that writes only with one of these options. */
+export const writerWith =
+  (...names: readonly string[]): DeclaredRole =>
+  (options) =>
+    names.some((name) => name in options) ? 'writer' : 'reader';
+
+/** Returns the role of a command that writes unless it has this option. */
+export const writerUnless =
+  (name: string): DeclaredRole =>
+  (options) =>
+    name in options ? 'reader' : 'writer';

@@ -9,9 +9,9 @@ import type { TargetOptions } from './target.ts';
 
 const DEFAULT_URL = `http://127.0.0.1:${HTTP_PORT}`;
 
-/** Returns a new subcommand whose --server has a default. */
+/** Returns a new subcommand whose --server has a default. It writes no folder that it holds itself. */
 export const serverCommand = (parent: Command, usage: string): Command =>
-  addTargetOptions(parent.command(usage), 'writer', `any of its URLs; default: ${DEFAULT_URL}`);
+  addTargetOptions(parent.command(usage), 'reader', `any of its URLs; default: ${DEFAULT_URL}`);
 
 /**
  * Returns the HTTP API of --server, of the server that has --data open, or at the default address.

@@ -10,6 +10,7 @@ import { Option, type Command } from 'commander';
 
 import {
   ConnectionException,
+  TimeoutException,
   UnsupportedOperationException,
   connectOverHttp,
   notOnHBase,
@@ -24,7 +25,7 @@ import type { Connection } from '../../base/model/index.ts';
 import { servedCertificatePath } from '../../server/index.ts';
 import { followHolder } from '../../shared/index.ts';
 import type { FollowedHolder } from '../../shared/index.ts';
-import { declareRole, roleOf } from './command_roles.ts';
+import { declareRole } from './command_roles.ts';
 import type { DeclaredRole, Role, RoleFlags } from './command_roles.ts';
 import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect_options.ts';
 import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
@@ -39,7 +40,9 @@ import type {
 } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import { withNewStore } from './new_store.ts';
-import { POLL_MS, PROBE_TIMEOUT_MS, Patience, Turn, inTurns, isReleasedSoon } from './turns.ts';
+import { POLL_MS, PROBE_TIMEOUT_MS, Patience, Turn, inTurns } from './turns.ts';
+import { isReleasedSoon, takeAsWriter } from './turns.ts';
+import type { Restart } from './turns.ts';
 
 export interface TargetOptions extends GlobalOptions, ConnectFlags, RoleFlags {
   readonly server?: string;
@@ -88,9 +91,8 @@ export async function withTarget<T>(
   canBeginAgain: boolean = false,
 ): Promise<T> {
   const { io } = context;
-  const { server } = flags;
-  const named = roleOf(flags);
-  const role = named === 'job' && !canBeginAgain ? 'reader' : named;
+  const { server, commandRole } = flags;
+  const role = commandRole === 'job' && !canBeginAgain ? 'reader' : commandRole;
   const run = async (open: (turn: Turn) => Promise<Target>): Promise<T> => {
     const turn = new Turn();
     let target: Target | null = null;
@@ -104,8 +106,8 @@ export async function withTarget<T>(
   };
   if (server !== undefined) return run(() => connectToServer(server, flags, io));
   const folder = context.dataFolder(flags);
-  const onFolder = (): Promise<T> =>
-    run((turn) => openFolder(folder, flags, io, access, role, turn));
+  const onFolder = (restart: Restart | null = null): Promise<T> =>
+    run((turn) => openFolder(folder, flags, io, access, { role, turn, restart }));
   if (role === 'job') return inTurns(io.env, folder, onFolder);
   return access.mustExist ? onFolder() : withNewStore(io.env, folder, onFolder);
 }
@@ -127,23 +129,32 @@ export async function withStore(
   await printer.flush();
 }
 
+/** One attempt of a command to use a folder. */
+interface Attempt {
+  readonly role: Role;
+  readonly turn: Turn;
+  /** Null for the first attempt. */
+  readonly restart: Restart | null;
+}
+
 async function openFolder(
   folder: string,
   flags: ConnectFlags,
   io: CliIo,
   access: StoreAccess,
-  role: Role,
-  turn: Turn,
+  { role, turn, restart }: Attempt,
 ): Promise<Target> {
   if (/^(?:https?|hbase\+\w+):\/\//i.test(folder)) {
     const shown = URL_WITH_PASSWORD.test(folder) ? '--data' : `'${folder}'`;
     throw new UsageError(`${shown} is a URL, not a data folder: give it as --server`);
   }
-  const patience = new Patience(io, role === 'job', flags.timeout);
+  const patience = new Patience(io, role === 'job', flags.timeout, restart);
   for (; ; await io.env.timers.sleep(POLL_MS)) {
     let locked: FolderLockedException;
     try {
-      const store = await io.openStore(folder, access, role === 'writer' ? undefined : role);
+      const store = await (role === 'writer'
+        ? takeAsWriter(() => io.openStore(folder, access))
+        : io.openStore(folder, access, role));
       if (role === 'job') turn.hold(io.env, folder);
       return { kind: 'folder', store };
     } catch (error) {
@@ -153,7 +164,11 @@ async function openFolder(
     const { holderAddress, holderPid } = locked;
     const isProgram = holderAddress === null;
     if (isProgram) {
-      if (!(locked instanceof HeldInRoleException) || role === 'writer') throw locked;
+      if (!(locked instanceof HeldInRoleException)) {
+        if (patience.waitsForWriter(locked)) continue;
+        throw locked;
+      }
+      if (role === 'writer') throw locked;
       if (locked.role !== 'program') {
         await patience.waitForCommand(locked);
         continue;
@@ -227,7 +242,7 @@ async function reachHolder(
 /** Returns null if the program has begun to close. */
 async function programTarget(holder: FollowedHolder, { ended }: Turn): Promise<Target | null> {
   const connection = await holder.connect().catch((error: unknown) => {
-    if (error instanceof ConnectionException) return null;
+    if (error instanceof ConnectionException || error instanceof TimeoutException) return null;
     throw error;
   });
   if (connection === null) return null;

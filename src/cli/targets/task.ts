@@ -13,6 +13,7 @@ import { TASKS, resolvePaths, runPortableTask, runTask } from '../../tools/tasks
 import type { Task, TaskResults, TaskWork } from '../../tools/tasks/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, StoreAccess } from '../runtime/context.ts';
+import { requireVisible } from './destination.ts';
 import { apiOf, withTarget } from './target.ts';
 import type { Target, TargetOptions } from './target.ts';
 import type { Turn } from './turns.ts';
@@ -38,15 +39,24 @@ export function runOrAsk<T extends Task>(
   onItem?: TaskItem,
 ): Promise<TaskResults[T['task']] | null> {
   const run = async (target: Target, turn: Turn): Promise<TaskResults[T['task']] | null> => {
-    const task = typeof given === 'function' ? await given(target) : given;
+    const task =
+      typeof given === 'function'
+        ? await turn.run(
+            () => false,
+            () => given(target),
+          )
+        : given;
     // A read prints its rows as they come, so there is no room for a bar.
     const progress = task.task === 'read' ? quietProgress(context) : workProgress(context, verb);
     const items = onItem === undefined ? {} : { onItem: (item: Item) => onItem(item, progress) };
     const place = { target, turn, isByFolder: flags.server === undefined };
-    const done = guarded(context, progress, () =>
+    const runTurn = (): Promise<unknown> =>
       turn.run(progress.isStopped, (isStopped) =>
         runOn(place, task, { ...progress.options, ...items, isStopped }, context),
-      ),
+      );
+    const isOfHolder = place.isByFolder && target.kind !== 'folder';
+    const done = guarded(context, progress, () =>
+      isOfHolder ? requireVisible(context, target, task, runTurn) : runTurn(),
     );
     return done as Promise<TaskResults[T['task']] | null>;
   };

@@ -1,12 +1,14 @@
 /**
- * How a command takes turns on a folder. A job gives way to a program, waits for another job, and
- * begins again when the folder changes hands.
+ * How a command takes turns on a folder. A job gives way to a writer, which is a program or a command
+ * that writes. It waits for another job, and begins again when the folder changes hands.
  */
 import { ConnectionException } from '../../protocol/client/index.ts';
+import { openAfterCommands } from '../../embedded/index.ts';
 import { FolderLockedException, RealFs, toError } from '../../io/index.ts';
 import {
   clearMark,
   isAncestor,
+  isMarkOfCommand,
   isMarked,
   readHolderRecord,
   readTerm,
@@ -20,22 +22,34 @@ import type { CliIo } from '../runtime/context.ts';
 export const PROBE_TIMEOUT_MS = 10_000;
 /** The same for a job, which can afford to wait for a recovery or a slow disk. */
 const JOB_PATIENCE_MS = 120_000;
+/** How long a job waits for a command to which it has given way. A load shows no progress. */
+const WRITER_PATIENCE_MS = 3_600_000;
 /** How long a holder that has failed a call may take to show that it is closing. */
 const LEAVE_MS = 6_000;
 const WATCH_MS = 100;
 export const POLL_MS = 50;
 /** A run of a program can cost two: one to give way, and one that its close ends. */
-const ATTEMPTS_MAX = 10;
+export const ATTEMPTS_MAX = 10;
 /** The errors of a holder that has closed or died. Over HTTP only their names arrive. */
 const LOST_HOLDER = /^(?:Connection|NoAnswer|OutcomeUnknown|StoreClosed|InterruptedIO)Exception$/;
 
 /** Work has failed because the folder changed hands. A job then begins again. */
 class TurnLost extends ConnectionException {}
 
+/** The job has given way to a command that writes. */
+class TurnYielded extends TurnLost {}
+
+/** Why a job begins again: it has given way to a command, or the folder has changed hands otherwise. */
+export type Restart = 'yielded' | 'lost';
+
+/** Returns the result of `open`, which takes a folder for a command that writes, after any job. */
+export const takeAsWriter = <T>(open: () => Promise<T>): Promise<T> =>
+  openAfterCommands(open, { isCommand: true });
+
 /** A command's use of a folder, while one process holds it. */
 export class Turn {
   readonly #ended = new AbortController();
-  /** Aborted when a program needs the folder, or when its holder has gone. */
+  /** Aborted when a writer needs the folder, or when its holder has gone. */
   readonly ended: AbortSignal = this.#ended.signal;
   #isClosed = false;
   #wake: (() => void) | null = null;
@@ -44,14 +58,17 @@ export class Turn {
   /** Set while another process holds the folder. */
   #followed: { readonly env: Env; readonly folder: string } | null = null;
 
-  /** Watches a folder that this job holds. It leaves a mark only while another process waits. */
+  /** Watches a folder that this command holds. It leaves a mark only while another process waits. */
   hold(env: Env, folder: string): void {
-    const look = async (): Promise<string | null> => {
+    const look = async (): Promise<TurnLost | null> => {
       const isNeeded = await isMarked(folder, 'program');
       if (isNeeded || (this.#hasAdvanced && (await isMarked(folder, 'command'))))
         await setMark(folder, 'progress');
       this.#hasAdvanced = false;
-      return isNeeded ? `a program needed ${folder}` : null;
+      if (!isNeeded) return null;
+      return (await isMarkOfCommand(folder, 'program'))
+        ? new TurnYielded(`a command that writes needed ${folder}`)
+        : new TurnLost(`a program needed ${folder}`);
     };
     // Marks are real files, which a simulation cannot wait for.
     if (!(env.fs instanceof RealFs)) return;
@@ -68,16 +85,16 @@ export class Turn {
     const term = await readTerm(folder).catch(() => null);
     this.#watching = this.#watch(env, async () => {
       const now = await readTerm(folder).catch(() => term);
-      return now !== null && now === term ? null : `the holder of ${folder} has gone`;
+      return now !== null && now === term ? null : new TurnLost(`the holder of ${folder} has gone`);
     });
   }
 
   /** `look` returns the reason to end the turn, or null. */
-  async #watch({ timers }: Env, look: () => Promise<string | null>): Promise<void> {
+  async #watch({ timers }: Env, look: () => Promise<TurnLost | null>): Promise<void> {
     while (!this.#isClosed) {
       await within(timers, WATCH_MS, new Promise<void>((wake) => (this.#wake = wake)), undefined);
       const reason = this.#isClosed ? null : await look();
-      if (reason !== null) this.#ended.abort(new TurnLost(reason));
+      if (reason !== null) this.#ended.abort(reason);
     }
   }
 
@@ -97,7 +114,7 @@ export class Turn {
     } catch (error) {
       if (isInterrupted()) throw error;
       if (!this.ended.aborted) await this.#expectHolderToLeave(toError(error));
-      throw new TurnLost(toError(this.ended.reason ?? error).message);
+      throw this.ended.aborted ? this.ended.reason : new TurnLost(toError(error).message);
     }
   }
 
@@ -129,10 +146,12 @@ export class Patience {
   readonly #io: CliIo;
   readonly #isJob: boolean;
   readonly #timeoutMs: number | undefined;
+  readonly #restart: Restart | null;
   #holderPid = 0;
   #sinceMs: number;
 
-  constructor(io: CliIo, isJob: boolean, timeoutMs: number | undefined) {
+  constructor(io: CliIo, isJob: boolean, timeoutMs: number | undefined, restart: Restart | null) {
+    this.#restart = restart;
     this.#io = io;
     this.#isJob = isJob;
     this.#timeoutMs = timeoutMs;
@@ -140,7 +159,10 @@ export class Patience {
   }
 
   /** Returns the milliseconds that are left for the holder to respond. Each holder gets its own. */
-  leftMs({ holderAddress, holderPid }: FolderLockedException): number {
+  leftMs(
+    { holderAddress, holderPid }: FolderLockedException,
+    patienceMs: number = JOB_PATIENCE_MS,
+  ): number {
     const nowMs = this.#io.env.clock.monotonicMs();
     if (holderPid !== 0 && holderPid !== this.#holderPid) {
       if (this.#isJob) this.#sinceMs = nowMs;
@@ -148,9 +170,23 @@ export class Patience {
     }
     // A program that runs a job with `execSync` is blocked until the job gives up.
     const isPatient = this.#isJob && holderAddress === null && !isAncestor(holderPid);
-    return (
-      this.#sinceMs + (this.#timeoutMs ?? (isPatient ? JOB_PATIENCE_MS : PROBE_TIMEOUT_MS)) - nowMs
-    );
+    return this.#sinceMs + (this.#timeoutMs ?? (isPatient ? patienceMs : PROBE_TIMEOUT_MS)) - nowMs;
+  }
+
+  /**
+   * Returns whether to go on waiting for a holder whose lock names no role. That is a command that
+   * writes, or a program that answers no commands, so only a job that begins again waits for it.
+   */
+  waitsForWriter(locked: FolderLockedException): boolean {
+    if (this.#restart === null) return false;
+    this.#announceWait(locked);
+    const patienceMs = this.#restart === 'yielded' ? WRITER_PATIENCE_MS : JOB_PATIENCE_MS;
+    return this.leftMs(locked, patienceMs) > 0;
+  }
+
+  #announceWait({ path, holderPid }: FolderLockedException): void {
+    if (holderPid !== 0 && holderPid !== this.#holderPid)
+      this.#io.progressStream?.write(`waiting for process ${holderPid}, which uses ${path}\n`);
   }
 
   /** Returns when it is worth trying the lock of another command again. Otherwise throws `locked`. */
@@ -158,13 +194,12 @@ export class Patience {
     const { path, holderPid, role } = locked;
     // A holder has no name while it comes or goes.
     if (!this.#isJob && holderPid !== 0) throw locked;
-    if (holderPid !== 0 && holderPid !== this.#holderPid)
-      this.#io.progressStream?.write(`waiting for process ${holderPid}, which uses ${path}\n`);
+    this.#announceWait(locked);
     if (this.#isJob && this.#io.env.fs instanceof RealFs) {
       await setMark(path, 'command');
       if (await isMarked(path, 'progress')) this.#sinceMs = this.#io.env.clock.monotonicMs();
     }
-    if (this.leftMs(locked) > 0) return letProgramStart(this.#io.env, path);
+    if (this.leftMs(locked) > 0) return letWriterStart(this.#io.env, path);
     if (role === 'job') locked.message += ', which has stopped making progress';
     throw locked;
   }
@@ -181,8 +216,8 @@ export async function isReleasedSoon({ fs, timers }: Env, folder: string): Promi
   return false;
 }
 
-/** Waits a moment if a program is about to take the lock. */
-async function letProgramStart({ timers }: Env, folder: string): Promise<void> {
+/** Waits a moment if a writer is about to take the lock. */
+async function letWriterStart({ timers }: Env, folder: string): Promise<void> {
   for (let ms = 0; ms < 2000 && (await isMarked(folder, 'program')); ms += POLL_MS)
     await timers.sleep(POLL_MS);
 }
@@ -191,21 +226,28 @@ async function letProgramStart({ timers }: Env, folder: string): Promise<void> {
  * Returns the result of the first attempt that does not throw TurnLost. An attempt must undo its
  * work when it fails. Throws its other errors, and FolderLockedException after the last attempt.
  */
-export async function inTurns<T>(env: Env, folder: string, attempt: () => Promise<T>): Promise<T> {
-  for (let count = 1; ; count++) {
+export async function inTurns<T>(
+  env: Env,
+  folder: string,
+  attempt: (restart: Restart | null) => Promise<T>,
+): Promise<T> {
+  let restart: Restart | null = null;
+  for (let count = 0; ;) {
     try {
-      return await attempt();
+      return await attempt(restart);
     } catch (error) {
       if (!(error instanceof TurnLost)) throw error;
-      if (count === ATTEMPTS_MAX) {
+      restart = error instanceof TurnYielded ? 'yielded' : 'lost';
+      // A deploy may run any number of commands.
+      if (restart === 'lost' && ++count === ATTEMPTS_MAX) {
         throw new FolderLockedException(
-          `gave up after ${count} attempts, because ${folder} changed hands during each (${error.message}): run the command while the program stays running or stays stopped, or let the program use openShared beside 'cellar serve'`,
+          `gave up after ${count} attempts, because ${folder} changed hands during each: a program starts or ends more often than this job can finish. Run the job while the program stays running or stays stopped, shorten it by writing to a local folder that you then copy, or let the program use openShared beside 'cellar serve'`,
           folder,
           { pid: 0, address: null },
         );
       }
     }
     await env.timers.sleep(POLL_MS);
-    await letProgramStart(env, folder);
+    await letWriterStart(env, folder);
   }
 }

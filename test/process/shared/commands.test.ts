@@ -92,6 +92,31 @@ test.each([
   expect([status, stderr.match(/is the data folder of another store/g)?.length]).toEqual([0, 1]);
 });
 
+describe.runIf(process.platform === 'linux')('a holder with other mounts', () => {
+  /** This path leads each process to its own working directory. */
+  const OWN = '/proc/self/cwd';
+  const unseen = 'but not where this command sees that path';
+
+  test.each([
+    ['open', 1, 'IoException'],
+    ['openShared', 0, 'warning'],
+  ])('is noticed beside %s', async (how, status, kind) => {
+    const cwd = scratchFolder();
+    mkdirSync(`${cwd}/private`);
+    const program = await startProgram(`${cwd}/private`, `${how}('../db')`);
+    await program.ask(`db.admin.createTable({ name: 't', families: ['f'] }).then(() => 0)`);
+    await program.ask(`db.admin.snapshot('s', ['t']).then(() => 0)`);
+    const cellar = (line: string) => runCommand(cwd, `${line} --data db`);
+    const stderr = expect.stringMatching(`^${kind}: .*${unseen}`);
+    for (const [i, line] of ['backup create', 'snapshot export s', 'fork'].entries()) {
+      expect(await cellar(`${line} ${OWN}/out${i}`), line).toMatchObject({ status, stderr });
+      expect(await cellar(`${line} seen${i}`), line).toMatchObject({ status: 0, stderr: '' });
+    }
+    // The command sees an earlier fork there.
+    expect(await cellar(`fork ${OWN}/seen2`)).toMatchObject({ status, stderr });
+  });
+});
+
 test('the program stays the only writer', async () => {
   const { cwd, db, cellar } = await openShop();
   expect((await cellar('export t out')).status).toBe(0);
@@ -102,12 +127,15 @@ test('the program stays the only writer', async () => {
     'import out',
     'check --repair',
     'vacuum t',
+    'types t f:a=text',
+    'tso --allocate 1',
+    'wal archive --on',
   ])
     expect(await cellar(line), line).toMatchObject({
       status: 1,
       stderr: expect.stringMatching(`^FolderLockedException: .* in use by process ${process.pid}`),
     });
-  for (const line of ['types t f:a=text', 'tso --allocate 1', 'wal archive --on'])
+  for (const line of ['reset', 'push --status'])
     expect(await cellar(line), line).toMatchObject({
       status: 1,
       stderr: expect.stringContaining('only writer'),

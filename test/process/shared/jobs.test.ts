@@ -1,7 +1,9 @@
 /** Exports, backups and checks take turns with programs and with each other. */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { open, openShared } from '../../../src/index.ts';
 import { isMarked, setMark } from '../../../src/io/index.ts';
@@ -77,6 +79,37 @@ describe('a job gives way', () => {
     },
   );
 
+  test('to any number of commands that write', async () => {
+    const cwd = await stoppedStore();
+    expect(await runCommand(cwd, 'backup create old --data db')).toMatchObject(DONE);
+    const job = startCommand(cwd, `backup create out ${ENDLESS}`);
+    const forms = ['create u f', 'types t f:n=text', 'tso --allocate 1', 'wal archive --on'];
+    const puts = Array.from({ length: 5 }, (_, i) => `put u r${i} f:a 1`);
+    for (const line of [...forms, ...puts, 'check --repair', 'restore old db --rename t=v']) {
+      await whenHeldBy(`${cwd}/db`, job.child.pid);
+      expect(await runCommand(cwd, `${line} --data db`), line).toMatchObject(DONE);
+    }
+    await whenHeldBy(`${cwd}/db`, job.child.pid);
+  });
+
+  test.each([
+    ['backup create out', whenBegun],
+    ...(process.platform === 'linux' ? ([['check', whenLocked]] as const) : []),
+  ])('and %s then waits for that command', async (line, whenRunning) => {
+    const cwd = await stoppedStore();
+    const job = startCommand(cwd, `${line} ${SLOW}`);
+    await whenRunning(cwd);
+    const shell = startCommand(cwd, 'shell --data db');
+    await whenHeldBy(`${cwd}/db`, shell.child.pid);
+    shell.child.stdin.write(`put 't', 'late', 'f:a', '1'\n`);
+    await once(shell.child.stdout, 'data');
+    await setTimeout(500);
+    expect(job.child.exitCode).toBe(null);
+    shell.child.stdin.end();
+    expect([await shell.ended, await job.ended]).toMatchObject([DONE, DONE]);
+    if (line !== 'check') expect(await countCopy(cwd, 'backup')).toBe(ROWS + 1);
+  });
+
   test('and fails with the remedy if it never gets the time', async () => {
     const cwd = await stoppedStore();
     const job = startCommand(cwd, `backup create out ${ENDLESS}`);
@@ -87,7 +120,9 @@ describe('a job gives way', () => {
     const { status, stderr } = await job.ended;
     expect([status, stderr]).toEqual([
       1,
-      expect.stringMatching(/changed hands .* stays running or stays stopped/),
+      expect.stringMatching(
+        /10 attempts.* a program starts or ends more often .* stays running or/,
+      ),
     ]);
     expect((await runCommand(cwd, 'backup list out --json')).stdout).toBe('');
   });
@@ -112,6 +147,40 @@ test.each([
   }
   expect(await job.ended).toMatchObject(DONE);
   expect(await countCopy(cwd, name)).toBe(ROWS + 1);
+});
+
+test.each([1, 2, 3, 4])(
+  'a job begins again at once if its program closes at connection %i',
+  async (last) => {
+    const cwd = await stoppedStore();
+    const program = await startProgram(cwd);
+    const sockets = `require('diagnostics_channel').channel('net.server.socket')`;
+    await program.ask(`seen = 0, ${sockets}.subscribe(() => ++seen === ${last} && db.close())`);
+    // A wait of this length would exceed the time limit of the test.
+    expect(await runCommand(cwd, 'backup create out --timeout 90000 --data db')).toMatchObject(
+      DONE,
+    );
+  },
+);
+
+describe('a follower that holds the folder ends', () => {
+  const put = async (folder: string) => {
+    expect(await runCommand('.', `put t a f:a 1 --data ${folder}`)).toMatchObject(DONE);
+  };
+  test.each([
+    ['open', async (folder: string) => (await open(folder)).close()],
+    ['openShared', async (folder: string) => (await openShared(folder)).close()],
+    ['a command', put],
+  ])('for %s, although nobody reads its output', async (_, write) => {
+    const cwd = await stoppedStore();
+    const { child, ended } = startCommand(cwd, 'changes --follow --data db');
+    await once(child.stdout, 'data');
+    child.stdout.pause();
+    await write(`${cwd}/db`);
+    child.stdout.resume();
+    const stderr = expect.stringMatching(/stopped following, because a (program|command) .*needed/);
+    expect(await ended).toMatchObject({ status: 1, stderr });
+  });
 });
 
 test("a program stays while its own call waits for a command's backup", async () => {
@@ -170,7 +239,7 @@ describe.skipIf(process.platform === 'win32')('a job waits', () => {
     expect(await program.ask(`String(${running}.stderr)`)).toContain('does not respond');
   });
 
-  test('but not for one that has stalled, and other commands do not wait', async () => {
+  test('but not for one that has stalled, and readers do not wait', async () => {
     const cwd = await stoppedStore();
     const { child } = startCommand(cwd, `backup create out ${ENDLESS}`);
     await whenBegun(cwd);
@@ -179,8 +248,7 @@ describe.skipIf(process.platform === 'win32')('a job waits', () => {
     expect((await runCommand(cwd, 'count t --data db --timeout 500')).stderr).toMatch(
       RegExp(`${holder}, which has stopped making progress`),
     );
-    for (const line of ['list', 'put t a f:a 1'])
-      expect((await runCommand(cwd, `${line} --data db`)).stderr).toMatch(RegExp(holder));
+    expect((await runCommand(cwd, 'list --data db')).stderr).toMatch(RegExp(holder));
     await expect(openShared(`${cwd}/db`, { timeoutMs: 300 })).rejects.toThrow(
       `process ${child.pid}`,
     );

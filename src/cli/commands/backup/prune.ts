@@ -24,6 +24,7 @@ import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import type { Printer } from '../../runtime/output.ts';
 import { guarded, workProgress } from '../../runtime/work_progress.ts';
+import { awaitDisk } from '../../targets/destination.ts';
 import { addTargetOptions } from '../../targets/target.ts';
 import type { TargetOptions } from '../../targets/target.ts';
 import { runOrAsk } from '../../targets/task.ts';
@@ -118,6 +119,7 @@ async function releasingWal(
 ): Promise<void> {
   const reconcile = async (): Promise<void> => {
     if (!namesStore(context, flags) || flags.dryRun === true) return;
+    await awaitDisk(context, flags, dest);
     await runOrAsk(context, flags, { task: 'reconcile', dest }, 'releasing the WAL');
   };
   // Also beforehand, so that a store which cannot be reached refuses the command.
@@ -135,6 +137,7 @@ async function findOwner(
   dest: string,
 ): Promise<BackupOwner | undefined | null> {
   if (!namesStore(context, flags) || flags.allStores === true) return undefined;
+  await awaitDisk(context, flags, dest);
   try {
     return await runOrAsk(context, flags, { task: 'backup-owner', dest }, 'listing');
   } catch (error) {

@@ -14,6 +14,7 @@ import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
 import type { CliContext, TargetConnection } from '../../runtime/context.ts';
 import type { Printer } from '../../runtime/output.ts';
 import { guarded, rowProgress } from '../../runtime/work_progress.ts';
+import { writerWith } from '../../targets/command_roles.ts';
 import { targetCommand, withStore, type TargetOptions } from '../../targets/target.ts';
 import { indexLine, showIndex } from '../../results/typed_description.ts';
 
@@ -37,7 +38,7 @@ interface IndexRun {
 }
 
 export function addIndexCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'index <TABLE> [NAME...]', 'reader')
+  targetCommand(program, 'index <TABLE> [NAME...]', writerWith('rebuild', 'drop'))
     .description("list, verify, rebuild or drop a table's indexes")
     .addOption(
       new Option('--verify', 'compare the entries with the records').conflicts(['rebuild', 'drop']),

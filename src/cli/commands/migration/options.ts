@@ -5,6 +5,7 @@ import type { ClusterOptions } from '../../../tools/migration/index.ts';
 import { addBandwidth } from '../export.ts';
 import { connectOptionsOf } from '../../targets/connect_options.ts';
 import type { CliIo } from '../../runtime/context.ts';
+import { writerUnless } from '../../targets/command_roles.ts';
 import { addTargetOptions } from '../../targets/target.ts';
 import type { TargetOptions } from '../../targets/target.ts';
 
@@ -21,7 +22,9 @@ options are for the cluster. A served store connects to the cluster itself, so U
 on its machine.`;
 
 export function addMigrationOptions(command: Command): Command {
-  return addBandwidth(addTargetOptions(command, 'writer', 'the Cellar server of the local store'))
+  return addBandwidth(
+    addTargetOptions(command, writerUnless('status'), 'the Cellar server of the local store'),
+  )
     .option('--tables <TABLE,...>', 'only these tables')
     .option('--cluster-user <NAME>', "the user on the cluster; default: the process's");
 }

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { Chore, DiskUse, MaintainResult } from '../../../base/model/index.ts';
 import type { CliContext } from '../../runtime/context.ts';
+import { writerUnless } from '../../targets/command_roles.ts';
 import { targetCommand } from '../../targets/target.ts';
 import type { TargetOptions } from '../../targets/target.ts';
 import { runOrAsk } from '../../targets/task.ts';
@@ -13,7 +14,7 @@ cells that a compaction removes stay on the disk as history until their retentio
 
 /** Adds the command to the program. */
 export function addMaintainCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'maintain', 'writer-unless-dry')
+  targetCommand(program, 'maintain', writerUnless('dryRun'))
     .description('do the flushes, compactions and cleanups that are due')
     .option('--dry-run', 'print what is due, and change nothing')
     .addHelpText('after', HELP)

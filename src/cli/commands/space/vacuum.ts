@@ -4,6 +4,7 @@ import type { VacuumPlan } from '../../../core/engine/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../../base/model/index.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { requireCellar } from '../../targets/hbase.ts';
+import { writerUnless } from '../../targets/command_roles.ts';
 import { targetCommand, withStore } from '../../targets/target.ts';
 import type { TargetOptions } from '../../targets/target.ts';
 import { runOrAsk } from '../../targets/task.ts';
@@ -15,7 +16,7 @@ chain or feed needs is kept, and listed. TABLE may also be a table that was just
 
 /** Adds the command to the program. */
 export function addVacuumCommand(program: Command, context: CliContext): void {
-  targetCommand(program, 'vacuum <TABLE>', 'writer-unless-dry')
+  targetCommand(program, 'vacuum <TABLE>', writerUnless('dryRun'))
     .description("remove a table's deleted data and its history from the disk")
     .option('--dry-run', 'print what would be removed and what would keep it, and change nothing')
     .addHelpText('after', HELP)
