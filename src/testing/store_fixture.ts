@@ -27,8 +27,8 @@ export interface StoreFixtureOptions<T = unknown> extends TestStoreOptions {
    */
   readonly on?: StoreFixture | ServerFixture | StoreConnection | Promise<StoreConnection>;
   /**
-   * Discards the first attempt of each transaction of a test, unless its `attemptsMax` is 1, so that
-   * side effects of its work show. Default: as in the outer fixture, or false.
+   * Discards the first attempt of each transaction of a test if it would commit, unless `attemptsMax`
+   * is 1, so that side effects of its work show. Default: as in the outer fixture, or false.
    */
   readonly retryTransactions?: boolean;
 }

@@ -39,6 +39,8 @@ const AT_ONCE = { timing: NATIVE_TIMING, isThrottledAfter: true, readsOwnWrites:
 export const STALE: CommitOutcome = { state: 'lost', rows: new Map() };
 
 export class Attempt {
+  /** If set, a commit that has passed all its checks writes nothing, and returns STALE. */
+  isDiscarded = false;
   /** These two are built at their first use, and then follow `#views`. Few commits need them. */
   #writtenRows: TableRows | null = null;
   #readRows: TableRows | null = null;
@@ -232,7 +234,8 @@ export class Attempt {
    */
   commit(mayCommit: () => boolean): CommitOutcome | null | Promise<CommitOutcome | null> {
     if (this.#views.every(({ writes }) => writes.isEmpty)) {
-      return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
+      const isDone = this.#views.every((view) => view.hasReadSnapshot) && !this.isDiscarded;
+      return isDone ? NOTHING_WRITTEN : STALE;
     }
     if (!this.#isCurrent()) return STALE;
     const { rows, readPoint } = this.#engine;
@@ -266,7 +269,7 @@ export class Attempt {
   #commitAtOnce(): CommitOutcome | null {
     const { queue, rows } = this.#engine;
     const commit = (parts: readonly CommitPart[]): CommitOutcome => {
-      this.#throttle = queue.pacer.takeDeferredWait();
+      if (!this.isDiscarded) this.#throttle = queue.pacer.takeDeferredWait();
       return this.#apply(parts);
     };
     const parts = this.#encode();
@@ -326,6 +329,7 @@ export class Attempt {
   }
 
   #apply(parts: readonly CommitPart[]): CommitOutcome {
+    if (this.isDiscarded) return STALE;
     const { queue, readPoint } = this.#engine;
     const { label } = this.#request;
     for (const { mutation } of this.#parts)

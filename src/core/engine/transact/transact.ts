@@ -20,7 +20,7 @@ import type {
 import type { RegionBounds } from '../../../base/mutation/index.ts';
 import type { Contender, TransactClient } from '../commit/turns.ts';
 import type { RegionServer } from '../region_server.ts';
-import { Attempt, STALE } from './attempt.ts';
+import { Attempt } from './attempt.ts';
 import type { CommitOutcome } from './attempt.ts';
 
 /** The caller of a transaction. */
@@ -82,9 +82,9 @@ class Transaction {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
           this.#caller.check?.(null);
           const workMs = env.clock.monotonicMs() - startMs;
-          let end: CommitOutcome | Promise<CommitOutcome> = STALE;
-          if (!discardsFirstAttempts || attempts > 1 || this.#request.attemptsMax === 1)
-            end = 'error' in outcome ? attempt.checkReads() : this.#commit(attempt);
+          attempt.isDiscarded =
+            discardsFirstAttempts && attempts === 1 && this.#request.attemptsMax > 1;
+          let end = 'error' in outcome ? attempt.checkReads() : this.#commit(attempt);
           // The slow path commits within microtasks too. The queue passes over one that waits longer.
           if (end instanceof Promise) end = await end;
           attempt.leaveLines();
