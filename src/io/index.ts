@@ -13,7 +13,7 @@ export { forwarding } from './forwarding.ts';
 export { folderlessEnv, memoryEnv, withCopiedFiles, withOwnFolder } from './memory_env.ts';
 export { blockingExchange } from './real/blocking_stdio.ts';
 export { outputFileWriter } from './real/output_file.ts';
-export { RealRandom, isDateFaked, realEnv, type RealEnvOptions } from './real/env.ts';
+export { RealRandom, isDateFaked, realEnv, unfakedNowMs, type RealEnvOptions } from './real/env.ts';
 export { MemoryBuckets } from './sim/buckets.ts';
 export { SimClock, type SimClockOptions, type VirtualTime } from './sim/clock.ts';
 export { SimEnv, simEnv, type SimEnvOptions } from './sim/env.ts';

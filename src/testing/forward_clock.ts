@@ -1,14 +1,16 @@
 /**
  * The clock of a fixture's store without a TestClock. A store's time cannot go back, so under a `Date`
  * that is faked into the past it would stand still. This clock adds the steps of such a `Date` to the
- * time that the store has reached.
+ * time that the store has reached. Only the step that returns to the real time does not count.
  */
-import { isDateFaked } from '../io/index.ts';
+import { isDateFaked, unfakedNowMs } from '../io/index.ts';
 import type { Clock } from '../io/index.ts';
 import { physicalMsOf } from '../storage/tso/index.ts';
 
 /** A time that a test file took as it loaded is the present: its timestamps must equal its `Date`. */
 const PRESENT_MS = 60_000;
+
+const isRealTime = (dateMs: number): boolean => Math.abs(dateMs - unfakedNowMs()) <= PRESENT_MS;
 
 export class ForwardClock implements Clock {
   readonly #given: Clock;
@@ -16,9 +18,11 @@ export class ForwardClock implements Clock {
   /** Earlier times are the past. */
   readonly #presentMs: number;
   #resetMs: number;
-  /** The earliest `Date` that was seen, and the store's time and last commit at that moment. */
+  /** The `Date` from which steps count, the store's time then, and its last commit before the past. */
   #origin: { readonly dateMs: number; readonly storeMs: number; readonly tso: bigint } | null =
     null;
+  /** The `Date` that was last seen, while there is an origin. */
+  #lastDateMs = 0;
 
   /** `lastTso` returns the store's last commit. */
   constructor(given: Clock, lastTso: () => bigint) {
@@ -40,7 +44,11 @@ export class ForwardClock implements Clock {
     }
     if (this.#origin === null || dateMs < this.#origin.dateMs) {
       this.#origin = { dateMs, storeMs: Math.max(this.#resetMs, physicalMsOf(tso)) + 1, tso };
+    } else if (!isPast && this.#lastDateMs < this.#presentMs && isRealTime(dateMs)) {
+      const reachedMs = this.#origin.storeMs + this.#lastDateMs - this.#origin.dateMs;
+      this.#origin = { ...this.#origin, dateMs, storeMs: Math.max(reachedMs, dateMs) };
     }
+    this.#lastDateMs = dateMs;
     return this.#origin.storeMs + dateMs - this.#origin.dateMs;
   }
 

@@ -2,6 +2,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { availableParallelism, tmpdir, totalmem } from 'node:os';
+import { performance as unfaked } from 'node:perf_hooks';
 import type { OpenBucket, S3Options } from '../bucket/bucket.ts';
 import { s3Buckets } from '../bucket/s3_bucket.ts';
 import type { Clock, Env, Executor, Random, Timer, Timers } from '../env.ts';
@@ -17,6 +18,9 @@ import { WorkerPool, expectsWorkers } from '../worker_pool.ts';
 /** Returns whether a test has replaced `Date`, or its function `now`. */
 export const isDateFaked = (): boolean =>
   !/^function now\(\) \{\s*\[native code\]/.test(Function.prototype.toString.call(Date.now));
+
+/** Returns the time by the clock of the process, which fake timers leave alone. */
+export const unfakedNowMs = (): number => unfaked.timeOrigin + unfaked.now();
 
 class RealClock implements Clock {
   nowMs(): number {

@@ -1,7 +1,7 @@
 /** Handles, time and memory across a fixture's resets. test/model/fixture compares the reads. */
 import { existsSync } from 'node:fs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { connect, open, realEnv, startServer } from '../../../src/index.ts';
+import { codecs, connect, declareTable, open, realEnv, startServer } from '../../../src/index.ts';
 import { TestClock, storeFixture } from '../../../src/testing/index.ts';
 import { manualHooks } from '../../support/hooks.ts';
 import { scratchFolder } from '../../support/processes.ts';
@@ -257,6 +257,40 @@ describe.each([
     vi.useRealTimers();
     expect(await rowsOf(table)).toEqual(['seed', 'token']);
   });
+
+  test.each([
+    { offsetMs: 0, pastStepMs: 0 },
+    { offsetMs: 50_000, pastStepMs: 0 },
+    { offsetMs: -30_000, pastStepMs: 600_000 },
+  ])('a step to the real time ages nothing, and all others do: %o', async (steps) => {
+    const { db, value: table } = await start({ setUp: seeded });
+    const [nowMs, pastMs, ttl] = [Date.now() + steps.offsetMs, at(), 1_800_000];
+    await using pin = await db.snapshot();
+    fakeDate();
+    vi.setSystemTime(pastMs);
+    await table.put('token', V, { ttl });
+    vi.setSystemTime(pastMs + steps.pastStepMs);
+    await table.put('later', V);
+    vi.setSystemTime(nowMs);
+    expect(await rowsOf(table)).toEqual(['later', 'seed', 'token']);
+    expect(await rowsOf(pin.table('t'))).toEqual(['seed']);
+    // A return ahead of the store's time moves that up to the Date.
+    const leftMs = ttl - steps.pastStepMs - Math.max(0, steps.offsetMs);
+    vi.setSystemTime(nowMs + leftMs - 10_000);
+    expect(await rowsOf(table)).toEqual(['later', 'seed', 'token']);
+    vi.setSystemTime(nowMs + leftMs + 10_000);
+    expect(await rowsOf(table)).toEqual(['later', 'seed']);
+  });
+
+  test('a step to more than a minute after the real time ages by its whole length', async () => {
+    const { value: table } = await start({ setUp: seeded });
+    const nowMs = Date.now();
+    fakeDate();
+    vi.setSystemTime(at());
+    await table.put('token', V, { ttl: DAY_MS / 48 });
+    vi.setSystemTime(nowMs + 120_000);
+    expect(await table.exists('token')).toBe(false);
+  });
 });
 
 test('the end does not wait for an abandoned transaction', async () => {
@@ -265,6 +299,25 @@ test('the end does not wait for an abandoned transaction', async () => {
   await end();
   await expect.poll(() => db.engine.isClosed).toBe(true);
   await expect(table.get('seed')).rejects.toThrow('closed');
+});
+
+test('retryTransactions discards no attempt that would fail', async () => {
+  const indexes = { byCode: { on: ['code'], unique: true } };
+  const setUp = (db) => declareTable(db, { name: 'u', fields: { code: codecs.text }, indexes });
+  const { db, value: users } = await start({ setUp, retryTransactions: true });
+  await users.put('ada', { code: 'taken' });
+  await using server = await startServer({ connection: db });
+  await using client = await connect(`hbase+rpc://${server.addresses.rpc}`);
+  for (const store of [db, client]) {
+    const register = (nextCode) =>
+      store.transact(async (tx) => users.within(tx).put('bo', { code: await nextCode() }));
+    const free = () => vi.fn().mockResolvedValue('free');
+    await expect(register(free().mockRejectedValueOnce(new Error('cold')))).rejects.toThrow('cold');
+    await expect(register(free().mockResolvedValueOnce('taken'))).rejects.toMatchObject({
+      code: 'DuplicateValueException',
+    });
+    expect(await users.count()).toBe(1);
+  }
 });
 
 test('retryTransactions runs the work twice and commits once, also for a client', async () => {
