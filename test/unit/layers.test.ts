@@ -306,6 +306,13 @@ describe('layers', () => {
     expect(new Set(outside.map(({ target }) => target))).toEqual(new Set(['index.ts']));
   });
 
+  test('typed tables make their own calls through a handle that is never followed', () => {
+    const files = FILES.filter((file) => file.includes('base/records/'));
+    const opening = matching(files, /\bdb\.table\(/).map((file) => file.split('/').at(-1));
+    // The first opens the table that the program gets.
+    expect(opening).toEqual(['declare_table.ts', 'own_table.ts']);
+  });
+
   test('no cycles between files', () => {
     const edges = new Map<string, string[]>();
     for (const { file, target } of importsIn(...LAYERS, ...TOP_FILES)) {

@@ -1,6 +1,10 @@
 /**
  * The checks for probable mistakes and ignored options that run before a public method, with one
- * table for each interface. Every kind of connection uses the same tables.
+ * table for each interface. Every kind of connection uses the same tables; table_methods.ts has that
+ * of tables.
+ *
+ * These checks serve released methods, which have ignored unknown options. A new method refuses every
+ * unknown option itself, with `checkOptionNames`, and its entry has no check.
  */
 import { toError } from '../../io/index.ts';
 import {
@@ -19,8 +23,9 @@ import type {
   XaResource,
 } from '../model/index.ts';
 import { CHANGES_OPTIONS } from './changes.ts';
-import { checkCondition, checkDeleteSpec, checkSelector, checkSelectorsIn } from './selectors.ts';
-import { refuseMisplacedConditions } from './writes.ts';
+import { checkSelector, checkSelectorsIn } from './selectors.ts';
+import { wrapMethods } from './wrap_methods.ts';
+import type { Around } from './wrap_methods.ts';
 
 /**
  * Throws IllegalArgumentException, or reports to the call's `mistakes`. It may correct `args`. If it
@@ -31,44 +36,30 @@ export type CallCheck = (call: CheckedCall, args: unknown[], receiver?: object) 
 export type CallChecks<Name extends string = string> = Readonly<Record<Name, CallCheck | null>>;
 
 /**
- * Makes the methods of `target`, an object or a prototype, run their checks first and reject if one
- * throws. Returns `target`. A call reports as `owner` does, by default as its receiver does.
+ * Makes the methods of `target`, an object or a prototype, run their checks first, and returns it.
+ * A call reports as `owner` does, by default as its receiver does.
  */
-export function withChecks<T extends object>(target: T, checks: CallChecks, owner?: object): T {
-  const methods = target as Record<string, ((...args: unknown[]) => unknown) | undefined>;
-  for (const operation in checks) {
-    const [check, method] = [checks[operation], methods[operation]];
-    if (!check || method === undefined) continue;
-    const checked = function (this: { name?: string } | undefined, ...args: unknown[]): unknown {
-      const self: { name?: string } = this ?? target;
-      let pending: unknown;
-      try {
-        pending = check(
-          { mistakes: mistakesOf(owner ?? self), operation, table: self.name },
-          args,
-          self,
-        );
-      } catch (error) {
-        return Promise.reject(toError(error));
-      }
-      if (pending instanceof Promise) return pending.then(() => method.apply(this, args));
-      return method.apply(this, args);
-    };
-    // An inherited method must not become enumerable.
-    if (Object.hasOwn(target, operation)) methods[operation] = checked;
-    else
-      Object.defineProperty(target, operation, {
-        value: checked,
-        writable: true,
-        configurable: true,
-      });
-  }
-  return target;
-}
+export const withChecks = <T extends object>(target: T, checks: CallChecks, owner?: object): T =>
+  wrapMethods(target, checks, (check, name) => check && checking(check, name, target, owner));
 
-const DRY_RUN = ['dryRun'];
-const WRITE_GUARDS = [...DRY_RUN, 'conditions'];
-const DELETE_GUARDS = [...WRITE_GUARDS, 'ts', 'columns', 'families', 'family', 'versions'];
+/** Returns the step that runs `check` before a method of `target`, and rejects if that throws. */
+export const checking =
+  (check: CallCheck, operation: string, target: object, owner?: object): Around =>
+  (method, given, args) => {
+    const self: { name?: string } = given ?? target;
+    let pending: unknown;
+    try {
+      const call = { mistakes: mistakesOf(owner ?? self), operation, table: self.name };
+      pending = check(call, args, self);
+    } catch (error) {
+      return Promise.reject(toError(error));
+    }
+    if (pending instanceof Promise) return pending.then(() => method.apply(given, args));
+    return method.apply(given, args);
+  };
+
+export const DRY_RUN: readonly string[] = ['dryRun'];
+export const WRITE_GUARDS: readonly string[] = [...DRY_RUN, 'conditions'];
 
 /** Returns the check of the argument at `index`. See `checkIgnoredOptions` for the names. */
 const optionsAt =
@@ -106,49 +97,6 @@ function checkWholeChange(
     );
   });
 }
-
-/** Checks a delete of a table or of a transaction's table. */
-export const checkDelete: CallCheck = (call, args) => {
-  checkIgnoredOptions(call, args[2], [], DELETE_GUARDS);
-  checkDeleteSpec(call, args[1]);
-};
-
-export const TABLE_CHECKS: CallChecks = {
-  delete: checkDelete,
-  deleteRange(call, [range]) {
-    checkSelector(call, range, 'limit', 'the whole range is deleted');
-    checkSelector(call, range, 'asOf', 'the rows of today are deleted');
-  },
-  batch: (call, [operations]) => checkSelectorsIn(call, operations),
-  mutateRow(call, [, mutations, surplus]) {
-    checkIgnoredOptions(call, surplus, [], WRITE_GUARDS);
-    checkSelectorsIn(call, mutations);
-  },
-  mutateRows(call, [mutations, options]) {
-    checkSelectorsIn(call, mutations);
-    const conditions = (options as { conditions?: unknown } | null | undefined)?.conditions;
-    // With conditions, the method refuses every unknown option itself.
-    if (conditions === undefined && options !== undefined) {
-      refuseMisplacedConditions(options);
-      checkIgnoredOptions(call, options, ['conditions'], WRITE_GUARDS);
-    }
-    checkSelector(call, options, 'conditions', 'the write has no condition');
-    if (Array.isArray(conditions)) for (const one of conditions) checkCondition(call, one);
-  },
-  checkAndMutate(call, [, condition, action, surplus]) {
-    checkIgnoredOptions(call, surplus, [], WRITE_GUARDS);
-    checkCondition(call, condition);
-    checkSelectorsIn(call, action);
-  },
-  checkAndMutateAll(call, [checks, surplus]) {
-    checkIgnoredOptions(call, surplus, [], WRITE_GUARDS);
-    checkSelectorsIn(call, checks);
-  },
-  writeCells: optionsAt(1, [], WRITE_GUARDS),
-};
-
-/** The methods that a declared table has beyond those. */
-export const DECLARED_CHECKS: CallChecks = { dropIndex: optionsAt(1, [], DRY_RUN) };
 
 export const ADMIN_CHECKS: CallChecks<keyof Admin> = {
   createNamespace: optionsAt(2),

@@ -169,7 +169,8 @@ function checkTables(call: CheckedCall, options: unknown, effect: string): void 
 /**
  * Returns the options of a call that overwrites, with `tables` from a near miss such as `table`, or
  * from a further argument, and reports that. A refusal would break the programs whose source has only
- * these tables. Throws IllegalArgumentException for the other `guards` in a further argument.
+ * these tables. Throws IllegalArgumentException for the other `guards` in a further argument. Only
+ * released methods guess like this: a new one refuses every unknown option.
  */
 function withMeantTables(
   call: CheckedCall,

@@ -1,43 +1,105 @@
 /**
  * The rule for calls beside `tx`. Two are probable mistakes: a write beside `tx` to a table that `tx`
- * uses, and a write through `tx` to a row that was read only beside it. Work that never uses `tx` is
- * taken to have meant it for the tables that it both reads and writes.
+ * uses, or to its `{ prefix }`, and a write through `tx` to a row that was read only beside it. Work
+ * that never uses `tx` may have forgotten it; that is a guess, so it only warns.
  */
 import { mapKeyOf, toStringBinary } from '../cell/index.ts';
-import type { Mistakes, ScanSpec } from '../model/index.ts';
+import type { MistakeCode, Mistakes } from '../model/index.ts';
+
+/** The rows from `from` up to `to`, as map keys. An empty `to` is the table's end. */
+export interface RowRange {
+  readonly from: string;
+  readonly to: string;
+}
+
+export const rangeOfRow = (row: Uint8Array): RowRange => {
+  const from = mapKeyOf(row);
+  return { from, to: `${from}\0` };
+};
+
+const overlap = (one: RowRange, other: RowRange): boolean =>
+  (other.to === '' || one.from < other.to) && (one.to === '' || other.from < one.to);
+
+const NOT_ROLLED_BACK = 'That write is not rolled back, and is repeated after a conflict';
+
+/**
+ * The reporter of one call of `transact`. Under `strict`, a mistake throws in place of a call that
+ * production would make. If that error is then caught, the test would pass, so it warns too.
+ */
+export class WorkReporter {
+  readonly mistakes: Mistakes;
+  readonly #thrown = new Map<unknown, () => void>();
+
+  constructor(mistakes: Mistakes) {
+    this.mistakes = mistakes;
+  }
+
+  /** Throws as `Mistakes#report` does. */
+  report(code: MistakeCode, text: string, table: string): void {
+    try {
+      this.mistakes.report(code, text, { table });
+    } catch (error) {
+      this.#thrown.set(error, () => this.mistakes.warn(code, text, { table }));
+      throw error;
+    }
+  }
+
+  /** Warns of each thrown mistake but `failure`, the error that the caller of `transact` gets. */
+  end(failure?: unknown): void {
+    for (const [error, warn] of this.#thrown) if (error !== failure) warn();
+  }
+}
 
 /** How one run of a transaction's work has used one table. Its methods throw under `strict`. */
 export class TableUses {
+  /** A transaction that the work has started has written this table. */
+  hasNestedWrite = false;
   readonly #table: string;
-  readonly #mistakes: Mistakes;
+  readonly #reporter: WorkReporter;
+  /** The only rows that `tx` can write; null if the transaction names no `{ prefix }`. */
+  readonly #prefix: RowRange | null;
   #isInTx = false;
+  #isWrittenInTx = false;
   /** The name of a method that has written beside `tx`. */
   #besideWrite: string | null = null;
   readonly #readBeside = new Set<string>();
   readonly #readInTx = new Set<string>();
-  /** An empty `to` is the table's end. */
-  readonly #scannedInTx: { from: string; to: string }[] = [];
+  readonly #scannedInTx: RowRange[] = [];
 
-  constructor(table: string, mistakes: Mistakes) {
+  constructor(table: string, reporter: WorkReporter, prefix: RowRange | null) {
     this.#table = table;
-    this.#mistakes = mistakes;
+    this.#reporter = reporter;
+    this.#prefix = prefix;
   }
 
   get isInTx(): boolean {
     return this.#isInTx;
   }
 
-  /** Notes that the work has ended without any use of `tx`. */
-  endWithoutTx(): void {
-    if (this.#besideWrite !== null && this.#readBeside.size > 0)
-      this.#reportWrite(this.#besideWrite);
+  get isWrittenInTx(): boolean {
+    return this.#isWrittenInTx;
+  }
+
+  /** Notes that the work has returned or thrown without any use of `tx`. Never throws. */
+  endWithoutTx(hasReturned: boolean): void {
+    const table = this.#table;
+    const warn = (text: string): void =>
+      this.#reporter.mistakes.warn('CELLAR_WRITE_BESIDE_TX', text, { table });
+    if (this.hasNestedWrite) {
+      warn(
+        `A transaction's work has not used tx, and a nested transact has written table ${table}. ${NOT_ROLLED_BACK}`,
+      );
+    } else if (hasReturned && this.#besideWrite !== null && this.#readBeside.size > 0)
+      warn(this.#describeWrite(this.#besideWrite));
   }
 
   readBeside(row: Uint8Array): void {
     this.#readBeside.add(mapKeyOf(row));
   }
 
-  writeBeside(method: string): void {
+  writeBeside(method: string, written: () => readonly RowRange[]): void {
+    const prefix = this.#prefix;
+    if (prefix !== null && !written().some((rows) => overlap(rows, prefix))) return;
     if (this.#isInTx) this.#reportWrite(method);
     else this.#besideWrite = method;
   }
@@ -53,21 +115,28 @@ export class TableUses {
     this.#readInTx.add(mapKeyOf(row));
   }
 
-  scanInTx({ from, to }: Pick<ScanSpec, 'from' | 'to'>): void {
-    this.#scannedInTx.push({ from: mapKeyOf(from), to: mapKeyOf(to) });
+  scanInTx(rows: RowRange): void {
+    this.#scannedInTx.push(rows);
   }
 
   writeInTx(row: Uint8Array): void {
-    if (this.#readBeside.size === 0) return;
-    const key = mapKeyOf(row);
-    if (!this.#readBeside.has(key) || this.#readInTx.has(key)) return;
-    if (this.#scannedInTx.some(({ from, to }) => from <= key && (to === '' || key < to))) return;
-    const text = `A transaction writes row '${toStringBinary(row)}' of table ${this.#table}, which its work has read only beside tx, so it can overwrite a concurrent update`;
-    this.#mistakes.report('CELLAR_READ_BESIDE_TX', text, { table: this.#table });
+    const written = rangeOfRow(row);
+    const isStale =
+      this.#readBeside.has(written.from) &&
+      !this.#readInTx.has(written.from) &&
+      !this.#scannedInTx.some((rows) => overlap(rows, written));
+    if (isStale) {
+      const text = `A transaction writes row '${toStringBinary(row)}' of table ${this.#table}, which its work has read only beside tx, so it can overwrite a concurrent update`;
+      this.#reporter.report('CELLAR_READ_BESIDE_TX', text, this.#table);
+    }
+    this.#isWrittenInTx = true;
   }
 
   #reportWrite(method: string): void {
-    const text = `A transaction's work uses table ${this.#table}, and calls ${method} on it beside tx. That write is not rolled back, and is repeated after a conflict`;
-    this.#mistakes.report('CELLAR_WRITE_BESIDE_TX', text, { table: this.#table });
+    this.#reporter.report('CELLAR_WRITE_BESIDE_TX', this.#describeWrite(method), this.#table);
+  }
+
+  #describeWrite(method: string): string {
+    return `A transaction's work uses table ${this.#table}, and calls ${method} on it beside tx. ${NOT_ROLLED_BACK}`;
   }
 }

@@ -81,12 +81,16 @@ export class Mistakes {
    * says what is wrong; the remedy is appended. The error's `mistake` is the code.
    */
   report(code: MistakeCode, text: string, subject: MistakeSubject = {}): void {
+    if (!this.isStrict || Mistakes.#isServing) return this.warn(code, text, subject);
+    const error = new IllegalArgumentException(`${text}. ${MISTAKES[code]} (${code})`);
+    throw Object.assign(error, { mistake: code });
+  }
+
+  /** As `report`, but only warns, also under `strict`: for a guess, or after the change. */
+  warn(code: MistakeCode, text: string, subject: MistakeSubject = {}): void {
     if (this === Mistakes.IGNORED || Mistakes.#isServing) return;
     const { table, option, isReleased = false } = subject;
     const message = `${text}. ${MISTAKES[code]}`;
-    if (this.isStrict) {
-      throw Object.assign(new IllegalArgumentException(`${message} (${code})`), { mistake: code });
-    }
     const key = `${code} ${table} ${option}`;
     if (this.#reported.has(key) || this.#reported.size >= REMEMBERED_MAX) return;
     this.#reported.add(key);

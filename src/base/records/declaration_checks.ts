@@ -23,6 +23,7 @@ import { CONNECTION_LOGGERS } from '../front/slow_log.ts';
 import { RecordReads } from './record_reads.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
 import { allOf, presenceFilter } from './value_filters.ts';
+import { ownTable } from './own_table.ts';
 
 /** The rows, and the keys of each map, that must decode before an existing table gets new types. */
 const SAMPLE_SIZE = 100;
@@ -50,7 +51,7 @@ export async function checkDeclaration(
   declaration: CheckedDeclaration,
 ): Promise<RecordTypes> {
   const { family, schema, signal } = declaration;
-  const source = db.table(described.name);
+  const source = ownTable(db, described.name);
   const table: Reader = {
     name: source.name,
     scan: (options) => source.scan({ ...options, signal }),

@@ -39,8 +39,7 @@ import type {
   TableSchema,
   TypesChange,
 } from '../model/index.ts';
-import { unfollowed } from '../front/beside_tx.ts';
-import { DECLARED_CHECKS, withChecks } from '../front/call_checks.ts';
+import { DRY_RUN } from '../front/call_checks.ts';
 import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
 import {
@@ -145,11 +144,7 @@ export function declareTable<
   D extends PortableConnection = PortableConnection,
   const I extends Indexes<F> = Record<never, never>,
 >(db: D, declaration: TableDeclaration<F, K, I>): Promise<DeclaredTable<F, K, TableOf<D>, true, I>>;
-export function declareTable(...args: Parameters<typeof declareOn>): Promise<unknown> {
-  return unfollowed(() => declareOn(...args));
-}
-
-async function declareOn(
+export async function declareTable(
   db: PortableConnection,
   declaration: TableDeclaration<Fields, unknown, unknown>,
   surplus?: unknown,
@@ -219,11 +214,18 @@ async function declareOn(
 }
 
 function declaredView(db: PortableConnection, name: string, records: Records): unknown {
-  const view = Object.assign(tableView(db.table(name) as Table, records), {
+  return Object.assign(tableView(db.table(name) as Table, records), {
     watch: (options?: object) => watchRecords(db, name, records, options),
-    dropIndex: (index: string) => dropIndex(db, name, index),
+    async dropIndex(index: string, surplus?: unknown) {
+      checkIgnoredOptions(
+        { mistakes: mistakesOf(db), operation: 'dropIndex' },
+        surplus,
+        [],
+        DRY_RUN,
+      );
+      return dropIndex(db, name, index);
+    },
   });
-  return withChecks(view, DECLARED_CHECKS, db);
 }
 
 function checkArguments(db: PortableConnection, declaration: object, surplus: unknown): void {

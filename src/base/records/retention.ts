@@ -13,6 +13,7 @@ import {
 } from '../model/index.ts';
 import type { FamilySpec, Mistakes, PortableConnection, TableSchema } from '../model/index.ts';
 import { familyTtlMs } from './expiry/expiry_rule.ts';
+import { ownTable } from './own_table.ts';
 
 const VERSIONS_MAX = 0x7fffffff;
 
@@ -64,7 +65,7 @@ export async function refuseShorterTtl(
   if (!isDaysInSeconds(ttl)) return;
   const { expiry } = readSavedTypes(table);
   const keptMs = expiry?.family === family ? expiry.ttlMs : familyTtlMs(table, family);
-  if (ttl < keptMs && (await db.table(table.name).count({ limit: 1 })) > 0)
+  if (ttl < keptMs && (await ownTable(db, table.name).count({ limit: 1 })) > 0)
     refuseShortening('ttl', ttl, keptMs, table.name);
 }
 

@@ -13,6 +13,7 @@ import { maintaining } from './indexes/hbase_indexes.ts';
 import { KnownIndexes } from './indexes/known_indexes.ts';
 import { noteToolWrite } from './lapsed_fields.ts';
 import { RecordPresence } from './record_presence.ts';
+import { ownTable } from './own_table.ts';
 
 type Puts = 'records' | 'cells' | 'edits';
 
@@ -31,7 +32,7 @@ export async function openToolTable(
   described: IndexHolder | null,
   puts: Puts,
 ): Promise<PortableTable> {
-  if (described?.attributes[TYPES_ATTRIBUTE] === undefined) return db.table(name);
+  if (described?.attributes[TYPES_ATTRIBUTE] === undefined) return ownTable(db, name);
   const table = await keepingRecords(db, name, described, puts);
   if (puts !== 'edits' || !readSavedTypes(described).isDeclared) return table;
   const rule = readExpiryRule(described);
@@ -42,7 +43,7 @@ export async function openToolTable(
     if (rule !== null && needsRewrite(rule, checked)) return table.put(row, values, options);
     const families = new Set(columnsOf(checked).map((column) => ownerOf(described, column)));
     const conditions = [...families].map((family) => ({ row, ...presenceOf(described, family) }));
-    const { processed, tso } = await db.table(name).mutateRows([mutation], { conditions });
+    const { processed, tso } = await ownTable(db, name).mutateRows([mutation], { conditions });
     return processed ? tso : null;
   };
   return overriding(table, { put });

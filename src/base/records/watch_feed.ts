@@ -6,10 +6,10 @@
  * a row only when it has handled all earlier keys, so it knows whether its reader has that record.
  */
 import { mapKeyOf } from '../cell/index.ts';
-import { unfollowed } from '../front/index.ts';
 import { interruptible, invariant, nextTurn, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, StoreStatus } from '../model/index.ts';
 import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
+import { ownTable } from './own_table.ts';
 
 const BATCH_ROWS = 256;
 const BATCH_BYTES = 2 * 1024 * 1024;
@@ -81,7 +81,7 @@ export function rowsOfInterest(
     const name = JSON.stringify([...range, counters['watch_resets']]);
     // A stalled feed has keys from before this watch, and may have ended without knowing it.
     if (feeds.get(name)?.isStalled !== false) {
-      const feed = new SharedFeed(db.table(rows.table), touched, stop);
+      const feed = new SharedFeed(ownTable(db, rows.table), touched, stop);
       feeds.set(name, feed);
       stop.signal.addEventListener('abort', () => feeds.get(name) === feed && feeds.delete(name));
     }
@@ -155,7 +155,7 @@ class SharedFeed {
         const keys = all.slice(at, (at += count));
         // A member that joins during this read needs none of it: its own first read is later.
         const columns = (this.#columns ??= testedColumns(this.#members));
-        const results = await unfollowed(() => table.getMany(keys, { columns }));
+        const results = await table.getMany(keys, { columns });
         const bytes = results.reduce((sum, result) => sum + (result?.byteLength ?? 0), 0);
         count = Math.min(BATCH_ROWS, Math.ceil((BATCH_BYTES * keys.length) / bytes));
         await this.#append(

@@ -7,13 +7,13 @@
  * its commit is visible. So every write is followed by a read of its row.
  */
 import { NO_BYTES, compareBytes } from '../cell/index.ts';
-import { unfollowed } from '../front/index.ts';
 import { StoreException, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
 import type { WatchEvent } from '../model/index.ts';
 import { KnownKeys } from './known_keys.ts';
 import type { FieldTest } from './record_where.ts';
 import { rowsOfInterest, type WatchSource, type WatchedRows } from './watch_feed.ts';
+import { ownTable } from './own_table.ts';
 
 export type { WatchSource, WatchedRows };
 
@@ -79,7 +79,7 @@ export async function* watchRows<T>(
     // outage.
     let owesReset: boolean = hasYielded;
     try {
-      const pass = new Pass(db.table(watch.table), watch, rows, known, signal);
+      const pass = new Pass(ownTable(db, watch.table), watch, rows, known, signal);
       for await (const events of pass.run(touched)) {
         if (owesReset && !signal.aborted) yield { kind: 'reset' };
         owesReset = false;
@@ -168,7 +168,7 @@ class Pass<T> {
     const range = { start: last ?? start, startInclusive: last === null, stop };
     const limits = { limit: PAGE_ROWS, maxResultSizeBytes: PAGE_BYTES, signal: this.#signal };
     const options = { ...this.#watch.read, ...range, ...limits };
-    await using scanner = unfollowed(() => this.#table.scan(options));
+    await using scanner = this.#table.scan(options);
     return await scanner.nextBatch(PAGE_ROWS);
   }
 
@@ -177,7 +177,7 @@ class Pass<T> {
       const keys = touched.slice(at, at + this.#getRows);
       at += keys.length;
       const results = await untilAborted(this.#signal, () =>
-        unfollowed(() => this.#table.getMany(keys, this.#watch.read)),
+        this.#table.getMany(keys, this.#watch.read),
       );
       const found = results.filter((result) => result !== null);
       if (found.length > 0)

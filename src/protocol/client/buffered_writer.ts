@@ -2,7 +2,7 @@
  * Collects puts and deletes into batches, as HBase's BufferedMutator does. One batch is in flight
  * while the next fills, so the writes of a row keep their order and memory is bounded.
  */
-import { checkSelectorsIn, unfollowed } from '../../base/front/index.ts';
+import { checkSelectorsIn, ownHandle } from '../../base/front/index.ts';
 import { NO_SCOPE, StoreException, realEnv, isBytes, runInScope } from '../../io/index.ts';
 import {
   IllegalArgumentException,
@@ -91,7 +91,7 @@ export class BufferedWriter implements AsyncDisposable {
     if (onError !== undefined && typeof onError !== 'function') {
       throw new IllegalArgumentException(`onError must be a function, not ${shown(onError)}`);
     }
-    this.#table = table;
+    this.#table = ownHandle(table);
     this.#bufferBytes = bufferBytes;
     this.#onError = onError;
     this.#timers = env.timers;
@@ -162,9 +162,7 @@ export class BufferedWriter implements AsyncDisposable {
     this.#buffer = [];
     this.#bytes = 0;
     // The batch has the writes of all producers, not of the transaction that happens to send it.
-    this.#sending = runInScope(NO_SCOPE, this.#timers, () =>
-      unfollowed(() => this.#table.batch(batch)),
-    )
+    this.#sending = runInScope(NO_SCOPE, this.#timers, () => this.#table.batch(batch))
       .catch((error: Error) => batch.map((): OperationOutcome => ({ ok: false, error })))
       .then((outcomes) => {
         this.#sending = null;

@@ -1,23 +1,24 @@
 /** Calls methods by name, from a fixed list. */
+import { ADMIN_CHECKS, TRANSACTIONS_CHECKS, XA_CHECKS } from '../../base/front/index.ts';
+import { tableMethodsWhere } from '../../base/front/index.ts';
 import { IllegalArgumentException, Mistakes, shown } from '../../base/model/index.ts';
 import type { MethodRefusal } from '../../protocol/wire/extension/index.ts';
 
 export const methodNames = (names: string): ReadonlySet<unknown> => new Set(names.split(/\s+/));
 
-export const TABLE: ReadonlySet<unknown> = methodNames(`put get getMany exists delete count explain
-  replace batch mutateRow mutateRows increment append checkAndMutate checkAndMutateAll fillIndex
-  refreshIndex mutateRowsIf`);
+/** The last three are no part of the API. */
+export const TABLE: ReadonlySet<unknown> = new Set([
+  ...tableMethodsWhere(({ isSent }) => isSent === true),
+  ...methodNames('fillIndex refreshIndex mutateRowsIf'),
+]);
 export const CONNECTION: ReadonlySet<unknown> = methodNames(`tso files regions status sync listPins
   releasePin knobs setKnob recordExport`);
-export const ADMIN: ReadonlySet<unknown> = methodNames(`createNamespace dropNamespace listNamespaces
-  createTable alterTable addFamily modifyFamily dropFamily enableTable disableTable isEnabled
-  truncateTable dropTable tableExists describeTable flush compact snapshot listSnapshots
-  deleteSnapshot cloneSnapshot restoreSnapshot bulkLoad split mergeRegions isSwitchOn setSwitch
-  normalize listTables describeNamespace alterNamespace vacuum`);
-export const TRANSACTIONS: ReadonlySet<unknown> = methodNames(`begin load prepare commit rollback
-  status list fence`);
-export const XA: ReadonlySet<unknown> = methodNames(`start end load prepare commit rollback forget
-  recover`);
+/** A client runs `maintain` as a task. */
+export const ADMIN: ReadonlySet<unknown> = new Set(
+  Object.keys(ADMIN_CHECKS).filter((name) => name !== 'maintain'),
+);
+export const TRANSACTIONS: ReadonlySet<unknown> = new Set(Object.keys(TRANSACTIONS_CHECKS));
+export const XA: ReadonlySet<unknown> = new Set(Object.keys(XA_CHECKS));
 export const SESSION: ReadonlySet<unknown> = methodNames(`scanOpen scanNext pin openPin feedOpen
   feedNext transactBegin transactCall transactEnd reporting taskOpen taskNext release setDurability
   transactCalls transactWait tableShapes feedWait watchOpen cancel surveyExport commitRecords`);

@@ -20,6 +20,10 @@ const key = orderedKey('text', 'text');
 const [A, B, NEW] = ['a', 'b', 'new'].map((name) => ['p', name]);
 const ONE = { n: 1n };
 const CELL = { 'd:n': 1n };
+const POLICY = {
+  SPLIT_POLICY: 'org.apache.hadoop.hbase.regionserver.DelimitedKeyPrefixRegionSplitPolicy',
+  METADATA: { 'DelimitedKeyPrefixRegionSplitPolicy.delimiter': '/' },
+};
 
 let codes: string[] = [];
 beforeEach(() => {
@@ -55,24 +59,26 @@ const TYPED_READS: ((table: Any) => unknown)[] = [
   (t) => firstOf(t.scan()),
   (t) => t.page({ limit: 1 }),
 ];
-const UNTYPED_WRITES: ((table: Any) => unknown)[] = [
-  (t) => t.put('q', CELL),
-  (t) => t.replace('q', CELL),
-  (t) => t.delete('q'),
-  (t) => t.increment('q', CELL),
-  (t) => t.append('q', { 'd:s': 'x' }),
-  (t) => t.deleteRange({ prefix: 'q' }),
-  (t) => t.batch([{ get: 'q' }, { delete: 'q' }]),
-  (t) => t.mutateRow('q', [{ delete: 'q' }]),
-  (t) => t.mutateRows([{ delete: 'q' }]),
-  (t) => t.checkAndMutate('q', { column: 'd:n', value: null }, { delete: 'q' }),
-  (t) => t.transact('q', async (tx: Any) => tx.delete('q')),
+const UNTYPED_WRITES: ((table: Any, row: string) => unknown)[] = [
+  (t, row) => t.put(row, CELL),
+  (t, row) => t.replace(row, CELL),
+  (t, row) => t.delete(row),
+  (t, row) => t.increment(row, CELL),
+  (t, row) => t.append(row, { 'd:s': 'x' }),
+  (t, row) => t.deleteRange({ prefix: row }),
+  (t, row) => t.batch([{ get: row }, { delete: row }]),
+  (t, row) => t.mutateRow(row, [{ delete: row }]),
+  (t, row) => t.mutateRows([{ delete: row }]),
+  (t, row) => t.checkAndMutate(row, { column: 'd:n', value: null }, { delete: row }),
+  (t, row) => t.transact(row, async (tx: Any) => tx.delete(row)),
 ];
 const TYPED_WRITES: ((table: Any) => unknown)[] = [
   (t) => t.put(B, ONE),
   (t) => t.update(B, ONE),
   (t) => t.increment(B, ONE),
   (t) => t.batch([{ delete: B }]),
+  (t) => t.mutateRows([{ update: B, values: ONE }]),
+  (t) => t.deleteRange({ prefix: B }),
 ];
 
 describe.each(BACKENDS)('$name', (backend) => {
@@ -80,9 +86,9 @@ describe.each(BACKENDS)('$name', (backend) => {
   let opened: Opened, db: Any, audit: Any;
   let count = 0;
   // A connection warns once for each table, so each case that warns needs its own.
-  const untyped = async (): Promise<Any> => {
+  const untyped = async (more: object = {}): Promise<Any> => {
     const name = `${prefix}_${count++}`;
-    await db.admin.createTable({ name, families: ['d'] });
+    await db.admin.createTable({ name, families: ['d'], ...more });
     await db.table(name).batch(['p/a', 'p/b'].map((put) => ({ put, values: CELL })));
     return db.table(name);
   };
@@ -133,7 +139,7 @@ describe.each(BACKENDS)('$name', (backend) => {
 
   test('a write beside tx to a table that tx uses warns, before or after that use', async () => {
     for (const write of UNTYPED_WRITES) {
-      const work: Work = async (own, table) => (await own.get('p/a'), write(table));
+      const work: Work = async (own, table) => (await own.get('p/a'), write(table, 'q'));
       expect(await run(await untyped(), work), String(write)).toEqual([WRITE]);
     }
     for (const [i, write] of TYPED_WRITES.entries()) {
@@ -178,8 +184,50 @@ describe.each(BACKENDS)('$name', (backend) => {
 
     await using strict = await open(undefined, { inMemory: true, strict: true });
     const own = await declared({}, strict);
-    const forgetful = strict.transact(async () => void (await own.put(A, await own.get(A))));
-    await expect(forgetful).rejects.toMatchObject({ mistake: WRITE });
+    // It may also have filled a cache and found nothing to do, so `strict` does not throw.
+    await strict.transact(async () => void (await own.put(A, await own.get(A))));
+    expect(codes).toEqual([WRITE, WRITE]);
+  });
+
+  test.skipIf(backend.isNative)('work that leaves tx to nested transactions warns', async () => {
+    const fail = (): never => {
+      throw new Error('sold out');
+    };
+    const nested = (table: Any, end = (): unknown => null): Promise<unknown> =>
+      db.transact(async (tx: Any) => (table.within(tx).put(A, ONE), end()));
+    const cases: [(table: Any, tx: Any) => Promise<unknown>, string[]][] = [
+      [(table) => nested(table), [WRITE]],
+      [(table) => nested(table).then(fail), [WRITE]],
+      [(table) => table.transact({ prefix: ['p'] }, async (tx: Any) => tx.delete(A)), [WRITE]],
+      [(table) => nested(table, fail), []],
+      [(table) => db.transact((tx: Any) => table.within(tx).get(A)), []],
+      [(table, tx) => nested(table).then(() => audit.within(tx).get(A)), []],
+      // Each write of this table is a transaction of Cellar's own.
+      [() => audit.put(A, ONE), []],
+    ];
+    for (const [work, expected] of cases) {
+      const table = await declared();
+      await db
+        .transact((tx: Any) => work(table, tx))
+        .catch((error: Error) => expect(error.message).toBe('sold out'));
+      expect(codes.splice(0), String(work)).toEqual(expected);
+    }
+  });
+
+  test('with { prefix }, only a write beside tx to a row of the prefix warns', async () => {
+    const inPrefix = (table: Any, prefix: unknown, write: () => unknown): Promise<string[]> =>
+      table.transact({ prefix }, async () => await write()).then(() => codes.splice(0));
+    for (const write of UNTYPED_WRITES) {
+      const table = await untyped(POLICY);
+      expect(await inPrefix(table, 'p/', () => write(table, 'q/')), String(write)).toEqual([]);
+      expect(await inPrefix(table, 'q/', () => write(table, 'q/')), String(write)).toEqual([WRITE]);
+    }
+    for (const write of TYPED_WRITES) {
+      const table = await declared();
+      for (const prefix of [['q'], A])
+        expect(await inPrefix(table, prefix, () => write(table)), String(write)).toEqual([]);
+      expect(await inPrefix(table, B, () => write(table)), String(write)).toEqual([WRITE]);
+    }
   });
 
   test('correct work does not warn', async () => {
@@ -237,7 +285,7 @@ describe.each(BACKENDS)('$name', (backend) => {
   });
 
   test.skipIf(backend.isNative)(
-    'watches and reads of the past are no reads beside tx',
+    'watches, declarations and reads of the past are no reads beside tx',
     async () => {
       const table = await declared();
       await using pin = await db.snapshot();
@@ -246,6 +294,11 @@ describe.each(BACKENDS)('$name', (backend) => {
         await table.get(A, { asOf: pin.tso });
         await table.scan({ asOf: pin.tso }).toArray();
         await firstOf(table.watch());
+        await declareTable(db, {
+          name: table.raw.name,
+          key,
+          fields: { ...FIELDS, m: required(codecs.long) },
+        }).catch(() => null);
         own.put(A, ONE);
       };
       expect(await run(table, work)).toEqual([]);
@@ -272,7 +325,43 @@ test('under strict, the mistake throws and nothing is written', async () => {
     const call = db.transact(async (tx) => await work(table.within(tx), table));
     await expect(call).rejects.toMatchObject({ code: 'IllegalArgumentException', mistake });
   }
-  expect(await table.count()).toBe(0);
+  expect([await table.count(), codes]).toEqual([0, []]);
+});
+
+test('under strict, a mistake whose error does not reach the caller warns', async () => {
+  const ignore = (): null => null;
+  const cases: [Work, string][] = [
+    [async (own, table) => (await own.get(A), table.put(A, ONE).catch(ignore)), WRITE],
+    [
+      async (own, table) =>
+        table
+          .get(A)
+          .then(() => own.put(A, ONE))
+          .catch(ignore),
+      READ,
+    ],
+    [
+      async (own, table) =>
+        table
+          .put(B, ONE)
+          .then(() => own.get(A))
+          .catch(ignore),
+      WRITE,
+    ],
+    [
+      async (own, table) => {
+        await own.get(A);
+        await table.put(A, ONE).catch(() => Promise.reject(new Error('the payment failed')));
+      },
+      WRITE,
+    ],
+  ];
+  for (const [work, mistake] of cases) {
+    await using db = await open(undefined, { inMemory: true, strict: true });
+    const table: Any = await declareTable(db, { name: 't', key, fields: FIELDS });
+    await db.transact(async (tx) => await work(table.within(tx), table)).catch(ignore);
+    expect(codes.splice(0), String(work)).toEqual([mistake]);
+  }
 });
 
 test('only a test runner turns the check on, and it follows nothing between works', async () => {

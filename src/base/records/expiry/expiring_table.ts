@@ -7,7 +7,6 @@ import type { Operation, PortableTable } from '../../model/index.ts';
 import { MUTATE_PUT, rowDeleteTs, toByteMutation } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
 import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
-import { ownWork } from '../../front/beside_tx.ts';
 import { transactIndexed } from '../indexes/hbase_indexes.ts';
 import type { KnownIndexes } from '../indexes/known_indexes.ts';
 import type { RecordPresence } from '../record_presence.ts';
@@ -69,7 +68,7 @@ function prepare(table: PortableTable, writer: ExpiringWriter, operation: Operat
   const work = toWork(commit);
   const send = async (): Promise<Done> => {
     if (indexes.maintained.length > 0) return transactIndexed(indexes, row, work, RETRIES);
-    const { tso, value } = await table.transact(row, ownWork(work), RETRIES);
+    const { tso, value } = await table.transact(row, work, RETRIES);
     if (first!.nonce === null || tso === null) return { ...value.done, tso };
     // A repeated increment has committed nothing, and gets the sums of the first.
     return { ...value.done, tso, result: (await readOutcome(table, commit, tso)).result };

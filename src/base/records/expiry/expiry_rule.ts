@@ -9,6 +9,7 @@ import type {
   TransactionalConnection,
 } from '../../model/index.ts';
 import { LACKS_STORE_TIME } from '../../front/transaction_table.ts';
+import { ownTable } from '../own_table.ts';
 
 export interface ExpiryRule extends SavedExpiry {
   /** The families of the record's maps, as far as this writer knows them. */
@@ -105,7 +106,7 @@ export async function planExpiry(
     refuse("with expiry: 'record', each write replaces its record, so versions must be 1");
   const familyMs = familyTtlMs(described, family);
   const isUnbounded = old === null && table !== null && isOnHBase(db) && familyMs === Infinity;
-  if (isUnbounded && (await db.table(name).count({ families: [family], limit: 1 })) > 0)
+  if (isUnbounded && (await ownTable(db, name).count({ families: [family], limit: 1 })) > 0)
     refuse(
       'Apache HBase does not tell when its records expire. First declare it with the longest ttl that they have, and then add expiry',
     );

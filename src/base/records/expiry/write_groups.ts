@@ -12,6 +12,7 @@ import type { Done } from '../../front/batch.ts';
 import { writeQueueOf } from '../../front/write_queue.ts';
 import type { KnownIndexes } from '../indexes/known_indexes.ts';
 import { commitInOrder, type RecordCommit, type RecordCommitter } from './record_commits.ts';
+import { ownTable } from '../own_table.ts';
 
 const GROUP_WRITES = 64;
 
@@ -124,7 +125,7 @@ async function runList(
 ): Promise<OperationOutcome[] | null> {
   try {
     const remote = db as Partial<RecordCommitter>;
-    return await (remote.commitRecords?.(table, list) ?? commitInOrder(db.table(table), list));
+    return await (remote.commitRecords?.(table, list) ?? commitInOrder(ownTable(db, table), list));
   } catch (error) {
     return list.map(() => failed(error));
   }

@@ -40,12 +40,12 @@ import {
 } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
 import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
-import { ownWork } from '../../front/beside_tx.ts';
 import { deleteRange } from '../../front/delete_range.ts';
 import { WRITE_IF_FOUND } from '../../front/transaction_table.ts';
 import type { GuardingTable } from '../../front/transaction_table.ts';
 import { HBASE_TTL_MARGIN_MS } from './index_declaration.ts';
 import { KnownIndexes, isOutdated } from './known_indexes.ts';
+import { ownTable } from '../own_table.ts';
 
 const FILL_ROWS = 1000;
 const TOKEN_BYTES = 8;
@@ -158,7 +158,7 @@ export function transactIndexed(
   work: RowWork,
   options: TransactOptions,
 ): Promise<Done> {
-  const table = known.db.table(known.table);
+  const table = ownTable(known.db, known.table);
   return withCurrent(known, () =>
     new IndexedWrite(table, known.maintained, row).run(work, options),
   );
@@ -180,7 +180,9 @@ export function maintaining(
   described: IndexHolder | null,
 ): PortableTable {
   const known = described && KnownIndexes.of(db, name, described);
-  return known?.maintained.length ? withMaintainedWrites(db.table(name), known) : db.table(name);
+  return known?.maintained.length
+    ? withMaintainedWrites(ownTable(db, name), known)
+    : ownTable(db, name);
 }
 
 /** Returns a prefix transaction that refuses the writes of indexed columns. It may delete whole rows. */
@@ -239,7 +241,7 @@ class IndexedWrite {
   async run(work: RowWork, options?: TransactOptions): Promise<Done> {
     const { value } = await this.#table.transact(
       this.#key,
-      ownWork((tx: PortableTransaction) => this.#attempt(tx, work)),
+      (tx) => this.#attempt(tx, work),
       options,
     );
     const deletes = [...value.old, ...this.#abandoned].map(([{ index }, row, token]) => ({
@@ -380,7 +382,7 @@ export async function fillOnHBase(
   name: string,
   entries: IndexEntries,
 ): Promise<FillStep | null> {
-  const table = db.table(name);
+  const table = ownTable(db, name);
   const { index, positionRow, prefix } = entries;
   try {
     const start = (await table.get(positionRow, entries.read))?.cells[0]!.value ?? '';

@@ -9,6 +9,7 @@ import type { SavedIndex, TableSchema, TypesChange } from '../../model/index.ts'
 import { fillOnHBase } from './hbase_indexes.ts';
 import { recordTtlOf, refuseUnique, ttlOf, withIndexes } from './index_declaration.ts';
 import { KnownIndexes, isNativeToCellar } from './known_indexes.ts';
+import { ownTable } from '../own_table.ts';
 
 /** The maximum number of duplicate pairs that an error lists. */
 const DUPLICATES_SHOWN_MAX = 100;
@@ -17,7 +18,7 @@ const DUPLICATES_SHOWN_MAX = 100;
 export type OnProgress = ((progress: IndexProgress) => void) | undefined;
 
 const hostOf = (db: PortableConnection, table: string): IndexHost =>
-  db.table(table) as unknown as IndexHost;
+  ownTable(db, table) as unknown as IndexHost;
 
 /** Throws IllegalArgumentException unless the store maintains indexes, as releases up to 0.4.0 do not. */
 export async function requireIndexSupport(db: PortableConnection, table: string): Promise<void> {

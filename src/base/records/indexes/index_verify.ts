@@ -11,6 +11,7 @@ import type {
 import type { OnProgress } from './index_admin.ts';
 import { openReads } from './index_view.ts';
 import { KnownIndexes } from './known_indexes.ts';
+import { ownTable } from '../own_table.ts';
 
 const VERIFY_ROWS = 1000;
 
@@ -35,7 +36,7 @@ export async function verifyIndex(
     throw new IndexNotReadyException(
       `Cannot verify index ${name} of table ${table}: it is ${entries.index.state}`,
     );
-  const reads = await openReads(db.table(table) as Table, undefined);
+  const reads = await openReads(ownTable(db, table) as Table, undefined);
   try {
     let [records, missing, found] = [0, 0, 0];
     const columns = entries.columns.map((column) => column.name);

@@ -7,6 +7,7 @@ import {
 } from '../../model/index.ts';
 import { isOnHBase, isSameDefinition, readIndexes, shown } from '../../model/index.ts';
 import type { IndexHolder, IndexHost, PortableConnection, SavedIndex } from '../../model/index.ts';
+import { ownTable } from '../own_table.ts';
 
 /** Returns whether a connection speaks only HBase's protocol to a Cellar server. */
 export const isNativeToCellar = (db: object): boolean =>
@@ -106,7 +107,7 @@ export class KnownIndexes {
   #take(saved: readonly SavedIndex[]): void {
     this.#saved = saved;
     if (saved.some(({ isUnique }) => isUnique))
-      (this.db.table(this.table) as Partial<IndexHost>).noteUniqueIndex?.();
+      (ownTable(this.db, this.table) as Partial<IndexHost>).noteUniqueIndex?.();
     for (const index of saved) {
       const known = this.#readable.get(index.name)?.index;
       if (known === undefined || index.state !== 'ready' || !isSameDefinition(known, index))

@@ -7,6 +7,7 @@ import { rowFilterOf } from '../value_filters.ts';
 import { rangeOf } from './index_range.ts';
 import { openReads, readIndexPage, scanIndex, type IndexQuery } from './index_view.ts';
 import { KnownIndexes } from './known_indexes.ts';
+import { ownTable } from '../own_table.ts';
 
 /** A range whose bounds are the first values of the index, written as `[ada, 7]`. */
 export type UntypedRange = Pick<
@@ -30,7 +31,7 @@ export class UntypedIndex {
 
   static async open(db: PortableConnection, table: string, name: string): Promise<UntypedIndex> {
     const known = KnownIndexes.of(db, table, await db.admin.describeTable(table));
-    return new UntypedIndex(db.table(table) as Table, known, name);
+    return new UntypedIndex(ownTable(db, table) as Table, known, name);
   }
 
   private constructor(table: Table, known: KnownIndexes, name: string) {

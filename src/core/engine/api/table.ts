@@ -3,10 +3,8 @@
  * increment or get that completes within the call takes a fast path, with the same checks.
  */
 import {
-  TABLE_CHECKS,
   checkAndMutateAll,
   deleteRange,
-  followTable,
   mutateRows,
   toCheckedWrite,
   toExists,
@@ -17,8 +15,8 @@ import {
   toRows,
   toScan,
   toWrite,
-  withChecks,
   withSummary,
+  wrapTable,
 } from '../../../base/front/index.ts';
 import type { ReadRequest, WriteRequest } from '../../../base/front/index.ts';
 import { paced, toError } from '../../../io/index.ts';
@@ -98,8 +96,7 @@ import { openScan } from './scanner.ts';
 
 export class EmbeddedTable implements Table, IndexHost {
   static {
-    withChecks(reportingTo(Mistakes.IGNORED, this.prototype), TABLE_CHECKS);
-    followTable(this.prototype);
+    wrapTable(reportingTo(Mistakes.IGNORED, this.prototype));
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
   }
 

@@ -1,14 +1,9 @@
 /** Times the calls of an embedded store that has the option `slowRequestMs`. */
-import { SlowLog } from '../../../base/front/index.ts';
+import { SlowLog, TABLE_METHODS, wrapMethods } from '../../../base/front/index.ts';
 import type { Clock } from '../../../io/index.ts';
 import type { SteadyReads, Table } from '../../../base/model/index.ts';
 import type { Logger } from '../logger.ts';
 import { hiddenName } from './catalog.ts';
-
-/** A scan times itself, because it outlasts its call. */
-const TABLE_METHODS =
-  `get getSync getMany exists count put replace delete deleteRange increment append
-  batch mutateRow mutateRows checkAndMutate checkAndMutateAll transact`.split(/\s+/);
 
 /** Adds up the steps of one call, without the time that its caller takes between them. */
 export interface CallTimer {
@@ -72,12 +67,13 @@ export class SlowCalls {
 
   /** Replaces the table's methods by timed ones. A store without the option thus pays nothing. */
   instrument(table: Table & { atReadPoint(): SteadyReads }): void {
-    for (const name of TABLE_METHODS) {
-      const method = Reflect.get(table, name) as (...args: unknown[]) => unknown;
-      Reflect.set(table, name, (...args: unknown[]) =>
-        this.time(table.name, name, () => method.apply(table, args)),
-      );
-    }
+    wrapMethods(table, TABLE_METHODS, (_, name) => {
+      // A scan times itself, because it outlasts its call.
+      if (name === 'scan') return null;
+      // Released programs may spread such a table, so the method becomes its own.
+      Reflect.set(table, name, Reflect.get(table, name));
+      return (method, _self, args) => this.time(table.name, name, () => method.apply(table, args));
+    });
     const atReadPoint = table.atReadPoint.bind(table);
     table.atReadPoint = (): SteadyReads => {
       const [reads, timer] = [atReadPoint(), this.begin(table.name, 'index')];

@@ -1,12 +1,10 @@
 /** A table on a Cellar server. Each method is the embedded table's, run there. */
 import { mapKeyOf } from '../../../base/cell/index.ts';
 import {
-  TABLE_CHECKS,
   checkAndMutateAll,
   checkExplainTarget,
   deleteRange,
   failed,
-  followTable,
   mutateRows,
   sendBatch,
   toCheckedWrite,
@@ -18,8 +16,8 @@ import {
   toRows,
   toScan,
   toWrite,
-  withChecks,
   withSummary,
+  wrapTable,
 } from '../../../base/front/index.ts';
 import { steadyReadsOf } from '../../../base/records/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
@@ -167,8 +165,7 @@ export function serverTable(
         work,
       ),
   };
-  withChecks(reportingTo(invoker.session.settings.mistakes, table), TABLE_CHECKS);
-  followTable(table);
+  wrapTable(reportingTo(invoker.session.settings.mistakes, table));
   return table;
 }
 

@@ -1,10 +1,8 @@
 /** A table over HBase's native protocol. */
 import {
   FIRST_KEY,
-  TABLE_CHECKS,
   checkAndMutateAll,
   deleteRange,
-  followTable,
   mutateRows,
   sendBatch,
   toCheckedWrite,
@@ -16,8 +14,8 @@ import {
   toRows,
   toScan,
   toWrite,
-  withChecks,
   withSummary,
+  wrapTable,
 } from '../../../base/front/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
@@ -98,8 +96,7 @@ type Changed = WithOptionalTso<MutationResult>;
 
 export class HBaseTable implements PortableTable {
   static {
-    withChecks(this.prototype, TABLE_CHECKS);
-    followTable(this.prototype);
+    wrapTable(this.prototype);
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
   }
 
