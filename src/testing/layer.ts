@@ -114,14 +114,15 @@ export class Layer {
 
   async #reset(next: RunnerTest | null): Promise<void> {
     if (this.#after === null) return;
-    if (this.#isUnused) {
+    const isUnused = this.#isUnused;
+    if (isUnused) {
       this.#isUnused = false;
       await this.#db.settled();
       this.#db.keepSetup(this.#after);
     }
     const { checks } = this.#stack;
     const knobs = checks.knobsOutsideTests();
-    await checks.checkDropped(next, () => this.#returnTo(this.#after!, knobs));
+    await checks.checkDropped(next, isUnused, () => this.#returnTo(this.#after!, knobs));
   }
 
   /** Returns the store to the mark, and adds these settings to both. */

@@ -51,7 +51,8 @@ export function aroundEachTest(hooks: TestHooks, begin: (test: RunnerTest) => Pr
       return begin({
         context,
         path: context.fullName.split(' > '),
-        onEnd: context.after.bind(context),
+        // These hooks run in the order of their registration, and the test adds its own later.
+        onEnd: (task) => context.after!(async () => context.after!(task)),
       });
     return begin({ context: undefined, path: null, onEnd: (task) => void (endings[0] = task) });
   });

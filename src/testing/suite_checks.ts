@@ -1,5 +1,6 @@
 /** Reports the probable mistakes of a test suite: concurrent tests, and a seed outside `setUp`. */
 import { mistakesOf } from '../base/model/index.ts';
+import type { MistakeSubject } from '../base/model/index.ts';
 import type { RewindableStore } from './rewindable_store.ts';
 import type { RunnerTest } from './runner.ts';
 
@@ -63,10 +64,15 @@ export class SuiteChecks {
   }
 
   /**
-   * Runs `reset`, and reports what it drops that no test or `setUp` has written, and so throws under
-   * `strict`. Deletes do not count, because an `afterAll` may clean up.
+   * Runs `reset`, and reports what it drops that no test or `setUp` has written. Deletes do not count.
+   * It throws under `strict` only before the fixture's first test: a later write may be the clean-up
+   * of an `afterAll`.
    */
-  async checkDropped(next: RunnerTest | null, reset: () => Promise<void>): Promise<void> {
+  async checkDropped(
+    next: RunnerTest | null,
+    isBeforeFirstTest: boolean,
+    reset: () => Promise<void>,
+  ): Promise<void> {
     const accepted = this.#accepted;
     this.#accepted = null;
     if (accepted === null || this.#db.engine.isClosed) return reset();
@@ -76,19 +82,21 @@ export class SuiteChecks {
     const tables = await this.#findWrittenTables(accepted);
     const pins = this.#readPins();
     await reset();
+    const report = (dropped: string, subject: MistakeSubject): void => {
+      const text = `A fixture's reset drops what was written outside a test, as in a beforeAll: ${dropped}`;
+      mistakesOf(this.#db)[isBeforeFirstTest ? 'report' : 'warn'](
+        'CELLAR_DROPPED_SEED',
+        text,
+        subject,
+      );
+    };
     for (const table of tables)
-      this.#report(`${accepted.tables.has(table) ? 'rows of' : 'the'} table ${table}`, { table });
+      report(`${accepted.tables.has(table) ? 'rows of' : 'the'} table ${table}`, { table });
     const kept = this.#readPins();
     for (const [name, tso] of pins) {
       const option = `the snapshot ${name}`;
-      if (tso !== accepted.pins.get(name) && tso !== kept.get(name))
-        this.#report(option, { option });
+      if (tso !== accepted.pins.get(name) && tso !== kept.get(name)) report(option, { option });
     }
-  }
-
-  #report(dropped: string, subject: { table: string } | { option: string }): void {
-    const text = `A fixture's reset drops what was written outside a test, as in a beforeAll: ${dropped}`;
-    mistakesOf(this.#db).report('CELLAR_DROPPED_SEED', text, subject);
   }
 
   #readPins(): Pins {

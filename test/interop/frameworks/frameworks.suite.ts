@@ -304,7 +304,9 @@ describe.each(RUNNERS)('a service that imports its store, under $name', (runner)
     expect(output).not.toContain('CELLAR_');
   });
 
-  test.each(runner.mistakes)('fails with %s', async (code) => {
+  test.each(runner.mistakes)('reports %s', async (code) => {
+    // After a test, a seed may be a clean-up, so it only warns.
+    if (code === 'CELLAR_DROPPED_SEED') return expect(await runTests([code], 1)).toContain(code);
     const failure = await runTests([code], 1).catch((error) => error);
     expect([failure.code, failure.stdout + failure.stderr]).toEqual([
       1,

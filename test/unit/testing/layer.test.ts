@@ -122,18 +122,29 @@ describe('writes outside a test', () => {
   });
 });
 
-test('under strict, a dropped seed fails one test, and afterEach finds those of later suites', async () => {
-  const file = manualHooks();
-  const store = storeFixture(file, { strict: true, setUp: create });
+test("under strict, a dropped seed throws before a fixture's first test, and later warns", async () => {
+  const [file, inner] = [manualHooks(), manualHooks()];
+  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const store = storeFixture(file, { strict: true, logger, setUp: create });
+  const dropped = /rows of table t.*setUp.*CELLAR_DROPPED_SEED/;
   await file.start();
-  for (let i = 0; i < 2; i++) {
-    await put(store.db, 'root');
-    await expect(file.reset()).rejects.toThrow(/rows of table t.*setUp.*CELLAR_DROPPED_SEED/);
-    await file.endTest();
-    await file.reset();
-    expect(await rowsOf(store.db)).toEqual([]);
-    await file.endTest();
-  }
+  await put(store.db, 'root');
+  await expect(file.reset()).rejects.toThrow(dropped);
+  await file.endTest();
+  expect(logger.warn).not.toHaveBeenCalled();
+
+  // This may be the clean-up of an afterAll.
+  await put(store.db, 'root');
+  await file.reset();
+  expect(await rowsOf(store.db)).toEqual([]);
+  expect(logger.warn.mock.calls.map(([{ code }]) => code)).toEqual(['CELLAR_DROPPED_SEED']);
+  await file.endTest();
+
+  storeFixture(inner, { on: store });
+  await inner.start();
+  await put(store.db, 'root');
+  await expect(file.reset()).rejects.toThrow(dropped);
+  await inner.end();
   await file.end();
 });
 
