@@ -10,6 +10,10 @@ const V8_FLAGS = [
   ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=500000'] : []),
 ];
 
+/** Hides the test runner from the library, which then loads as it does in production. */
+const AS_IN_PRODUCTION =
+  process.env['CELLAR_TEST_CHECKS'] === 'off' ? { VITEST: '', NODE_ENV: 'production' } : {};
+
 export default defineConfig({
   plugins: [bindImports()],
   test: {
@@ -20,7 +24,12 @@ export default defineConfig({
     pool: 'forks',
     execArgv: V8_FLAGS,
     // Node 20 parses these certificates at each start, which triples its time. Only npm needs them.
-    env: { NODE_EXTRA_CA_CERTS: '', CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' },
+    env: {
+      NODE_EXTRA_CA_CERTS: '',
+      CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
+      ...AS_IN_PRODUCTION,
+    },
+    setupFiles: ['test/support/setup.ts'],
     // The test files of a worker share their modules and compiled code, so `vi.mock` is unreliable.
     isolate: false,
     // By default one core is left for the watcher, which is half of a small machine.

@@ -9,6 +9,7 @@ import { Fixtures } from '../../../src/embedded/fixtures.ts';
 import { MovableStore } from '../../../src/server/start/movable_store.ts';
 import { CliHarness } from '../../support/cli.ts';
 import { FrameClient } from './rpc/frame_client.ts';
+import { expectMistakes } from '../../support/mistakes.ts';
 
 let server: RunningServer;
 beforeEach(async () => {
@@ -126,6 +127,7 @@ test('a name is any text, and the next server of the store may use it again', as
 });
 
 test('transactions that a test left undecided are rolled back', async () => {
+  expectMistakes('CELLAR_EMPTY_SELECTOR');
   const connection = server.connection as StoreConnection;
   await connection.admin.createNamespace('ns');
   await fill('ns:t', 1);

@@ -16,6 +16,7 @@ import {
 import { codecs, connect, declareTable, open, realEnv, serverFixture } from '../../../src/index.ts';
 import { TestClock, TestMachine, openTestStore, storeFixture } from '../../../src/testing/index.ts';
 import { manualHooks } from '../../support/hooks.ts';
+import { expectMistakes } from '../../support/mistakes.ts';
 
 const cellar = serverFixture(
   { beforeAll, beforeEach, afterAll },
@@ -102,6 +103,7 @@ test.each(
 });
 
 test('a pin of a beforeAll stays with a setting, and one of a nested beforeAll warns', async () => {
+  expectMistakes('CELLAR_DROPPED_SEED');
   const { db, reset, endTest } = await start();
   await db.setKnob('label_num_threshold', 77);
   await db.snapshot({ name: 'early' });
@@ -112,11 +114,16 @@ test('a pin of a beforeAll stays with a setting, and one of a nested beforeAll w
     await endTest();
   }
   await db.snapshot({ name: 'nested' });
-  await expect(reset()).rejects.toThrow(/the snapshot nested.*CELLAR_DROPPED_SEED/);
+  const warn = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => warn.mockRestore());
+  await reset();
   // A test's own pin is no mistake.
   await db.snapshot({ name: 'own' });
   await endTest();
   await reset();
+  expect(warn.mock.calls.map(([text]) => /the snapshot \w+/.exec(String(text))?.[0])).toEqual([
+    'the snapshot nested',
+  ]);
 });
 
 describe.each([

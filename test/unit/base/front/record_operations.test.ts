@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { codecs, declareTable, required } from '../../../../src/index.ts';
 import { outcomeOf, reach } from '../../../support/ways.ts';
+import { expectMistakes } from '../../../support/mistakes.ts';
 
 const NOT_FOUND = 'RecordNotFoundException';
 const FIELDS = { name: required(codecs.text), note: codecs.text, hits: codecs.long };
@@ -37,6 +38,7 @@ test.each(['open', 'connect'])('an update needs its record at its turn, on %s', 
 });
 
 test('a put that the table cannot take throws at its call', async () => {
+  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   const db = await reach('open');
   const users = await declare(db);
   await db.admin.split('users', 'm');
@@ -64,6 +66,7 @@ test("a spy on the transaction's table sees the typed calls", async () => {
 });
 
 test('a write wins over a cell of a file that is ahead of the clock, if it has read that', async () => {
+  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   const db = await reach('open');
   const users = await declare(db);
   const ts = Date.now() + 3_600_000;

@@ -21,6 +21,7 @@ import type {
   Table,
   Value,
 } from '../../../../src/base/model/index.ts';
+import { expectMistakes } from '../../../support/mistakes.ts';
 
 const NOW = 1_700_000_000_000;
 const LINES: readonly string[] = readFileSync(
@@ -294,6 +295,7 @@ describe('increments, appends and conditions', () => {
   });
 
   cases(130, 133, 'marker and put of one mutation; conditions by filter', async () => {
+    expectMistakes('CELLAR_HIDDEN_PUT');
     await make();
     await run(
       table.mutateRow('r', [

@@ -5,6 +5,7 @@ import { TransactionConflictException } from '../../../../src/base/model/index.t
 import type { WorkOptions } from '../../../../src/base/model/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { contentOf, onStore } from '../../../support/transactions.ts';
+import { expectMistakes } from '../../../support/mistakes.ts';
 
 const numberOf = async (connection: StoreConnection, table: string, row: string): Promise<bigint> =>
   (await connection.table(table).get(row))?.int64('f:n') ?? 0n;
@@ -61,6 +62,7 @@ describe('transact over the whole store', () => {
   });
 
   test('serializable by default: no write skew; snapshot allows it, and keeps the first committer', async () => {
+    expectMistakes('CELLAR_WRITE_BESIDE_TX');
     await onStore(2, async (connection) => {
       const onCall = async (options: WorkOptions): Promise<bigint[]> => {
         for (const row of ['alice', 'zoe']) await connection.table('t').put(row, { 'f:n': 1n });

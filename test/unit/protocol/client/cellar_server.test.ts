@@ -4,6 +4,7 @@ import { connect } from '../../../../src/protocol/client/index.ts';
 import type { ConnectOptions } from '../../../../src/protocol/client/index.ts';
 import { TransactionException, startServer } from '../../../../src/index.ts';
 import { proxiedServer } from '../../../support/proxy.ts';
+import { expectMistakes } from '../../../support/mistakes.ts';
 
 async function connectToCellar(url: string, options?: ConnectOptions) {
   const db = await connect(url, options);
@@ -61,6 +62,7 @@ test('transactions over tables and in two phases, and the feed', async () => {
 });
 
 test('a transaction commits nothing after a bad write or a lost connection', async () => {
+  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   await using proxy = await proxiedServer();
   await using db = await connectToCellar(proxy.url);
   const table = db.table('t');

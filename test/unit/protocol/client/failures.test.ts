@@ -5,6 +5,7 @@ import { connect, parseClusterUrl } from '../../../../src/protocol/client/index.
 import { throttleMs } from '../../../../src/protocol/client/rpc/session.ts';
 import { startServer } from '../../../../src/index.ts';
 import { listen, proxiedServer } from '../../../support/proxy.ts';
+import { expectMistakes } from '../../../support/mistakes.ts';
 
 const failsWith = (work: Promise<unknown>, code: string, text = /./) =>
   expect(work).rejects.toMatchObject({ code, message: expect.stringMatching(text) });
@@ -117,6 +118,7 @@ describe.each([{ native: true }, { native: false }])('native: $native', (options
 });
 
 test('what HBase cannot do is refused with one error', async () => {
+  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   await using proxy = await proxiedServer();
   await using db = await connect(proxy.url, { native: true });
   const table = db.table('t');

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { contentOf, onStore } from '../../../../support/transactions.ts';
+import { expectMistakes } from '../../../../support/mistakes.ts';
 
 const add = async (tx, row = 'hot') => {
   const before = (await tx.table('t').get(row))?.int64('f:n') ?? 0n;
@@ -55,6 +56,7 @@ test.each([
   ['a late get', (table) => Promise.resolve().then(() => table.get('hot'))],
   ['a get beside tx', async (table, tx) => (await Promise.all([tx.get('x'), table.get('hot')]))[1]],
 ])('work that reads outside tx (%s) conflicts with the commits since its call', async (_, read) => {
+  expectMistakes('CELLAR_READ_BESIDE_TX');
   await using db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: ['f'] });
   const work = async (tx) => {
@@ -90,6 +92,7 @@ test('work may wait for a transaction that stands behind it', () =>
 
 test('nested transactions, and work that throws, leave the line free', () =>
   onStore(4, async (db) => {
+    expectMistakes('CELLAR_WRITE_BESIDE_TX');
     const fail = () => {
       throw new Error('no');
     };

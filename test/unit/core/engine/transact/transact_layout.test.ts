@@ -2,9 +2,11 @@
 import { describe, expect, test } from 'vitest';
 import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../../src/io/index.ts';
+import { expectMistakes } from '../../../../support/mistakes.ts';
 
 describe.each(['serializable', 'snapshot'] as const)('%s', (isolation) => {
   test.each(['split', 'merge', 'flush'])('no update is lost over a %s', async (change) => {
+    expectMistakes('CELLAR_WRITE_BESIDE_TX');
     const env = simEnv({ seed: 1 });
     const store = await env.drive(
       openEmbedded('/data', { env, blockingSync: false, autoCompact: false }),

@@ -4,6 +4,7 @@ import { Caller } from '../../../../../src/core/engine/index.ts';
 import { TURN_LEASE_MS_MIN } from '../../../../../src/core/engine/commit/turns.ts';
 import { toTransact } from '../../../../../src/base/front/index.ts';
 import { onStore } from '../../../../support/transactions.ts';
+import { expectMistakes } from '../../../../support/mistakes.ts';
 
 const ONE = { 'f:n': 1 };
 const add = (tx) => tx.table('t').increment('hot', ONE);
@@ -73,6 +74,7 @@ test('a stalled client costs the others one lease, however many turns it waits f
 });
 
 test("calls from a transaction's work do not wait for its turn", async () => {
+  expectMistakes('CELLAR_WRITE_BESIDE_TX');
   await onStore(4, async (db, { clock }) => {
     const startMs = clock.monotonicMs();
     const work = async (tx) => {

@@ -1,0 +1,31 @@
+/** Collects the warnings of probable mistakes that a quick test emits, in place of printing them. */
+import { expect } from 'vitest';
+import { IS_UNDER_TEST } from '../../src/io/index.ts';
+import type { MistakeCode } from '../../src/base/model/index.ts';
+
+const QUICK_TEST = /[\\/]test[\\/](unit|release)[\\/]/;
+const emitted = new Map<string, string>();
+const expected = new Set<string>();
+
+const emitWarning = process.emitWarning.bind(process);
+process.emitWarning = (warning: string | Error, ...rest: unknown[]): void => {
+  const code = /CELLAR_[A-Z_]+/.exec(JSON.stringify([warning, rest]))?.[0];
+  if (code !== undefined && QUICK_TEST.test(expect.getState().testPath ?? ''))
+    emitted.set(code, String(warning));
+  else Reflect.apply(emitWarning, process, [warning, ...rest]);
+};
+
+/** Makes the running test fail unless it warns of each of these mistakes. */
+export function expectMistakes(...codes: MistakeCode[]): void {
+  // The gate also runs the quick tests as production loads the library, without that check.
+  for (const code of codes) if (IS_UNDER_TEST || !code.endsWith('_BESIDE_TX')) expected.add(code);
+}
+
+/** Throws unless exactly the expected mistakes were emitted since the last call. */
+export function checkMistakes(): void {
+  const [found, wanted] = [new Map(emitted), [...expected].sort()];
+  emitted.clear();
+  expected.clear();
+  const texts = [...found.values()].join('\n');
+  expect([...found.keys()].sort(), `warnings of mistakes\n${texts}`).toEqual(wanted);
+}

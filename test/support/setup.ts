@@ -1,0 +1,6 @@
+/** Runs before each test file. */
+import { afterAll, afterEach } from 'vitest';
+import { checkMistakes } from './mistakes.ts';
+
+afterEach(checkMistakes);
+afterAll(checkMistakes);
