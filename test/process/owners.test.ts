@@ -71,6 +71,22 @@ describe.runIf(process.geteuid?.() === 0)('root', () => {
     expect([store, `${root}/disk`].flatMap((dir) => notOwnedBy(SERVICE, dir))).toEqual([]);
   });
 
+  test.runIf(spawnSync('setpriv', ['--version']).status === 0).each([
+    ['+chown', 0o777, 0],
+    ['+chown,+dac_override', 0o1777, 0],
+    ['+chown,+dac_override', 0o755, SERVICE],
+  ])('with only %s, in a volume of mode %o, leaves files that it can use', (caps, mode, owner) => {
+    const store = folderOf(SERVICE, `${scratchFolder()}/store`, mode);
+    const limited = ['--bounding-set', `-all,${caps}`, '--inh-caps', '-all', process.execPath, CLI];
+    const run = (line: string) =>
+      execFileSync('setpriv', [...limited, ...line.split(' '), '--data', store], {
+        encoding: 'utf8',
+      });
+    for (const line of ['create t f', 'put t r f:q stored', 'flush t']) run(line);
+    expect(run('get t r f:q --format value').trim()).toBe('stored');
+    expect(notOwnedBy(owner, store).filter((entry) => entry !== store)).toEqual([]);
+  });
+
   test('gives away every folder of a thousand concurrent calls', async () => {
     const store = folderOf(SERVICE, `${scratchFolder()}/store`);
     keepStoreOwner(env.fs, store);

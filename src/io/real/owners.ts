@@ -5,7 +5,8 @@
  * That owner can replace any part of a path by a link at any time. So an entry is given away through
  * its descriptor, and only if it is new, and its folder is the owner's or is reached without a link.
  */
-import { closeSync, constants, existsSync, fchownSync, fstatSync, lstatSync } from 'node:fs';
+import { accessSync, closeSync, constants, existsSync, fchmodSync, fchownSync } from 'node:fs';
+import { fstatSync, lstatSync } from 'node:fs';
 import { mkdirSync, openSync, readdirSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import type { Stats } from 'node:fs';
 import * as path from 'node:path';
@@ -15,6 +16,7 @@ import { realPathSync } from './real_path.ts';
 const GROUP_WRITE = 0o020;
 const SHARED_WRITE = 0o022;
 const SET_GROUP_ID = 0o2000;
+const STICKY = 0o1000;
 const LINKS_MAX = 40;
 
 /** For each folder whose new entries are given away: the path of a file or folder of their owner. */
@@ -29,6 +31,9 @@ type Disk = Pick<FileSystem, 'hasSymbolicLinks'>;
 const witnesses = new Map<string, string>();
 
 let hasProc: boolean | undefined;
+
+/** Set once root has had to take an entry back, as in a container without CAP_DAC_OVERRIDE. */
+let isBoundByModes = false;
 
 export const isRoot = (): boolean => process.geteuid?.() === 0;
 
@@ -85,16 +90,18 @@ export function keepOwnerOfFile(fs: Disk, folder: string, name: string): void {
 }
 
 /** Returns the folders of this thread, for a worker's `setWitnesses`. */
-export const currentWitnesses = (): Witnesses => witnesses;
+export const currentWitnesses = (): Witnesses => (isBoundByModes ? new Map() : witnesses);
 
 export function setWitnesses(given: Witnesses = new Map()): void {
   witnesses.clear();
   for (const [folder, witness] of given) witnesses.set(folder, witness);
 }
 
+const mayGive = (): boolean => witnesses.size > 0 && !isBoundByModes && isRoot();
+
 /** Returns the user and group to whom a new entry at this path goes, or null if it stays. */
 export function heirOf(entry: string): Heir | null {
-  if (witnesses.size === 0 || !isRoot()) return null;
+  if (!mayGive()) return null;
   let folder = path.dirname(path.resolve(entry));
   for (; !witnesses.has(folder); folder = path.dirname(folder)) {
     if (folder === path.dirname(folder)) return null;
@@ -126,7 +133,7 @@ export function giveFolder(folder: string, isNew: boolean = false): void {
 
 /** `isNew`: the caller creates the folder, so a folder of backups, or a parent of one, goes too. */
 function heirOfFolder(folder: string, isNew: boolean): Heir | null {
-  if (witnesses.size === 0 || !isRoot()) return null;
+  if (!mayGive()) return null;
   const prefix = `${path.resolve(folder)}/`;
   const below = isNew
     ? [...witnesses].findLast(([one]) => `${one}/`.startsWith(prefix))
@@ -169,9 +176,25 @@ function give(entry: string, heir: Heir, given?: number): void {
     const isNew = named.isDirectory()
       ? readdirSync(pinned === pin ? `/proc/self/fd/${fd}` : name).length === 0
       : named.isFile() && named.nlink === 1;
-    if (isNew) fchownSync(fd, heir.uid, (parent.mode & SET_GROUP_ID) === 0 ? heir.gid : parent.gid);
+    if (!isNew) return;
+    fchownSync(fd, heir.uid, (parent.mode & SET_GROUP_ID) === 0 ? heir.gid : parent.gid);
+    if (!isLockedOut(name, fd, own, parent)) return;
+    isBoundByModes = true;
+    fchownSync(fd, own.uid, own.gid);
   } finally {
     for (const fd of opened) closeSync(fd);
+  }
+}
+
+/** Returns whether root can no longer write or remove an entry that it has given away. */
+function isLockedOut(name: string, fd: number, own: Stats, parent: Stats): boolean {
+  try {
+    accessSync(name, constants.R_OK | constants.W_OK);
+    // A removal from a sticky folder needs CAP_FOWNER, as does a chmod, which here changes nothing.
+    if ((parent.mode & STICKY) !== 0 && parent.uid !== 0) fchmodSync(fd, own.mode & 0o7777);
+    return false;
+  } catch (error) {
+    return ['EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '');
   }
 }
 
