@@ -1,5 +1,7 @@
 /** From the system's errors to ours. */
+import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
+import { dirname, resolve } from 'node:path';
 import {
   CrossDeviceException,
   DiskFullException,
@@ -9,8 +11,6 @@ import {
   unreadable,
 } from '../errors.ts';
 import { isError } from '../realms.ts';
-
-const FULL_REMEDY = 'free space on the disk, or disable and drop a table, then try again';
 
 /** Linux's file systems report corrupt metadata by EUCLEAN, which `os.constants` lacks. */
 const LINUX_ERRNOS = process.platform === 'linux' ? { EUCLEAN: 117 } : {};
@@ -39,8 +39,25 @@ export const lacksDescriptors = (error: unknown): boolean =>
 export const isForbiddenByRuntime = (error: unknown): boolean =>
   isError(error) && (error.name === 'NotCapable' || systemCode(error) === 'ERR_ACCESS_DENIED');
 
-/** Wraps what a file operation threw; `doing` reads as "cannot <doing> <path>". An `IoException` passes as it is. */
-export function toIoException(error: unknown, doing: string, path: string): IoException {
+/** Returns null if `work` throws: some disks have no owners, and a runtime may hide a path. */
+export function orNull<T>(work: () => T): T | null {
+  try {
+    return work();
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Wraps what a file operation threw; `doing` reads as "cannot <doing> <path>". An `IoException`
+ * passes as it is. `written` is the target of a copy, link or rename.
+ */
+export function toIoException(
+  error: unknown,
+  doing: string,
+  path: string,
+  written: string = path,
+): IoException {
   if (error instanceof IoException) return error;
   const options = { cause: error };
   const reason = isError(error) ? error.message : String(error);
@@ -50,7 +67,7 @@ export function toIoException(error: unknown, doing: string, path: string): IoEx
       return new FileNotFoundException(message, path, options);
     case 'ENOSPC':
     case 'EDQUOT':
-      return new DiskFullException(`${message}; ${FULL_REMEDY}`, path, options);
+      return new DiskFullException(`${message}; ${describeFullDisk(written)}`, path, options);
     case 'EXDEV':
       return new CrossDeviceException(message, path, options);
     case 'EROFS':
@@ -66,4 +83,17 @@ export function toIoException(error: unknown, doing: string, path: string): IoEx
     default:
       return new IoException(message, path, options);
   }
+}
+
+/** Dropping a table frees nothing on the disk of a backup or an export. */
+function describeFullDisk(written: string): string {
+  const isStore = (folder: string): boolean =>
+    // A store that a restore is building is gone after the failure.
+    !folder.endsWith('.restoring') &&
+    orNull(() => existsSync(`${folder}/manifest/CURRENT`)) === true;
+  for (let folder = resolve(written); folder !== dirname(folder); folder = dirname(folder)) {
+    if (!isStore(folder)) continue;
+    return "the store's disk is full: free space on it, or disable and drop a table, then try again";
+  }
+  return `the disk of ${dirname(written)} is full: free space on it, then try again`;
 }

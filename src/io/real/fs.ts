@@ -55,11 +55,16 @@ const CANNOT_CLONE: ReadonlySet<string> = new Set([
 ]);
 
 /** Runs a file operation and gives its errors our classes. */
-async function guard<T>(doing: string, path: string, work: () => Promise<T>): Promise<T> {
+async function guard<T>(
+  doing: string,
+  path: string,
+  work: () => Promise<T>,
+  written: string = path,
+): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    throw toIoException(error, doing, path);
+    throw toIoException(error, doing, path, written);
   }
 }
 
@@ -164,10 +169,15 @@ export class RealFs implements FileSystem {
 
   /** As `guard`, for an operation that changes `changed`. */
   #change<T>(doing: string, path: string, changed: string, work: () => Promise<T>): Promise<T> {
-    return guard(doing, path, () => {
-      this.#fenceOf(changed)?.check();
-      return work();
-    });
+    return guard(
+      doing,
+      path,
+      () => {
+        this.#fenceOf(changed)?.check();
+        return work();
+      },
+      changed,
+    );
   }
 
   quickly<T>(folder: string, work: () => Promise<T>): Promise<T> {

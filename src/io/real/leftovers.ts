@@ -13,7 +13,8 @@ import {
 } from 'node:fs';
 import type { Stats } from 'node:fs';
 import { LOCK_NAME, readChain } from '../lock/record.ts';
-import { giveFile, giveFolder, isRoot, orNull, writeNewFileSync } from './owners.ts';
+import { orNull } from './errors.ts';
+import { giveFile, giveFolder, isRoot, writeNewFileSync } from './owners.ts';
 
 /** The times of files are coarser than the clock. */
 const TIME_SLACK_MS = 2000;

@@ -11,6 +11,7 @@ import { mkdirSync, openSync, readdirSync, readlinkSync, statSync, writeFileSync
 import type { Stats } from 'node:fs';
 import * as path from 'node:path';
 import type { FileSystem } from '../env.ts';
+import { orNull } from './errors.ts';
 import { realPathSync } from './real_path.ts';
 
 const GROUP_WRITE = 0o020;
@@ -36,15 +37,6 @@ let hasProc: boolean | undefined;
 let isBoundByModes = false;
 
 export const isRoot = (): boolean => process.geteuid?.() === 0;
-
-/** Some disks have no owners, and a runtime's permissions may hide a path. Root then keeps it. */
-export function orNull<T>(work: () => T): T | null {
-  try {
-    return work();
-  } catch {
-    return null;
-  }
-}
 
 function statUnlessRoots(entry: string): Stats | null {
   const stat = orNull(() => statSync(entry, { throwIfNoEntry: false }));

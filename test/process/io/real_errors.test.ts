@@ -32,9 +32,7 @@ test.each([
   const error = toIoException(cause, 'write', '/data/f');
   expect(error).toMatchObject({ code, retryable, path: '/data/f', name: code, cause });
   expect(error).toBeInstanceOf(IoException);
-  const remedy = retryable
-    ? '; free space on the disk, or disable and drop a table, then try again'
-    : '';
+  const remedy = retryable ? '; the disk of /data is full: free space on it, then try again' : '';
   expect(error.message).toBe(`cannot write /data/f: ${system}: text${remedy}`);
   expect(toIoException(error, 'again', '/x')).toBe(error);
 });
