@@ -7,6 +7,7 @@ import type { RegionServer } from './region_server.ts';
 import { ByteRows } from './write/rows.ts';
 import type { TableState } from './state/table_state.ts';
 import type { RowTimes } from './commit/row_times.ts';
+import { withReserve } from './state/reserve.ts';
 
 /** The named members of one of the engine's components. */
 type Part<C extends keyof RegionServer, M extends keyof RegionServer[C]> = Readonly<
@@ -97,6 +98,8 @@ export interface RegionService
   readonly manifest: Part<'manifest', 'get' | 'store'>;
   readonly oracle: Part<'oracle', 'allocate' | 'snapshot' | 'metrics' | 'refusal'>;
   readonly feed: Pick<RegionServer['archive']['feed'], 'warnings'>;
+  /** Runs a small write, and retries it from the disk reserve while the disk is full. */
+  withReserve<T>(write: () => Promise<T>): Promise<T>;
 }
 
 /** Returns the service of an open engine. It is a view: there is nothing to close. */
@@ -113,6 +116,7 @@ export function createRegionService(engine: RegionServer): RegionService {
     manifest,
     oracle,
     feed: engine.archive.feed,
+    withReserve: (write) => withReserve(env.fs, layout, write),
     checkOpen: () => engine.checkOpen(),
     track: (operation) => engine.track(operation),
     countRunning: () => engine.countRunning(),

@@ -65,8 +65,8 @@ export class LocalServer {
   }
 
   /**
-   * Starts to share a store that has a real folder. If that fails, on a full disk for example, the
-   * store's logger gets a warning and only `call` works. Throws IllegalArgumentException.
+   * Starts to share a store that has a real folder. If that fails, the store's logger gets a
+   * warning and only `call` works. Throws IllegalArgumentException.
    */
   static async start(
     connection: StoreConnection,
@@ -101,7 +101,10 @@ export class LocalServer {
     const server = new LocalServer(deps, options);
     try {
       await server.#listener.listen();
-      await writeHolderRecord(engine.layout.dir, server.#record, server.#kind);
+      // On a full disk, other processes must still show what to free, and copy the store.
+      await engine.withReserve(() =>
+        writeHolderRecord(engine.layout.dir, server.#record, server.#kind),
+      );
     } catch (error) {
       server.#listener.close();
       if (!(error instanceof IoException)) throw error;

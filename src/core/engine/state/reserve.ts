@@ -1,6 +1,7 @@
 /**
  * The disk reserve: a file that is given up when a change that frees space finds the disk full.
- * Dropping a table needs a few blocks for its log record and its manifest edit.
+ * Dropping a table needs a few blocks for its log record and its manifest edit, and the record by
+ * which commands reach the folder's holder needs one.
  */
 import { DiskFullException, IoException } from '../../../io/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
