@@ -15,6 +15,7 @@ import { ManifestFailedException } from './errors.ts';
 import { KIND_CHECKPOINT, maintainsLogStart, RECORD_LENGTH_MAX } from './format.ts';
 import { createRecordFile, editsOf, Journal, SHARED_BYTES_MAX } from './journal.ts';
 import { DataLayout, OWNER_FOLDER } from './layout.ts';
+import { refuseParentOfStore } from './places.ts';
 import { LOG_START } from './log_bounds.ts';
 import { changesCatalog, checkAgainstCopy, ManifestCopy } from './manifest_copy.ts';
 import { manifestCopyPath, readImage } from './manifest_copy.ts';
@@ -506,6 +507,7 @@ async function refuseDataWithoutManifest(env: Env, layout: DataLayout): Promise<
   for (const folder of [layout.data, layout.wal]) {
     if ((await env.fs.stat(folder)) === null) continue;
     if ((await env.fs.list(folder)).some((name) => name !== OWNER_FOLDER)) {
+      await refuseParentOfStore(env.fs, layout.dir);
       throw new CorruptionException(
         `the manifest is missing, but ${folder} holds data`,
         layout.manifest,

@@ -1,5 +1,6 @@
 /** Which paths in a data folder are Cellar's: the rules that every sweep and every writer obeys. */
 import {
+  IoException,
   isAbsolutePath,
   isBucketUrl,
   isForbiddenByRuntime,
@@ -123,6 +124,22 @@ export async function refuseBackupPlace(fs: FileSystem, dir: string): Promise<vo
   throw new IllegalArgumentException(
     `cannot create a store in ${dir}: the folder belongs to backups; choose another, and use cellar restore to get a store from them`,
   );
+}
+
+/**
+ * Throws IoException if `dir`, which has no manifest, has a store where its own files would be, such
+ * as `dir/data` or `dir/data/shop`. Those files would pass for the remains of a damaged store.
+ */
+export async function refuseParentOfStore(fs: FileSystem, dir: string): Promise<void> {
+  for (const name of (await listIfFolder(fs, dir)).filter((one) => MANAGED.has(one))) {
+    const folder = childOf(dir, name);
+    const below = (await listIfPermitted(fs, folder)).map((one) => childOf(folder, one));
+    for (const store of [folder, ...below]) {
+      // The entry may be a file, or another user's.
+      if (!(await hasStore(fs, store).catch(() => false))) continue;
+      throw new IoException(`${dir} holds no store, but ${store} does: name that folder`, dir);
+    }
+  }
 }
 
 /** Returns the first entry of another program in a folder that a new store in `dir` would manage. */

@@ -14,6 +14,7 @@ import {
   hasStore,
   refuseBackupPlace,
   refuseManagedPlace,
+  refuseParentOfStore,
 } from '../../../storage/manifest/index.ts';
 import { storeIdOfLog } from '../../../storage/wal/index.ts';
 
@@ -31,6 +32,7 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   const { manifest, wal } = new DataLayout(dir);
   if (await hasStore(fs, dir)) return;
   await refuseUnfinishedStore(fs, dir);
+  await refuseParentOfStore(fs, dir);
   const hasManifest = (await fs.stat(manifest)) !== null;
   if (mustExist && !hasManifest && (await fs.stat(wal)) === null) {
     throw new IoException(`${dir} holds no store`, dir);

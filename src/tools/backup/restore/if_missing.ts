@@ -11,6 +11,7 @@ import {
   hasStore,
   refuseBackupPlace,
   refuseManagedPlace,
+  refuseParentOfStore,
 } from '../../../storage/manifest/index.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
@@ -83,6 +84,7 @@ async function restore(
   const { fs } = env;
   await refuseManagedPlace(fs, dir, 'create a store in');
   await refuseBackupPlace(fs, dir);
+  await refuseParentOfStore(fs, dir);
   await ensureDurableFolder(env, dir);
   const lock = await fs.lockFolder(dir, note);
   try {
