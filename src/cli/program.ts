@@ -53,8 +53,8 @@ function onInterrupt({ timers }: Env, handler: () => void, cleansUp: boolean): (
   return () => releases.forEach((release) => release());
 }
 
-function processIo(env: Env, stdout: Output): CliIo {
-  const logger = cliLogger(process.env, (line) => void process.stderr.write(line));
+function processIo(env: Env, stdout: Output, json: boolean): CliIo {
+  const logger = cliLogger(process.env, (line) => void process.stderr.write(line), json);
   return {
     env,
     stdout,
@@ -84,6 +84,7 @@ export async function main(): Promise<void> {
     const io = processIo(
       env,
       standardOutput((error) => (failures[0] ??= error)),
+      isJson(argv),
     );
     process.exitCode = await runCli(argv, io);
     if (failures.length === 0) return;

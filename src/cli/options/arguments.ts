@@ -21,10 +21,15 @@ export function parseCount(text: string, min: number = 0): number {
 }
 
 /** Parses a positive duration with a unit, or else in milliseconds. Throws UsageError. */
-export function parseTtl(text: string): number {
+export const parseTtl = (text: string): number => parseSpan(text, 'a time to live', '30d');
+
+/** As `parseTtl`, for a time limit. */
+export const parseTimeout = (text: string): number => parseSpan(text, 'a time limit', '20s');
+
+function parseSpan(text: string, what: string, example: string): number {
   const ms = /^\d{1,15}$/.test(text) ? Number(text) : parseDuration(text);
   if (ms !== null && ms > 0) return ms;
-  throw new UsageError(`'${text}' is not a time to live: give milliseconds, or a time such as 30d`);
+  throw new UsageError(`'${text}' is not ${what}: give milliseconds, or a time such as ${example}`);
 }
 
 /** `ALL` or an integer from 1 up. */

@@ -1,11 +1,13 @@
 /** How the command line opens stores. */
-import { pino, type Logger } from 'pino';
+import { pino, type Logger as PinoLogger } from 'pino';
+import { SILENT, type Logger } from '../../core/engine/index.ts';
 import { openStore } from '../../embedded/index.ts';
+import { isError } from '../../io/index.ts';
 import type { Env, HolderRole } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { readConfig } from './config_file.ts';
 import type { StoreAccess } from '../runtime/context.ts';
-import { escapeJsonControls } from '../runtime/output.ts';
+import { escapeControls, escapeJsonControls, toJson } from '../runtime/output.ts';
 import type { OpenStore } from '../runtime/host.ts';
 
 /** Opens the store in `folder`, telling what goes wrong on the way to `logger`. */
@@ -35,17 +37,39 @@ export function openForServe(env: Env): OpenStore {
     );
 }
 
-/** A logger that writes lines of JSON through `write`; CELLAR_LOG_LEVEL sets its level, by default `warn`. */
+/**
+ * Returns the logger of a command's store, which prints warnings and errors as text. With --json or
+ * CELLAR_LOG_LEVEL it prints lines of JSON instead, at that level or at `warn`.
+ */
 export function cliLogger(
   variables: Readonly<Record<string, string | undefined>>,
   write: (line: string) => void,
+  isJson: boolean = false,
 ): Logger {
-  const wanted = variables['CELLAR_LOG_LEVEL'] ?? 'warn';
-  const level = wanted === 'silent' || wanted in pino.levels.values ? wanted : 'warn';
-  return createLogger(level, write);
+  const wanted = variables['CELLAR_LOG_LEVEL'] ?? '';
+  if (wanted === 'silent' || wanted in pino.levels.values) return createLogger(wanted, write);
+  if (isJson) return createLogger('warn', write);
+  return {
+    ...SILENT,
+    warn: (fields, message) => write(formatLogLine('warning', message, fields)),
+    error: (fields, message) => write(formatLogLine('error', message, fields)),
+  };
+}
+
+/** Returns a line such as `warning: a flush failed (table t): the cause`. */
+function formatLogLine(level: string, message: string, fields: object): string {
+  const entries: [string, unknown][] = Object.entries(fields);
+  const details = entries
+    .filter(([, value]) => value !== undefined && !isError(value))
+    .map(([name, value]) => `${name} ${typeof value === 'string' ? value : toJson(value)}`);
+  const causes = entries.flatMap(([, value]) =>
+    isError(value) && !message.includes(value.message) ? value.message : [],
+  );
+  const text = details.length === 0 ? message : `${message} (${details.join(', ')})`;
+  return `${escapeControls([level, text, ...causes].join(': '))}\n`;
 }
 
 /** Returns a logger of JSON lines, in which no stored text can move a terminal's cursor. */
-export function createLogger(level: string, write: (line: string) => unknown): Logger {
+export function createLogger(level: string, write: (line: string) => unknown): PinoLogger {
   return pino({ level }, { write: (line) => void write(escapeJsonControls(line)) });
 }

@@ -5,7 +5,7 @@ import { connect } from '../../protocol/client/index.ts';
 import type { ConnectOptions, RemoteConnection } from '../../protocol/client/index.ts';
 import type { ApiCredentials } from '../../protocol/client/txn/index.ts';
 import type { Env } from '../../io/index.ts';
-import { parseCount } from '../options/arguments.ts';
+import { parseTimeout } from '../options/arguments.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliIo } from '../runtime/context.ts';
 
@@ -35,8 +35,8 @@ const option = (flags: string, description: string, variable?: string): Option =
 /** Adds the flags of `ConnectFlags`. */
 export function addConnectOptions(command: Command): Command {
   const timeout = option(
-    '--timeout <MS>',
-    'time limit of one operation, including retries',
+    '--timeout <TIME>',
+    'time limit of one operation, including retries: milliseconds, or a time such as 20s',
     'CELLAR_TIMEOUT',
   );
   return command
@@ -44,7 +44,7 @@ export function addConnectOptions(command: Command): Command {
       option('--user <NAME:PASSWORD>', 'user to log in as; on HBase, only NAME', 'CELLAR_USER'),
     )
     .addOption(option('--token <TOKEN>', 'token to log in with', 'CELLAR_TOKEN'))
-    .addOption(timeout.argParser((text) => parseCount(text, 1)))
+    .addOption(timeout.argParser(parseTimeout))
     .addOption(option('--tls', 'use TLS; implied by https and by --tls-…'))
     .addOption(option('--tls-ca <FILE>', 'certificates to trust, PEM', 'CELLAR_TLS_CA'))
     .addOption(option('--tls-cert <FILE>', "the client's certificate, PEM", 'CELLAR_TLS_CERT'))
