@@ -65,3 +65,9 @@ export function findLostStore(
     storeDir === place && createdMs <= store.createdMs;
   return [...lastOfEach.values()].findLast(isLost) ?? null;
 }
+
+/** Returns the warning about a store that `findLostStore` has found among the backups in `dest`. */
+export function describeLostStore({ storeId }: Backup, dest: string): string {
+  const id = storeId.slice(0, 8);
+  return `this store began empty in the place of store ${id}, whose backups are in ${dest}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`;
+}

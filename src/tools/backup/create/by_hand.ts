@@ -1,8 +1,10 @@
 /** Takes a backup that a program or an operator has asked for. */
 import { type RegionServer, warnOwner } from '../../../core/engine/index.ts';
-import { isBucketUrl } from '../../../io/index.ts';
+import { StoreException, isBucketUrl } from '../../../io/index.ts';
 import { hasStore } from '../../../storage/manifest/index.ts';
+import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
+import { describeLostStore, findLostStore, originOf } from '../chain/origin.ts';
 import { BACKUP_WARNING, namingWriter } from '../common/errors.ts';
 import { absoluteDest, expectKeys, resolveDest } from '../storage/index.ts';
 import { endsChain, takeBackup } from './create_backup.ts';
@@ -31,7 +33,7 @@ export async function createBackup(
 ): Promise<TakenBackup> {
   const { env, logger } = engine;
   const backup = await namingWriter(env, () => takeInTurn(engine, dest, options));
-  const warnings: string[] = [];
+  const warnings = await describeLoss(engine, dest, backup);
   if (!isBucketUrl(dest) && (await hasStore(env.fs, dest).catch(() => false))) {
     warnings.push(
       `${dest} is the data folder of another store, and backups into it fail while that store is open: back up to a folder of its own`,
@@ -39,6 +41,28 @@ export async function createBackup(
   }
   for (const warning of warnings) warnOwner(logger, BACKUP_WARNING, warning);
   return warnings.length === 0 ? backup : { ...backup, warnings };
+}
+
+/**
+ * Returns a warning if this is the first backup in `dest` of a store that began empty in the place
+ * of another. A plain full backup counts too, because the increments after it are silent.
+ */
+async function describeLoss(
+  { env, manifest }: RegionServer,
+  dest: string,
+  { id, kind, storeDir = '' }: Backup,
+): Promise<string[]> {
+  if (kind !== 'full' || originOf(manifest) !== null) return [];
+  try {
+    const earlier = (await backupIdsIn(env, dest)).filter((other) => other !== id);
+    if (earlier.some((other) => manifest.get('backup', other) !== undefined)) return [];
+    const lost = findLostStore((await readBackups(env, dest, earlier)).backups, storeDir, manifest);
+    return lost === null ? [] : [describeLostStore(lost, dest)];
+  } catch (error) {
+    // The backup is whole, so it must not be reported as failed.
+    if (!(error instanceof StoreException)) throw error;
+    return [`cannot tell whether ${dest} has the backups of a lost store: ${error.message}`];
+  }
 }
 
 async function takeInTurn(

@@ -6,7 +6,7 @@ import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import type { LeaseNote } from '../chain/lease_note.ts';
 import { readMark, readMarks, removeMark, writeMark } from '../chain/marks.ts';
-import { findLostStore } from '../chain/origin.ts';
+import { describeLostStore, findLostStore } from '../chain/origin.ts';
 import { describeStore } from '../chain/store_wide.ts';
 import { Timelines, branchText, storeText, timelineOf } from '../chain/timelines.ts';
 import type { Line } from '../chain/timelines.ts';
@@ -134,11 +134,8 @@ export class Lineage {
   }
 
   #describeLostStore({ manifest }: StoreParts): string[] {
-    const id = findLostStore(this.set.backups, this.storeDir, manifest)?.storeId.slice(0, 8);
-    if (id === undefined) return [];
-    return [
-      `this store began empty in the place of store ${id}, whose backups are in ${this.set.dir}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`,
-    ];
+    const lost = findLostStore(this.set.backups, this.storeDir, manifest);
+    return lost === null ? [] : [describeLostStore(lost, this.set.dir)];
   }
 }
 

@@ -1,5 +1,6 @@
 /** Backups by hand that run unattended: the fallback to a full one, and a disk that is absent. */
 import { describe, expect, test } from 'vitest';
+import { SILENT } from '../../../../src/core/engine/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { remove } from '../../../../src/storage/manifest/index.ts';
@@ -51,6 +52,31 @@ describe('incremental or full', () => {
       await fs.rename('/first', '/mnt/b');
       expect((await backups.create('/mnt/b', OR_FULL)).kind).toBe('full');
     }));
+});
+
+describe('a store that began empty in the place of a lost one', () => {
+  test.each([OR_FULL, {}])('warns at its first backup, with %j', (first) =>
+    onStore(1, async (_, env) => {
+      const night = async (dir: string, options: object = OR_FULL) => {
+        const warnings: string[] = [];
+        const logger = { ...SILENT, warn: (_: object, text: string) => void warnings.push(text) };
+        await using db = await openEmbedded(dir, { ...SMALL, env, logger });
+        await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
+        return { ...(await db.backups.create(TO, options)), warnings };
+      };
+      const { storeId, warnings } = await night('/shop');
+      expect(warnings).toEqual([]);
+      await env.fs.remove('/shop');
+      expect((await night('/shop', first)).warnings).toEqual([
+        expect.stringMatching(`began empty.*restore --store ${storeId.slice(0, 8)}`),
+      ]);
+      for (const next of [OR_FULL, {}]) expect((await night('/shop', next)).warnings).toEqual([]);
+      expect((await night('/neighbour')).warnings).toEqual([]);
+      await env.fs.remove('/shop');
+      await restoreBackup(env, TO, '/shop', { store: storeId });
+      expect((await night('/shop')).warnings).toEqual([]);
+    }),
+  );
 });
 
 describe('an absent disk', () => {
