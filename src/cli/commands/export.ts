@@ -1,13 +1,19 @@
 /** `cellar export`, `cellar import` and `cellar verify`, in the words of HBase's Export and Import. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../base/cell/index.ts';
-import { EXPORT_FORMATS, rangeOfExport, timeText } from '../../tools/transfer/index.ts';
+import {
+  EXPORT_FORMATS,
+  findOtherStores,
+  rangeOfExport,
+  timeText,
+} from '../../tools/transfer/index.ts';
 import type {
   ExportFormat,
   ExportManifest,
   ExportOptions,
   ImportedTable,
   ImportOptions,
+  OtherStore,
 } from '../../tools/transfer/index.ts';
 import { parseTime, readSavedTypes } from '../../base/model/index.ts';
 import { requestExport } from '../../protocol/client/index.ts';
@@ -24,6 +30,7 @@ import type { Printer } from '../runtime/output.ts';
 import { describe, builtLines, unbuiltWarnings } from '../targets/table_types.ts';
 import type { Task } from '../../tools/tasks/index.ts';
 import { runOrAsk } from '../targets/task.ts';
+import { printOtherStores } from './verify.ts';
 
 const EXPORT_HELP = `
 All tables are exported as of one TSO: that of the start, or --as-of. sequencefile is what HBase's Export writes and
@@ -39,7 +46,8 @@ With a disabled table, --all exports the others and exits with 1.
 const IMPORT_HELP = `
 Reads what cellar export or HBase's Export wrote. A folder that names no tables (HBase's) needs one: --table.
 DIR may also be a table's folder of HBase, or the target of ExportSnapshot.
-Of a folder that export --incremental-or-full has filled, the newest chain is imported.
+Of a folder that export --incremental-or-full has filled, the newest chain is imported. For another
+chain, name its exports: DIR/0001-*.
 Give several exports with the oldest first: a gap or a wrong order is refused.
 An interrupted import resumes when it is run again; with an hbase+… URL it starts from the beginning.
   cellar import /exports/shop --create
@@ -316,9 +324,13 @@ function addImport(program: Command, context: CliContext): void {
       const dir = dirs.length === 1 ? dirs[0]! : dirs;
       const task = { task: 'import', dir, options: importOptions(flags) } as const;
       const access = { mustExist: flags.create !== true };
-      const done = await runOrAsk(context, flags, task, 'importing', access);
       const printer = context.printer(flags);
-      for (const table of done ?? []) printImport(table, printer);
+      // These come first, because they also explain an import that fails for a missing table.
+      const otherStores = await findOtherStores(context.io.env, dirs.at(-1)!);
+      printOtherStores(otherStores, printer);
+      await printer.flush();
+      const done = await runOrAsk(context, flags, task, 'importing', access);
+      for (const table of done ?? []) printImport(table, otherStores, printer);
       await printer.flush();
       const warnings = (done ?? []).flatMap((one) => [
         ...unbuiltWarnings(one.table, one.unbuiltIndexes),
@@ -346,14 +358,18 @@ function importOptions(flags: ImportFlags): ImportOptions {
   };
 }
 
-function printImport(done: ImportedTable, printer: Printer): void {
+function printImport(
+  done: ImportedTable,
+  otherStores: readonly OtherStore[],
+  printer: Printer,
+): void {
   const { table, puts, deletes, filtered, resumed, tagsLost } = done;
   const extra = [
     filtered > 0 ? `${filtered} filtered out` : '',
     resumed > 0 ? `${resumed} written by an earlier run` : '',
     tagsLost > 0 ? `${tagsLost} tag(s) lost` : '',
   ].filter((text) => text !== '');
-  printer.either({ ...done }, [
+  printer.either({ ...done, ...(otherStores.length > 0 && { otherStores }) }, [
     `${table}: ${puts} put(s), ${deletes} marker(s)${extra.map((text) => `, ${text}`).join('')}`,
     ...builtLines(done),
   ]);

@@ -1,8 +1,8 @@
 /** `cellar verify`: checks an export, or a folder of backups. */
 import type { Command } from 'commander';
 import { holdsBackups, verifyBackups } from '../../tools/backup/index.ts';
-import { holdsExport, verifyExport } from '../../tools/transfer/index.ts';
-import type { ExportReport } from '../../tools/transfer/index.ts';
+import { findOtherStores, holdsExport, verifyExport } from '../../tools/transfer/index.ts';
+import type { ExportReport, OtherStore } from '../../tools/transfer/index.ts';
 import type { VerifyOptions, VerifyReport } from '../../tools/backup/index.ts';
 import type { Env } from '../../io/index.ts';
 import { EXIT_FAILED } from '../runtime/context.ts';
@@ -10,7 +10,9 @@ import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { escapeControls, type Printer } from '../runtime/output.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 
-type Report = VerifyReport & Pick<ExportReport, 'chain' | 'omissions'>;
+interface Report extends VerifyReport, Pick<ExportReport, 'chain' | 'omissions'> {
+  readonly otherStores?: readonly OtherStore[];
+}
 
 interface VerifyFlags extends GlobalOptions {
   readonly quick?: boolean;
@@ -32,7 +34,7 @@ export function addVerifyCommand(program: Command, context: CliContext): void {
       const report = await guarded(context, progress, () => verifyFolder(env, dir, options));
       if (report === null) return;
       const printer = context.printer(flags);
-      printFaults(report, dir, printer);
+      printFaults({ ...report, otherStores: await findOtherStores(env, dir) }, dir, printer);
       if (report.faults.length > 0) context.exitStatus = EXIT_FAILED;
       await printer.flush();
     });
@@ -56,14 +58,13 @@ async function verifyFolder(env: Env, dir: string, options: VerifyOptions): Prom
 
 /** The findings: each fault, then the sum. */
 export function printFaults(report: Report, dir: string, printer: Printer): void {
-  const { files, bytes, cells, faults, chain, omissions = 0 } = report;
+  const { files, bytes, cells, faults, chain, omissions = 0, otherStores = [] } = report;
   if (printer.json) {
-    printer.either(
-      { dir, ...(chain && { chain }), files, bytes, cells, faults, ok: faults.length === 0 },
-      '',
-    );
+    const named = { dir, ...(chain && { chain }), ...(otherStores.length > 0 && { otherStores }) };
+    printer.either({ ...named, files, bytes, cells, faults, ok: faults.length === 0 }, '');
     return;
   }
+  printOtherStores(otherStores, printer);
   for (const { path, what } of faults) printer.line(escapeControls(`${path}: ${what}`));
   const name = chain === undefined ? dir : `chain ${chain} of ${dir}`;
   const state = omissions === 0 ? 'is intact' : 'has no damage, but something was not exported';
@@ -72,4 +73,12 @@ export function printFaults(report: Report, dir: string, printer: Printer): void
       ? `${name} ${state}: ${files} file(s), ${bytes} bytes, ${cells} cell(s)`
       : `${name} is damaged: ${faults.length - omissions} of ${files} file(s)`,
   );
+}
+
+/** Prints a note for each store, except with --json. */
+export function printOtherStores(stores: readonly OtherStore[], printer: Printer): void {
+  for (const { storeId, chains, time, exports } of printer.json ? [] : stores) {
+    const store = `another store, ${storeId.slice(0, 8)}, has chain(s) ${chains.join(', ')}`;
+    printer.line(escapeControls(`note: ${store}; for its data as of ${time}, import ${exports}`));
+  }
 }

@@ -13,6 +13,8 @@ export type { Survey, SurveyRequest } from './tables/export_survey.ts';
 export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts';
 export type { ExportedTable, ExportFormat, ExportManifest } from './formats/export_manifest.ts';
 export { rangeOfExport, timeText } from './formats/export_chain.ts';
+export { findOtherStores } from './formats/series_stores.ts';
+export type { OtherStore } from './formats/series_stores.ts';
 export { importTables } from './tables/import.ts';
 export type { ImportOptions, ImportedTable } from './tables/table_import.ts';
 export { holdsExport, verifyExport } from './formats/verify_export.ts';

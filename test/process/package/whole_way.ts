@@ -14,7 +14,7 @@ import { kill } from '../../support/processes.ts';
 
 const TOTAL = 1_000_000_000;
 /** The process that next opens a killed service's store may log what it removed from the WAL. */
-const RECOVERY_NOTE = /^\{"level":40,.*\/wal\/\d+\.wal.*\n/gm;
+const RECOVERY_NOTE = /^warning: .*\/wal\/\d+\.wal.*\n/gm;
 
 /**
  * Moves one euro at a time, so that the budget for books counts the transfers. Each step also
@@ -85,8 +85,8 @@ class Machine {
     fs.writeFileSync(`${this.root}/audit.mjs`, AUDIT);
   }
 
-  /** Runs a line with the environment that cron gives it. Rejects if it fails or warns. */
-  run(line: string) {
+  /** Runs a line as cron does. Rejects if it fails, or if its standard error is not `expected`. */
+  run(line: string, expected = /^$/) {
     const bins = [
       `${this.#app}/node_modules/.bin`,
       path.dirname(process.execPath),
@@ -97,7 +97,7 @@ class Machine {
     return new Promise<string>((resolve, reject) => {
       const child = execFile('/bin/sh', ['-c', moved], options, (error, stdout, stderr) => {
         const warnings = this.#wasKilled ? stderr.replaceAll(RECOVERY_NOTE, '') : stderr;
-        if (error === null && warnings === '') resolve(stdout);
+        if (error === null && expected.test(warnings)) resolve(stdout + warnings);
         else reject(new Error(`${line}: ${stderr}`));
       });
       onTestFinished(() => kill(child));
@@ -157,7 +157,8 @@ class Machine {
 export async function goWholeWay(app: string) {
   const lines = ['docs/export.md', 'docs/backup-by-hand.md'].flatMap(cronLinesOf);
   expect(lines.map((line) => line.split(' ')[1])).toEqual(['export', 'backup', 'backup']);
-  const machine = new Machine(app, /--data (\S+)/.exec(lines[0]!)![1]!);
+  const data = /--data (\S+)/.exec(lines[0]!)![1]!;
+  const machine = new Machine(app, data);
   const events = {
     running: () => Promise.resolve(),
     killed: () => machine.end('SIGKILL'),
@@ -179,5 +180,35 @@ export async function goWholeWay(app: string) {
       );
       await machine.audit('copy', acknowledged, `${line}, with the service ${name}`);
     }
+  }
+  await loseFolder(machine, lines.slice(0, 2), data);
+}
+
+/** The service loses its folder. That night's jobs mail, and the manual's steps follow each mail. */
+async function loseFolder(machine: Machine, jobs: readonly string[], data: string) {
+  const night = async (expected?: RegExp) => {
+    const mails = [];
+    for (const job of jobs) mails.push(await machine.run(job, expected));
+    return mails;
+  };
+  await night();
+  const records = await machine.run(`node audit.mjs ${data}`);
+  fs.rmSync(machine.root + data, { recursive: true });
+  await machine.start();
+  const [exportMail, backupMail] = await night(/^warning: [^\n]*began empty[^\n]*\n$/);
+  await night();
+  await machine.end('SIGTERM');
+
+  const chain = /\/(\d{4}-\*) --create/.exec(exportMail!)![1]!;
+  const store = /--store \w+/.exec(backupMail!)![0];
+  const ways = blocksOf('docs/restore.md').filter(({ code }) => code.startsWith(`mv ${data} `));
+  expect(ways).toHaveLength(2);
+  for (const { code } of ways.toReversed()) {
+    fs.rmSync(`${machine.root}${data}.new`, { recursive: true, force: true });
+    await machine.run(code.replace('0001-*', chain).replace(/--store \w+/, store));
+    expect(await machine.run(`node audit.mjs ${data}`), code).toBe(records);
+    await machine.start();
+    await (code.includes('import') ? machine.run(jobs[0]!) : night());
+    await machine.end('SIGTERM');
   }
 }

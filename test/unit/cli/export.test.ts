@@ -1,6 +1,7 @@
 /** What `export` and `import` print where, and how they read their words. */
 import { expect, test } from 'vitest';
 import { codecs, declareTable, open, orderedKey } from '../../../src/index.ts';
+import { parseTimeout } from '../../../src/cli/options/arguments.ts';
 import { CliContext } from '../../../src/cli/runtime/context.ts';
 import type { CliIo } from '../../../src/cli/runtime/context.ts';
 import { workProgress } from '../../../src/cli/runtime/work_progress.ts';
@@ -49,17 +50,51 @@ test('the export of an empty store into a series, and its import, cause warnings
   await run('drop spare --data typo');
   expect(await run('export --all out --incremental-or-full --data typo')).toEqual({
     status: 0,
-    stdout: expect.stringMatching(/to out\/0002-000001-.*begins a chain: the store has no tables/s),
+    stdout: expect.stringMatching(/to out\/0002-000001-.*begins a chain: this store began empty/s),
     stderr: expect.stringMatching(/^warning: .*import takes only the newest chain[^\n]*\n$/),
   });
   expect(await run('import out --create --data copy')).toEqual({
     status: 0,
-    stdout: '',
+    stdout: expect.stringMatching(/^note: another store.* import out\/0001-\*\n$/),
     stderr: expect.stringMatching(/^warning: nothing was imported.* out has no tables\n$/),
   });
   await run('export --all out --incremental-or-full');
   expect(await run('import out --create --data copy')).toMatchObject({ status: 0, stderr: '' });
   expect((await run('scan orders --data copy')).stdout).toContain('3 row(s)');
+});
+
+test('import and verify name the other stores of a folder, and only those', async () => {
+  const run = await shop();
+  const { stdout } = await run('export --all out --incremental-or-full --json');
+  await run('truncate notes');
+  await run('export --all out --incremental-or-full');
+  expect((await run('verify out')).stdout).not.toContain('note');
+  await run('create notes f --data anew');
+  const added = await run('export --all out --incremental-or-full --data anew --json');
+  const note = /^note: another store, \w{8}, has chain\(s\) 0001, 0002; .* import out\/0002-\*\n/;
+  const named = { status: 0, stdout: expect.stringMatching(note), stderr: '' };
+  expect(await run('verify out')).toEqual(named);
+  expect(await run(`verify ${JSON.parse(added.stdout).out}`)).toEqual(named);
+  expect(await run('import out --create --data copy')).toEqual(named);
+  expect((await run('import out --tables orders --data copy')).stdout).toMatch(note);
+  expect((await run(`verify ${JSON.parse(stdout).out}`)).stdout).toContain('has chain(s) 0003;');
+  for (const line of ['verify out --json', 'import out --data copy --json']) {
+    expect(JSON.parse((await run(line)).stdout).otherStores).toMatchObject([
+      { chains: ['0001', '0002'], exports: 'out/0002-*' },
+    ]);
+  }
+});
+
+test('--timeout takes milliseconds, or a time with a unit', async () => {
+  expect(['20000', '20s', '1m30s'].map(parseTimeout)).toEqual([20_000, 20_000, 90_000]);
+  const run = await shop();
+  expect((await run('export --all out --timeout 20s')).status).toBe(0);
+  for (const time of ['0', '0s', '20x', '1.5']) {
+    expect(await run(`list --timeout ${time}`)).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('is not a time limit'),
+    });
+  }
 });
 
 test('a bound is read as a typed key', async () => {

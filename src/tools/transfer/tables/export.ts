@@ -177,7 +177,8 @@ async function withPlan<T>(
       skipsDisabled,
       skipsDamaged: options.skipDamaged === true,
     };
-    const { described, disabled, skipped } = (survey = await surveyExport(store, request, options));
+    survey = await surveyExport(store, request, options);
+    const { described, disabled, skipped, source } = survey;
     for (const table of described) refuseRaw(table, plan);
     const names = described.map(({ name }) => name);
     const scans = await planScans(store, described, plan.scan, earlier);
@@ -190,10 +191,11 @@ async function withPlan<T>(
         ([name]) => `the option ${name} leaves out changes of cells that the earlier export has`,
       );
     const warnings = [...disabled.map(disabledWarning), ...dropped, ...narrowed];
-    const storeId = scans.find((scan) => scan.storeId !== undefined)?.storeId;
+    const storeId = source?.storeId ?? scans.find((scan) => scan.storeId !== undefined)?.storeId;
     const run = { store, work, plan, moment, skipped, scans, warnings, storeId, disabled };
     return await use({
       storeId,
+      source,
       options: plan.options,
       isOfAll: tables === null,
       tables: names,

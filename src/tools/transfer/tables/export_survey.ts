@@ -14,9 +14,11 @@ import {
 } from '../../../base/model/index.ts';
 import type { PortableConnection, TableDescription } from '../../../base/model/index.ts';
 import { TASK_INVOKERS, UnsupportedOperationException } from '../../../protocol/client/index.ts';
+import { originOf } from '../../backup/chain/origin.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
 import { LEASE_MS } from './export_moment.ts';
+import { listImportedOrigins } from './import_position.ts';
 import { findSkippedRows } from './skip_damage.ts';
 import type { SkippedRows } from './skip_damage.ts';
 
@@ -30,7 +32,18 @@ export interface SurveyRequest {
   readonly skipsDamaged: boolean;
 }
 
+/** Identifies the exported store, and says where its data came from. */
+export interface SurveyedStore {
+  readonly storeId: string;
+  /** A restore or a fork has made the store. */
+  readonly isRestored: boolean;
+  /** See `listImportedOrigins`. */
+  readonly importedOrigins: readonly string[];
+}
+
 export interface Survey {
+  /** Apache HBase, and releases up to 0.8.0, give none. */
+  readonly source?: SurveyedStore;
   readonly described: readonly TableDescription[];
   readonly disabled: readonly string[];
   readonly skipped: readonly SkippedRows[];
@@ -87,7 +100,7 @@ async function surveyEngine(
   request: SurveyRequest,
   work: WorkOptions,
 ): Promise<HeldSurvey> {
-  const { pins, queue } = store.engine;
+  const { pins, queue, manifest } = store.engine;
   const { tso } = request;
   const pin = request.isPast ? pins.hold(tso, 'export', LEASE_MS) : null;
   const release = (): void => pin?.release();
@@ -97,7 +110,12 @@ async function surveyEngine(
     const tables = await describeTables(store, request);
     const names = tables.described.map(({ name }) => name);
     const skipped = request.skipsDamaged ? await findSkippedRows(store, names, tso, work) : [];
-    return { ...tables, skipped, release };
+    const source = {
+      storeId: manifest.store.storeId,
+      isRestored: originOf(manifest) !== null,
+      importedOrigins: listImportedOrigins(store.engine),
+    };
+    return { ...tables, source, skipped, release };
   } catch (error) {
     release();
     throw error;

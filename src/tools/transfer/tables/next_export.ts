@@ -9,12 +9,15 @@ import { ExportFormatException } from '../../backup/common/errors.ts';
 import { lockWithin } from '../../backup/common/folder_lock.ts';
 import type { Work } from '../../work/index.ts';
 import { selectionIn } from '../formats/export_chain.ts';
-import { readExportManifest, tablesKnownTo } from '../formats/export_manifest.ts';
+import { tablesKnownTo } from '../formats/export_manifest.ts';
 import type { ExportManifest } from '../formats/export_manifest.ts';
 import { entryName, isIgnored, isSeries } from '../formats/export_series.ts';
 import { readNewestChain, readSeries } from '../formats/export_series.ts';
 import type { ChainExport, Series } from '../formats/export_series.ts';
+import { chainPattern, readChainEnds } from '../formats/series_stores.ts';
 import { measureOut, removeUnfinished } from './export_folder.ts';
+import type { SurveyedStore } from './export_survey.ts';
+import { originsIn } from './import_position.ts';
 
 /** A job waits for another one until that has written nothing for so long. */
 const STALL_MS = 10 * 60_000;
@@ -25,6 +28,7 @@ const EXCLUDED = ['since', 'startTime', 'versions', 'asOf', 'skipDamaged'];
 /** An export whose TSO is held, and which has written nothing yet. */
 export interface PlannedExport {
   readonly storeId: string | undefined;
+  readonly source: SurveyedStore | undefined;
   readonly options: ExportManifest['options'];
   /** No tables were named. */
   readonly isOfAll: boolean;
@@ -108,9 +112,12 @@ async function addExport(
     const last = chain.at(-1)!;
     if ((full.storeId ?? last.manifest.storeId) !== (last.manifest.storeId ?? full.storeId)) {
       // A restored store has a new id too. But then the old one does not come back.
-      const isShared = await hasChainOf(env, series, full.storeId);
+      const ends = await readChainEnds(env, series);
+      if (ends.some(({ manifest }) => manifest.storeId === full.storeId)) {
+        return { why: `two stores export to ${dir}`, remedy: OWN_FOLDER };
+      }
       const why = `${last.dir} is of another store, or this one was restored`;
-      return isShared ? { why: `two stores export to ${dir}`, remedy: OWN_FOLDER } : { why };
+      return findNoTables(last, full) ?? { why };
     }
     return (
       findBreak(chain, full) ??
@@ -123,8 +130,8 @@ async function addExport(
   return plan(null, async (full) => {
     const outcome = await tryIncrement(full);
     if (!('why' in outcome)) return outcome;
+    const { why, remedy } = findLoss(await readChainEnds(env, series), full) ?? outcome;
     const manifest = await write(full, (series.entries.at(-1)?.chain ?? 0) + 1, 1);
-    const { why, remedy } = outcome;
     // This warning is not recorded, because the new chain lacks nothing.
     const warnings = [
       ...(manifest.warnings ?? []),
@@ -132,6 +139,33 @@ async function addExport(
     ];
     return { ...manifest, whyFull: why, ...(remedy !== undefined && { warnings }) };
   });
+}
+
+/**
+ * Returns the warning for the first chain of a store that began empty, if the series has the tables
+ * of another store; or null. A store that has imported one of these chains counts as restored.
+ */
+function findLoss(ends: readonly ChainExport[], { source }: PlannedExport): Break | null {
+  if (source === undefined || source.isRestored) return null;
+  const isInherited = ({ manifest }: ChainExport): boolean =>
+    manifest.storeId === source.storeId ||
+    originsIn(manifest).some((origin) => source.importedOrigins.includes(origin));
+  const lost = ends.findLast(
+    ({ manifest }) => manifest.storeId !== undefined && hasTables(manifest),
+  );
+  if (lost === undefined || ends.some(isInherited)) return null;
+  return {
+    why: `this store began empty, and the earlier exports are of store ${lost.manifest.storeId!.slice(0, 8)}`,
+    remedy: `import takes only the newest chain, so get the earlier data back with 'cellar import ${chainPattern(lost)} --create --data NEW_FOLDER', or give this store another folder of exports`,
+  };
+}
+
+const hasTables = (manifest: ExportManifest): boolean => tablesKnownTo(manifest).length > 0;
+
+/** Releases up to 0.8.0 give a store's id only with its tables, so this may be another store. */
+function findNoTables(last: ChainExport, { tables, disabled }: PlannedExport): Break | null {
+  if (tables.length + disabled.length > 0 || !hasTables(last.manifest)) return null;
+  return { why: 'the store has no tables', remedy: RIGHT_STORE };
 }
 
 /** Returns why a copy would differ from its source if `next` continued the chain, or null. */
@@ -143,9 +177,8 @@ function findBreak(chain: readonly ChainExport[], next: PlannedExport): Break | 
   const known = [...next.tables, ...next.disabled];
   const gone = tablesKnownTo(manifest).find((name) => !known.includes(name));
   if (gone !== undefined) {
-    // The id of a store comes with its tables, so an empty one may also be another store.
-    if (known.length === 0) return { why: 'the store has no tables', remedy: RIGHT_STORE };
-    if (next.isOfAll) return { why: `table ${gone} was dropped` };
+    if (next.isOfAll)
+      return findNoTables(chain.at(-1)!, next) ?? { why: `table ${gone} was dropped` };
     return { why: `${dir} has table ${gone}, which is not named now`, remedy: OWN_FOLDER };
   }
   const isInChain = (name: string): boolean =>
@@ -175,14 +208,6 @@ async function readChain(env: Env, dir: string, series: Series): Promise<ChainEx
 
 const isDamage = (error: unknown): error is Error =>
   error instanceof CorruptionException || error instanceof ExportFormatException;
-
-async function hasChainOf(env: Env, { entries }: Series, storeId?: string): Promise<boolean> {
-  for (const { dir } of entries.filter(({ number }) => number === 1)) {
-    const manifest = await readExportManifest(env, dir).catch(() => null);
-    if (manifest !== null && manifest.storeId === storeId) return true;
-  }
-  return false;
-}
 
 async function refuseOtherContent(env: Env, dir: string): Promise<void> {
   const stat = await env.fs.stat(dir);

@@ -257,6 +257,74 @@ describe('the next export', () => {
     }));
 });
 
+describe('a store that began empty', () => {
+  const lostChain = (chain: string) => [
+    expect.stringMatching(`began empty.*'cellar import /out/${chain}-\\* --create`),
+  ];
+
+  async function beginAnew(scene: Scene, table = 't') {
+    scene.db = await scene.open();
+    await scene.db.admin.createTable({ name: table, families: ['f'] });
+  }
+
+  test("warns at its first export into another store's folder", () =>
+    onStore(async (scene) => {
+      await scene.night();
+      await beginAnew(scene);
+      expect((await scene.night()).warnings).toEqual(lostChain('0001'));
+      expect((await scene.night()).warnings).toBeUndefined();
+      await scene.db.admin.truncateTable('t');
+      expect((await scene.night()).warnings).toBeUndefined();
+    }));
+
+  test('names the last chain that has tables, also if it has none itself', () =>
+    onStore(async (scene) => {
+      await scene.night();
+      for (let i = 0; i < 2; i++) {
+        scene.db = await scene.open();
+        expect((await scene.night()).warnings).toEqual(lostChain('0001'));
+      }
+    }));
+
+  test("does not advise removing the lost store's damaged chain", () =>
+    onStore(async (scene) => {
+      await scene.night();
+      await scene.env.fs.remove(`${(await scene.night()).dir}/_cellar.json`);
+      await beginAnew(scene);
+      expect((await scene.night()).warnings).toEqual(lostChain('0001'));
+    }));
+
+  test('counts as restored after an import of that folder, but not of another one', () =>
+    onStore(async (scene) => {
+      const { dir } = await scene.night();
+      await beginAnew(scene, 'seed');
+      await exportTables(scene.db, scene.env, null, '/seed');
+      await scene.load((scene.db = await scene.open()), '/seed');
+      expect((await scene.night()).warnings).toEqual(lostChain('0001'));
+      await scene.load((scene.db = await scene.open()), [dir!]);
+      expect((await scene.night()).warnings).toBeUndefined();
+    }));
+
+  test('is not one that restoreIfMissing has restored, at any of its starts', () =>
+    onStore(async (scene) => {
+      await scene.night();
+      await scene.db.backups.create('/backups');
+      const backup = { to: '/backups', restoreIfMissing: true };
+      for (let start = 0; start < 4; start++) {
+        await using db = await open(`/start${start}`, { ...SMALL, env: scene.env, backup });
+        await db.table('t').put(`${start}`, { 'f:q': 'v' });
+        if (start !== 1) expect((await scene.night({}, null, db)).warnings).toBeUndefined();
+      }
+    }));
+
+  test('differs from one whose tables were all dropped', () =>
+    onStore(async (scene) => {
+      await scene.night();
+      for (const table of ['t', 'u']) await drop(scene.db, table);
+      expect((await scene.night()).warnings).toEqual([expect.stringMatching(/has no tables/)]);
+    }));
+});
+
 describe('the import of a series', () => {
   test('takes an added family into a new store, and names the remedy for an old one', () =>
     onStore(async (scene) => {
