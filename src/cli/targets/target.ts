@@ -196,8 +196,13 @@ async function openFolder(
     }
     if (patience.leftMs(locked) > 0) continue;
     if (isProgram) await clearMark(folder, 'command');
+    // The holder cannot publish its socket once the disk reserve is spent too.
+    const cause =
+      (await io.env.fs.freeBytes?.(folder).catch(() => null)) === 0
+        ? 'its disk is full, so free some space or stop that process'
+        : 'it is stalled, still opening the store, or in another container';
     throw new FolderLockedException(
-      `${folder} is ${isProgram ? 'in use' : 'shared'} by process ${holderPid}, which does not respond: it is stalled, still opening the store, or in another container`,
+      `${folder} is ${isProgram ? 'in use' : 'shared'} by process ${holderPid}, which does not respond: ${cause}`,
       folder,
       { pid: holderPid, address: null },
     );
