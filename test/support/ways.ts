@@ -6,8 +6,13 @@ import { scratchFolder } from './processes.ts';
 
 export const WAYS = ['open', 'holder', 'shared', 'connect'] as const;
 
+type Way = (typeof WAYS)[number] | 'native';
+
 /** `native` is HBase's protocol. The connection is closed when the test ends. */
-export async function reach(way: (typeof WAYS)[number] | 'native', caller: object = {}) {
+export const reach = async (way: Way, caller: object = {}) => (await reachStore(way, caller)).db;
+
+/** As `reach`, but also returns the store behind the connection. */
+export async function reachStore(way: Way, caller: object = {}) {
   const closing = (resource) => (onTestFinished(() => resource.close()), resource);
   const isShared = way === 'holder' || way === 'shared';
   const folder = isShared ? scratchFolder() : '/data';
@@ -16,12 +21,11 @@ export async function reach(way: (typeof WAYS)[number] | 'native', caller: objec
     await (isShared ? openShared(folder, options) : open(folder, { ...options, env: memoryEnv() })),
   );
   await store.admin.createTable({ name: 't', families: ['f', 'g'] });
-  if (way === 'open' || way === 'holder') return store;
-  if (way === 'shared') return closing(await openShared(folder, caller));
+  if (way === 'open' || way === 'holder') return { db: store, store };
+  if (way === 'shared') return { db: closing(await openShared(folder, caller)), store };
   const server = closing(await startServer({ connection: store }));
-  return closing(
-    await connect(`hbase+rpc://${server.addresses.rpc}`, { native: way === 'native', ...caller }),
-  );
+  const url = `hbase+rpc://${server.addresses.rpc}`;
+  return { db: closing(await connect(url, { native: way === 'native', ...caller })), store };
 }
 
 /** Resolves to `done`, or to the code of the error. */

@@ -2,13 +2,14 @@
  * Holds `table.transact` to its target, on the caller's side. With `{ prefix }`, every other row and
  * bound is refused. A bare prefix reaches its whole region, and only reports a probable mistake.
  */
-import { afterPrefix, compareBytes, compareRanges, toStringBinary } from '../cell/index.ts';
+import { afterPrefix, compareBytes, compareRanges } from '../cell/index.ts';
 import { Mistakes, WrongRegionException } from '../model/index.ts';
 import type { MistakeCode, ReadSpec, Result, ScanSpec } from '../model/index.ts';
 import { groupLengthOf } from '../model/descriptors/split_policy.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import { justAfter } from '../model/read_spec.ts';
 import type { RankedRecord } from '../model/records/record_encoder.ts';
+import { shownPrefix } from '../model/shown_keys.ts';
 import { isInRegion } from '../mutation/index.ts';
 import type { CallerMutation, Replacement } from '../mutation/index.ts';
 import type { OperationList } from './operation_list.ts';
@@ -112,7 +113,7 @@ export class PrefixGuard implements TransactionBackend {
     this.#reportIf(
       (groups) => groupLengthOf(groups, prefix) === null,
       'CELLAR_SPLITTABLE_PREFIX',
-      () => `The split policy of table ${this.name} may cut the prefix ${quoted(prefix)}`,
+      () => `The split policy of table ${this.name} may cut the prefix ${this.#show(prefix)}`,
     );
   }
 
@@ -157,8 +158,8 @@ export class PrefixGuard implements TransactionBackend {
       (groups) => isOutside(prefix.subarray(0, groupLengthOf(groups, prefix) ?? prefix.length)),
       'CELLAR_OUTSIDE_PREFIX',
       () => {
-        const what = typeof used === 'string' ? used : `uses row ${quoted(used)}`;
-        return `A transaction on the prefix ${quoted(prefix)} of table ${this.name} ${what}, so its result depends on the table's splits`;
+        const what = typeof used === 'string' ? used : `uses row ${this.#show(used)}`;
+        return `A transaction on the prefix ${this.#show(prefix)} of table ${this.name} ${what}, so its result depends on the table's splits`;
       },
     );
   }
@@ -179,14 +180,16 @@ export class PrefixGuard implements TransactionBackend {
     else reported.catch(() => undefined);
   }
 
+  #show(key: Uint8Array): string {
+    return shownPrefix(this.#scope.keyed, key);
+  }
+
   #refusal(action: string, row: Uint8Array): Error {
     return new WrongRegionException(
-      `A transaction on the prefix ${quoted(this.#prefix)} of table ${this.name} cannot ${action} ${quoted(row)}, which is outside that prefix: use db.transact`,
+      `A transaction on the prefix ${this.#show(this.#prefix)} of table ${this.name} cannot ${action} ${this.#show(row)}, which is outside that prefix: use db.transact`,
     );
   }
 }
-
-const quoted = (bytes: Uint8Array): string => `'${toStringBinary(bytes)}'`;
 
 const startsWith = (row: Uint8Array, prefix: Uint8Array): boolean =>
   row.length >= prefix.length &&

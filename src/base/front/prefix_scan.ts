@@ -2,11 +2,12 @@
  * A scan in `table.transact` reads one region. An open end stops at the region's end. The scan fails
  * if it names a bound beyond that end, or if it would omit rows of the transaction's own prefix.
  */
-import { compareBytes, equalBytes, toStringBinary } from '../cell/index.ts';
+import { compareBytes, equalBytes } from '../cell/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { WrongRegionException } from '../model/index.ts';
 import type { Result, ScanSpec } from '../model/index.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
+import { shownPrefix, shownRange, type KeyedTable } from '../model/shown_keys.ts';
 import { isInRegion } from '../mutation/index.ts';
 import type { RegionBounds } from '../mutation/index.ts';
 import type { TransactRegion } from './transact_options.ts';
@@ -15,6 +16,8 @@ import type { TransactRegion } from './transact_options.ts';
 export interface PrefixScope extends TransactRegion {
   /** Null with a server of an earlier release, which does not report them. */
   readonly bounds: RegionBounds | null;
+  /** The table, for messages. */
+  readonly keyed: KeyedTable;
   /** Returns whether `test` holds for the table's split policy; false if that is unknown. Never rejects. */
   testPolicy(test: (groups: SplitGroups) => boolean): boolean | Promise<boolean>;
 }
@@ -79,7 +82,7 @@ async function checkUpperEnd(
   scope: PrefixScope,
   { spec, hasPrefix }: TransactScan,
 ): Promise<void> {
-  const { table, target, bounds } = scope;
+  const { table, target, bounds, keyed } = scope;
   const { from, to } = spec;
   // An empty target names the first region, and is no prefix.
   if (!('region' in target) && target.length > 0) {
@@ -89,7 +92,7 @@ async function checkUpperEnd(
     const isOfPrefix = isWanted && equalBytes(next.subarray(0, target.length), target);
     if (isOfPrefix && !(await holds(reader, scope, next, spec))) {
       throw new WrongRegionException(
-        `A transaction cannot scan prefix '${toStringBinary(target)}' of table ${table}: a region ends inside it${bounds === null ? '' : `, at '${toStringBinary(endKey)}'`}. Use db.transact, or merge the regions and set a split policy that keeps each prefix together`,
+        `A transaction cannot scan prefix ${shownPrefix(keyed, target)} of table ${table}: a region ends inside it${bounds === null ? '' : `, at ${shownPrefix(keyed, endKey)}`}. Use db.transact, or merge the regions and set a split policy that keeps each prefix together`,
       );
     }
   }
@@ -133,9 +136,9 @@ function rowBefore(to: Uint8Array): Uint8Array {
   return Buffer.concat([to.subarray(0, -1), Uint8Array.of(last - 1), HIGH_BYTES]);
 }
 
-function outside({ table, bounds }: PrefixScope, bound: Uint8Array): Error {
-  const range = bounds && ` [${toStringBinary(bounds.startKey)}, ${toStringBinary(bounds.endKey)})`;
+function outside({ table, bounds, keyed }: PrefixScope, bound: Uint8Array): Error {
+  const range = bounds && ` ${shownRange(keyed, bounds)}`;
   return new WrongRegionException(
-    `A prefix transaction cannot scan table ${table} beyond its region${range ?? ''}, as the bound '${toStringBinary(bound)}' asks: use db.transact`,
+    `A prefix transaction cannot scan table ${table} beyond its region${range ?? ''}, as the bound ${shownPrefix(keyed, bound)} asks: use db.transact`,
   );
 }

@@ -10,7 +10,7 @@ import {
   toArgumentBytes,
 } from '../model/index.ts';
 import type { Bytes, Nonce, TransactOptions, TransactTarget, WorkOptions } from '../model/index.ts';
-import { toStringBinary } from '../cell/index.ts';
+import { shownRecord, type KeyedTable } from '../model/shown_keys.ts';
 import { LABEL_BYTES_MAX, nonceBytes, toDurability } from '../mutation/index.ts';
 
 const REGION_NAMES: ReadonlySet<string> = new Set(['durability', 'attemptsMax', 'nonce']);
@@ -134,8 +134,8 @@ export function tooManyConflicts({ region, attemptsMax }: TransactRequest): Erro
 }
 
 /** Returns the error of a write by which a retried `work` would invalidate its own transaction. */
-export function invalidatesItself(table: string, row: Uint8Array): Error {
+export function invalidatesItself(table: KeyedTable, row: Uint8Array): Error {
   return new TransactionConflictException(
-    `a transaction conflicted on row '${toStringBinary(row)}' of table ${table}, and its work writes that row outside the transaction, which would make it conflict again: write the row through tx, or after transact`,
+    `a transaction conflicted on row ${shownRecord(table, row)}, and its work writes that row outside the transaction, which would make it conflict again: write the row through tx, or after transact`,
   );
 }

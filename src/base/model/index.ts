@@ -54,3 +54,5 @@ export * from './indexes/definition.ts';
 export * from './indexes/entries.ts';
 export * from './indexes/index_host.ts';
 export * from './row_shape.ts';
+export { keyedTableOf, notingKeysIn, shownKey, shownPrefix, shownRecord } from './shown_keys.ts';
+export type { KeyedTable } from './shown_keys.ts';

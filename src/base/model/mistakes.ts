@@ -44,6 +44,12 @@ interface MistakeOptions {
 /** Bounds the memory of a program whose tables or option names never repeat. */
 const REMEMBERED_MAX = 1000;
 
+/** Released programs may match the text of a bad option, so its remedy names the table. */
+const remedyOf = (code: MistakeCode, { table }: MistakeSubject): string =>
+  code === 'CELLAR_BAD_OPTION' && table !== undefined
+    ? `${MISTAKES[code]} (table ${table})`
+    : MISTAKES[code];
+
 /** Reports the probable mistakes of one connection's calls. */
 export class Mistakes {
   /** For the calls that Cellar makes itself, or runs for a client. It reports nothing. */
@@ -82,7 +88,7 @@ export class Mistakes {
    */
   report(code: MistakeCode, text: string, subject: MistakeSubject = {}): void {
     if (!this.isStrict || Mistakes.#isServing) return this.warn(code, text, subject);
-    const error = new IllegalArgumentException(`${text}. ${MISTAKES[code]} (${code})`);
+    const error = new IllegalArgumentException(`${text}. ${remedyOf(code, subject)} (${code})`);
     throw Object.assign(error, { mistake: code });
   }
 
@@ -90,7 +96,8 @@ export class Mistakes {
   warn(code: MistakeCode, text: string, subject: MistakeSubject = {}): void {
     if (this === Mistakes.IGNORED || Mistakes.#isServing) return;
     const { table, option, isReleased = false } = subject;
-    const message = `${text}. ${MISTAKES[code]}`;
+    const remedy = remedyOf(code, subject);
+    const message = `${text}. ${remedy}`;
     const key = `${code} ${table} ${option}`;
     if (this.#reported.has(key) || this.#reported.size >= REMEMBERED_MAX) return;
     this.#reported.add(key);
@@ -101,8 +108,7 @@ export class Mistakes {
     }
     if (this.#logger !== undefined) return this.#logger.warn({ code, table, option }, message);
     // Released programs may match the text of this warning. Node prints the detail below it.
-    if (code === 'CELLAR_BAD_OPTION')
-      process.emitWarning(text, { type, code, detail: MISTAKES[code] });
+    if (code === 'CELLAR_BAD_OPTION') process.emitWarning(text, { type, code, detail: remedy });
     else process.emitWarning(message, { type, code });
   }
 }

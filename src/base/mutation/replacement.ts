@@ -24,6 +24,7 @@ import {
   normalizeScan,
 } from '../model/index.ts';
 import type { Bytes, Cell, ReadSpec, ReplaceOptions, ScanSpec, Values } from '../model/index.ts';
+import { shownRecord, type KeyedTable } from '../model/shown_keys.ts';
 import { cellKeysOf, columnKey, rowDeleteTs } from './cell_keys.ts';
 import type { CellColumn, CellKey } from './cell_keys.ts';
 import { toByteMutation } from './from_values.ts';
@@ -88,6 +89,7 @@ export function markerScan(row: Uint8Array, sinceMs: number): ScanSpec {
 
 /** The state of a row before a replace. */
 export interface RowSurvey {
+  readonly table: KeyedTable;
   /** The visible cells of the scope. */
   readonly stored: readonly Cell[];
   /** Set if `stored` lacks the cells up to this timestamp. They are then deleted unread. */
@@ -114,7 +116,7 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
   const horizon = BigInt(Math.floor(nowMs) + WAIT_MS_MAX);
   const refuse = (what: string, ts: bigint, remedy: string): never => {
     throw new DoNotRetryIOException(
-      `Cannot replace row '${toStringBinary(replacement.row)}': ${what} has timestamp ${ts}, which is ahead of the clock. ${remedy}`,
+      `Cannot replace row ${shownRecord(survey.table, replacement.row)}: ${what} has timestamp ${ts}, which is ahead of the clock. ${remedy}`,
     );
   };
   const written = new Set<string>();

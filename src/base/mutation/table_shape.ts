@@ -17,11 +17,11 @@ import {
 } from '../model/index.ts';
 import { isReplacement, limitedSizeAt } from './mutation.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
+import { shownKey, shownRange, type KeyedTable } from '../model/shown_keys.ts';
 import type { ByteMutation } from './mutation.ts';
 
-/** The part of a table's descriptor that decides which cells it takes. */
-export interface TableShape {
-  readonly name: string;
+/** The part of a table's descriptor that decides which cells it takes. Servers up to 0.8.0 send no key. */
+export interface TableShape extends KeyedTable {
   readonly settings: { readonly maxCellSizeBytes: number };
   readonly families: readonly { readonly settings: { readonly nameBytes: Uint8Array } }[];
   /** Only in the shapes that a server sends. Releases up to 0.7.0 omit it. */
@@ -42,15 +42,13 @@ export const isInRegion = (row: Uint8Array, { startKey, endKey }: RegionBounds):
 /** Throws WrongRegionException, naming `operation`, for a row outside the region. */
 export function checkRow(
   row: Uint8Array,
-  table: Pick<TableShape, 'name'>,
+  table: KeyedTable,
   bounds: RegionBounds,
   operation: string,
 ): void {
   if (isInRegion(row, bounds)) return;
-  const { encodedName, startKey, endKey } = bounds;
-  const range = `[${toStringBinary(startKey)}, ${toStringBinary(endKey)})`;
   throw new WrongRegionException(
-    `Requested row out of range for ${operation} on table ${table.name}, region ${encodedName} ${range}, row='${toStringBinary(row)}'`,
+    `Requested row out of range for ${operation} on table ${table.name}, region ${bounds.encodedName} ${shownRange(table, bounds)}, row=${shownKey(table, row)}`,
   );
 }
 

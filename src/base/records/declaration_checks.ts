@@ -1,5 +1,5 @@
 /** Checks a declaration against the saved types and the rows of an existing table. */
-import { fromStringBinary, toStringBinary } from '../cell/index.ts';
+import { fromStringBinary } from '../cell/index.ts';
 import { toError } from '../../io/index.ts';
 import {
   EXPIRY_QUALIFIER,
@@ -19,6 +19,7 @@ import {
 import type { Column, FieldType, KeyPart, PortableTable, RecordTypes } from '../model/index.ts';
 import type { PortableConnection, Result, SavedTypes } from '../model/index.ts';
 import type { TableSchema, ValueType } from '../model/index.ts';
+import { shownKey, type KeyedTable } from '../model/shown_keys.ts';
 import { CONNECTION_LOGGERS } from '../front/slow_log.ts';
 import { RecordReads } from './record_reads.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
@@ -192,7 +193,7 @@ async function checkRequired(
   const marks = sure.every(isLate) ? sure : sure.filter((name) => !isLate(name));
   const omitted = own.filter((name) => saved.omitted.has(name) && saved.lapsed.has(name));
   const checked = due.filter((field) => !omitted.includes(field.saved));
-  const lack = await describeLack(table, families, checked, [...marks, ...omitted]);
+  const lack = await describeLack(table, schema.table, families, checked, [...marks, ...omitted]);
   if (lack !== null)
     throw refusal(
       table.name,
@@ -201,7 +202,7 @@ async function checkRequired(
   // Such a writer notes no lapse of `always`, and its rows may be records of this declaration.
   const needsNoMark = own.every(isLate);
   if (omitted.length === 0 && !needsNoMark) return null;
-  const doubt = await describeLack(table, families, due, needsNoMark ? [] : marks);
+  const doubt = await describeLack(table, schema.table, families, due, needsNoMark ? [] : marks);
   if (doubt === null) return null;
   return `In table ${table.name}, row ${doubt}, so reads omit it and any others like it. Unless it is the leftover of an expired record, declare the field as optional in a script, and fill it in`;
 }
@@ -212,6 +213,7 @@ async function checkRequired(
  */
 async function describeLack(
   table: Reader,
+  keyed: KeyedTable,
   families: readonly string[],
   fields: readonly (Field & { readonly sinceMs: number })[],
   marks: readonly string[],
@@ -223,7 +225,7 @@ async function describeLack(
   ]);
   for (const { name, column, sinceMs } of fields) {
     const row = await findLacking(table, { families, column, everywhere, sinceMs });
-    if (row !== null) return `'${toStringBinary(row)}' lacks the required field ${name}`;
+    if (row !== null) return `${shownKey(keyed, row)} lacks the required field ${name}`;
     everywhere.push(column);
   }
   return null;

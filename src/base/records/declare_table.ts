@@ -39,6 +39,7 @@ import type {
   TableSchema,
   TypesChange,
 } from '../model/index.ts';
+import { naming } from '../model/shown_keys.ts';
 import { DRY_RUN } from '../front/call_checks.ts';
 import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
@@ -153,7 +154,7 @@ export async function declareTable(
   const { name, key, fields, family = 'd', versions, expiry } = declaration;
   checkFamilyName(family);
   checkFieldNames(fields, name);
-  const schema = new RecordSchema(fields, key, family);
+  const schema = new RecordSchema(name, fields, key, family);
   checkMapNames(schema, name, family);
   const { retention, ttl } = retentionOf(declaration, mistakesOf(db));
   const isHBase = isOnHBase(db);
@@ -203,9 +204,9 @@ export async function declareTable(
   if (ttl !== undefined) await expireEntries(db, described, onProgress);
   const rule = readExpiryRule(described);
   const always = alwaysRequired(described, family);
-  const records = recordsOf(new RecordSchema(fields, key, family, always), {
+  const records = recordsOf(new RecordSchema(name, fields, key, family, always), {
     isOnHBase: isHBase,
-    indexes: new KnownIndexes(db, name, saved, indexNames),
+    indexes: new KnownIndexes(db, schema.table, saved, indexNames),
     expiry: rule?.family === family ? rule : null,
     lapsed: await LapsedFields.of(db, name, described, family, schema),
     splitGroups: splitGroupsOf(described),
@@ -215,7 +216,8 @@ export async function declareTable(
 
 function declaredView(db: PortableConnection, name: string, records: Records): unknown {
   return Object.assign(tableView(db.table(name) as Table, records), {
-    watch: (options?: object) => watchRecords(db, name, records, options),
+    watch: (options?: object) =>
+      naming(records.schema.table, () => watchRecords(db, name, records, options)),
     async dropIndex(index: string, surplus?: unknown) {
       checkIgnoredOptions(
         { mistakes: mistakesOf(db), operation: 'dropIndex' },

@@ -1,5 +1,5 @@
 /** The calls of a typed table that take a list of operations: `batch` and `mutateRows`. */
-import { equalBytes, mapKeyOf, toStringBinary } from '../cell/index.ts';
+import { equalBytes, mapKeyOf } from '../cell/index.ts';
 import { familyFilter } from '../filter/index.ts';
 import { checkSelector } from '../front/selectors.ts';
 import { failed, sendBatch } from '../model/conveniences.ts';
@@ -10,6 +10,7 @@ import { RecordNotFoundException, mistakesOf, requireArray, shown } from '../mod
 import { splitColumn, toRow } from '../model/index.ts';
 import type { CheckedCall, MutateRowsResult, RowCondition, Table } from '../model/index.ts';
 import type { FilterSpec, Result, TypedOperation, TypedOutcome } from '../model/index.ts';
+import { namingTable, shownKey, type KeyedTable } from '../model/shown_keys.ts';
 import { rowOf } from '../mutation/index.ts';
 import type { RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
@@ -23,12 +24,12 @@ const LISTED_MAX = 5;
 const CONDITION_MEMBERS: ReadonlySet<string> = new Set(['row', 'where']);
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
-export function runBatch(
+export async function runBatch(
   records: Records,
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
   send: (operations: Operation[]) => Promise<OperationOutcome[]>,
 ): Promise<TypedOutcome<ColumnCodecs>[]> {
-  return sendBatch(
+  const all = await sendBatch(
     operations,
     (one) => toStep(one, records),
     async (steps) => {
@@ -36,6 +37,8 @@ export function runBatch(
       return outcomes.map((outcome, i) => decodeOutcome(outcome, steps[i]!));
     },
   );
+  for (const outcome of all) if (!outcome.ok) namingTable(records.schema.table, outcome.error);
+  return all;
 }
 
 /** One operation of a batch for the table beneath. */
@@ -56,7 +59,7 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
   const change = (row: Bytes, action: readonly Mutation[]): Step => ({
     operation: { checkAndMutate: row, condition: schema.presence.condition, action },
     toValues: reads.toStored,
-    refusal: notFound(row),
+    refusal: notFound(schema.table, row),
   });
   requireObject(one, 'An operation');
   if ('put' in one) {
@@ -116,7 +119,7 @@ export async function mutateRecords(
   const tested = parseConditions(call, schema, options);
   const { mutations, rows, changed } = toRowsWrite(call, records, operations);
   if (splitGroups !== null)
-    checkOneGroup(call, splitGroups, [...rows, ...tested.map(({ row }) => row)]);
+    checkOneGroup(call, schema.table, splitGroups, [...rows, ...tested.map(({ row }) => row)]);
   const present = new Map(
     [...changed, ...tested.map(({ row }) => row)].map((row) => [mapKeyOf(row), row]),
   );
@@ -131,13 +134,14 @@ export async function mutateRecords(
       : await table.mutateRows(mutations, { conditions });
   if (returnsOutcome) return outcome;
   // A caller without conditions does not expect that nothing is written.
-  if (!outcome.processed) throw someNotFound(changed);
+  if (!outcome.processed) throw someNotFound(schema.table, changed);
   return outcome.tso;
 }
 
 /** Reports rows that a split may separate, after which the call would always fail. */
 function checkOneGroup(
   { mistakes, table }: CheckedCall,
+  keyed: KeyedTable,
   groups: SplitGroups,
   rows: readonly Uint8Array[],
 ): void {
@@ -146,7 +150,7 @@ function checkOneGroup(
   const length = groupLengthOf(groups, first) ?? Infinity;
   const other = rows.find((row) => !equalBytes(row.subarray(0, length), first.subarray(0, length)));
   if (other === undefined) return;
-  const text = `mutateRows on table ${table} uses the rows ${quoted(first)} and ${quoted(other)}, and will fail once a split has separated them`;
+  const text = `mutateRows on table ${table} uses the rows ${shownKey(keyed, first)} and ${shownKey(keyed, other)}, and will fail once a split has separated them`;
   mistakes.report('CELLAR_OUTSIDE_PREFIX', text, { table, option: 'mutateRows' });
 }
 
@@ -207,7 +211,8 @@ function toRowsWrite(
     const own = [isChange ? operation.action : (operation as Mutation)].flat();
     const row = Buffer.from(toRow(rowOf(own[0]!)));
     // Each write starts from the stored record, so the second would not see the first.
-    if (written.has(mapKeyOf(row))) throw needsTransact(call, `write record ${quoted(row)} twice`);
+    if (written.has(mapKeyOf(row)))
+      throw needsTransact(call, `write record ${shownKey(records.schema.table, row)} twice`);
     written.set(mapKeyOf(row), row);
     if (isChange) changed.push(row);
     return own;
@@ -215,16 +220,17 @@ function toRowsWrite(
   return { mutations, rows: written.values(), changed };
 }
 
-const quoted = (row: Uint8Array): string => `'${toStringBinary(row)}'`;
-
 const needsTransact = ({ table }: CheckedCall, what: string): Error =>
   new IllegalArgumentException(`mutateRows on table ${table} cannot ${what}: use transact`);
 
 /** The store does not say which condition has failed. */
-function someNotFound(rows: readonly Uint8Array[]): Error {
-  if (rows.length === 1) return recordNotFound(rows[0]!);
-  const listed = rows.slice(0, LISTED_MAX).map(quoted).join(', ');
+function someNotFound(table: KeyedTable, rows: readonly Uint8Array[]): Error {
+  if (rows.length === 1) return recordNotFound(table, rows[0]!);
+  const listed = rows
+    .slice(0, LISTED_MAX)
+    .map((row) => shownKey(table, row))
+    .join(', ');
   return new RecordNotFoundException(
-    `At least one of the records ${listed}${rows.length > LISTED_MAX ? ', …' : ''} does not exist. To create it, use put`,
+    `At least one of the records ${listed}${rows.length > LISTED_MAX ? ', …' : ''} of table ${table.name} does not exist. To create it, use put`,
   );
 }

@@ -1,5 +1,4 @@
 /** Plans the reads of a typed table: what the table beneath reads, and how rows become records. */
-import { toStringBinary } from '../cell/index.ts';
 import {
   columnRangeFilter,
   familyFilter,
@@ -22,6 +21,7 @@ import type { Cell, Column, FieldVersion, FilterSpec } from '../model/index.ts';
 import type { ReadOptions, Result, ScanOptions, TypedRow } from '../model/index.ts';
 import { InPlaceReader } from '../model/records/in_place.ts';
 import { decodeCell, type RowCodec } from '../model/records/row_codec.ts';
+import { shownKey, type KeyedTable } from '../model/shown_keys.ts';
 import { selects } from '../mutation/index.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
@@ -72,16 +72,17 @@ export class RecordReads {
 
   constructor(schema: RecordSchema) {
     this.#schema = schema;
-    const { codec, presence, defaults, maps, columns } = schema;
+    const { table, codec, presence, defaults, maps, columns } = schema;
     const mapParts = maps.map((field) => partOf(field));
     const late = (this.#late = schema.required.filter((field) => !schema.marks.includes(field)));
     this.#decodeAll = (result, reader) => {
       const record = codec.decode(result, reader);
-      if (late.length > 0) requireFields(record, late, result);
+      if (late.length > 0) requireFields(record, late, table, result);
       for (const field of defaults) {
-        if (!Object.hasOwn(record, field.name)) record[field.name] = defaultOf(field, result);
+        if (!Object.hasOwn(record, field.name))
+          record[field.name] = defaultOf(field, table, result);
       }
-      return maps.length === 0 ? record : addMaps(record, mapParts, result);
+      return maps.length === 0 ? record : addMaps(record, mapParts, table, result);
     };
     const decoder = this.#decoder(this.#decodeAll, [], presence.keeps);
     this.#all = { options: { columns }, decoder };
@@ -157,6 +158,7 @@ export class RecordReads {
    * `isRecord`, it fills in defaults, and throws for a missing required field.
    */
   #decodeSome(parts: readonly FieldPart[], isRecord: boolean): Decode {
+    const { table } = this.#schema;
     const fields = parts.map(({ field }) => field);
     // Built on first use, because `count` and `exists` decode nothing.
     let codec: RowCodec | undefined;
@@ -169,13 +171,13 @@ export class RecordReads {
       reader.sharesText = sharesText;
       codec ??= this.#schema.codecOf(fields.filter(({ kind }) => kind !== 'map'));
       const stored = codec.decode(result, reader);
-      if (late.length > 0) requireFields(stored, late, result);
+      if (late.length > 0) requireFields(stored, late, table, result);
       if (isAsStored) return stored;
-      addMaps(stored, maps, result);
+      addMaps(stored, maps, table, result);
       const record: Values = {};
       for (const field of fields) {
         if (Object.hasOwn(stored, field.name)) record[field.name] = stored[field.name];
-        else if (isFilled(field)) record[field.name] = defaultOf(field, result);
+        else if (isFilled(field)) record[field.name] = defaultOf(field, table, result);
       }
       return record;
     };
@@ -230,7 +232,7 @@ export class RecordReads {
   }
 
   #decoder(decode: Decode, tests: readonly FieldTest[], hasColumns: Keeps | null): RecordDecoder {
-    const { key: form } = this.#schema;
+    const schema = this.#schema;
     const all = [...tests.map((test) => test.keeps), hasColumns].filter((test) => test !== null);
     const keeps: Keeps | null =
       all.length < 2 ? (all[0] ?? null) : (result) => all.every((test) => test(result));
@@ -240,10 +242,10 @@ export class RecordReads {
       toValues: (result) => (result === null || keeps?.(result) === false ? null : decode(result)),
       toRow(result) {
         const key = result.row;
-        const parts = form?.decode(key);
+        const parts = schema.partsOf(key);
         const reader = new InPlaceReader(result);
         const values = decode(result, reader) as never;
-        return { row: form === undefined ? reader.rowText() : parts, key, values };
+        return { row: schema.key === undefined ? reader.rowText() : parts, key, values };
       },
     };
   }
@@ -255,7 +257,7 @@ export class RecordReads {
       result.cells.some(({ family }) => family === column),
     );
     const parts = maps.map((field) => partOf(field));
-    return addMaps(this.#schema.codec.decode(result), parts, result);
+    return addMaps(this.#schema.codec.decode(result), parts, this.#schema.table, result);
   };
 
   /**
@@ -284,7 +286,7 @@ export class RecordReads {
         cellsOf(result)
           .filter((cell) => selects(families, cell))
           .map(({ value, ts }) => ({
-            value: decodeCell(field.codec, value, name as string, result!),
+            value: decodeCell(field.codec, value, name as string, this.#schema.table, result!),
             time: new Date(Number(ts)),
           })),
       isApart ? ({ columns, asOf: given.asOf } as ReadOptions) : null,
@@ -296,42 +298,60 @@ export class RecordReads {
  * Decodes a copy of the default, because `codecs.bytes` returns its input, which the caller may
  * modify.
  */
-const defaultOf = ({ codec, defaultBytes, name }: Field, result: Result): unknown =>
-  decodeCell(codec, Buffer.from(defaultBytes!), name, result);
+const defaultOf = (
+  { codec, defaultBytes, name }: Field,
+  table: KeyedTable,
+  result: Result,
+): unknown => decodeCell(codec, Buffer.from(defaultBytes!), name, table, result);
 
-function requireFields(record: Values, fields: readonly Field[], result: Result): void {
+function requireFields(
+  record: Values,
+  fields: readonly Field[],
+  table: KeyedTable,
+  result: Result,
+): void {
   for (const { name } of fields) {
     if (Object.hasOwn(record, name)) continue;
     throw new RangeError(
-      `Record '${toStringBinary(result.row)}' lacks the required field ${name}: fill it in with update. To find all such records, scan with { select: [], where: { ${name}: { exists: false } } }`,
+      `Record ${shownKey(table, result.row)} lacks the required field ${name} of table ${table.name}: fill it in with update. To find all such records, scan with { select: [], where: { ${name}: { exists: false } } }`,
     );
   }
 }
 
 /** Decodes maps, or single keys of maps, into the record, and returns it. */
-function addMaps(record: Values, parts: readonly FieldPart[], result: Result): Values {
+function addMaps(
+  record: Values,
+  parts: readonly FieldPart[],
+  table: KeyedTable,
+  result: Result,
+): Values {
   // `Result#cells` decodes the whole row at each call.
   const cells = parts.some(isWholeMap) ? result.cells : [];
   for (const { field, key, column } of parts) {
     const { name, codec } = field;
-    if (key === null) record[name] = decodeMap(field, cells, result);
+    if (key === null) record[name] = decodeMap(field, cells, table, result);
     else {
       const map = Object.hasOwn(record, name) ? (record[name] as Values) : (record[name] = {});
       const bytes = result.value(column);
-      if (bytes !== null) setEntry(map, key, decodeCell(codec, bytes, column, result));
+      if (bytes !== null) setEntry(map, key, decodeCell(codec, bytes, column, table, result));
     }
   }
   return record;
 }
 
-function decodeMap({ name, codec }: Field, cells: readonly Cell[], result: Result): Values {
+function decodeMap(
+  { name, codec }: Field,
+  cells: readonly Cell[],
+  table: KeyedTable,
+  result: Result,
+): Values {
   const map: Values = {};
   for (const { family, qualifier, value } of cells) {
     if (family !== name) continue;
-    const key = decodeCell(codecs.text, qualifier, `a key of ${name}`, result);
+    const key = decodeCell(codecs.text, qualifier, `a key of ${name}`, table, result);
     // A column's newest version comes first.
     if (!Object.hasOwn(map, key))
-      setEntry(map, key, decodeCell(codec, value, `${name}:${key}`, result));
+      setEntry(map, key, decodeCell(codec, value, `${name}:${key}`, table, result));
   }
   return map;
 }

@@ -1,5 +1,6 @@
 /** The fields and key of a typed table, prepared once. Its reads and writes are built on them. */
 import { toUtf8 } from '../cell/index.ts';
+import { toError } from '../../io/index.ts';
 import { copyArgument } from '../model/argument_copy.ts';
 import { columnName, familyOfName, type RecordTypes } from '../model/column_types/attribute.ts';
 import { boundOfParts, type BoundSides } from '../model/column_types/key_parts.ts';
@@ -12,6 +13,7 @@ import { isFieldRule, type FieldRule, type Fields } from '../model/records/field
 import type { OrderedKey } from '../model/records/ordered_key.ts';
 import { RecordEncoder } from '../model/records/record_encoder.ts';
 import { RowCodec } from '../model/records/row_codec.ts';
+import type { KeyedTable } from '../model/shown_keys.ts';
 import { RecordPresence } from './record_presence.ts';
 
 export interface Field {
@@ -46,6 +48,7 @@ const SELECTIONS_MAX = 64;
 
 /** Methods throw IllegalArgumentException for an argument. */
 export class RecordSchema {
+  readonly table: KeyedTable;
   /** In the order of the declaration. */
   readonly fields: ReadonlyMap<string, Field>;
   readonly required: readonly Field[];
@@ -69,6 +72,7 @@ export class RecordSchema {
    * is the result of `alwaysRequired`.
    */
   constructor(
+    table: string,
     declared: Fields,
     key: OrderedKey<unknown> | undefined,
     family?: string,
@@ -81,13 +85,14 @@ export class RecordSchema {
       throw new IllegalArgumentException('The key of a typed table must come from orderedKey');
     }
     this.key = key;
+    this.table = { name: table, keyParts: key?.parts };
     this.fields = new Map(all.map((field) => [field.name, field]));
     this.required = all.filter(({ kind }) => kind === 'required');
     this.defaults = all.filter(({ kind }) => kind === 'default');
     this.maps = all.filter(({ kind }) => kind === 'map');
     const singles = all.filter(({ kind }) => kind !== 'map');
     const codecOf = new Map(singles.map(({ name, codec }) => [name, codec]));
-    this.codec = new RowCodec(codecOf, prefix);
+    this.codec = new RowCodec(codecOf, prefix, this.table);
     this.encoder = new RecordEncoder(codecOf, prefix);
     this.columns =
       this.maps.length === 0 ? this.codec.names : prepareColumns(all.map(({ column }) => column));
@@ -104,7 +109,11 @@ export class RecordSchema {
     let codec = known.get(key);
     if (codec !== undefined) return codec;
     if (known.size === SELECTIONS_MAX) known.delete(known.keys().next().value!);
-    codec = new RowCodec(new Map(fields.map((one) => [one.name, one.codec])), this.#prefix);
+    codec = new RowCodec(
+      new Map(fields.map((one) => [one.name, one.codec])),
+      this.#prefix,
+      this.table,
+    );
     known.set(key, codec);
     return codec;
   }
@@ -145,6 +154,15 @@ export class RecordSchema {
 
   row(key: unknown): Bytes {
     return this.key === undefined ? (key as Bytes) : this.key.encode(key);
+  }
+
+  /** Returns the parts of a stored row's key. Throws RangeError for a row of another form. */
+  partsOf(row: Uint8Array): unknown {
+    try {
+      return this.key?.decode(row);
+    } catch (cause) {
+      throw new RangeError(`${toError(cause).message} (table ${this.table.name})`, { cause });
+    }
   }
 
   rows(keys: readonly unknown[]): Bytes[] {

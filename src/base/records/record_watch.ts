@@ -38,7 +38,7 @@ export function watchRecords(
     read: options,
     tests: where === undefined ? [] : parseWhere(schema, where),
     decode: decoder.toValues,
-    rowOf: (key) => schema.key?.decode(key) ?? Buffer.from(key).toString(),
+    rowOf: (key) => schema.partsOf(key) ?? Buffer.from(key).toString(),
   };
   return interruptible(signal, (stopped) => watchRows(db, watch, stopped));
 }

@@ -15,6 +15,7 @@ import {
 import type { ByteRanges, Codec, FieldType, FilterSpec, Order, Result } from '../model/index.ts';
 import { encodingsOf } from '../model/records/codecs.ts';
 import { decodeCell } from '../model/records/row_codec.ts';
+import type { KeyedTable } from '../model/shown_keys.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
 import { ANY_VALUE, NO_VALUE, hasSeveralProperties, isPlain } from './value_filters.ts';
@@ -48,9 +49,9 @@ export interface FieldTest {
 export function parseWhere(schema: RecordSchema, where: unknown): FieldTest[] {
   return entriesOf(where, 'where').flatMap(([name, condition]) => {
     const part = schema.part(name, 'compare');
-    if (!isWholeMap(part)) return testsOf(part, condition);
+    if (!isWholeMap(part)) return testsOf(schema.table, part, condition);
     return entriesOf(condition, `The condition on the map ${name}`).flatMap(([key, inner]) =>
-      testsOf(partOf(part.field, key), inner),
+      testsOf(schema.table, partOf(part.field, key), inner),
     );
   });
 }
@@ -63,11 +64,11 @@ function entriesOf(given: unknown, what: string): [string, unknown][] {
   throw new IllegalArgumentException(`${what} must be a plain object, not ${shown(given)}`);
 }
 
-function testsOf(part: FieldPart, condition: unknown): FieldTest[] {
+function testsOf(table: KeyedTable, part: FieldPart, condition: unknown): FieldTest[] {
   try {
     const comparisons = Object.entries(isPlain(condition) ? condition : { eq: condition });
     if (comparisons.length === 0) throw new RangeError('its condition is empty');
-    return comparisons.flatMap(([name, operand]) => testOf(part, name, operand));
+    return comparisons.flatMap(([name, operand]) => testOf(table, part, name, operand));
   } catch (cause) {
     const name = part.key === null ? part.field.name : part.column;
     const text = `Cannot compare ${name}: ${toError(cause).message}`;
@@ -75,7 +76,12 @@ function testsOf(part: FieldPart, condition: unknown): FieldTest[] {
   }
 }
 
-function testOf(part: FieldPart, name: string, operand: unknown): FieldTest | FieldTest[] {
+function testOf(
+  table: KeyedTable,
+  part: FieldPart,
+  name: string,
+  operand: unknown,
+): FieldTest | FieldTest[] {
   const { field, column } = part;
   const type = builtInTypeOf(field.codec);
   // Use the built-in codec, because a wrapper that validates values may refuse a bound or a prefix.
@@ -100,7 +106,7 @@ function testOf(part: FieldPart, name: string, operand: unknown): FieldTest | Fi
     const given = name === 'in' ? operand : [operand];
     requireArray(given, 'in');
     const values = Array.from(given, defined).flatMap((one) => encodingsOf(field.codec, one));
-    const keeps = documentTest(part, type, codec, values);
+    const keeps = documentTest(table, part, type, codec, values);
     if (keeps !== null) return within(ANY_VALUE, (result) => keeps(result) !== (name === 'ne'));
     if (name === 'ne') return values.map((value) => within(rangesOf(compared, '!=', value)));
     return within(values.flatMap((value) => rangesOf(compared, '=', value)));
@@ -128,6 +134,7 @@ function reasonAgainst(name: string, type: FieldType | null): string {
  * compares those. Returns null if bytes decide.
  */
 function documentTest(
+  table: KeyedTable,
   { field, column }: FieldPart,
   type: FieldType | null,
   codec: Codec<unknown>,
@@ -138,7 +145,7 @@ function documentTest(
   if (!documents.some(hasSeveralProperties)) return null;
   return (result) => {
     const bytes = result.value(column) ?? field.defaultBytes;
-    const stored = bytes && decodeCell(codec, bytes, column, result);
+    const stored = bytes && decodeCell(codec, bytes, column, table, result);
     return documents.some((one) => bytes !== null && isDeepStrictEqual(one, stored));
   };
 }

@@ -1,5 +1,4 @@
 /** Checks the writes of a typed table, and converts them for the table beneath. */
-import { toStringBinary } from '../cell/index.ts';
 import { isPlainObject } from '../../io/index.ts';
 import { copyArgument, hiddenMembersOf, withOption } from '../model/argument_copy.ts';
 import {
@@ -12,6 +11,7 @@ import {
   requireArray,
   requireObject,
   shown,
+  toRow,
   toValueBytes,
   toArgumentBytes,
 } from '../model/index.ts';
@@ -20,6 +20,7 @@ import type { MutationOptions, ReplaceOptions } from '../model/index.ts';
 import type { SavedExpiry, UpdateOptions, Value, Values } from '../model/index.ts';
 import { encodeWithCodec, type RankedRecord } from '../model/records/record_encoder.ts';
 import { decodeCell } from '../model/records/row_codec.ts';
+import { shownRecord, type KeyedTable } from '../model/shown_keys.ts';
 import { DELETE_LISTS } from '../mutation/index.ts';
 import type { LapsedFields } from './lapsed_fields.ts';
 import { setEntry } from './record_reads.ts';
@@ -230,9 +231,13 @@ export class RecordWrites {
       const sum =
         field.codec === codecs.long
           ? sums[i]
-          : decodeCell(field.codec, toValueBytes(sums[i]!), key === null ? field.name : column, {
-              rowText: Buffer.from(row).toString(),
-            });
+          : decodeCell(
+              field.codec,
+              toValueBytes(sums[i]!),
+              key === null ? field.name : column,
+              this.#schema.table,
+              { row: toRow(row) },
+            );
       setEntry(key === null ? record : (record[field.name] as never), key ?? field.name, sum);
     }
     return record;
@@ -240,14 +245,14 @@ export class RecordWrites {
 }
 
 /** Returns the maker of the error for an absent record. The caller may reuse the row's bytes. */
-export function notFound(row: Bytes): () => Error {
+export function notFound(table: KeyedTable, row: Bytes): () => Error {
   const key = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
-  return () => recordNotFound(key);
+  return () => recordNotFound(table, key);
 }
 
-export const recordNotFound = (row: Bytes): Error =>
+export const recordNotFound = (table: KeyedTable, row: Bytes): Error =>
   new RecordNotFoundException(
-    `Cannot change record '${typeof row === 'string' ? row : toStringBinary(row)}': it does not exist. To create it, use put`,
+    `Cannot change record ${shownRecord(table, toRow(row))}: it does not exist. To create it, use put`,
   );
 
 const isDefined = (value: unknown): boolean => value !== undefined;

@@ -44,12 +44,12 @@ export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED)
   const reads = new RecordReads(schema);
   const writes = new RecordWrites(schema, declared.expiry, declared.lapsed);
   const spec = preparedSpecOf(schema.columns);
-  const kind = spec && {
+  const kind: RecordKind | undefined = spec && {
     test: schema.presence.test,
     spec,
     decode: reads.plan(undefined).decoder.toValues,
     ownRow: schema.key === undefined ? ownRow : toRow,
-    refusal: recordNotFound,
+    refusal: (row) => recordNotFound(schema.table, row),
   };
   return { schema, reads, writes, kind: kind ?? null, ...declared };
 }

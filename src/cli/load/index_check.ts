@@ -5,7 +5,7 @@
  */
 import { LATEST, mapKeyOf } from '../../base/cell/index.ts';
 import { checkFollowed, checkedRecords, steadyReadsOf } from '../../base/records/index.ts';
-import { IndexEntries, isOnHBase, readIndexes } from '../../base/model/index.ts';
+import { IndexEntries, isOnHBase, readIndexes, keyedTableOf } from '../../base/model/index.ts';
 import { TSO_LOGICAL_BITS } from '../../base/model/read_spec.ts';
 import { toByteMutation } from '../../base/mutation/index.ts';
 import type {
@@ -112,7 +112,6 @@ export class IndexCheck {
   readonly batchStarts: Set<number> = new Set();
   /** The file has more records than are remembered, so its last lines may have duplicates. */
   isIncomplete = false;
-  readonly #schema: TableSchema;
   readonly #indexes: readonly IndexEntries[];
   readonly #unique: readonly UniqueIndex[];
   readonly #versions: VersionCheck;
@@ -125,8 +124,7 @@ export class IndexCheck {
     const table = store.table(schema.name);
     this.#store = store;
     const maintained = readIndexes(schema).filter(({ state }) => state !== 'unbuilt');
-    this.#schema = schema;
-    this.#indexes = maintained.map((index) => new IndexEntries(index));
+    this.#indexes = maintained.map((index) => new IndexEntries(keyedTableOf(schema), index));
     this.#versions = new VersionCheck(table, schema, this.#indexes);
     this.#unique = this.#indexes
       .filter(({ index }) => index.isUnique)
@@ -181,7 +179,7 @@ export class IndexCheck {
     for (const [index, move] of moves) {
       const holder = await index.holderOf(move);
       if (typeof holder === 'string') {
-        const { message } = index.entries.duplicate(this.#schema, put.row, bytesOf(holder));
+        const { message } = index.entries.duplicate(put.row, bytesOf(holder));
         return { line, fault: message };
       }
       if (holder !== null && holder >= this.#lastBatchStart)

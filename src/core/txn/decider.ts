@@ -154,7 +154,7 @@ export class Decider {
     const table = engine.catalog.byId(tableId);
     if (table === undefined) return null;
     const waitMs = (): number => knobs().txn_intent_wait_ms;
-    return (table.intents ??= new RowIntents({ timers: engine.env.timers, waitMs }));
+    return (table.intents ??= new RowIntents(table, { timers: engine.env.timers, waitMs }));
   }
 
   /** Releases the intents and the slot of a failed prepare. */

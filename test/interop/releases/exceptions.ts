@@ -72,6 +72,23 @@ export const CORRECTIONS: readonly Correction[] = [
     ].map((edit) => ({ releases: ['0.1.0'], ...edit })),
   },
   {
+    result: 'An error of a typed table quotes its key, and names the table.',
+    edits: [
+      {
+        releases: ['0.1.0-2', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'],
+        file: '/node_habits.test.ts',
+        was: 'f:b of row r',
+        now: "f:b of row 'r' of table t",
+      },
+      {
+        releases: ['0.5.0', '0.6.0', '0.7.0', '0.8.0'],
+        file: '/row_codec.test.ts',
+        was: /\(error\) => error.message(?=,$)/m,
+        now: "$&.replace(' (table t)', '')",
+      },
+    ],
+  },
+  {
     result: 'The message for an unknown field says that the table has no such field.',
     edits: [
       {

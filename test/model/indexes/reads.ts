@@ -28,9 +28,9 @@ export async function compareRecords(read, expected, shape: Shape, { select } = 
   });
   if (lacking === undefined) return assert.deepEqual(await whole, expected);
   const { options, narrow } = withoutZip(shape);
-  const name = encodeURI(lacking.row).replaceAll('%', '\\x');
   const [found, message] = await Promise.all([read(options), whole]);
-  assert.equal(message, `Record '${name}' lacks the required field zip`);
+  const text = `Record '${lacking.row}' lacks the required field zip of table `;
+  assert.equal(message.slice(0, text.length), text);
   assert.deepEqual(
     plain(found),
     expected.map(({ row, values }) => ({ row, values: narrow(values) })),

@@ -16,20 +16,15 @@
  * empty, or on Apache HBase the token of a write. The row with the tag 'p' in place of 'k' holds
  * the position of a build.
  */
-import {
-  NO_BYTES,
-  ROW_LENGTH_MAX,
-  equalBytes,
-  toStringBinary,
-  unescapedBytes,
-} from '../../cell/index.ts';
+import { NO_BYTES, ROW_LENGTH_MAX, equalBytes, unescapedBytes } from '../../cell/index.ts';
 import { SPAN_SIZE, spanAt, spanLength } from '../../codec/index.ts';
-import { familyOfName, readSavedTypes, type TypesHolder } from '../column_types/attribute.ts';
+import { familyOfName } from '../column_types/attribute.ts';
 import { sizeOfType } from '../column_types/values.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
 import type { Result } from '../result.ts';
 import { entryFamilyOf, type IndexPart, type SavedIndex } from './definition.ts';
+import { shownKey, shownRecord, type KeyedTable } from '../shown_keys.ts';
 
 /** On disk: these never change. */
 export const ENTRY_ROW_MARK = 0xff;
@@ -65,12 +60,6 @@ export function withRemedy(
   return Object.assign(new DuplicateValueException(text, { cause }), { index, key });
 }
 
-/** Returns the keys of records for a message. */
-export function shownKeys(table: TypesHolder, keys: readonly Uint8Array[]): string[] {
-  const form = readSavedTypes(table).key;
-  return keys.map((key) => form?.show(key) ?? `'${toStringBinary(key)}'`);
-}
-
 export class IndexEntries {
   readonly index: SavedIndex;
   readonly columns: readonly IndexedColumn[];
@@ -79,9 +68,11 @@ export class IndexEntries {
   /** The first bytes of all its rows. */
   readonly prefix: Uint8Array;
   readonly positionRow: Uint8Array;
+  readonly #table: KeyedTable;
   #scratch: Buffer | null = null;
 
-  constructor(index: SavedIndex) {
+  constructor(table: KeyedTable, index: SavedIndex) {
+    this.#table = table;
     this.index = index;
     this.columns = index.parts.map((part) => {
       const family = familyOfName(part.column);
@@ -171,18 +162,15 @@ export class IndexEntries {
 
   refusal(key: Uint8Array, reason: string): IllegalArgumentException {
     return new IllegalArgumentException(
-      `Cannot put record '${toStringBinary(key)}' into index ${this.index.name}: ${reason}`,
+      `Cannot put record ${shownRecord(this.#table, key)} into index ${this.index.name}: ${reason}`,
     );
   }
 
   /** Returns the error for a record that has the same unique values as the record `other`. */
-  duplicate(
-    table: TypesHolder & { name: string },
-    key: Uint8Array,
-    other: Uint8Array,
-  ): DuplicateValueException {
+  duplicate(key: Uint8Array, other: Uint8Array): DuplicateValueException {
     const { name } = this.index;
-    const [own, holder] = shownKeys(table, [key, other]);
+    const table = this.#table;
+    const [own, holder] = [shownKey(table, key), shownKey(table, other)];
     const text = `Record ${own} has the same values as record ${holder} in the unique index ${name} of table ${table.name}`;
     return Object.assign(new DuplicateValueException(text), {
       index: name,

@@ -18,6 +18,7 @@ import type { Codec } from './codecs.ts';
 import { InPlaceReader, formOf } from './in_place.ts';
 import { generateBuilder, loopBuilder } from './record_builder.ts';
 import type { BuildRecord, DecodeField, Field } from './record_builder.ts';
+import { escapeControls, shownRecord, type KeyedTable } from '../shown_keys.ts';
 
 /** A view that is made for a few reads does not pay for generated code. */
 const GENERATE_AT_ROWS = CHECKED ? 2 : 200;
@@ -44,11 +45,13 @@ export class RowCodec {
   #lastCells: Int32Array | null = null;
   /** See `BuildRecord`. Null while it is in use, because a codec may read further records. */
   #places: Int32Array | null = null;
+  readonly #table: KeyedTable;
   #build: BuildRecord;
   #rowsUntilGenerated = GENERATE_AT_ROWS;
 
   /** `prefix` turns a property's name into its column's. */
-  constructor(codecOf: ReadonlyMap<string, Codec<unknown>>, prefix: string) {
+  constructor(codecOf: ReadonlyMap<string, Codec<unknown>>, prefix: string, table: KeyedTable) {
+    this.#table = table;
     this.names = prepareColumns([...codecOf.keys()].map((name) => prefix + name));
     this.#declared = [...codecOf].map(([name, codec], index) => {
       const { family, qualifier } = splitColumn(prefix + name);
@@ -94,7 +97,7 @@ export class RowCodec {
 
   readonly #decodeField: DecodeField = (index, reader, at, length) => {
     const { name, codec } = this.#declared[index]!;
-    return decodeCell(codec, reader.bytes(at, length), name, reader.result);
+    return decodeCell(codec, reader.bytes(at, length), name, this.#table, reader.result);
   };
 
   #findEncoded(result: Result, shape: RowShape, places: Int32Array): void {
@@ -163,14 +166,15 @@ export function decodeCell<T>(
   codec: Codec<T>,
   bytes: Uint8Array,
   what: string,
-  result: Pick<Result, 'rowText'>,
+  table: KeyedTable,
+  result: Pick<Result, 'row'>,
 ): T {
   try {
     return codec.decode(bytes);
   } catch (cause) {
-    throw new RangeError(`Cannot decode ${what} of row ${result.rowText}: ${String(cause)}`, {
-      cause,
-    });
+    // The key of a map may have control characters, and JSON's errors quote the stored text.
+    const text = `Cannot decode ${what} of row ${shownRecord(table, result.row)}: ${String(cause)}`;
+    throw new RangeError(escapeControls(text), { cause });
   }
 }
 

@@ -2,10 +2,11 @@
 import { mapKeyOf } from '../../cell/index.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../../model/index.ts';
 import { IndexEntries, TTL_FOREVER, isFirstBuild } from '../../model/index.ts';
-import { alterTypes, isOnHBase, readIndexes, shownKeys, withRemedy } from '../../model/index.ts';
+import { alterTypes, isOnHBase, readIndexes, withRemedy } from '../../model/index.ts';
 import type { FillStep, IndexHost, IndexProgress, PortableConnection } from '../../model/index.ts';
 import type { Duplicate, IndexDefinition, RefreshPosition } from '../../model/index.ts';
 import type { SavedIndex, TableSchema, TypesChange } from '../../model/index.ts';
+import { keyedTableOf, shownKey } from '../../model/shown_keys.ts';
 import { fillOnHBase } from './hbase_indexes.ts';
 import { recordTtlOf, refuseUnique, ttlOf, withIndexes } from './index_declaration.ts';
 import { KnownIndexes, isNativeToCellar } from './known_indexes.ts';
@@ -131,9 +132,10 @@ export function finishBuilds(
   caller: 'declaration' | 'command',
 ): Promise<void> {
   return buildEach(indexes, async (index) => {
-    const fill = isOnHBase(db)
-      ? (): Promise<FillStep | null> => fillOnHBase(db, table, new IndexEntries(index))
-      : (): Promise<FillStep | null> => hostOf(db, table).fillIndex(index.family);
+    const entries =
+      isOnHBase(db) && new IndexEntries(keyedTableOf(await db.admin.describeTable(table)), index);
+    const fill = (): Promise<FillStep | null> =>
+      entries ? fillOnHBase(db, table, entries) : hostOf(db, table).fillIndex(index.family);
     const giveUp = async (error: unknown): Promise<never> => {
       if (!isMisfit(error)) throw error;
       if (caller === 'declaration' && (await dropIndex(db, table, index.name, index.family)))
@@ -177,11 +179,11 @@ async function refresh(
   } while (from !== null);
   const [first, ...others] = [...found.values()].slice(0, DUPLICATES_SHOWN_MAX);
   if (first === undefined) return;
-  const table = await db.admin.describeTable(name);
-  const pairs = others.map((pair) => shownKeys(table, pair).join(' and '));
+  const table = keyedTableOf(await db.admin.describeTable(name));
+  const pairs = others.map((pair) => pair.map((key) => shownKey(table, key)).join(' and '));
   if (found.size > DUPLICATES_SHOWN_MAX) pairs.push('and more');
   const list = pairs.length === 0 ? '' : `Further duplicates are ${pairs.join('; ')}. `;
-  throw withRemedy(new IndexEntries(index).duplicate(table, ...first), list + remedyFor(name));
+  throw withRemedy(new IndexEntries(table, index).duplicate(...first), list + remedyFor(name));
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The reads of a typed table through one of its indexes. */
-import { andThen, toError } from '../../../io/index.ts';
+import { andThen } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
 import { IllegalArgumentException, checkOptionNames, normalizeScan } from '../../model/index.ts';
@@ -7,6 +7,7 @@ import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../mode
 import type { PageOptions, Result, ScanOptions, ScanSpec } from '../../model/index.ts';
 import type { SteadyReads, Table } from '../../model/index.ts';
 import { DecodingScan, asScan } from '../../model/records/typed_scan.ts';
+import { naming, namingAsync } from '../../model/shown_keys.ts';
 import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../record_reads.ts';
 import type { RecordSchema } from '../record_schema.ts';
@@ -79,9 +80,10 @@ export class IndexView {
   }
 
   scan(given?: Given): unknown {
+    const { table } = this.#schema;
     if ('check' in this.#source) {
-      const { plan, range, asOf } = this.#query(given, SCAN_NAMES);
-      const spec = normalizeScan(range);
+      const { plan, range, asOf } = naming(table, () => this.#query(given, SCAN_NAMES));
+      const spec = naming(table, () => normalizeScan(range));
       const read: Read<unknown[]> = async (reads, entries) =>
         (await new IndexWalk(reads, entries, spec, plan).toArray()).map(plan.decoder.toRow);
       return asScan(this.#read(asOf, read));
@@ -94,7 +96,10 @@ export class IndexView {
         this.#name,
         (query = this.#query(given, SCAN_NAMES)),
       );
-    return new DecodingScan(open, (record) => query.plan.decoder.toRow(record));
+    return new DecodingScan(
+      () => naming(table, open),
+      (record) => query.plan.decoder.toRow(record),
+    );
   }
 
   page(given?: Given): Promise<unknown> {
@@ -123,12 +128,7 @@ export class IndexView {
 
   /** In a transaction a wrong argument throws at the call, as for the table's own methods. */
   #call<T>(call: () => Promise<T>): Promise<T> {
-    if ('check' in this.#source) return call();
-    try {
-      return call();
-    } catch (error) {
-      return Promise.reject(toError(error));
-    }
+    return ('check' in this.#source ? naming : namingAsync)(this.#schema.table, call);
   }
 
   #read<T>(asOf: AsOf | undefined, read: Read<T>): Promise<T> {

@@ -7,6 +7,7 @@ import {
 } from '../../model/index.ts';
 import { isOnHBase, isSameDefinition, readIndexes, shown } from '../../model/index.ts';
 import type { IndexHolder, IndexHost, PortableConnection, SavedIndex } from '../../model/index.ts';
+import { keyedTableOf, type KeyedTable } from '../../model/shown_keys.ts';
 import { ownTable } from '../own_table.ts';
 
 /** Returns whether a connection speaks only HBase's protocol to a Cellar server. */
@@ -25,20 +26,22 @@ export class KnownIndexes {
   /** Keeps the writes that maintain them in the order of their calls, for each row. */
   readonly writeOrder: KeyedMutex = new KeyedMutex();
   readonly db: PortableConnection;
+  readonly #keyed: KeyedTable;
   #saved: readonly SavedIndex[] = [];
   /** The indexes that this handle may read, each as it was last seen ready. */
   readonly #readable = new Map<string, IndexEntries>();
 
   constructor(
     db: PortableConnection,
-    table: string,
+    table: KeyedTable,
     saved: readonly SavedIndex[],
     names: readonly string[],
   ) {
     this.db = db;
-    this.table = table;
+    this.table = table.name;
+    this.#keyed = table;
     for (const index of saved.filter(({ name }) => names.includes(name)))
-      this.#readable.set(index.name, new IndexEntries(index));
+      this.#readable.set(index.name, new IndexEntries(this.#keyed, index));
     this.#take(saved);
   }
 
@@ -47,7 +50,7 @@ export class KnownIndexes {
     const saved = readIndexes(table);
     return new KnownIndexes(
       db,
-      name,
+      keyedTableOf({ ...table, name }),
       saved,
       saved.map((index) => index.name),
     );
@@ -56,7 +59,7 @@ export class KnownIndexes {
   /** Returns the same indexes as another connection sees them. */
   on(db: PortableConnection): KnownIndexes {
     if (db === this.db) return this;
-    return new KnownIndexes(db, this.table, this.#saved, [...this.#readable.keys()]);
+    return new KnownIndexes(db, this.#keyed, this.#saved, [...this.#readable.keys()]);
   }
 
   /** Throws IllegalArgumentException for an unknown name. */
@@ -113,13 +116,13 @@ export class KnownIndexes {
       if (known === undefined || index.state !== 'ready' || !isSameDefinition(known, index))
         continue;
       if (known.id !== index.id || known.state !== 'ready')
-        this.#readable.set(index.name, new IndexEntries(index));
+        this.#readable.set(index.name, new IndexEntries(this.#keyed, index));
     }
     const built =
       isOnHBase(this.db) && !isNativeToCellar(this.db)
         ? saved.filter(({ state }) => state !== 'unbuilt')
         : [];
-    this.maintained = built.map((index) => new IndexEntries(index));
+    this.maintained = built.map((index) => new IndexEntries(this.#keyed, index));
   }
 
   #notReady(wanted: SavedIndex, cause?: unknown): Error {

@@ -3,12 +3,12 @@
  * it outgrows its table's policy. On request, the normalizer merges small neighbours and splits
  * large regions. Store-wide switches are in the manifest, and a table's in its descriptor.
  */
-import { toStringBinary } from '../../../base/cell/index.ts';
 import type { Manifest } from '../../../storage/manifest/index.ts';
 import {
   DoNotRetryIOException,
   SPLIT_POLICY_KEY,
   UnknownRegionException,
+  shownPrefix,
 } from '../../../base/model/index.ts';
 import type { NormalizeResult, RegionSwitch, TableSchema } from '../../../base/model/index.ts';
 import type { Region } from '../../../storage/region/index.ts';
@@ -243,9 +243,12 @@ export class Splitter {
     if (row === null || !isInside(region, row)) {
       this.#refused.set(region, sizeOf(region));
       this.unsplittable++;
-      const group = row === null ? 'one row' : `the group ${toStringBinary(row)}`;
+      const group = row === null ? 'one row' : `the group ${shownPrefix(table, row)}`;
       const fields = { table: table.name, region: region.encodedName, sizeBytes: sizeOf(region) };
-      this.#deps.logger.warn(fields, `a region is too large, but ${group} cannot be split`);
+      this.#deps.logger.warn(
+        fields,
+        `a region of table ${table.name} is too large, but ${group} cannot be split`,
+      );
       return;
     }
     await this.#deps.regionChanges.split(table, region, row);

@@ -122,6 +122,7 @@ export class Caller {
           settings: { maxCellSizeBytes: settings.maxCellSizeBytes },
           families: families.map(({ settings: { nameBytes } }) => ({ settings: { nameBytes } })),
           splitGroups: current.splitGroups,
+          keyParts: current.keyParts,
         };
       } catch (error) {
         return toError(error);

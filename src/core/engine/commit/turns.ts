@@ -214,7 +214,7 @@ export class Turns {
   /** Throws TransactionConflictException, and fails the transaction that `findInvalidated` finds. */
   checkOwnWrite(table: TableState, row: Uint8Array, scope?: WorkScope): void {
     const contender = this.findInvalidated(table, row, scope);
-    if (contender !== null) throw (contender.refusal ??= invalidatesItself(table.name, row));
+    if (contender !== null) throw (contender.refusal ??= invalidatesItself(table, row));
   }
 
   #runningAt(key: string): Turn | null {

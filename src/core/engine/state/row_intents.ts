@@ -3,8 +3,8 @@
  * wait until the transaction is decided. Readers and commits of prepared transactions never wait.
  */
 import type { Timers } from '../../../io/index.ts';
-import { compareBytes, mapKeyOf, toStringBinary } from '../../../base/cell/index.ts';
-import { RowLockedByTransaction } from '../../../base/model/index.ts';
+import { compareBytes, mapKeyOf } from '../../../base/cell/index.ts';
+import { RowLockedByTransaction, shownRecord, type KeyedTable } from '../../../base/model/index.ts';
 import type { SortedRows } from './sorted_rows.ts';
 
 /** A transaction's hold on rows. */
@@ -30,10 +30,12 @@ export class RowIntents {
   readonly #held = new Map<string, Held>();
   /** The rows of staged transactions, which are too many for `#held`. */
   readonly #staged = new Map<SortedRows, Held>();
+  readonly #table: KeyedTable;
   readonly #timers: Timers;
   readonly #waitMs: () => number;
 
-  constructor(deps: { readonly timers: Timers; readonly waitMs: () => number }) {
+  constructor(table: KeyedTable, deps: { readonly timers: Timers; readonly waitMs: () => number }) {
+    this.#table = table;
     this.#timers = deps.timers;
     this.#waitMs = deps.waitMs;
   }
@@ -97,7 +99,7 @@ export class RowIntents {
       for (let held = this.#find(row); held !== undefined; held = this.#find(row)) {
         if (hasTimedOut) {
           throw new RowLockedByTransaction(
-            `row '${toStringBinary(row)}' is locked by the prepared transaction ${held.intent.label}`,
+            `row ${shownRecord(this.#table, row)} is locked by the prepared transaction ${held.intent.label}`,
           );
         }
         await Promise.race([held.released, timeout]);

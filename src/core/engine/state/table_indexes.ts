@@ -9,6 +9,7 @@ import {
   DoNotRetryIOException,
   ENTRY_PREFIX_LENGTH,
   ENTRY_ROW_MARK,
+  keyedTableOf,
 } from '../../../base/model/index.ts';
 import {
   IndexEntries,
@@ -58,7 +59,7 @@ export class TableIndexes {
   /** Returns null if no index of the table is building or ready. */
   static of(schema: TableSchema): TableIndexes | null {
     const built = readIndexes(schema).filter(({ state }) => state !== 'unbuilt');
-    const entries = built.map((index) => new IndexEntries(index));
+    const entries = built.map((index) => new IndexEntries(keyedTableOf(schema), index));
     return entries.length === 0 ? null : new TableIndexes(schema, entries);
   }
 

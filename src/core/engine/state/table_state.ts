@@ -4,7 +4,7 @@
  * that waits keeps `current` and compares it afterwards.
  */
 import { Mutex } from '../../../io/index.ts';
-import type { Column, TableSchema, TableSettings } from '../../../base/model/index.ts';
+import type { Column, TableSchema, TableSettings, KeyedTable } from '../../../base/model/index.ts';
 import type { MutationBuffer, Region, Store } from '../../../storage/region/index.ts';
 import type { RowIntents } from './row_intents.ts';
 import type { FamilyState, ResolvedColumn, TableVersion } from './table_version.ts';
@@ -64,6 +64,10 @@ export class TableState {
 
   get describedTso(): bigint {
     return this.#current.describedTso;
+  }
+
+  get keyParts(): KeyedTable['keyParts'] {
+    return this.#current.keyParts;
   }
 
   get schema(): TableSchema {

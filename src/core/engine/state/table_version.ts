@@ -8,6 +8,8 @@ import {
   NoSuchColumnFamilyException,
   listFamilies,
   splitColumn,
+  keyedTableOf,
+  type KeyedTable,
 } from '../../../base/model/index.ts';
 import type {
   Column,
@@ -72,6 +74,7 @@ export class TableVersion {
   readonly #indexByName: ReadonlyMap<string, number>;
   readonly #columns = new Map<string, ResolvedColumn>();
   #splitGroups: SplitGroups | null = null;
+  #keyParts: KeyedTable['keyParts'];
 
   constructor(fields: TableVersionFields) {
     this.describedTso = fields.describedTso;
@@ -89,6 +92,10 @@ export class TableVersion {
       const own = durabilityNumber(settings.durability);
       return own === 0 ? durabilityNumber(this.settings.durability) : own;
     });
+  }
+
+  get keyParts(): KeyedTable['keyParts'] {
+    return (this.#keyParts ??= keyedTableOf(this.schema).keyParts ?? []);
   }
 
   get splitGroups(): SplitGroups {

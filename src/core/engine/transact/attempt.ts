@@ -207,6 +207,7 @@ export class Attempt {
       target: region.target,
       covers: region.covers,
       bounds,
+      keyed: table,
       testPolicy: (test) => test(table.current.splitGroups),
     };
     this.#tables.push(transactionTable(this.#operations, view, prefix, this.#request.mistakes));

@@ -214,7 +214,7 @@ export class IndexWriter {
       const other = hasRival ? rival.key : found && (yield* this.#findHolder(claim, found));
       if (other === null) claimed?.set(name, claim);
       else if (yield* this.#isVoid(claim)) continue;
-      else if (duplicates === undefined) throw index.entries.duplicate(table.schema, key, other);
+      else if (duplicates === undefined) throw index.entries.duplicate(key, other);
       else duplicates.push([key, other]);
     }
   }

@@ -45,6 +45,7 @@ export function* prepareReplace(
   const raw = yield* readMarkers(at, replacement, cells);
   const ofUnread = unread.length === 0 ? null : yield* surveyUnread(at, unread);
   const survey: RowSurvey = {
+    table,
     stored: cells,
     raw,
     nowMs: engine.reads.clock.followedMs(),

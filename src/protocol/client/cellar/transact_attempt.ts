@@ -32,6 +32,7 @@ import type {
   Result,
   ScanSpec,
   TransactTable,
+  KeyedTable,
 } from '../../../base/model/index.ts';
 import type { SplitGroups } from '../../../base/model/descriptors/split_policy.ts';
 import { checkCells, checkRow, isReplacement } from '../../../base/mutation/index.ts';
@@ -164,6 +165,7 @@ export class RemoteAttempt {
   run<T>(work: (tx: never) => Promise<T>): Promise<WorkOutcome<T>> {
     const { region } = this.#request;
     const boundsNow = (): RegionBounds | null => this.#step.region ?? null;
+    const keyedNow = (): KeyedTable => this.#keyedOf(region!.table);
     const prefix: PrefixScope | null = region && {
       table: region.table,
       target: region.target,
@@ -171,6 +173,9 @@ export class RemoteAttempt {
       testPolicy: (test) => this.#testPolicy(region.table, test),
       get bounds() {
         return boundsNow();
+      },
+      get keyed() {
+        return keyedNow();
       },
     };
     const table = (given: string): TransactTable => {
@@ -183,6 +188,11 @@ export class RemoteAttempt {
     };
     const wide = this.#step.nowMs === undefined ? { table, [LACKS_STORE_TIME]: true } : { table };
     return this.#operations.runWork(() => work((region ? table(region.table) : wide) as never));
+  }
+
+  #keyedOf(name: string): KeyedTable {
+    const shape = this.#shapes?.get(name);
+    return shape === undefined || isError(shape) ? { name } : shape;
   }
 
   #testPolicy(name: string, test: (groups: SplitGroups) => boolean): boolean | Promise<boolean> {
@@ -230,7 +240,7 @@ export class RemoteAttempt {
           const { region, shapesVersion } = this.#step;
           const shape = this.#shapeOf(name);
           if (shapesVersion === undefined && isReplacement(mutation)) throw lacksReplace();
-          if (region) checkRow(mutation.row, { name }, region, 'transact');
+          if (region) checkRow(mutation.row, shape ?? { name }, region, 'transact');
           if (shape !== null) checkCells(shape, mutation);
         }),
       write,

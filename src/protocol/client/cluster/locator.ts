@@ -2,17 +2,13 @@
  * The region cache, filled from hbase:meta. A lookup scans meta in reverse from the row, which also
  * caches the regions just before it. A table has one lookup in flight, and others wait for it.
  */
-import {
-  NO_BYTES,
-  ROW_LENGTH_MAX,
-  compareBytes,
-  toStringBinary,
-} from '../../../base/cell/index.ts';
+import { NO_BYTES, ROW_LENGTH_MAX, compareBytes } from '../../../base/cell/index.ts';
 import {
   TableNotEnabledException,
   TableNotFoundException,
   normalizeRead,
   normalizeScan,
+  shownPrefix,
 } from '../../../base/model/index.ts';
 import type { PortableRegion, Result } from '../../../base/model/index.ts';
 import {
@@ -144,7 +140,7 @@ export class Locator {
     }
     if (this.cached(table, row, before) !== null) return;
     await this.#requireEnabled(op, table);
-    const text = `no region of table '${table}' serves row '${toStringBinary(row)}'`;
+    const text = `no region of table '${table}' serves row ${shownPrefix(this.#session.keyedOf(table), row)}`;
     throw new RemoteException('RegionOfflineException', text, true);
   }
 

@@ -130,7 +130,7 @@ export class MultiRun {
         this.#locator.cached(this.#table, row) ??
         (await this.#locator.locate(this.#op, this.#table, row));
       for (const one of isAtomic ? mutations : [])
-        checkRow(one.row, { name: this.#table }, location, 'mutateRows');
+        checkRow(one.row, this.#op.session.keyedOf(this.#table), location, 'mutateRows');
       let group = isAtomic ? undefined : plain.get(location.encodedName);
       if (group === undefined) {
         group = { location, indexes: [], isAtomic };

@@ -41,7 +41,7 @@ export async function callMultiRow(
   let isProbe = false;
   const request = (location: Location): RpcRequest => {
     // The region may have split or moved since the last attempt.
-    for (const row of rows) checkRow(row, { name: table }, location, method);
+    for (const row of rows) checkRow(row, cluster.session.keyedOf(table), location, method);
     server = location.address.key;
     isProbe =
       mutations.length > 0 &&

@@ -7,16 +7,17 @@ import { mapKeyOf } from '../../../base/cell/index.ts';
 import { invalidatesItself } from '../../../base/front/index.ts';
 import { currentScope, runInScope } from '../../../io/index.ts';
 import type { ClientEnv } from '../options.ts';
+import type { KeyedTable } from '../../../base/model/index.ts';
 
 /** The writes that the work of one transaction makes outside it. */
 export class OutsideWrites {
-  readonly table: string;
+  readonly table: KeyedTable;
   /** Set when a write was refused. The transaction fails with it. */
   refusal: Error | null = null;
   readonly #written = new Set<string>();
   readonly #suspects = new Set<string>();
 
-  constructor(table: string) {
+  constructor(table: KeyedTable) {
     this.table = table;
   }
 
@@ -56,7 +57,7 @@ export class RunningWork {
   check(table: string, mutations: readonly { readonly row: Uint8Array }[]): void {
     for (const id of currentScope()) {
       const writes = this.#byId.get(id);
-      if (writes?.table === table) for (const { row } of mutations) writes.add(row);
+      if (writes?.table.name === table) for (const { row } of mutations) writes.add(row);
     }
   }
 }

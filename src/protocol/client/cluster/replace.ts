@@ -3,9 +3,15 @@
  * the delete and the put on the condition that the scope has no newer cell. It cannot ask for the
  * server's time, so its own clock decides which cells lie in the future.
  */
-import { equalBytes, mapKeyOf, toStringBinary } from '../../../base/cell/index.ts';
+import { equalBytes, mapKeyOf } from '../../../base/cell/index.ts';
 import { failed } from '../../../base/front/index.ts';
-import { ALL_TIME, TransactionConflictException, toTimeRange } from '../../../base/model/index.ts';
+import {
+  ALL_TIME,
+  TransactionConflictException,
+  toTimeRange,
+  shownRecord,
+  type KeyedTable,
+} from '../../../base/model/index.ts';
 import type {
   Cell,
   FilterSpec,
@@ -34,6 +40,7 @@ const CONCURRENT_MAX = 64;
 
 /** The calls on one table within an operation that has begun. */
 export interface RowAccess {
+  readonly table: KeyedTable;
   readonly env: ClientEnv;
   get(row: Uint8Array, spec: ReadSpec): Promise<Result | null>;
   scan(spec: ScanSpec): Promise<Result[]>;
@@ -59,7 +66,13 @@ export async function surveyReplace(
   const [recent] = await access.scan(markerScan(row, clock.nowMs() - SKEW_MS_MAX));
   const nowMs = clock.nowMs();
   const raw = recent?.cells ?? [];
-  const plan = planReplace(replacement, { stored, raw, nowMs, keepsOneVersion: () => false });
+  const plan = planReplace(replacement, {
+    table: access.table,
+    stored,
+    raw,
+    nowMs,
+    keepsOneVersion: () => false,
+  });
   const waitMs = Number(plan.leastTs) - nowMs;
   const isRecent = waitMs > -SKEW_MS_MAX;
   if (isRecent) await timers.sleep(Math.max(waitMs, 0) + TICK_MS);
@@ -88,7 +101,7 @@ async function replaceRow(access: RowAccess, replacement: Replacement): Promise<
     await timers.sleep(random.int(Math.min(2 ** attempts, BACKOFF_MS_MAX)));
   }
   throw new TransactionConflictException(
-    `the replace of row '${toStringBinary(replacement.row)}' conflicted with other writes ${ATTEMPTS_MAX} times`,
+    `the replace of row ${shownRecord(access.table, replacement.row)} conflicted with other writes ${ATTEMPTS_MAX} times`,
   );
 }
 
@@ -129,7 +142,7 @@ export async function readBack(
     unwrap((await access.multi([again]))[0]!);
     return [];
   } catch (cause) {
-    const text = `the replace of row '${toStringBinary(row)}' was written, but could not be checked`;
+    const text = `the replace of row ${shownRecord(access.table, row)} was written, but could not be checked`;
     throw new OutcomeUnknownException(text, { cause });
   }
 }

@@ -19,7 +19,12 @@ import {
 } from '../../../base/front/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
-import { canonicalTableName, mistakesOf, reportingTo } from '../../../base/model/index.ts';
+import {
+  canonicalTableName,
+  mistakesOf,
+  reportingTo,
+  notingKeysIn,
+} from '../../../base/model/index.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
 import type { BatchOptions } from '../../../base/model/index.ts';
 import type {
@@ -110,6 +115,7 @@ export class HBaseTable implements PortableTable {
     this.#limits = limits;
     this.name = name;
     reportingTo(cluster.session.settings.mistakes, this);
+    notingKeysIn(cluster.session.keyedTables, this);
   }
 
   /** An illegal name fails the first operation, as it does on an embedded store. */
@@ -248,6 +254,7 @@ export class HBaseTable implements PortableTable {
 
   #access(what: string): RowAccess {
     return {
+      table: this.#cluster.session.keyedOf(this.#table),
       env: this.#cluster.session.env,
       get: async (row, spec) => (await this.#get(row, getOptions(spec), true)).result,
       scan: (spec) => this.#scan(spec, { type: 'KeyOnlyFilter' }, true).toArray(),

@@ -50,7 +50,7 @@ export async function transact<T>(
   };
   const testPolicy: PrefixScope['testPolicy'] = (test) =>
     session.policies.test(table, test, describe);
-  const outside = new OutsideWrites(table);
+  const outside = new OutsideWrites(access.table);
   for (let attempts = 1; attempts <= attemptsMax; attempts++) {
     const region = await run((op) => findRegion(op, cluster, request.region));
     const tx = new TransactAttempt(access, region);
@@ -60,7 +60,12 @@ export async function transact<T>(
         const call = { method: 'transact', table, rows: tx.rows, mutations: writes, conditions };
         return callMultiRow(op, cluster, call);
       });
-    const prefix: PrefixScope = { ...request.region, bounds: region, testPolicy };
+    const prefix: PrefixScope = {
+      ...request.region,
+      bounds: region,
+      keyed: access.table,
+      testPolicy,
+    };
     const list = new OperationList();
     const outcome = await cluster.work.run(outside, () =>
       list.runWork(() => work(transactionTable(list, tx, prefix, request.mistakes))),

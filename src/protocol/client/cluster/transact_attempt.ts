@@ -5,8 +5,14 @@
  */
 import { newestOf } from '../../../base/front/index.ts';
 import type { TransactionBackend } from '../../../base/front/index.ts';
-import { LATEST, NO_BYTES, toStringBinary } from '../../../base/cell/index.ts';
-import { ALL_TIME, DoNotRetryIOException, READ_DEFAULT } from '../../../base/model/index.ts';
+import { LATEST, NO_BYTES } from '../../../base/cell/index.ts';
+import {
+  ALL_TIME,
+  DoNotRetryIOException,
+  READ_DEFAULT,
+  shownRecord,
+  type KeyedTable,
+} from '../../../base/model/index.ts';
 import type {
   Cell,
   FamilyReadSpec,
@@ -79,7 +85,7 @@ export class TransactAttempt implements TransactionBackend {
   }
 
   #state(row: Uint8Array): RowState {
-    checkRow(row, this, this.#region, 'transact');
+    checkRow(row, this.#access.table, this.#region, 'transact');
     const state = this.#rows.get(latin1(row)) ?? { row, reads: [], writes: [] };
     this.#rows.set(latin1(row), state);
     return state;
@@ -96,7 +102,7 @@ export class TransactAttempt implements TransactionBackend {
       if (name === 'families' || spec[name as keyof ReadSpec] === value) continue;
       throw notOnHBase(
         `The option ${name} in a transaction`,
-        'its commit can check newest versions only',
+        `its commit can check newest versions only (table ${this.name})`,
       );
     }
     const stored = await this.#access.get(row, spec);
@@ -128,12 +134,12 @@ export class TransactAttempt implements TransactionBackend {
   }
 
   scan(): Promise<never> {
-    const remedy = 'its commit cannot check a range of rows. Keep the keys in a row, and get them';
+    const remedy = `its commit cannot check a range of rows. Keep the keys in a row, and get them (table ${this.name})`;
     return Promise.reject(notOnHBase('A scan in a transaction', remedy));
   }
 
   checkWrite(mutation: CallerMutation): void {
-    checkRow(mutation.row, this, this.#region, 'transact');
+    checkRow(mutation.row, this.#access.table, this.#region, 'transact');
     checkWrite(mutation);
   }
 
@@ -206,7 +212,9 @@ export class TransactAttempt implements TransactionBackend {
   conditions(isWriting: boolean): Uint8Array[] {
     const ofReads = [...this.#rows.values()].flatMap((state) =>
       state.reads
-        .flatMap((read) => testsOf(read, state, isWriting && read.isOfReplace !== true))
+        .flatMap((read) =>
+          testsOf(this.#access.table, read, state, isWriting && read.isOfReplace !== true),
+        )
         .map((test) => encodeCondition(state.row, test, ALL_TIME)),
     );
     // A replace also depends on timestamps, because its delete has one.
@@ -223,7 +231,12 @@ export class TransactAttempt implements TransactionBackend {
   }
 }
 
-function testsOf({ families, cells }: Read, state: RowState, isWriting: boolean): ConditionTest[] {
+function testsOf(
+  table: KeyedTable,
+  { families, cells }: Read,
+  state: RowState,
+  isWriting: boolean,
+): ConditionTest[] {
   const tests = cells.map(isUnchanged);
   const named = (families ?? []).flatMap(({ family, qualifiers }) =>
     (qualifiers ?? []).map((qualifier) => ({ family, qualifier })),
@@ -238,7 +251,7 @@ function testsOf({ families, cells }: Read, state: RowState, isWriting: boolean)
     .filter((cell) => cell.type === 'Put' && selects(whole, cell));
   if (inserted.length > 0 || !isWriting) return [...absent, ...inserted].map(isAbsent);
   throw notOnHBase(
-    `A transaction that depends on row '${toStringBinary(state.row)}' being empty`,
+    `A transaction that depends on row ${shownRecord(table, state.row)} being empty`,
     'its commit can check the absence of named columns only. Read the row with the option columns',
   );
 }

@@ -2,7 +2,7 @@
 import { NO_BYTES, u64 } from '../../../base/cell/index.ts';
 import { StoreException, withCallers } from '../../../io/index.ts';
 import { StoreClosedException } from '../../../base/model/index.ts';
-import type { Nonce } from '../../../base/model/index.ts';
+import type { Nonce, KeyedTable } from '../../../base/model/index.ts';
 import type { RpcRequest } from '../../wire/client/index.ts';
 import { DescribedPolicies } from '../described_policies.ts';
 import {
@@ -34,6 +34,8 @@ export class Session {
   readonly settings: Settings;
   readonly env: ClientEnv;
   readonly policies: DescribedPolicies;
+  /** The tables that have typed tables with a key of parts. HBase's calls carry no descriptor. */
+  readonly keyedTables: Map<string, KeyedTable> = new Map();
   /** By service, then by address. */
   readonly #channels = new Map<string, Map<string, Channel>>();
   #nonceGroup = 0n;
@@ -50,6 +52,11 @@ export class Session {
     this.settings = settings;
     this.env = env;
     this.policies = new DescribedPolicies(settings.mistakes.isStrict);
+  }
+
+  /** Returns a table with its key, if that is known. */
+  keyedOf(name: string): KeyedTable {
+    return this.keyedTables.get(name) ?? { name };
   }
 
   get isClosing(): boolean {

@@ -68,7 +68,7 @@ test('queued writes keep their order when they meet a write intent and a barrier
     const row = Buffer.from('r');
     const openFirst = state.closeGate();
     const writes = times(5, (i) => db.table('t').append(row, { 'f:q': `${i}` }));
-    state.intents = new RowIntents({ timers, waitMs: () => 1000 });
+    state.intents = new RowIntents(state, { timers, waitMs: () => 1000 });
     state.intents.put(row, { label: 'prepared', txnId: 1n });
     openFirst();
     const openSecond = state.closeGate();
@@ -166,7 +166,7 @@ test('the writes of a hot row stay parked after they have waited for a write int
     let ended = 0;
     const burst = () => times(COUNT, () => table.increment('hot', ONE).finally(() => ended++));
     const first = burst();
-    state.intents = new RowIntents({ timers, waitMs: () => 1000 });
+    state.intents = new RowIntents(state, { timers, waitMs: () => 1000 });
     state.intents.put(Buffer.from('hot'), { label: 'prepared', txnId: 1n });
     await timers.sleep(20);
     state.intents.remove(Buffer.from('hot'), 1n);

@@ -146,7 +146,13 @@ test('a server that reports no bounds is asked for the rows at the ends of the s
     const scanned = db.table('t').transact({ region: encodedName }, (tx) => {
       const scan = { spec: normalizeScan(options), hasPrefix: 'prefix' in options, keeps: null };
       // The backend cuts a scan to the region in silence, as such a server does.
-      const scope = { table: 't', target, covers: 'region', bounds: null } as PrefixScope;
+      const scope = {
+        table: 't',
+        target,
+        covers: 'region',
+        bounds: null,
+        keyed: { name: 't' },
+      } as PrefixScope;
       return scanInTransaction(partsOf(tx).backend, scope, scan);
     });
     const found = await scanned.then(

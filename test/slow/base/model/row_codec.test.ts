@@ -114,7 +114,7 @@ test('a record is stored as a plain put of its encoded values is, or refused as 
   const stored = (row, put) =>
     put.then(
       async () => (await raw.get(row)).cells.map((c) => [c.qualifier, c.value].join('=')),
-      (error) => error.message,
+      (error) => error.message.replace(' (table t)', ''),
     );
   let rows = 1000;
   await fc.assert(

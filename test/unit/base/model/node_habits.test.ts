@@ -95,7 +95,9 @@ test("a typed table stores the forms of HBase's Bytes, and infers its rows", asy
   expect(rows).toMatchObject([{ row: 'r', values }]);
   await expect(people.put('r', { 'f:b': 1.5 })).rejects.toThrow(/f:b.*1.5 is not of type int/);
   await people.raw.put('r', { 'f:b': 'x' });
-  await expect(people.get('r')).rejects.toThrow(/f:b of row r.*1 bytes, but type int has 4/);
+  await expect(people.get('r')).rejects.toThrow(
+    /f:b of row 'r' of table t.*1 bytes, but type int has 4/,
+  );
 });
 
 test.each<[ScanOptions, string]>([

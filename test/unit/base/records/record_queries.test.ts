@@ -171,7 +171,7 @@ test.each([
   const m = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`k${i}`, i]));
   await table.put('r', { name: 'A', m, a: m });
   await db.admin.flush('t');
-  const schema = new RecordSchema(declared, undefined, 'd');
+  const schema = new RecordSchema('t', declared, undefined, 'd');
   const { options } = new RecordReads(schema).plan({ select: ['m:k4000'] });
   for (const one of [options, schema.presence.condition]) {
     const { totals } = await table.raw.explain({ get: 'r', options: one });
