@@ -30,3 +30,4 @@ export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';
 export * from './slow_log.ts';
 export { cutScan } from './prefix_scan.ts';
+export { DescribedPolicies } from './described_policies.ts';

@@ -1,7 +1,6 @@
 /** Declares a typed table: creates it, or brings it in line with the declaration. */
 import { realEnv, toError } from '../../io/index.ts';
 import { partFormOf } from '../model/column_types/key_parts.ts';
-import { splitGroupsOf } from '../model/descriptors/split_policy.ts';
 import {
   IllegalArgumentException,
   IndexNotReadyException,
@@ -41,6 +40,7 @@ import type {
 } from '../model/index.ts';
 import { naming } from '../model/shown_keys.ts';
 import { DRY_RUN } from '../front/call_checks.ts';
+import { DescribedPolicies } from '../front/described_policies.ts';
 import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
 import {
@@ -209,7 +209,7 @@ export async function declareTable(
     indexes: new KnownIndexes(db, schema.table, saved, indexNames),
     expiry: rule?.family === family ? rule : null,
     lapsed: await LapsedFields.of(db, name, described, family, schema),
-    splitGroups: splitGroupsOf(described),
+    policies: new DescribedPolicies(mistakesOf(db).isStrict).keep(name, described),
   });
   return declaredView(db, name, records);
 }

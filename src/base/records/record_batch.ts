@@ -3,7 +3,12 @@ import { equalBytes, mapKeyOf } from '../cell/index.ts';
 import { familyFilter } from '../filter/index.ts';
 import { checkSelector } from '../front/selectors.ts';
 import { failed, sendBatch } from '../model/conveniences.ts';
-import { groupLengthOf, type SplitGroups } from '../model/descriptors/split_policy.ts';
+import {
+  SPLIT_GROUPS,
+  groupLengthOf,
+  type KnowingGroups,
+  type SplitGroups,
+} from '../model/descriptors/split_policy.ts';
 import { IllegalArgumentException, checkOptionNames, requireObject } from '../model/index.ts';
 import type { Bytes, ColumnCodecs, Mutation, Operation, OperationOutcome } from '../model/index.ts';
 import { RecordNotFoundException, mistakesOf, requireArray, shown } from '../model/index.ts';
@@ -20,6 +25,7 @@ import { allOf, isPlain } from './value_filters.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
 const ROWS_OPTIONS: ReadonlySet<string> = new Set(['conditions']);
+const ROW_MEMBERS = ['put', 'delete', 'increment'];
 const LISTED_MAX = 5;
 const CONDITION_MEMBERS: ReadonlySet<string> = new Set(['row', 'where']);
 
@@ -112,14 +118,14 @@ export async function mutateRecords(
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
   options: { readonly conditions?: unknown } = {},
 ): Promise<MutateRowsResult | bigint | null> {
-  const { schema, expiry, indexes, splitGroups } = records;
+  const { schema, expiry, indexes } = records;
   const call = { mistakes: mistakesOf(table), operation: 'mutateRows', table: table.name };
   if (expiry !== null) throw needsTransact(call, "write records with expiry: 'record'");
   if (indexes?.maintained.length) throw needsTransact(call, 'maintain indexes on Apache HBase');
   const tested = parseConditions(call, schema, options);
   const { mutations, rows, changed } = toRowsWrite(call, records, operations);
-  if (splitGroups !== null)
-    checkOneGroup(call, schema.table, splitGroups, [...rows, ...tested.map(({ row }) => row)]);
+  const checking = checkOneGroup(table, records, [...rows, ...tested.map(({ row }) => row)]);
+  if (checking !== null) await checking;
   const present = new Map(
     [...changed, ...tested.map(({ row }) => row)].map((row) => [mapKeyOf(row), row]),
   );
@@ -138,20 +144,41 @@ export async function mutateRecords(
   return outcome.tso;
 }
 
-/** Reports rows that a split may separate, after which the call would always fail. */
+/**
+ * Reports rows that a split may separate, after which the call would always fail. If the policy must
+ * be fetched, only a strict call waits for it, on the returned promise.
+ */
 function checkOneGroup(
-  { mistakes, table }: CheckedCall,
-  keyed: KeyedTable,
-  groups: SplitGroups,
-  rows: readonly Uint8Array[],
-): void {
-  const [first] = rows;
-  if (first === undefined) return;
-  const length = groupLengthOf(groups, first) ?? Infinity;
-  const other = rows.find((row) => !equalBytes(row.subarray(0, length), first.subarray(0, length)));
-  if (other === undefined) return;
-  const text = `mutateRows on table ${table} uses the rows ${shownKey(keyed, first)} and ${shownKey(keyed, other)}, and will fail once a split has separated them`;
-  mistakes.report('CELLAR_OUTSIDE_PREFIX', text, { table, option: 'mutateRows' });
+  table: Table,
+  { schema, indexes, policies }: Records,
+  [first, ...others]: readonly Uint8Array[],
+): Promise<void> | null {
+  if (policies === null || first === undefined) return null;
+  const { name } = table;
+  const mistakes = mistakesOf(table);
+  let other: Uint8Array | undefined;
+  const separates = (groups: SplitGroups): boolean => {
+    const length = groupLengthOf(groups, first) ?? Infinity;
+    other = others.find((row) => !equalBytes(row.subarray(0, length), first.subarray(0, length)));
+    return other !== undefined;
+  };
+  const report = (isMistake: boolean): null => {
+    if (!isMistake) return null;
+    const rows = [first, other!].map((row) => shownKey(schema.table, row)).join(' and ');
+    const text = `mutateRows on table ${name} uses the rows ${rows}, and will fail once a split has separated them`;
+    mistakes.report('CELLAR_OUTSIDE_PREFIX', text, { table: name, option: 'mutateRows' });
+    return null;
+  };
+  const present = (table as KnowingGroups)[SPLIT_GROUPS]?.();
+  const holds = present
+    ? separates(present)
+    : policies.test(schema.table.name, separates, () => indexes!.db.admin.describeTable(name));
+  if (typeof holds === 'boolean') return report(holds);
+  const reported = holds.then((isMistake) => void report(isMistake));
+  if (mistakes.isStrict) return reported;
+  // A logger may throw, and the call may have ended by then.
+  reported.catch(() => undefined);
+  return null;
 }
 
 /** Returns the row of each condition, and the filter of its `where` or null. */
@@ -215,7 +242,8 @@ function toRowsWrite(
       throw needsTransact(call, `write record ${shownKey(records.schema.table, row)} twice`);
     written.set(mapKeyOf(row), row);
     if (isChange) changed.push(row);
-    return own;
+    // The call may wait for the split policy, and the caller may reuse its key meanwhile.
+    return own.map((write) => ({ ...write, [ROW_MEMBERS.find((name) => name in write)!]: row }));
   });
   return { mutations, rows: written.values(), changed };
 }

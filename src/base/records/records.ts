@@ -1,6 +1,5 @@
 /** The state that all views of one typed table share. */
-import type { RecordKind } from '../front/index.ts';
-import type { SplitGroups } from '../model/descriptors/split_policy.ts';
+import type { DescribedPolicies, RecordKind } from '../front/index.ts';
 import { toRow } from '../model/index.ts';
 import { preparedSpecOf } from '../model/read_spec.ts';
 import { ownRow } from '../mutation/index.ts';
@@ -20,8 +19,8 @@ interface Declared {
   /** Null if each value expires alone. */
   readonly expiry: ExpiryRule | null;
   readonly lapsed: LapsedFields | null;
-  /** Those of the split policy at the time of the declaration. */
-  readonly splitGroups: SplitGroups | null;
+  /** Has the split policy, for a table that does not know its own. */
+  readonly policies: DescribedPolicies | null;
 }
 
 export interface Records extends Declared {
@@ -37,7 +36,7 @@ const UNDECLARED: Declared = {
   indexes: null,
   expiry: null,
   lapsed: null,
-  splitGroups: null,
+  policies: null,
 };
 
 export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED): Records {

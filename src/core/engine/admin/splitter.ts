@@ -20,7 +20,7 @@ import { normalizationOf } from './normalizer.ts';
 import { checkSplitRow, staleRegionError } from './region_changes.ts';
 import type { RegionChanges } from './region_changes.ts';
 import { middleRow } from './split_point.ts';
-import { splitPolicyOf } from '../../../base/model/descriptors/split_policy.ts';
+import { isAllowed, splitPolicyOf } from '../../../base/model/descriptors/split_policy.ts';
 import type { SplitPolicy } from '../../../base/model/descriptors/split_policy.ts';
 import type { TableState } from '../state/table_state.ts';
 
@@ -164,7 +164,7 @@ export class Splitter {
     if (!this.isOn(what)) {
       throw new DoNotRetryIOException(`${what} switch is off for the whole store`);
     }
-    if (!isAllowed(what, table)) {
+    if (!isAllowed(what, table.schema)) {
       const attribute = what === 'split' ? 'SPLIT_ENABLED' : 'MERGE_ENABLED';
       throw new DoNotRetryIOException(`${attribute} of table ${table.name} is false`);
     }
@@ -203,7 +203,7 @@ export class Splitter {
   }
 
   #isTooLarge(table: TableState, region: Region): boolean {
-    if (!table.enabled || !this.isOn('split') || !isAllowed('split', table)) return false;
+    if (!table.enabled || !this.isOn('split') || !isAllowed('split', table.schema)) return false;
     if (!table.holdsRegion(region) || hasReferences(region)) return false;
     const size = sizeOf(region);
     if (size < (this.#refused.get(region) ?? 0) * GROWTH_BEFORE_RETRY) return false;
@@ -225,7 +225,7 @@ export class Splitter {
    * it splits off the rest, and the policy's choice of keys. Returns null if the table is not to split.
    */
   planGrowth(table: TableState, region: Region): RegionGrowth | null {
-    if (!this.isOn('split') || !isAllowed('split', table)) return null;
+    if (!this.isOn('split') || !isAllowed('split', table.schema)) return null;
     try {
       const policy = this.#policyOf(table);
       const count = table.regions.length;
@@ -263,8 +263,8 @@ export class Splitter {
       const plan = normalizationOf(
         table.regions.map((region) => sizeOf(region)),
         {
-          canSplit: this.isOn('split') && isAllowed('split', table),
-          canMerge: this.isOn('merge') && isAllowed('merge', table),
+          canSplit: this.isOn('split') && isAllowed('split', table.schema),
+          canMerge: this.isOn('merge') && isAllowed('merge', table.schema),
           targetCount: numberOf(table, 'NORMALIZER_TARGET_REGION_COUNT'),
           targetSizeBytes: numberOf(table, 'NORMALIZER_TARGET_REGION_SIZE_MB') * 1024 * 1024,
         },
@@ -310,10 +310,6 @@ const settingName = (name: RegionSwitch): string => `switch.${name}`;
 
 const isInside = (region: Region, row: Uint8Array): boolean =>
   Buffer.compare(row, region.startKey) !== 0 && region.contains(row);
-
-const isAllowed = (what: 'split' | 'merge', { schema }: TableState): boolean =>
-  schema.attributes[what === 'split' ? 'SPLIT_ENABLED' : 'MERGE_ENABLED']?.toLowerCase() !==
-  'false';
 
 const numberOf = ({ schema }: TableState, attribute: string): number =>
   Number(schema.attributes[attribute] ?? 0);

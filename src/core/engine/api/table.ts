@@ -66,6 +66,7 @@ import type {
   TransactTarget,
   Values,
 } from '../../../base/model/index.ts';
+import { SPLIT_GROUPS, type KnowingGroups } from '../../../base/model/descriptors/split_policy.ts';
 import {
   FSYNC_WAL,
   checkLostPut,
@@ -98,6 +99,11 @@ export class EmbeddedTable implements Table, IndexHost {
   static {
     wrapTable(reportingTo(Mistakes.IGNORED, this.prototype));
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
+    (this.prototype as KnowingGroups)[SPLIT_GROUPS] = function (this: object) {
+      if (!(#engine in this)) return null;
+      this.#engine.checkOpen();
+      return this.#engine.catalog.writable(this.name).current.splitGroups;
+    };
   }
 
   readonly name: string;

@@ -4,7 +4,7 @@ import { StoreException, withCallers } from '../../../io/index.ts';
 import { StoreClosedException } from '../../../base/model/index.ts';
 import type { Nonce, KeyedTable } from '../../../base/model/index.ts';
 import type { RpcRequest } from '../../wire/client/index.ts';
-import { DescribedPolicies } from '../described_policies.ts';
+import { DescribedPolicies } from '../../../base/front/index.ts';
 import {
   AuthenticationException,
   OutcomeUnknownException,

@@ -334,3 +334,43 @@ test('a wrong target is refused before the work runs', async () => {
   expect(await tryCall(db.table('t'), both, UNTYPED_CALLS.put, 'b')).toBe('done');
   expect(codes).toEqual(['CELLAR_BAD_OPTION']);
 });
+
+describe.each([...WAYS, 'native'] as const)('the present split policy on %s', (way) => {
+  const writes = (...rows: string[]) => rows.map((put) => ({ put, values: { state: 'x' } }));
+  const mutate = (table, ...rows: string[]) =>
+    resultOf(table.mutateRows(writes(...rows)).then(() => ({ value: 'done' })));
+
+  test('decides about mutateRows', async () => {
+    const db = await reach(way, STRICT);
+    const table = await declareTable(db, { name: 'wallets', fields: FIELDS });
+    expect(await mutate(table, 'a/1', 'a/2')).toBe(OUTSIDE);
+    expect(await table.count()).toBe(0);
+    await db.admin.alterTable({ name: 'wallets', ...BY_SLASH });
+    const key = Buffer.from('a/1');
+    const first = mutate(table, key, 'a/2');
+    key.write('a/9');
+    expect([await first, await mutate(table, 'a/1', 'b/1')]).toEqual(['done', OUTSIDE]);
+    expect((await table.scan().toArray()).map(({ row }) => row)).toEqual(['a/1', 'a/2']);
+  });
+
+  test('is no reason to warn if the table cannot split', async () => {
+    const db = await reach(way, STRICT);
+    const table = await declareTable(db, { name: 'wallets', fields: FIELDS });
+    await db.admin.alterTable({ name: 'wallets', SPLIT_ENABLED: false });
+    const outcomes = [
+      await mutate(table, 'a', 'b'),
+      await resultOf(table.transact({ prefix: 'c' }, (tx) => tx.exists('c'))),
+      await resultOf(table.transact('a', (tx) => tx.exists('b'))),
+    ];
+    expect(outcomes).toEqual(['done', false, true]);
+  });
+});
+
+test('an embedded store notices a policy that no longer keeps the rows together', async () => {
+  const db = await reach('open', STRICT);
+  await tableOf(db, 'wallets', BY_SLASH);
+  const table = await declareTable(db, { name: 'wallets', family: 'f', fields: FIELDS });
+  await db.admin.alterTable({ name: 'wallets', SPLIT_POLICY: 'SteppingSplitPolicy' });
+  const call = table.mutateRows([{ delete: 'a/1' }, { delete: 'a/2' }]);
+  await expect(call).rejects.toMatchObject({ mistake: OUTSIDE });
+});

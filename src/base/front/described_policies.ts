@@ -1,14 +1,19 @@
 /**
- * The split policies of a connection's tables, for servers that do not send them with a transaction:
- * Apache HBase, and Cellar up to 0.7.0. They serve only to find probable mistakes.
+ * The split policies of a connection's tables, for the calls that do not get them from the store:
+ * transactions on Apache HBase and on Cellar up to 0.7.0, and a remote declared table's `mutateRows`.
+ * They serve only to find probable mistakes.
  */
-import { splitGroupsOf } from '../../base/model/descriptors/split_policy.ts';
-import type { SplitGroups } from '../../base/model/descriptors/split_policy.ts';
-import type { TableSchema } from '../../base/model/index.ts';
-import type { Limits } from './options.ts';
+import { splitGroupsOf } from '../model/descriptors/split_policy.ts';
+import type { SplitGroups } from '../model/descriptors/split_policy.ts';
+import type { TableSchema } from '../model/index.ts';
 
 /** Transactions share a read, so the limits of none of them apply to it. */
 const LIMITS: Limits = { timeoutMs: 5000, signal: undefined };
+
+interface Limits {
+  readonly timeoutMs: number;
+  readonly signal: undefined;
+}
 
 interface Policy {
   /** Null if the table could not be described, as for a user who lacks that permission. */
@@ -22,6 +27,12 @@ export class DescribedPolicies {
 
   constructor(isStrict: boolean) {
     this.#isStrict = isStrict;
+  }
+
+  /** Keeps the policy of a descriptor that the caller has read. Returns this object. */
+  keep(name: string, table: TableSchema): this {
+    this.#tables.set(name, { groups: splitGroupsOf(table), hasShownMistake: false });
+    return this;
   }
 
   /**
