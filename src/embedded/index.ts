@@ -20,7 +20,14 @@ export { openAfterCommands } from './command_wait.ts';
 export { copySnapshots } from './copy_snapshots.ts';
 export { Fixtures } from './fixtures.ts';
 export type { FixtureClock, StoreTime } from './fixtures.ts';
-export { BEFORE_CLOSE, StoreConnection, connectionOf, openEmbedded, openStore } from './open.ts';
+export {
+  BEFORE_CLOSE,
+  StoreConnection,
+  connectionOf,
+  isFixture,
+  openEmbedded,
+  openStore,
+} from './open.ts';
 export { checkOpenMistakes } from './open_checks.ts';
 export type { StoreOptions } from './open.ts';
 export {

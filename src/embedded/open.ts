@@ -225,6 +225,10 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 }
 
+/** Returns whether a connection is that of a test fixture, whose resets replace its engine. */
+export const isFixture = (connection: StoreConnection): boolean =>
+  connection.onReplaced !== undefined;
+
 /** Returns the connection of an open engine, with its manager of transactions. */
 export async function connectionOf(
   engine: RegionServer,

@@ -29,5 +29,5 @@ export * from './write_queue.ts';
 export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';
 export * from './slow_log.ts';
-export { cutScan } from './prefix_scan.ts';
+export { cutToRegion } from './prefix_scan.ts';
 export { DescribedPolicies } from './described_policies.ts';

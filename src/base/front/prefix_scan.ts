@@ -43,7 +43,7 @@ export function scanInTransaction(
   scan: TransactScan,
 ): Promise<Result[]> {
   const { keeps } = scan;
-  const spec = scope?.bounds ? cutScan(scope.bounds, scan.spec) : scan.spec;
+  const spec = scope?.bounds ? cutToRegion(scope.bounds, scan.spec) : scan.spec;
   const found =
     keeps === null
       ? reader.scan(spec)
@@ -69,7 +69,7 @@ const isRowEnd = ({ partial }: Result): boolean => !partial;
  * Returns the scan without its bounds beyond the region. A server repeats the checks, but cannot know
  * which results the client keeps, so it gets no such bound.
  */
-export function cutScan({ startKey, endKey }: RegionBounds, spec: ScanSpec): ScanSpec {
+export function cutToRegion({ startKey, endKey }: RegionBounds, spec: ScanSpec): ScanSpec {
   const { from, to } = spec;
   const startsBefore = from.length > 0 && compareBytes(from, startKey) < 0;
   const endsAfter = endKey.length > 0 && compareBytes(to, endKey) > 0;

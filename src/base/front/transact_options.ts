@@ -64,13 +64,18 @@ export function toRegionTransact(
   return toRequest(toRegion(table, target, mistakes), work, options, mistakes);
 }
 
+/** Returns whether a target is a row or a prefix itself, and not `{ prefix }` or `{ region }`. */
+export const isBareTarget = (given: unknown): boolean =>
+  typeof given !== 'object' || given === null || isBytes(given) || Array.isArray(given);
+
 function toRegion(table: string, given: TransactTarget, mistakes: Mistakes): TransactRegion {
-  if (typeof given !== 'object' || given === null || isBytes(given) || Array.isArray(given)) {
+  if (isBareTarget(given)) {
     const target = Buffer.from(toArgumentBytes(given as Bytes, 'The target of transact'));
     return { table, target, covers: 'region' };
   }
-  const { prefix, region } = given as { prefix?: Bytes; region?: string };
-  if (region !== undefined || ('region' in given && !('prefix' in given))) {
+  const named = given as { prefix?: Bytes; region?: string };
+  const { prefix, region } = named;
+  if (region !== undefined || ('region' in named && !('prefix' in named))) {
     requireText('The region of transact', region);
     // Released programs may pass an object with further members.
     if (prefix !== undefined) {
@@ -79,9 +84,9 @@ function toRegion(table: string, given: TransactTarget, mistakes: Mistakes): Tra
     }
     return { table, target: { region }, covers: 'region' };
   }
-  checkOptionNames(given, TARGET_NAMES, 'the target of transact');
+  checkOptionNames(named, TARGET_NAMES, 'the target of transact');
   const target = Buffer.from(toArgumentBytes(prefix!, 'The prefix of transact'));
-  if (target.length > 0) return { table, target, covers: IS_WHOLE_KEY in given ? 'key' : 'prefix' };
+  if (target.length > 0) return { table, target, covers: IS_WHOLE_KEY in named ? 'key' : 'prefix' };
   throw new IllegalArgumentException(
     `The prefix of transact is empty: for all rows of table ${table}, use db.transact`,
   );

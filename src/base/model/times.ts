@@ -10,6 +10,9 @@ export type DefaultZone = 'local' | 'utc';
 export const TIME_FORMS =
   'now, a TSO, milliseconds, a time such as 2024-05-01T12:00:00Z, or a time ago such as -5m (ms, s, m, h, d, w)';
 
+/** The latest time that a `Date` can hold. */
+export const DATE_MS_MAX = 8.64e15;
+
 /** Smaller numbers are milliseconds (until the year 5138); larger ones are TSOs (from 1970 on). */
 const MILLISECONDS_END = 100_000_000_000_000n;
 const TSO_END = 1n << 63n;

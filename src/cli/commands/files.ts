@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { READY, TIMESTAMP_SIZE, WAIT, toStringBinary, u64 } from '../../base/cell/index.ts';
 import type { CellSource, CellView } from '../../base/cell/index.ts';
 import { BlockCache, HFileReader, describeHFile, hfileText } from '../../storage/hfile/index.ts';
-import { isOnHBase } from '../../base/model/index.ts';
+import { isOnHBase, DATE_MS_MAX } from '../../base/model/index.ts';
 import type { BulkLoadResult, FileDescription } from '../../base/model/index.ts';
 import { physicalMsOf } from '../../storage/tso/index.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
@@ -180,9 +180,6 @@ function rawCellText(cell: CellView): string {
   const key = `${row}/${family}:${qualifier}/${ts}/${type}/vlen=${cell.valueLength}/seqid=${tso}`;
   return `K: ${key} V: ${value}${tags === '' ? '' : ` T: ${tags}`}`;
 }
-
-/** Times beyond this are no dates (ECMAScript). */
-const DATE_MS_MAX = 8_640_000_000_000_000n;
 
 function timeText(ms: bigint): string {
   return ms > DATE_MS_MAX ? String(ms) : `${ms} (${new Date(Number(ms)).toISOString()})`;

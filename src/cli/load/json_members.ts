@@ -13,13 +13,13 @@ export interface Members {
  * Returns the members of an object in the order written. Numbers and nested values keep their
  * source text, because JSON.parse would round an id above 2^53.
  */
-export function parseMembers(text: string): Members {
+export function parseMembers(text: string, subject: 'the line' | 'a map' = 'the line'): Members {
   try {
     JSON.parse(text);
   } catch (error) {
-    throw new IllegalArgumentException(`the line is not JSON: ${(error as Error).message}`);
+    throw new IllegalArgumentException(`${subject} is not JSON: ${(error as Error).message}`);
   }
-  if (!text.startsWith('{')) throw new IllegalArgumentException('the line is not a JSON object');
+  if (!text.startsWith('{')) throw new IllegalArgumentException(`${subject} is not a JSON object`);
   const names = new Set<string>();
   const texts: (string | null)[] = [];
   const literals = new Set<string>();

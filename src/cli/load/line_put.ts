@@ -42,6 +42,13 @@ const toValue = (value: LineValue, form: LineColumn['form']): Value =>
 export const toStoredBytes = (value: LineValue, form: LineColumn['form']): Uint8Array =>
   toValueBytes(toValue(value, form));
 
+/** Returns whether a column has this family and qualifier. */
+export const isOf = (
+  column: Omit<LineColumn, 'form'>,
+  family: string,
+  qualifier: Uint8Array,
+): boolean => column.family === family && equalBytes(column.qualifier, qualifier);
+
 /** Returns the bytes that a put stores in a column, or null if it has no such cell. */
 export function findValue(
   { columns, values }: LinePut,
@@ -49,11 +56,7 @@ export function findValue(
 ): Uint8Array | null {
   for (let at = columns.length - 1; at >= 0; at--) {
     const column = columns[at]!;
-    if (
-      values[at] !== undefined &&
-      column.family === family &&
-      equalBytes(column.qualifier, qualifier)
-    )
+    if (values[at] !== undefined && isOf(column, family, qualifier))
       return toStoredBytes(values[at]!, column.form);
   }
   return null;

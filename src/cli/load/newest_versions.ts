@@ -1,7 +1,7 @@
 /** The values of some columns as they would be after the lines of a file up to now. */
-import { equalBytes, mapKeyOf } from '../../base/cell/index.ts';
+import { mapKeyOf } from '../../base/cell/index.ts';
 import type { IndexedColumn, SteadyReads } from '../../base/model/index.ts';
-import type { LinePut } from './line_put.ts';
+import { isOf, type LinePut } from './line_put.ts';
 import { KEYS_MAX } from './named_fields.ts';
 
 export interface Version {
@@ -14,9 +14,6 @@ export interface Version {
 
 /** The newest cell of each column. */
 export type Versions = readonly (Version | null)[];
-
-export const isOf = (column: IndexedColumn, family: string, qualifier: Uint8Array): boolean =>
-  column.family === family && equalBytes(column.qualifier, qualifier);
 
 export class NewestVersions {
   readonly readOptions: { columns: string[] };

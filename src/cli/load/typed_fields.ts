@@ -219,6 +219,7 @@ export class TypedFields {
     try {
       const { names, texts, literals } = parseMembers(
         isLiteral ? text : Buffer.from(unescaped(text)).toString(),
+        'a map',
       );
       return names.flatMap((key, at) => {
         const word = texts[at] ?? this.nullText(type);
@@ -227,7 +228,7 @@ export class TypedFields {
         return [{ family, qualifier: unescaped(key), form: formOf(type), value }];
       });
     } catch (cause) {
-      const reason = (cause as Error).message.replace('the line is', 'a map is');
+      const reason = (cause as Error).message;
       throw new IllegalArgumentException(`column ${name}: ${reason}`, { cause });
     }
   }

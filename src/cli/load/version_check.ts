@@ -13,8 +13,8 @@ import type {
 } from '../../base/model/index.ts';
 import { steadyReadsOf } from '../../base/records/index.ts';
 import { DELETED_PUT, TTL_OVERWRITE, bypassError } from '../../core/engine/index.ts';
-import { findValue, type LinePut } from './line_put.ts';
-import { NewestVersions, isOf, type Version, type Versions } from './newest_versions.ts';
+import { findValue, isOf, type LinePut } from './line_put.ts';
+import { NewestVersions, type Version, type Versions } from './newest_versions.ts';
 
 interface CheckedColumn extends IndexedColumn {
   readonly entries: IndexEntries;

@@ -4,7 +4,7 @@ import type { Manifest } from '../../storage/manifest/index.ts';
 import { indexStateOf } from '../../base/model/index.ts';
 import type { GapChange } from '../../base/model/change.ts';
 import { LEDGER_TABLE } from '../txn/index.ts';
-import { ANY_TABLE, addsFiles, controlOf } from '../../storage/wal/index.ts';
+import { ANY_TABLE, addsFiles, controlOf, mayBeGap } from '../../storage/wal/index.ts';
 import type { Control, LogRecord } from '../../storage/wal/index.ts';
 
 /** Returns the gap that a control record stands for, or null if no reader's cells changed. */
@@ -46,19 +46,12 @@ function namesOf(manifest: Manifest, ids: readonly number[]): string[] | null {
 }
 
 function changedBy(manifest: Manifest, control: Control, tso: bigint): string[] | null {
-  switch (control.kind) {
-    case 'truncateTable':
-    case 'truncateRegion':
-    case 'dropTable':
-    case 'bulkLoad':
-      return [control.table];
-    case 'repair':
-      return control.tables.includes(ANY_TABLE) ? null : control.tables.split(' ');
-    case 'alterTable':
-      return dropsCells(manifest, tso) ? [control.table] : [];
-    default:
-      return addsFiles(control) ? createdAt(manifest, tso) : [];
-  }
+  if (control.kind === 'repair')
+    return control.tables.includes(ANY_TABLE) ? null : control.tables.split(' ');
+  if (!mayBeGap(control) || (control.kind === 'alterTable' && !dropsCells(manifest, tso)))
+    return [];
+  if (addsFiles(control) && control.kind !== 'bulkLoad') return createdAt(manifest, tso);
+  return 'table' in control ? [control.table] : null;
 }
 
 /** Returns whether the alter at `tso` dropped a family whose cells the feed shows. */

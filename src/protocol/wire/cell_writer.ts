@@ -10,6 +10,7 @@ import {
   copyWords,
   wordsOf,
 } from '../../base/cell/index.ts';
+import { putVarint } from '../../base/codec/index.ts';
 import { PACKED_CELL_HEADER } from '../../base/model/index.ts';
 import type { ProtoWriter } from './proto_writer.ts';
 
@@ -34,15 +35,7 @@ function varint64Size(high: number, low: number): number {
   return high === 0 ? varintSize(low >>> 0) : ((70 - Math.clz32(high)) / 7) | 0;
 }
 
-/** Writes a varint and returns the offset after it, as `putVarint64` does. */
-function putVarint(buf: Uint8Array, from: number, value: number): number {
-  let at = from;
-  let rest = value;
-  for (; rest >= SEVEN_BITS; rest >>>= 7) buf[at++] = rest | 0x80;
-  buf[at] = rest;
-  return at + 1;
-}
-
+/** As `putVarint`, for a 64-bit number. */
 function putVarint64(buf: Uint8Array, from: number, high: number, low: number): number {
   let at = from;
   let lower = low;

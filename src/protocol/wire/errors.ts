@@ -4,6 +4,8 @@ import { StoreException } from '../../io/index.ts';
 export class MalformedMessageException extends StoreException {
   readonly code: string = 'MalformedMessageException';
   readonly retryable: boolean = false;
+  /** The defect alone, for a caller that words its own message. Only `ProtoReader` sets it. */
+  declare readonly defect?: string;
 }
 
 /** A cell of a mutation has another row than the mutation. */

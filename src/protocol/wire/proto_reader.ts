@@ -224,6 +224,7 @@ export class ProtoReader {
   }
 
   #fail(what: string): never {
-    throw new MalformedMessageException(`Malformed message: ${what} (at byte ${this.at})`);
+    const defect = `${what} (at byte ${this.at})`;
+    throw Object.assign(new MalformedMessageException(`Malformed message: ${defect}`), { defect });
   }
 }

@@ -1,7 +1,7 @@
 /** Starts and stops the listeners that serve one store. */
 import type { Socket } from 'node:net';
 import type { RequestMemory } from '../../protocol/budget/index.ts';
-import { Fixtures, StoreConnection, openEmbedded } from '../../embedded/index.ts';
+import { Fixtures, StoreConnection, isFixture, openEmbedded } from '../../embedded/index.ts';
 import type { Logger } from '../../core/engine/index.ts';
 import { SERVER_CHECKS, checkSlowRequestMs, withChecks } from '../../base/front/index.ts';
 import { checkGatewayLimits, resolveGatewayLimits } from '../../protocol/gateway/index.ts';
@@ -352,7 +352,7 @@ class Server implements KillableServer {
         'rpc and zookeeper serve a store that was opened in this process',
       );
     }
-    const isReplaceable = this.#lasting.isReplaceable === true || 'onReplaced' in connection;
+    const isReplaceable = this.#lasting.isReplaceable === true || isFixture(connection);
     const served = await (isReplaceable ? serveRenewably : serve)(
       {
         connection,

@@ -10,6 +10,7 @@ import { clientService } from '../rpc/client_service/index.ts';
 import type { RpcService, ServerDependencies } from '../rpc/service.ts';
 import { ZooKeeperServer } from '../zookeeper/index.ts';
 import { forwarding } from '../../io/index.ts';
+import { isFixture } from '../../embedded/index.ts';
 
 export interface Served {
   readonly services: readonly RpcService[];
@@ -40,7 +41,7 @@ export async function serveRenewably(bare: Dependencies, auth?: ApiAuth): Promis
       const old = current;
       // The handles of a fixture's connection follow its engine, so its clients keep their sessions.
       // A replaced session would hold the old store in memory until its socket closes.
-      const kept = 'onReplaced' in bare.connection ? old.extension : undefined;
+      const kept = isFixture(bare.connection) ? old.extension : undefined;
       current = await startServices({ ...bare, engine: bare.connection.service }, auth, kept);
       await old.close();
     },

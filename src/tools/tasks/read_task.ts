@@ -7,8 +7,7 @@ import type {
   ScanOptions,
   ValueType,
 } from '../../base/model/index.ts';
-import { EmbeddedConnection, openScan } from '../../core/engine/index.ts';
-import { Work, countFor } from '../work/index.ts';
+import { Work, countFor, scanFor } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 
 /** A piece ends with the result that reaches this size. */
@@ -83,10 +82,7 @@ export async function readFor(
     if (result !== null) await send([result]);
     return { rows: result === null ? 0 : 1 };
   }
-  await using scanner =
-    connection instanceof EmbeddedConnection
-      ? openScan(connection.engine, table.name, read.scan, 'encoded', () => work.check())
-      : table.scan(read.scan);
+  await using scanner = scanFor(work, table, read.scan, 'encoded');
   let piece: Result[] = [];
   let bytes = 0;
   for (;;) {

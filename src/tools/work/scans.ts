@@ -2,12 +2,18 @@
 import { EmbeddedConnection, EmbeddedTable } from '../../core/engine/index.ts';
 import { canonicalTableName } from '../../base/model/index.ts';
 import type { Connection, PortableTable, ScanOptions, Scanner } from '../../base/model/index.ts';
+import type { ResultForm } from '../../storage/region/index.ts';
 import type { Work } from './work.ts';
 
 /** A scan that a stop ends within a batch, too: a filter may let nothing through for long. */
-export function scanFor(work: Work, table: PortableTable, options: ScanOptions): Scanner {
+export function scanFor(
+  work: Work,
+  table: PortableTable,
+  options: ScanOptions,
+  form?: ResultForm,
+): Scanner {
   if (!(table instanceof EmbeddedTable)) return table.scan(options);
-  return table.scan(options, () => work.check());
+  return table.scan(options, () => work.check(), form);
 }
 
 /** A count that a stop ends. */

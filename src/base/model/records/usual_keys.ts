@@ -6,9 +6,9 @@
 import { putU32, u32 } from '../../cell/index.ts';
 import { isDate } from '../../../io/index.ts';
 import type { PartForm } from '../column_types/key_parts.ts';
+import { DATE_MS_MAX } from '../times.ts';
 
 const SIGN = 1 << 31;
-const DATE_MS_MAX = 8.64e15;
 /** V8 joins shorter strings at once, which is quicker than a native call. */
 const JOINED_TEXT_MAX = 12;
 const scratch = new DataView(new ArrayBuffer(8));

@@ -174,9 +174,10 @@ export function openScan(
   options: ScanOptions | undefined,
   form: ResultForm,
   check?: () => void,
+  outlastsClose?: boolean,
 ): Scanner {
   const request = toScan(options);
-  const pages = new EmbeddedScanner(engine, table, request, check);
+  const pages = new EmbeddedScanner(engine, table, request, check, outlastsClose);
   return new PagedScanner(pages.withResults(form), request.spec);
 }
 
@@ -186,9 +187,5 @@ export function scanWhileClosing(
   table: string,
   options: ScanOptions,
 ): Scanner {
-  const request = toScan(options);
-  return new PagedScanner(
-    new EmbeddedScanner(engine, table, request, undefined, true),
-    request.spec,
-  );
+  return openScan(engine, table, options, 'packed', undefined, true);
 }

@@ -435,9 +435,9 @@ export class EmbeddedTable implements Table, IndexHost {
   }
 
   /** `check` is called at each step, even while no row matches, and may throw to end the scan. */
-  scan(options?: ScanOptions, check?: () => void): Scanner {
-    // The long jobs that pass `check` copy whole cells.
-    return this.#scan(options, check === undefined ? 'encoded' : 'packed', check);
+  scan(options?: ScanOptions, check?: () => void, form: ResultForm = 'packed'): Scanner {
+    // Most long jobs, which pass `check`, copy whole cells.
+    return this.#scan(options, check === undefined ? 'encoded' : form, check);
   }
 
   #scan(options: ScanOptions | undefined, form: ResultForm, check?: () => void): Scanner {

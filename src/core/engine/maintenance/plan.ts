@@ -7,7 +7,7 @@
  * then, unless the family's TTL, a write or a new descriptor comes first. A file that has expired
  * becomes a history file as it is.
  */
-import { FOR_SPACE } from '../../../base/model/index.ts';
+import { FOR_SPACE, DATE_MS_MAX } from '../../../base/model/index.ts';
 import type { Chore } from '../../../base/model/index.ts';
 import { isResting } from '../background/compaction_rests.ts';
 import type { Rest } from '../background/compaction_rests.ts';
@@ -22,8 +22,6 @@ export const OVERDUE_MS: number = DAY_MS;
 const REPLAYED_BYTES_MAX: number = 4 * 1024 * 1024;
 /** With this many files in a store, even new ones are merged at a close. */
 const FILES_AT_CLOSE_MAX = 8;
-/** The last time that a `Date` holds. A retention may be set to end later, meaning never. */
-const DATE_MS_MAX = 8.64e15;
 
 const FOR_CLOCK = 'the clock to be confirmed';
 export const FOR_LONG_RUN = 'ten minutes of uptime, or cellar maintain';
@@ -156,6 +154,7 @@ export function planMaintenance(state: MaintenanceState, now: PassContext): Main
   for (const candidate of candidates) {
     const { chore, workMs = 0, rest } = candidate;
     if (chore.dueMs > now.wallMs) {
+      // A retention may be set to end later than any date, meaning never.
       if (chore.dueMs <= DATE_MS_MAX) later.push(chore);
       continue;
     }

@@ -10,7 +10,7 @@ import { NO_BYTES, mapKeyOf } from '../../../base/cell/index.ts';
 import {
   LACKS_STORE_TIME,
   OperationList,
-  cutScan,
+  cutToRegion,
   transactionTable,
 } from '../../../base/front/index.ts';
 import type {
@@ -270,7 +270,7 @@ export class RemoteAttempt {
         throw error;
       // The second scan may see writes that the work has made after the first.
       this.#isVoid = true;
-      return this.#scan(table, cutScan(region, spec));
+      return this.#scan(table, cutToRegion(region, spec));
     });
   }
 

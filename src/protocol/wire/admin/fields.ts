@@ -112,7 +112,7 @@ function bytesOf(number: number, value: bigint | Uint8Array | undefined): Uint8A
 
 /** Returns the error for a malformed message, which fails the call but not its connection. */
 export function malformed(cause: string | MalformedMessageException): DoNotRetryIOException {
-  const what = typeof cause === 'string' ? cause : cause.message.replace('Malformed message: ', '');
+  const what = typeof cause === 'string' ? cause : (cause.defect ?? cause.message);
   return new DoNotRetryIOException(`A protobuf message is malformed: ${what}`);
 }
 

@@ -1,5 +1,5 @@
 /** The ranges that exports cover, and the checks that one export continues another. */
-import { IllegalArgumentException } from '../../../base/model/index.ts';
+import { IllegalArgumentException, DATE_MS_MAX } from '../../../base/model/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { describeUnfinishedExport } from '../../../storage/manifest/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
@@ -7,9 +7,6 @@ import { requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { readExportManifest } from './export_manifest.ts';
 import type { ExportManifest } from './export_manifest.ts';
-
-/** The last time that a `Date` holds. */
-const DATE_MS_MAX = 8_640_000_000_000_000n;
 
 export interface ExportRange {
   readonly startMs: bigint;
