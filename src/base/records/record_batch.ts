@@ -1,7 +1,5 @@
 /** The calls of a typed table that take a list of operations: `batch` and `mutateRows`. */
 import { equalBytes, mapKeyOf } from '../cell/index.ts';
-import { familyFilter } from '../filter/index.ts';
-import { checkSelector } from '../front/selectors.ts';
 import { failed, sendBatch } from '../model/conveniences.ts';
 import {
   SPLIT_GROUPS,
@@ -11,23 +9,19 @@ import {
 } from '../model/descriptors/split_policy.ts';
 import { IllegalArgumentException, checkOptionNames, requireObject } from '../model/index.ts';
 import type { Bytes, ColumnCodecs, Mutation, Operation, OperationOutcome } from '../model/index.ts';
-import { RecordNotFoundException, mistakesOf, requireArray, shown } from '../model/index.ts';
-import { splitColumn, toRow } from '../model/index.ts';
+import { RecordNotFoundException, mistakesOf, requireArray } from '../model/index.ts';
+import { toRow } from '../model/index.ts';
 import type { CheckedCall, MutateRowsResult, RowCondition, Table } from '../model/index.ts';
-import type { FilterSpec, Result, TypedOperation, TypedOutcome } from '../model/index.ts';
+import type { Result, TypedOperation, TypedOutcome } from '../model/index.ts';
 import { namingTable, shownKey, type KeyedTable } from '../model/shown_keys.ts';
 import { rowOf } from '../mutation/index.ts';
-import type { RecordSchema } from './record_schema.ts';
-import { parseWhere } from './record_where.ts';
+import { needsTransact, parseConditions } from './record_conditions.ts';
 import { notFound, recordNotFound } from './record_writes.ts';
 import type { Records } from './records.ts';
-import { allOf, isPlain } from './value_filters.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
-const ROWS_OPTIONS: ReadonlySet<string> = new Set(['conditions']);
 const ROW_MEMBERS = ['put', 'delete', 'increment'];
 const LISTED_MAX = 5;
-const CONDITION_MEMBERS: ReadonlySet<string> = new Set(['row', 'where']);
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
 export async function runBatch(
@@ -127,10 +121,12 @@ export async function mutateRecords(
   const checking = checkOneGroup(table, records, [...rows, ...tested.map(({ row }) => row)]);
   if (checking !== null) await checking;
   const present = new Map(
-    [...changed, ...tested.map(({ row }) => row)].map((row) => [mapKeyOf(row), row]),
+    [...changed, ...tested.flatMap(({ row, needsRecord }) => (needsRecord ? [row] : []))].map(
+      (row) => [mapKeyOf(row), row],
+    ),
   );
   const conditions: RowCondition[] = [
-    ...tested.flatMap(({ row, filter }) => (filter === null ? [] : [{ row, filter }])),
+    ...tested.flatMap(({ row, condition }) => (condition === null ? [] : [{ row, ...condition }])),
     ...Array.from(present.values(), (row) => ({ row, ...schema.presence.condition })),
   ];
   const returnsOutcome = options.conditions !== undefined;
@@ -181,46 +177,6 @@ function checkOneGroup(
   return null;
 }
 
-/** Returns the row of each condition, and the filter of its `where` or null. */
-function parseConditions(
-  call: CheckedCall,
-  schema: RecordSchema,
-  options: { readonly conditions?: unknown },
-): { row: Uint8Array; filter: FilterSpec | null }[] {
-  // A list or a promise has no member `conditions`, so the call would write without any.
-  if (!isPlain(options)) {
-    throw new IllegalArgumentException(
-      `mutateRows takes its conditions as { conditions: [...] }, not ${shown(options)}`,
-    );
-  }
-  checkOptionNames(options, ROWS_OPTIONS, 'mutateRows');
-  const { conditions = [] } = options;
-  requireArray(conditions, 'conditions');
-  checkSelector(call, options, 'conditions', 'the write has no condition');
-  return Array.from(conditions, (condition) => {
-    const given = condition as { readonly row: unknown; readonly where?: unknown };
-    checkOptionNames(given, CONDITION_MEMBERS, 'a condition');
-    const row = Buffer.from(toRow(schema.row(given.row)));
-    const tests = given.where === undefined ? [] : parseWhere(schema, given.where);
-    if (tests.length === 0) {
-      const unset = 'where' in given ? { where: given.where && [] } : {};
-      checkSelector(call, unset, 'where', 'the condition holds for any record that exists');
-      return { row, filter: null };
-    }
-    // Equal documents may differ in their bytes, and only the client can decode them.
-    const document = tests.find(({ keeps }) => keeps !== null)?.part.field.name;
-    if (document !== undefined)
-      throw needsTransact(call, `compare ${document} with an object of several properties`);
-    const filters = tests.map(({ filter }) => filter);
-    const [family, ...others] = new Set(tests.map(({ part }) => splitColumn(part.column).family));
-    // Skip the record's other families, which may be large maps. A condition holds only if it finds
-    // a cell, so one of the tested columns must be sure to exist.
-    if (others.length === 0 && tests.some(({ ifAbsent }) => !ifAbsent))
-      filters.unshift(familyFilter('EQUAL', family!));
-    return { row, filter: allOf(filters) };
-  });
-}
-
 /** Returns the mutations of the operations, their rows, and those that must be records already. */
 function toRowsWrite(
   call: CheckedCall,
@@ -247,9 +203,6 @@ function toRowsWrite(
   });
   return { mutations, rows: written.values(), changed };
 }
-
-const needsTransact = ({ table }: CheckedCall, what: string): Error =>
-  new IllegalArgumentException(`mutateRows on table ${table} cannot ${what}: use transact`);
 
 /** The store does not say which condition has failed. */
 function someNotFound(table: KeyedTable, rows: readonly Uint8Array[]): Error {

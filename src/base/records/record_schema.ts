@@ -54,6 +54,8 @@ export class RecordSchema {
   readonly required: readonly Field[];
   /** The required fields that make a row a record. A read throws if it lacks one of the others. */
   readonly marks: readonly Field[];
+  /** Those required fields that every declaration of the table has required. */
+  readonly alwaysRequired: readonly Field[];
   readonly defaults: readonly Field[];
   readonly maps: readonly Field[];
   /** The `columns` of a read of all fields. */
@@ -96,8 +98,8 @@ export class RecordSchema {
     this.encoder = new RecordEncoder(codecOf, prefix);
     this.columns =
       this.maps.length === 0 ? this.codec.names : prepareColumns(all.map(({ column }) => column));
-    const marks = this.required.filter((field) => always.includes(savedNameOf(field)));
-    this.marks = marks.length > 0 ? marks : this.required;
+    this.alwaysRequired = this.required.filter((field) => always.includes(savedNameOf(field)));
+    this.marks = this.alwaysRequired.length > 0 ? this.alwaysRequired : this.required;
     const needed = this.marks.map(({ column }) => column);
     this.presence = new RecordPresence(needed, this.columns);
   }

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, declareTable, mapOf, open, orderedKey, required } from '../../../src/index.ts';
-import { withDefault } from '../../../src/index.ts';
+import { typedTable, withDefault } from '../../../src/index.ts';
 import type { PortableConnection } from '../../../src/index.ts';
 import { overriding } from '../../../src/io/index.ts';
 import { seeded } from '../../../src/io/sim/random.ts';
@@ -84,6 +84,90 @@ describe.each(BACKENDS)('$name', (backend) => {
     expect(await transfer(accounts, cash, savings, 30n)).toEqual({ processed: true, tso });
     expect(await accounts.getMany([cash, savings])).toEqual([{ balance: 0n }, { balance: 30n }]);
     expect(await accounts.raw.count()).toBe(2);
+  });
+
+  test('of 100 concurrent payments with one key, exactly one is processed', async () => {
+    const fields = { note: required(codecs.text), ...ACCOUNT };
+    const ledger = await declare({ key: orderedKey('text', 'text'), fields });
+    const account = ['ada', 'balance'];
+    await ledger.put(account, { note: '', balance: 1000n });
+    const pay = async (id: string, balance: bigint): Promise<boolean> => {
+      const writes = [
+        // An empty text would look like an absent one.
+        { put: ['ada', id], values: { note: '', balance } },
+        { increment: account, amounts: { balance: -balance } },
+      ];
+      const conditions = [
+        { row: ['ada', id], exists: false },
+        { row: account, exists: true, where: { balance: { gte: balance } } },
+      ];
+      return (await ledger.mutateRows(writes, { conditions })).processed;
+    };
+    const all = await Promise.all(Array.from({ length: 100 }, () => pay('k1', 7n)));
+    expect(all.filter(Boolean)).toHaveLength(1);
+    expect([await pay('k2', 994n), await pay('k3', 0n), await pay('k3', 0n)]).toEqual([
+      false,
+      true,
+      false,
+    ]);
+    await ledger.delete(['ada', 'k1']);
+    expect(await pay('k1', 993n)).toBe(true);
+    expect([(await ledger.get(account)).balance, await ledger.count()]).toEqual([0n, 3]);
+  });
+
+  test('exists: false is refused where a record could pass for absent', async () => {
+    const insert = (table: Any, values: object, more = {}) =>
+      table.mutateRows([{ put: 'a', values }], {
+        conditions: [{ row: 'a', exists: false, ...more }],
+      });
+    const late = await declare({ fields: { s: required(codecs.text) } });
+    const cases = [
+      [await declare({ fields: { n: codecs.int } }), { n: 1 }],
+      [
+        await declare({ fields: { s: required(codecs.text), b: required(codecs.bytes) } }),
+        { s: '', b: Buffer.of() },
+      ],
+      [await declare({ fields: { s: required(shouted) } }), { s: '' }],
+      [await declare({ fields: { n: required(codecs.int) }, ttl: '1d' }), { n: 1 }],
+      // An older version of the program may still write records without `n`.
+      [
+        await declare({
+          name: late.raw.name,
+          fields: { s: required(codecs.text), n: required(codecs.int) },
+        }),
+        { s: '', n: 1 },
+      ],
+      [typedTable(late.raw, { 'd:n': codecs.int }), { 'd:n': 1 }],
+    ];
+    for (const [table, values] of cases) {
+      await expect(insert(table, values)).rejects.toThrow(
+        /cannot test exists: false.*use transact/,
+      );
+      expect(await table.raw.count()).toBe(0);
+    }
+    for (const [codec, values] of [
+      'long',
+      'int',
+      'double',
+      'date',
+      'boolean',
+      'json',
+      'msgpack',
+    ].map((name) => SAMPLES[name]!)) {
+      const table = await declare({ fields: { v: required(codec as Any) } });
+      await expect(insert(table, { v: values[0] }, { where: { v: values[0] } })).rejects.toThrow(
+        'takes no where',
+      );
+      await expect(insert(table, { v: values[0] }, { exists: 'no' })).rejects.toThrow('exists');
+      const outcomes = [
+        await insert(table, { v: values[0] }),
+        await insert(table, { v: values[1] }),
+      ];
+      expect([outcomes.map(({ processed }) => processed), await table.get('a')]).toEqual([
+        [true, false],
+        { v: values[0] },
+      ]);
+    }
   });
 
   test.each([true, false])('random calls agree with a map; required: %s', async (isRequired) => {

@@ -189,10 +189,18 @@ export type TypedMutation<C, K = Bytes, R = false> = Exclude<
   { readonly get: unknown } | { readonly replace: unknown }
 >;
 
-/** A condition of a typed table's `mutateRows`. It holds if the record exists and matches `where`. */
+/**
+ * A condition of a typed table's `mutateRows`. It holds if the record exists and matches `where`, or
+ * with `exists: false` if it is absent.
+ */
 export interface RecordCondition<C, K = Bytes> extends WhereOption<C> {
   /** The key of the record that is tested. */
   readonly row: K;
+  /**
+   * False takes no `where`. It needs a declared table without a `ttl`, and a field that this has always
+   * required and whose value is never empty, such as a number or a date. Default true.
+   */
+  readonly exists?: boolean;
 }
 
 /**
@@ -331,7 +339,7 @@ export interface TypedTable<C, K = Bytes, T extends PortableTable = Table, R = f
   /**
    * Commits the writes only if all conditions hold and the records that they need exist, and returns
    * whether it did. Also throws IllegalArgumentException for a comparison with an object of several
-   * properties, and UnsupportedOperationException if the server cannot check conditions.
+   * properties or an `exists: false` that the table cannot test, and UnsupportedOperationException if the server cannot check conditions.
    */
   mutateRows(
     operations: readonly TypedMutation<C, K, R>[],
