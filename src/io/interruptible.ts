@@ -1,4 +1,5 @@
 /** Lets a consumer close an async generator while the generator waits. */
+import { shortLived } from './collection.ts';
 
 /** One listener serves all users of a signal, because Node warns of more than ten. */
 const stopsBySignal = new WeakMap<AbortSignal, Set<() => void>>();
@@ -23,10 +24,10 @@ export function interruptible<T>(
   const generator = run();
   for (const name of ['return', 'throw'] as const) {
     const end = generator[name].bind(generator);
-    generator[name] = (value: void): Promise<IteratorResult<T, void>> => {
+    generator[name] = shortLived((value: void): Promise<IteratorResult<T, void>> => {
       stop.abort();
       return end(value);
-    };
+    });
   }
   return generator;
 }

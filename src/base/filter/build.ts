@@ -1,5 +1,5 @@
 /** Filters from their specs: what builders, the filter language and the wire have in common. */
-import { isBytes } from '../../io/index.ts';
+import { isBytes, shortLived } from '../../io/index.ts';
 import { compareBytes, equalBytes, toStringBinary } from '../cell/index.ts';
 import {
   IllegalArgumentException,
@@ -146,7 +146,7 @@ function buildFilter(
 ): CellFilter {
   const meter = new Meter();
   const filter = new Builder(context, meter, isTrial, ranges).build(spec, 0);
-  if (filter instanceof BaseFilter) filter.takeWork = () => meter.take();
+  if (filter instanceof BaseFilter) filter.takeWork = shortLived(() => meter.take());
   noteDeadRowUse(filter, spec);
   return filter;
 }

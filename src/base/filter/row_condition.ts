@@ -2,6 +2,7 @@
  * A filter of SingleColumnValueFilters on the newest version is a function of some values of a row.
  * A reader can then test those values where they lie, instead of showing each cell to the filter.
  */
+import { shortLived } from '../../io/index.ts';
 import { NO_BYTES, equalBytes, mapKeyOf } from '../cell/index.ts';
 import type { CellFilter, FilterInput, FilterMaker, FilterSpec, RowCells } from '../model/index.ts';
 import { comparisonOf, ownBytes } from './build_comparator.ts';
@@ -68,8 +69,9 @@ export function withRowCondition(
   // No family has the empty name.
   const needsAllFamilies = needsFamily(built, NO_BYTES);
   let known: RowCondition | null | undefined;
-  maker[CONDITION] = () =>
-    known === undefined ? (known = toCondition(spec, needsAllFamilies)) : known;
+  maker[CONDITION] = shortLived(() =>
+    known === undefined ? (known = toCondition(spec, needsAllFamilies)) : known,
+  );
   return maker;
 }
 

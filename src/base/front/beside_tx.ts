@@ -6,7 +6,7 @@
  * A call is noted where the program makes it, and then runs unfollowed. So the calls that Cellar
  * makes for it are not noted. For all its other calls, Cellar uses an `ownHandle`.
  */
-import { IS_UNDER_TEST, InheritedValue, toError } from '../../io/index.ts';
+import { IS_UNDER_TEST, InheritedValue, toError, shortLived } from '../../io/index.ts';
 import { Mistakes, canonicalTableName, mistakesOf } from '../model/index.ts';
 import { checking } from './call_checks.ts';
 import { UNTYPED, ifValid, itemsOf, rangeOfTarget, rangesOf } from './named_rows.ts';
@@ -132,7 +132,9 @@ const transacting =
     const reporter = new WorkReporter(mistakes);
     const prefix = workIndex === 0 ? null : rangeOfTarget(args[0], work);
     const outer = runs.current?.filter(({ isRunning }) => isRunning) ?? [];
-    args[workIndex] = (tx: object) => runWork(new Run(reporter, prefix, outer), work as Method, tx);
+    args[workIndex] = shortLived((tx: object) =>
+      runWork(new Run(reporter, prefix, outer), work as Method, tx),
+    );
     const result = unfollowed(method, self, args) as Promise<unknown>;
     if (!mistakes.isStrict) return result;
     return result.then(
@@ -265,6 +267,6 @@ function observed(result: unknown, uses: readonly TableUses[]): unknown {
   // A typed scan is its own iterator, and its `toArray` calls `next`.
   if ('next' in scan) return stepping(scan);
   const iterate = scan[Symbol.asyncIterator].bind(scan);
-  scan[Symbol.asyncIterator] = () => stepping(iterate());
+  scan[Symbol.asyncIterator] = shortLived(() => stepping(iterate()));
   return wrapMethods(scan, { nextBatch: null, toArray: null }, seeing);
 }

@@ -1,4 +1,5 @@
 /** What `console.log` shows of a connection or a table, in place of its methods and its engine. */
+import { shortLived } from '../../io/index.ts';
 
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
@@ -10,13 +11,13 @@ export function withSummary<T extends object>(
   title: string,
   facts: (self: T) => object,
 ): T {
-  (target as Record<symbol, unknown>)[INSPECT] = function (
+  (target as Record<symbol, unknown>)[INSPECT] = shortLived(function (
     this: T,
     _: number,
     options: object,
     inspect: Inspect,
   ): string {
     return `${title} ${inspect(facts(this), options)}`;
-  };
+  });
   return target;
 }

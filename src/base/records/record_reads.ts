@@ -1,4 +1,5 @@
 /** Plans the reads of a typed table: what the table beneath reads, and how rows become records. */
+import { shortLived } from '../../io/index.ts';
 import {
   columnRangeFilter,
   familyFilter,
@@ -75,7 +76,7 @@ export class RecordReads {
     const { table, codec, presence, defaults, maps, columns } = schema;
     const mapParts = maps.map((field) => partOf(field));
     const late = (this.#late = schema.required.filter((field) => !schema.marks.includes(field)));
-    this.#decodeAll = (result, reader) => {
+    this.#decodeAll = shortLived((result, reader) => {
       const record = codec.decode(result, reader);
       if (late.length > 0) requireFields(record, late, table, result);
       for (const field of defaults) {
@@ -83,7 +84,7 @@ export class RecordReads {
           record[field.name] = defaultOf(field, table, result);
       }
       return maps.length === 0 ? record : addMaps(record, mapParts, table, result);
-    };
+    });
     const decoder = this.#decoder(this.#decodeAll, [], presence.keeps);
     this.#all = { options: { columns }, decoder };
   }

@@ -1,4 +1,5 @@
 /** Times the calls of an embedded store that has the option `slowRequestMs`. */
+import { shortLived } from '../../../io/index.ts';
 import { SlowLog, TABLE_METHODS, wrapMethods } from '../../../base/front/index.ts';
 import type { Clock } from '../../../io/index.ts';
 import type { SteadyReads, Table } from '../../../base/model/index.ts';
@@ -75,7 +76,7 @@ export class SlowCalls {
       return (method, _self, args) => this.time(table.name, name, () => method.apply(table, args));
     });
     const atReadPoint = table.atReadPoint.bind(table);
-    table.atReadPoint = (): SteadyReads => {
+    table.atReadPoint = shortLived((): SteadyReads => {
       const [reads, timer] = [atReadPoint(), this.begin(table.name, 'index')];
       return {
         getMany: (rows, options) => timer.step(() => reads.getMany(rows, options)),
@@ -85,6 +86,6 @@ export class SlowCalls {
           timer.end();
         },
       };
-    };
+    });
   }
 }
