@@ -23,7 +23,15 @@ import {
   normalizeRead,
   normalizeScan,
 } from '../model/index.ts';
-import type { Bytes, Cell, ReadSpec, ReplaceOptions, ScanSpec, Values } from '../model/index.ts';
+import type {
+  Bytes,
+  Cell,
+  DeleteSpec,
+  ReadSpec,
+  ReplaceOptions,
+  ScanSpec,
+  Values,
+} from '../model/index.ts';
 import { shownRecord, type KeyedTable } from '../model/shown_keys.ts';
 import { cellKeysOf, columnKey, rowDeleteTs } from './cell_keys.ts';
 import type { CellColumn, CellKey } from './cell_keys.ts';
@@ -131,8 +139,10 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
     if (ts > horizon) refuse(`the cell ${nameOf(cell)}`, ts, 'Delete that version first');
     newestTs = later(newestTs, ts);
     // An overwritten value would come back when the new one expires.
-    needsDeletion ||=
-      expires || !keepsOneVersion(family) || !written.has(columnKey(family, qualifier));
+    needsDeletion ||= needsMarker(
+      keepsOneVersion(family),
+      !expires && written.has(columnKey(family, qualifier)),
+    );
   }
   let { leastTs } = replacement;
   if (leastTs - 1n > horizon) refuse('a delete of this transaction', leastTs - 1n, 'Leave it out');
@@ -145,8 +155,16 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
     }
   }
   const deletion = needsDeletion ? deletionOf(replacement, newestTs) : null;
-  return { deletion, newestTs, leastTs: later(leastTs, newestTs + (needsDeletion ? 1n : 0n)) };
+  return { deletion, newestTs, leastTs: later(leastTs, leastTsAfter(newestTs, needsDeletion)) };
 }
+
+/** Returns whether a replace must delete a stored cell, because its put alone would leave it. */
+export const needsMarker = (keepsOneVersion: boolean, isOverwritten: boolean): boolean =>
+  !keepsOneVersion || !isOverwritten;
+
+/** Returns the earliest timestamp of a put that follows the stored cells, and their delete. */
+export const leastTsAfter = (newestTs: bigint, needsDeletion: boolean): bigint =>
+  needsDeletion ? newestTs + 1n : newestTs;
 
 /** Returns whether a value that the put overwrites may come back when the put's cells expire. */
 export const mayExpireFirst = (replacement: Replacement): boolean =>
@@ -174,18 +192,18 @@ export function joinPlans(a: ReplacePlan, b: ReplacePlan): ReplacePlan {
 const later = (a: bigint, b: bigint): bigint => (a > b ? a : b);
 
 function deletionOf({ row, scope, durability }: Replacement, ts: bigint): CallerMutation {
-  return { ...toByteMutation({ delete: row, spec: { ...membersOf(scope), ts } }), durability };
+  return { ...toByteMutation({ delete: row, spec: deletionSpecOf(scope, ts) }), durability };
 }
 
-/** Returns the scope as the options of a read or a delete. */
-function membersOf(scope: ReadSpec): { families: string[]; columns: [string, Bytes][] } {
+/** Returns the delete of a whole scope up to this timestamp. */
+export function deletionSpecOf(scope: ReadSpec, ts: bigint): DeleteSpec {
   const families: string[] = [];
   const columns: [string, Bytes][] = [];
   for (const { family, qualifiers } of scope.families ?? []) {
     if (qualifiers === null) families.push(family);
     else for (const qualifier of qualifiers) columns.push([family, qualifier]);
   }
-  return { families, columns };
+  return { families, columns, ts };
 }
 
 /**

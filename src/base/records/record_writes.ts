@@ -54,8 +54,20 @@ export class RecordWrites {
 
   /** Returns the checked values of an update without options; null if it needs `updating`. */
   rankedUpdate(record: object): RankedRecord | null {
+    return this.#rankSome(record, 'Values of update');
+  }
+
+  /** Returns the checked values of a replace; null if it needs `replacing`. */
+  rankedReplace(record: object): RankedRecord | null {
+    const ranked = this.#rankSome(record, 'Values of replace');
+    if (ranked !== null) this.#checkRequired(record, 'replace');
+    return ranked;
+  }
+
+  /** Returns null for a table with maps, and for a record without values. */
+  #rankSome(record: object, what: string): RankedRecord | null {
     if (this.#schema.maps.length > 0) return null;
-    requireObject(record, 'Values of update');
+    requireObject(record, what);
     const ranked = this.#schema.encoder.rank(record);
     return ranked.values.some(isDefined) ? ranked : null;
   }

@@ -103,11 +103,9 @@ export class Store {
 
   /** Returns false only if no memstore or store file has a delete marker at or after this timestamp. */
   mayHaveMarkerSince(ts: number): boolean {
-    const reaches = (times: { maxTimestampHigh: number; maxTimestampLow: number }): boolean =>
-      times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow >= ts;
     return (
-      this.memstores.some(({ stats }) => stats.deleteCount > 0 && reaches(stats)) ||
-      this.files.some(({ info }) => reaches(info))
+      this.memstores.some(({ stats }) => stats.newestMarkerMs >= ts) ||
+      this.files.some(({ info }) => info.maxTimestampHigh * 2 ** 32 + info.maxTimestampLow >= ts)
     );
   }
 

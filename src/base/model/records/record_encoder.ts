@@ -2,8 +2,9 @@
 import { compareBytes, putU32 } from '../../cell/index.ts';
 import { booleanBytes } from '../column_types/values.ts';
 import { IllegalArgumentException } from '../errors.ts';
+import type { ReadSpec } from '../read_spec.ts';
 import type { Bytes, Value, Values } from '../requests.ts';
-import { splitColumn } from '../result.ts';
+import { splitColumn, type Result } from '../result.ts';
 import { toValueBytes } from '../values.ts';
 import type { Codec } from './codecs.ts';
 import { formOf } from './in_place.ts';
@@ -25,8 +26,25 @@ export interface RankedColumn {
 /** A value of a put, or a number that is valid in its column's form, `int` or `double`. */
 export type RankedValue = Value | number;
 
-/** As `Table#put` without options. Returns null if the put has to take that method. May throw. */
-export type RankedRecordSink = (row: Bytes, record: RankedRecord) => Promise<bigint> | null;
+/** A write that depends on the stored record: an update or a replace, without options. */
+export interface RecordChange {
+  /** The method of the table that it stands for. */
+  readonly method: 'checkAndMutate' | 'replace';
+  /** Reads what makes a row a record for an update, and all that it covers for a replace. */
+  readonly spec: ReadSpec;
+  /** Null if every result is a record. */
+  readonly keeps: ((result: Result) => boolean) | null;
+}
+
+/**
+ * As `Table#put` without options, or as the method of `change`. Returns null if the write has to take
+ * that method. May throw.
+ */
+export type RankedRecordSink = (
+  row: Bytes,
+  record: RankedRecord,
+  change?: RecordChange,
+) => Promise<bigint> | null;
 
 /**
  * Makes the writers of the tables that encode a record without the `Values` in between. They are no

@@ -1,6 +1,6 @@
 /**
- * The `Table` of an embedded store. Its calls become requests (`front`). Only a plain put, delete,
- * increment or get that completes within the call takes a fast path, with the same checks.
+ * The `Table` of an embedded store. Its calls become requests (`front`). Only a plain get or write that
+ * completes within the call takes a fast path, with the same checks.
  */
 import {
   checkAndMutateAll,
@@ -26,7 +26,7 @@ import { batchWith } from '../../../base/model/conveniences.ts';
 import { preparedSpecOf } from '../../../base/model/read_spec.ts';
 import { RECORD_READERS, type RecordReader } from '../../../base/model/records/in_place.ts';
 import { RECORD_WRITERS, RankedRecord } from '../../../base/model/records/record_encoder.ts';
-import type { RankedRecordSink } from '../../../base/model/records/record_encoder.ts';
+import type { RankedRecordSink, RecordChange } from '../../../base/model/records/record_encoder.ts';
 import type {
   BatchOptions,
   FillStep,
@@ -72,7 +72,6 @@ import {
   checkLostPut,
   checkOperation,
   isBlind,
-  needsNewest,
   ownRow,
   toDurability,
 } from '../../../base/mutation/index.ts';
@@ -85,6 +84,7 @@ import type { TableState } from '../state/table_state.ts';
 import { transact } from '../transact/transact.ts';
 import { CellEncoder, RowScratch } from '../write/encode_values.ts';
 import { FastIncrement } from '../write/fast_increment.ts';
+import { FastWrites, isPlain, isPlainDelete, isPlainPut } from '../write/fast_writes.ts';
 import { reportHidden } from '../write/hidden_puts.ts';
 import type { BatchOrder } from '../write/row_writer.ts';
 import { ByteRows } from '../write/rows.ts';
@@ -112,6 +112,7 @@ export class EmbeddedTable implements Table, IndexHost {
   readonly #encoder: CellEncoder = new CellEncoder();
   readonly #rows: RowScratch = new RowScratch();
   #fastIncrement: FastIncrement | null = null;
+  #fastWrites: FastWrites | null = null;
   readonly #byteRows: ByteRows;
   readonly #timing: Timing = { ...NATIVE_TIMING };
   #batchTarget: BatchTarget | null = null;
@@ -132,13 +133,21 @@ export class EmbeddedTable implements Table, IndexHost {
   static readonly #readerOf = (key: object): RecordReader => (key as EmbeddedTable).#newReader();
 
   #newWriter(): RankedRecordSink {
-    return (row, record) => {
+    return (row, record, change) => {
       // A program that has replaced a method, as a spy or a tracer does, expects every call there.
-      if (this.put !== BUILT_IN.put) return null;
+      if (change ? this[change.method] !== BUILT_IN[change.method] : this.put !== BUILT_IN.put)
+        return null;
       this.#engine.checkOpen();
-      const commit = this.#writeNow('put', row, record, undefined);
+      const commit =
+        change === undefined
+          ? this.#writeNow('put', row, record, undefined)
+          : this.#fast.changeRecord(row, record, change);
       return commit && this.#acknowledge(commit);
     };
+  }
+
+  get #fast(): FastWrites {
+    return (this.#fastWrites ??= new FastWrites(this.#engine, this.name, this.#durability));
   }
 
   #newReader(): RecordReader {
@@ -330,9 +339,16 @@ export class EmbeddedTable implements Table, IndexHost {
 
   mutateRows(given: readonly Mutation[]): Promise<bigint>;
   mutateRows(given: readonly Mutation[], options: MutateRowsOptions): Promise<MutateRowsResult>;
-  async mutateRows(given: readonly Mutation[], options?: MutateRowsOptions): Promise<unknown> {
-    this.#engine.checkOpen();
-    return mutateRows(given, options, (request) => this.#write(request));
+  mutateRows(given: readonly Mutation[], options?: MutateRowsOptions): Promise<unknown> {
+    try {
+      this.#engine.checkOpen();
+      const commit = options === undefined ? this.#fast.mutateRows(given) : null;
+      return commit
+        ? this.#acknowledge(commit)
+        : mutateRows(given, options, (request) => this.#write(request));
+    } catch (error) {
+      return rejected(error);
+    }
   }
 
   transact<T>(
@@ -473,19 +489,9 @@ export class EmbeddedTable implements Table, IndexHost {
   }
 }
 
-/** Returns whether a write needs no read, has no nonce and reports no hidden cells. */
-function isPlain(write: Operation): boolean {
-  if ('put' in write) return isPlainPut(write.options);
-  return 'delete' in write && isPlainDelete(write.spec);
-}
-
-const isPlainPut = (options: PutOptions | undefined): boolean =>
-  options?.nonce === undefined && options?.onHidden === undefined;
-
-const isPlainDelete = (spec: DeleteSpec | undefined): boolean =>
-  spec?.nonce === undefined && !needsNewest(spec);
-
-const BUILT_IN: Readonly<Record<'put' | 'get' | 'scan', unknown>> = {
+const BUILT_IN: Readonly<Record<'put' | 'get' | 'scan' | RecordChange['method'], unknown>> = {
+  checkAndMutate: Reflect.get(EmbeddedTable.prototype, 'checkAndMutate'),
+  replace: Reflect.get(EmbeddedTable.prototype, 'replace'),
   put: Reflect.get(EmbeddedTable.prototype, 'put'),
   get: Reflect.get(EmbeddedTable.prototype, 'get'),
   scan: Reflect.get(EmbeddedTable.prototype, 'scan'),

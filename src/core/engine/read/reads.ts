@@ -316,14 +316,34 @@ export class Reads {
     spec: ReadSpec,
     rowBytesMax: number = Infinity,
   ): Steps<Result | null> {
-    const moment = { high: NEWEST, low: NEWEST, nowMs: this.clock.followedMs() };
-    checkFamilies(table, spec);
-    region.readRequests++;
+    const moment = this.#beginApplied(table, region, spec);
     const cached = this.readers.of(region, spec, moment, rowBytesMax);
     const state = this.#readFirst(cached, row, spec, moment, false);
     if (isUnfinished(state)) return yield* this.#readRest(cached, moment, state);
     this.readers.done(cached);
     return cached.reader.takeResult();
+  }
+
+  /** As `appliedRow`, but returns undefined where that would wait. */
+  appliedRowNow(
+    table: ReadableTable,
+    region: Region,
+    row: Uint8Array,
+    spec: ReadSpec,
+    form: ResultForm,
+  ): Result | null | undefined {
+    const moment = this.#beginApplied(table, region, spec);
+    const cached = this.readers.of(region, spec, moment, Infinity);
+    const waits = isUnfinished(this.#readFirst(cached, row, spec, moment, false, form));
+    if (waits) cached.reader.abandon();
+    this.readers.done(cached);
+    return waits ? undefined : cached.reader.takeResult();
+  }
+
+  #beginApplied(table: ReadableTable, region: Region, spec: ReadSpec): ReadMoment {
+    checkFamilies(table, spec);
+    region.readRequests++;
+    return { high: NEWEST, low: NEWEST, nowMs: this.clock.followedMs() };
   }
 
   /**

@@ -56,6 +56,7 @@ import { WRITE_OVERHEAD_BYTES } from './memory.ts';
 import type { TransactMemory } from './memory.ts';
 import { RowOrder } from './row_order.ts';
 import type { OrderedWrite } from './row_order.ts';
+import { msAt, newestMsIn, newestMsOf } from '../write/newest_ms.ts';
 
 /** The snapshot that a transaction reads. */
 export interface Snapshot {
@@ -207,7 +208,7 @@ export class OwnWrites {
   /** Records that the transaction has read these cells. */
   noteRead(result: Result): void {
     // The commit's own time is at least that of the snapshot.
-    if (!hasCellAfter(result, this.#snapshot.moment.nowMs)) return;
+    if (newestMsIn(result) <= this.#snapshot.moment.nowMs) return;
     for (const cell of result.cells) {
       if (!this.#isAhead(cell.row, cell.ts) || this.#isProvisional(cell)) continue;
       this.#orderOf(cell.row).raise(cell, cell.ts);
@@ -311,7 +312,7 @@ export class OwnWrites {
     if (!isOneCounter(packedIn, packedAt + PACKED_CELL_HEADER, heldTo)) return null;
     const { versions } =
       this.#table.families[familyIndexAt(this.#table, cells, from + 4)]!.settings;
-    if (versions > 1 || hasCellAfter(old, this.#snapshot.moment.nowMs)) return null;
+    if (versions > 1 || newestMsIn(old) > this.#snapshot.moment.nowMs) return null;
     if (u64(cells, timestampAt(cells, from + 4)) !== LATEST) return null;
     const own = Buffer.from(cells);
     addCounter(own, to - COUNTER_SIZE, packedIn, heldTo - COUNTER_SIZE);
@@ -495,19 +496,6 @@ export class OwnWrites {
   }
 }
 
-/** Returns the latest timestamp among a region's cells. */
-export function newestMsOf({ stores }: Region): number {
-  let newestMs = 0;
-  for (const { memstores, files } of stores) {
-    for (const { stats } of memstores) newestMs = Math.max(newestMs, maxMsOf(stats));
-    for (const { info } of files) newestMs = Math.max(newestMs, maxMsOf(info));
-  }
-  return newestMs;
-}
-
-const maxMsOf = (times: { maxTimestampHigh: number; maxTimestampLow: number }): number =>
-  times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow;
-
 /** Returns whether `buf[at, to)` is one KeyValue without tags, whose value has a counter's size. */
 const isOneCounter = (buf: Uint8Array, at: number, to: number): boolean =>
   u32(buf, at + 4) === COUNTER_SIZE && laterCellsAt(buf, at) === to;
@@ -515,18 +503,4 @@ const isOneCounter = (buf: Uint8Array, at: number, to: number): boolean =>
 function valueOf({ buf, at }: MutationBuffer, index: number): Uint8Array {
   const valueAt = timestampAt(buf, at[index]!) + 9;
   return Buffer.from(buf.subarray(valueAt, valueAt + u32(buf, at[index]! + 4)));
-}
-
-/** Returns whether a cell has a timestamp above `ms`, without decoding the cells. */
-function hasCellAfter({ packedIn: buf, packedAt, byteLength }: Result, ms: number): boolean {
-  for (let at = packedAt; at < packedAt + byteLength; at += PACKED_CELL_HEADER + u32(buf, at)) {
-    if (msAt(buf, at + PACKED_CELL_HEADER) > ms) return true;
-  }
-  return false;
-}
-
-/** Returns the timestamp of the KeyValue at `at`. */
-function msAt(buf: Uint8Array, at: number): number {
-  const stampAt = timestampAt(buf, at);
-  return u32(buf, stampAt) * 2 ** 32 + u32(buf, stampAt + 4);
 }

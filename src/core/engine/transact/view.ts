@@ -43,7 +43,8 @@ import type { TableState } from '../state/table_state.ts';
 import { columnAt } from '../write/encode_cells.ts';
 import { prepareReplace, scopeToRead } from '../write/replace.ts';
 import { READ_OVERHEAD_BYTES } from './memory.ts';
-import { OwnWrites, newestMsOf } from './own_writes.ts';
+import { newestMsOf } from '../write/newest_ms.ts';
+import { OwnWrites } from './own_writes.ts';
 import type { Snapshot } from './own_writes.ts';
 
 /** Bounds the error in the memory that a typed put is charged. */

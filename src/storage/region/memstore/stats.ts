@@ -12,6 +12,8 @@ export interface MemstoreStats {
   cellBytes: number;
   /** Cells that are delete markers of any kind. */
   deleteCount: number;
+  /** The greatest timestamp of such a marker, replaced ones too; -1 without any. */
+  newestMarkerMs: number;
   /** Cells with tags that were inserted, replaced ones too. */
   tagCount: number;
   minWriteHigh: number;
@@ -29,6 +31,7 @@ export function emptyStats(): MemstoreStats {
     cellCount: 0,
     cellBytes: 0,
     deleteCount: 0,
+    newestMarkerMs: -1,
     tagCount: 0,
     minWriteHigh: 0xffffffff,
     minWriteLow: 0xffffffff,
@@ -45,8 +48,11 @@ export function emptyStats(): MemstoreStats {
 export function countEdit(stats: MemstoreStats, probe: Probe, cells: number, bytes: number): void {
   stats.cellCount += cells;
   stats.cellBytes += bytes;
-  if (probe.type !== TYPE_PUT) stats.deleteCount += cells;
   const { writeHigh, writeLow, timestampHigh, timestampLow } = probe;
+  if (probe.type !== TYPE_PUT) {
+    stats.deleteCount += cells;
+    stats.newestMarkerMs = Math.max(stats.newestMarkerMs, timestampHigh * 2 ** 32 + timestampLow);
+  }
   if (isBelow(writeHigh, writeLow, stats.minWriteHigh, stats.minWriteLow)) {
     stats.minWriteHigh = writeHigh;
     stats.minWriteLow = writeLow;

@@ -1,0 +1,177 @@
+/**
+ * The fast paths of `mutateRows`, and of a typed `update` and `replace`. Each encodes the caller's
+ * values into one commit, as a plain put does. Anything that would wait or be refused is left to the
+ * slow path, which writes the same cells.
+ */
+import { mapKeyOf } from '../../../base/cell/index.ts';
+import type { Bytes, DeleteSpec, Mutation, Operation } from '../../../base/model/index.ts';
+import type { PutOptions, ReadSpec } from '../../../base/model/index.ts';
+import type { RankedRecord, RecordChange } from '../../../base/model/records/record_encoder.ts';
+import { checkMutations, needsNewest, rowOf, toDurability } from '../../../base/mutation/index.ts';
+import { deletionSpecOf, leastTsAfter, needsMarker } from '../../../base/mutation/index.ts';
+import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
+import { chooseDurability } from '../commit/commit_options.ts';
+import type { CommitOptions } from '../commit/commit_queue.ts';
+import { NATIVE_TIMING } from '../commit/row_times.ts';
+import type { TableState } from '../state/table_state.ts';
+import { newestMsIn, newestMsOf } from './newest_ms.ts';
+import type { WriteDependencies } from './dependencies.ts';
+import { CellEncoder, RowScratch } from './encode_values.ts';
+
+/** Returns whether a write needs no read, has no nonce and reports no hidden cells. */
+export function isPlain(write: Operation): boolean {
+  if ('put' in write) return isPlainPut(write.options);
+  return 'delete' in write && isPlainDelete(write.spec);
+}
+
+export const isPlainPut = (options: PutOptions | undefined): boolean =>
+  options?.nonce === undefined && options?.onHidden === undefined;
+
+export const isPlainDelete = (spec: DeleteSpec | undefined): boolean =>
+  spec?.nonce === undefined && !needsNewest(spec);
+
+/** The cells of a buffer, as `RowWriter#tryCommit` takes them. */
+interface Encoded {
+  readonly table: TableState;
+  readonly region: Region;
+  readonly durability: number;
+  readonly distinct: boolean;
+}
+
+/** Reusable scratch state of one table handle. */
+export class FastWrites {
+  readonly #engine: WriteDependencies;
+  readonly #tableName: string;
+  readonly #durability: number;
+  readonly #encoder: CellEncoder = new CellEncoder();
+  readonly #rows: RowScratch = new RowScratch();
+
+  /** `durability` is that of writes for which neither the call nor the table names one. */
+  constructor(engine: WriteDependencies, tableName: string, durability: number) {
+    this.#engine = engine;
+    this.#tableName = tableName;
+    this.#durability = durability;
+  }
+
+  /** Commits plain puts and deletes of free rows of one region. Returns and throws as `#commit` does. */
+  mutateRows(mutations: readonly Mutation[]): CommitOptions | null {
+    return this.#commit((buffer) => this.#encodeRows(buffer, mutations));
+  }
+
+  /** Commits an update or a replace of a free row. Returns and throws as `#commit` does. */
+  changeRecord(row: Bytes, record: RankedRecord, change: RecordChange): CommitOptions | null {
+    return this.#commit((buffer) => this.#encodeChange(buffer, row, record, change));
+  }
+
+  /**
+   * Returns the options of the commit, or null if nothing was written and the slow path must run.
+   * Throws as `RowWriter#tryCommit` does.
+   */
+  #commit(encode: (buffer: MutationBuffer) => Encoded | null): CommitOptions | null {
+    const { rows } = this.#engine;
+    const buffer = rows.take();
+    try {
+      let encoded: Encoded | null;
+      try {
+        encoded = encode(buffer);
+      } catch {
+        // The slow path knows which error comes first, and when it may be shown.
+        return null;
+      }
+      if (encoded === null) return null;
+      const { table, region, durability, distinct } = encoded;
+      const options = rows.sharedOptions.of(durability, NATIVE_TIMING);
+      return rows.tryCommit(table, region, buffer, options, distinct) ? options : null;
+    } finally {
+      rows.release(buffer);
+    }
+  }
+
+  #encodeRows(buffer: MutationBuffer, mutations: readonly Mutation[]): Encoded | null {
+    const { catalog, rows } = this.#engine;
+    checkMutations(mutations);
+    if (!mutations.every(isPlain)) return null;
+    const table = catalog.writable(this.#tableName);
+    const lastPut = mutations.findLastIndex((one) => 'put' in one);
+    let deleted: Set<string> | undefined;
+    let region: Region | undefined;
+    let durability = 0;
+    for (let i = 0; i < mutations.length; i++) {
+      const one = mutations[i] as Extract<Mutation, { put: unknown } | { delete: unknown }>;
+      const row = this.#rows.of(rowOf(one));
+      const own = rows.freeRegionOf(table, row);
+      if (own === null || own !== (region ??= own)) return null;
+      const from = buffer.count;
+      if ('put' in one) {
+        // The delete may hide this put, which the slow path reports.
+        if (deleted?.has(mapKeyOf(row)) === true) return null;
+        this.#encoder.put(buffer, table, row, one.values, one.options);
+      } else {
+        if (i < lastPut) (deleted ??= new Set()).add(mapKeyOf(row));
+        this.#encoder.delete(buffer, table, row, one.spec);
+      }
+      const requested = toDurability(('put' in one ? one.options : one.spec)?.durability);
+      const chosen = chooseDurability(table, buffer, from, requested, this.#durability);
+      durability = Math.max(durability, chosen);
+    }
+    return { table, region: region!, durability, distinct: false };
+  }
+
+  #encodeChange(
+    buffer: MutationBuffer,
+    given: Bytes,
+    record: RankedRecord,
+    change: RecordChange,
+  ): Encoded | null {
+    const { catalog, rows } = this.#engine;
+    const row = this.#rows.of(given);
+    const table = catalog.writable(this.#tableName);
+    const region = rows.freeRegionOf(table, row);
+    if (region === null) return null;
+    const mayPut =
+      change.method === 'replace'
+        ? this.#beginReplace(buffer, table, region, row, record, change.spec)
+        : this.#findsRecord(table, region, row, change);
+    if (!mayPut) return null;
+    this.#encoder.putRecord(buffer, table, row, record);
+    const durability = chooseDurability(table, buffer, 0, 0, this.#durability);
+    return { table, region, durability, distinct: true };
+  }
+
+  #findsRecord(table: TableState, region: Region, row: Uint8Array, change: RecordChange): boolean {
+    const { reads } = this.#engine;
+    // The cell that a condition reads is the least timestamp of its put.
+    if (newestMsOf(region) > reads.clock.followedMs()) return false;
+    const found = reads.appliedRowNow(table, region, row, change.spec, 'borrowed') ?? null;
+    return found !== null && change.keeps?.(found) !== false;
+  }
+
+  /** Adds the markers and the least time of `planReplace`, if no marker can hide the put. */
+  #beginReplace(
+    buffer: MutationBuffer,
+    table: TableState,
+    region: Region,
+    row: Uint8Array,
+    { columns, values }: RankedRecord,
+    scope: ReadSpec,
+  ): boolean {
+    const { reads } = this.#engine;
+    const nowMs = reads.clock.followedMs();
+    // A declared table has its fields in one family.
+    if (scope.families?.length !== 1) return false;
+    const store = region.stores[table.familyIndex(scope.families[0]!.family)]!;
+    const { newVersionBehavior, versions } = store.settings;
+    if (newVersionBehavior || store.mayHaveMarkerSince(nowMs)) return false;
+    const stored = reads.appliedRowNow(table, region, row, scope, 'packed');
+    if (stored === undefined || stored === null) return stored === null;
+    const needsDeletion = columns.some(
+      ({ column, rank }) =>
+        needsMarker(versions === 1, values[rank] !== undefined) && stored.has(column),
+    );
+    const newestTs = BigInt(newestMsIn(stored));
+    buffer.leastMs = Number(leastTsAfter(newestTs, needsDeletion));
+    if (buffer.leastMs > nowMs) return false;
+    if (needsDeletion) this.#encoder.delete(buffer, table, row, deletionSpecOf(scope, newestTs));
+    return true;
+  }
+}
