@@ -299,7 +299,7 @@ describe.each(BACKENDS)('$name', (backend) => {
     const on = (where: unknown) => ({ conditions: [{ row: 'a', where }] });
     const add = (increment: string) => ({ increment, amounts: { balance: 1 } });
     const cases: [operations: unknown[], options: unknown, message: RegExp][] = [
-      [[add('none')], undefined, /record 'none': it does not exist/],
+      [[add('none')], undefined, /record 'none' of table \w+: it does not exist/],
       [[add('a'), { update: 'leftover', values: { owner: 'y' } }], undefined, /does not exist/],
       [[add('a'), add('a')], undefined, /record 'a' twice: use transact/],
       [[{ delete: 'a' }, add('a')], undefined, /twice: use transact/],

@@ -24,7 +24,7 @@ import { DuplicateValueException, IllegalArgumentException } from '../errors.ts'
 import { prepareColumns } from '../read_spec.ts';
 import type { Result } from '../result.ts';
 import { entryFamilyOf, type IndexPart, type SavedIndex } from './definition.ts';
-import { shownKey, shownRecord, type KeyedTable } from '../shown_keys.ts';
+import { shownKey, type KeyedTable } from '../shown_keys.ts';
 
 /** On disk: these never change. */
 export const ENTRY_ROW_MARK = 0xff;
@@ -162,7 +162,7 @@ export class IndexEntries {
 
   refusal(key: Uint8Array, reason: string): IllegalArgumentException {
     return new IllegalArgumentException(
-      `Cannot put record ${shownRecord(this.#table, key)} into index ${this.index.name}: ${reason}`,
+      `Cannot put record ${shownKey(this.#table, key)} into index ${this.index.name}: ${reason} (table ${this.#table.name})`,
     );
   }
 
