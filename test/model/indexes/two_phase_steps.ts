@@ -62,8 +62,7 @@ function breaches(p: Program, writes): string[] {
       if (own.includes('deleted') || !own.includes('put')) return false;
       return INDEXES[name].unique === true || own.includes(undefined);
     };
-    const shown = row === 'ÿ' ? String.raw`\xC3\xBF` : row;
-    return p.indexes.filter(breaks).map((name) => `record '${shown}' into index ${name}:`);
+    return p.indexes.filter(breaks).map((name) => `record '${row}' into index ${name}:`);
   });
 }
 

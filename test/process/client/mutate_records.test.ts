@@ -351,6 +351,8 @@ describe.each(BACKENDS)('$name', (backend) => {
     await transfer(accounts, cash, other, 1n);
     await guarded.mutateRows([{ delete: cash }], { conditions: [{ row: other }] });
     await transfer(plain, 'ada', 'adam', 1n);
+    // A remote table first asks for the present policy, and the call does not wait for that.
+    await expect.poll(() => warn.mock.calls.length).toBe(3);
     expect(codes()).toEqual(Array(3).fill('CELLAR_OUTSIDE_PREFIX'));
 
     await using strict = await open(undefined, { inMemory: true, strict: true });
