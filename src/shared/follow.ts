@@ -2,6 +2,7 @@
 import { ConnectionException, connect, dialHolder } from '../protocol/client/index.ts';
 import type { ConnectOptions, LocalSocket, RemoteConnection } from '../protocol/client/index.ts';
 import { ApiClient } from '../protocol/client/txn/index.ts';
+import type { LocalPurpose } from '../protocol/wire/extension/index.ts';
 import { readHolderRecord } from '../io/index.ts';
 import type { Env, HolderKind } from '../io/index.ts';
 
@@ -31,7 +32,11 @@ export async function followHolder(
     async (ended: AbortSignal): Promise<LocalSocket> => {
       const record = await readHolderRecord(folder, kind);
       const isSame = record !== null && record.serverId === first!.serverId;
-      const socket = isSame ? await dialHolder(record, purpose, ended) : null;
+      const dial = async (one: LocalPurpose): Promise<LocalSocket | null> =>
+        isSame ? dialHolder(record, one, ended) : null;
+      // A program knows that its callers are commands.
+      const named = purpose === 'rpc' && kind === 'holder' ? await dial('commandRpc') : null;
+      const socket = named ?? (await dial(purpose));
       if (socket === null) throw new ConnectionException(`the holder of ${folder} has gone`);
       ended.addEventListener('abort', () => socket.destroy());
       return socket;

@@ -3,6 +3,7 @@ import { askForSurvey } from '../../tools/transfer/index.ts';
 import { plainOf, richOf } from '../../base/codec/index.ts';
 import { InterruptedIOException } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
+import { SnapshotTooOld } from '../../base/model/index.ts';
 import { ReadOnlyException, onAbort } from '../../io/index.ts';
 import { TASK_INVOKERS, runServerTask } from '../../protocol/client/index.ts';
 import type { RemoteConnection } from '../../protocol/client/index.ts';
@@ -16,6 +17,7 @@ import type { CliContext, StoreAccess } from '../runtime/context.ts';
 import { requireVisible } from './destination.ts';
 import { apiOf, withTarget } from './target.ts';
 import type { Target, TargetOptions } from './target.ts';
+import { ATTEMPTS_MAX } from './turns.ts';
 import type { Turn } from './turns.ts';
 import { guarded, quietProgress, workProgress } from '../runtime/work_progress.ts';
 import type { WorkProgress } from '../runtime/work_progress.ts';
@@ -124,8 +126,14 @@ async function runRemotely(
   const stop = new AbortController();
   onAbort(ended, () => stop.abort(ended.reason));
   const release = io.onInterrupt(() => stop.abort(new InterruptedIOException('interrupted')));
+  const stoppable = store.withOptions({ signal: stop.signal });
+  const run = (attempt: number): Promise<unknown> =>
+    runPortableTask(stoppable, task, work, io.env).catch((error: unknown) => {
+      if (attempt < ATTEMPTS_MAX && hasOutlivedPin(task, error)) return run(attempt + 1);
+      throw error;
+    });
   try {
-    return await runPortableTask(store.withOptions({ signal: stop.signal }), task, work, io.env);
+    return await run(1);
   } catch (error) {
     // A write in flight reports an unknown outcome instead of the signal's reason.
     throw stop.signal.aborted ? stop.signal.reason : error;
@@ -133,6 +141,12 @@ async function runRemotely(
     release();
   }
 }
+
+/** Returns whether an export of the present has lost its history, as after hours of suspension. */
+const hasOutlivedPin = (task: Task, error: unknown): boolean =>
+  task.task === 'export' &&
+  (task.options.asOf ?? 'now') === 'now' &&
+  error instanceof SnapshotTooOld;
 
 /** Returns null if `onItem` stopped the task. Throws the task's error as an ApiException. */
 async function ask(client: ApiClient, task: Task, work: RunningWork): Promise<unknown> {

@@ -42,8 +42,8 @@ import type {
   TransactStep,
   WorkStep,
 } from '../../protocol/wire/extension/index.ts';
-import { surveyExport } from '../../tools/transfer/index.ts';
-import type { Survey, SurveyRequest } from '../../tools/transfer/index.ts';
+import { grantLease, surveyExport } from '../../tools/transfer/index.ts';
+import type { LeaseRequest, Survey, SurveyRequest } from '../../tools/transfer/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { BatchMemory } from './batch_memory.ts';
@@ -277,6 +277,14 @@ export class ClientSession {
     return { ...survey, id };
   }
 
+  /** Pins the history that a client's export reads for one lease, and returns the pin's id. */
+  leaseExport(request: LeaseRequest): string {
+    requireObject(request, 'The request of a lease');
+    const id = this.#newId('pin');
+    this.#keep(id, { close: grantLease(this.#deps.connection, request) });
+    return id;
+  }
+
   async openPin(name: string): Promise<Pin> {
     const { tso } = await this.#deps.connection.openSnapshot(name);
     return { id: '', tso, name };
@@ -378,7 +386,7 @@ export class ClientSession {
   /** Waits at most `waitMs` for the task to end or to fill a page of items. Throws the task's error. */
   async taskNext(id: string, waitMs: number, stop: boolean): Promise<TaskStep> {
     const task = this.#find<PolledTask>('task', id);
-    if (stop) task.close();
+    if (stop) task.stop();
     await this.#within(task.whenReady(), Math.min(waitMs, WAIT_MS_MAX));
     return task.takeStep();
   }

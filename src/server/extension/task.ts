@@ -3,7 +3,7 @@ import { RESTS } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { TaskStep } from '../../protocol/wire/extension/index.ts';
-import { TASKS, runTask, taskOf } from '../../tools/tasks/index.ts';
+import { TASKS, runForCommand, runTask, taskOf } from '../../tools/tasks/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import { TaskRests } from './task_rests.ts';
 
@@ -16,6 +16,7 @@ export class PolledTask {
   #figures: WorkFigures | null = null;
   #isDone = false;
   #isStopped = false;
+  #hasLeft = false;
   #onReady: (() => void) | null = null;
   /** Set while the task waits for the client to take a full page. */
   #resume: (() => void) | null = null;
@@ -38,7 +39,11 @@ export class PolledTask {
       ...(task.task === 'diff' && { onItem: (item: unknown) => this.#add(item) }),
       ...(rests !== null && { [RESTS]: rests }),
     };
-    this.#ended = deps.paths.checkTask(task).then(() => runTask(deps.connection, task, work));
+    const run = (): Promise<unknown> =>
+      isCommand
+        ? runForCommand(deps.connection, task, { ...work, hasLeft: () => this.#hasLeft })
+        : runTask(deps.connection, task, work);
+    this.#ended = deps.paths.checkTask(task).then(run);
     const end = (): void => {
       this.#isDone = true;
       rests?.leave(isStopped);
@@ -70,8 +75,14 @@ export class PolledTask {
   }
 
   /** Asks the task to stop. It undoes its partial work and fails with InterruptedIOException. */
-  close(): void {
+  stop(): void {
     this.#isStopped = true;
     this.#resume?.();
+  }
+
+  /** As `stop`, when the client no longer waits for the task. */
+  close(): void {
+    this.#hasLeft = true;
+    this.stop();
   }
 }

@@ -24,9 +24,8 @@ const READS: ReadonlyMap<unknown, ReadonlySet<unknown>> = new Map([
   ],
   [
     'session',
-    methodNames(
-      'scanOpen scanNext taskNext release cancel tableShapes surveyExport feedOpen feedNext feedWait',
-    ),
+    methodNames(`scanOpen scanNext taskNext release cancel tableShapes surveyExport leaseExport
+      feedOpen feedNext feedWait`),
   ],
 ]);
 

@@ -16,6 +16,7 @@ import { Fixtures } from '../../embedded/index.ts';
 import { LazyHttpServer } from '../http/lazy.ts';
 import { HTTP_LIMITS } from '../http/limits.ts';
 import { ServerPlace, uuidOf } from '../net/place.ts';
+import { pollWrites } from '../net/polled_writes.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
 import { RequestLog } from '../metrics/request_log.ts';
 import { RPC_LIMITS } from '../rpc/limits.ts';
@@ -128,10 +129,14 @@ export class LocalServer {
       return this.#kind === 'program'
         ? null
         : (socket) => void serveBackupRequest(socket, this.#deps);
-    const protocol = await (purpose === 'rpc'
-      ? (this.#rpc ??= this.#startRpc())
-      : (this.#http ??= this.#startHttp()));
-    return (socket) => protocol.accept(socket);
+    const protocol = await (purpose === 'http'
+      ? (this.#http ??= this.#startHttp())
+      : (this.#rpc ??= this.#startRpc()));
+    const isCommand = purpose !== 'rpc' || this.#kind === 'program';
+    return (socket) => {
+      if (isCommand) pollWrites(socket, this.#deps.env.timers);
+      protocol.accept(socket);
+    };
   }
 
   async #startRpc(): Promise<ProtocolServer> {

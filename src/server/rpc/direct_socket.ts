@@ -11,6 +11,7 @@
 import { Socket } from 'node:net';
 import { NO_BYTES } from '../../base/cell/index.ts';
 import { RUNTIME, offerBytes } from '../../io/index.ts';
+import { inheritPolling } from '../net/polled_writes.ts';
 
 /** The size of one read. */
 export const READ_SIZE: number = 64 * 1024;
@@ -71,6 +72,7 @@ export class DirectSocket {
       onread: { buffer: scratch, callback },
     };
     this.socket = new Socket(options);
+    inheritPolling(accepted, this.socket);
   }
 
   /** Bytes that libuv has not given to the system. Unlike `writableLength` it falls within a write. */

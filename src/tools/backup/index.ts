@@ -35,6 +35,8 @@ export { planRestore } from './restore/dry_run.ts';
 export { keepLog } from './create/log_keeping.ts';
 export type { LogKeeping, SegmentSum } from './create/log_keeping.ts';
 export { BackupSchedule } from './schedule/schedule.ts';
+export { CallLimit } from './schedule/call_limit.ts';
+export { TargetIo } from './schedule/target_io.ts';
 export { warnAtFirstWrite, warnOfNoSchedule } from './schedule/target.ts';
 export { hasHadSchedule, loadSchedule, saveSchedule } from './schedule/settings.ts';
 export type { ScheduleSettings } from './schedule/settings.ts';

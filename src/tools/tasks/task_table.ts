@@ -37,6 +37,8 @@ export type TaskEntry<K extends TaskKind> = {
   readonly folder?: 'out' | 'dir' | 'src' | 'dest';
   /** A client may also run it over the RPC (server/extension/task.ts). */
   readonly isPolled?: true;
+  /** For a command, its calls on the folder are limited and can be abandoned (command_task.ts). */
+  readonly limitsCalls?: true;
 } & (
   | {
       /** The task needs Cellar's engine. These are its command, and what to use on Apache HBase. */
@@ -74,6 +76,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     parse: parseAs('create'),
     folder: 'dest',
     isPolled: true,
+    limitsCalls: true,
     onHBase: BACKUP,
     run: async ({ engine }, { dest, options }, work) => {
       const backup = await createBackup(engine, dest, { ...options, ...work });
@@ -146,6 +149,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   },
   'backup-owner': {
     folder: 'dest',
+    limitsCalls: true,
     onHBase: BACKUP,
     run: ({ engine }, { dest }) => describeOwner(engine, dest),
   },
@@ -156,6 +160,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   },
   reconcile: {
     folder: 'dest',
+    limitsCalls: true,
     onHBase: BACKUP,
     run: async ({ engine }, { dest }) => {
       await reconcile(engine, dest);
@@ -197,10 +202,14 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
   },
 };
 
+/** Returns the connection's automatic backups, or null if it has none. */
+export const scheduleOf = (connection: EmbeddedConnection): BackupSchedule | null =>
+  (connection as { readonly backupSchedule?: BackupSchedule | null }).backupSchedule ?? null;
+
 /** Resolves when the automatic backups have all earlier commits. Throws BackupException. */
 export async function syncBackups(connection: EmbeddedConnection): Promise<void> {
-  const { backupSchedule } = connection as { readonly backupSchedule?: BackupSchedule | null };
-  if (backupSchedule) return backupSchedule.sync();
+  const schedule = scheduleOf(connection);
+  if (schedule !== null) return schedule.sync();
   throw new BackupException(
     "this store takes no automatic backups: open it with the option 'backup'",
   );

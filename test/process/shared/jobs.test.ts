@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { open, openShared } from '../../../src/index.ts';
@@ -92,13 +92,11 @@ describe('a job gives way', () => {
     await whenHeldBy(`${cwd}/db`, job.child.pid);
   });
 
-  test.each([
-    ['backup create out', whenBegun],
-    ...(process.platform === 'linux' ? ([['check', whenLocked]] as const) : []),
-  ])('and %s then waits for that command', async (line, whenRunning) => {
+  const lines = ['backup create out', ...(process.platform === 'linux' ? ['check'] : [])];
+  test.each(lines)('and %s then waits for that command', async (line) => {
     const cwd = await stoppedStore();
     const job = startCommand(cwd, `${line} ${SLOW}`);
-    await whenRunning(cwd);
+    await (line === 'check' ? whenLocked : whenBegun)(cwd);
     const shell = startCommand(cwd, 'shell --data db');
     await whenHeldBy(`${cwd}/db`, shell.child.pid);
     shell.child.stdin.write(`put 't', 'late', 'f:a', '1'\n`);
@@ -200,6 +198,54 @@ test('two jobs do not keep a program from exiting', async () => {
   for (const out of ['out', 'other']) startCommand(cwd, `backup create ${out} ${ENDLESS}`);
   await vi.waitUntil(() => existsSync(`${cwd}/out`) && existsSync(`${cwd}/other`), PATIENT);
   expect(await program.end()).toMatchObject(DONE);
+});
+
+/** Makes a command suspend itself once, when it has asked for its first rows. */
+const SUSPEND = `let isAsked = false;
+  for (const [owner, name] of [[require('net').Socket.prototype, 'write'], [require('fs'), 'writeSync']]) {
+    const write = owner[name];
+    owner[name] = function (...args) {
+      const text = args.slice(0, 2).map((one) => one instanceof Uint8Array ? Buffer.from(one) : one).join();
+      if (!isAsked && (isAsked = /scanOpen|"read"/.test(text)))
+        setImmediate(() => process.kill(process.pid, 'SIGSTOP'));
+      return write.apply(this, args);
+    };
+  }`;
+
+describe.runIf(process.platform === 'linux').each(['open', 'openShared'])('beside %s', (how) => {
+  async function suspend(line: string) {
+    const cwd = await stoppedStore();
+    const program = await startProgram(cwd, `${how}('db')`);
+    writeFileSync(`${cwd}/suspend.cjs`, SUSPEND);
+    const env = { ...process.env, NODE_OPTIONS: '--require ./suspend.cjs' };
+    const command = startCommand(cwd, `${line} --data db`, { env });
+    const stat = `/proc/${command.child.pid}/stat`;
+    await vi.waitUntil(() => readFileSync(stat, 'utf8').includes(') T '), PATIENT);
+    // The program fills the socket meanwhile.
+    await setTimeout(300);
+    return { cwd, program, command };
+  }
+
+  test('a suspended export lets the program exit, and begins again', async () => {
+    const { cwd, program, command } = await suspend('export t out');
+    expect(await program.end()).toMatchObject(DONE);
+    command.child.kill('SIGCONT');
+    expect(await command.ended).toMatchObject(DONE);
+    expect(await countCopy(cwd, 'export')).toBe(ROWS);
+  });
+
+  test('a suspended scan lets the program exit', async () => {
+    expect(await (await suspend('scan t')).program.end()).toMatchObject(DONE);
+  });
+
+  test('a suspended scan goes on while the program stays', async () => {
+    const { command } = await suspend('scan t');
+    command.child.kill('SIGCONT');
+    expect(await command.ended).toMatchObject({
+      ...DONE,
+      stdout: expect.stringContaining(`${ROWS} row`),
+    });
+  });
 });
 
 test('a program that has faked its clock keeps its mark fresh for a job', async () => {

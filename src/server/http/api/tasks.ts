@@ -10,7 +10,7 @@
 import { PassThrough } from 'node:stream';
 import { plainOf, richOf } from '../../../base/codec/index.ts';
 import { rowBytesOf } from '../../../protocol/budget/index.ts';
-import { runTask, taskOf } from '../../../tools/tasks/index.ts';
+import { runForCommand, taskOf } from '../../../tools/tasks/index.ts';
 import type { WorkFigures } from '../../../tools/work/index.ts';
 import type { Task, TaskWork } from '../../../tools/tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
@@ -58,7 +58,8 @@ async function report(
   let progress: WorkFigures | null = null;
   const tick = (): void => {
     if (progress !== null && !lines.writableNeedDrain) lines.write(lineOf({ progress }));
-    timer = env.timers.after(PROGRESS_EVERY_MS, tick, true);
+    // A suspended command must not keep the holder of a shared folder from exiting.
+    timer = env.timers.after(PROGRESS_EVERY_MS, tick, !lines.writableNeedDrain);
   };
   let timer = env.timers.after(PROGRESS_EVERY_MS, tick, true);
   let resume = (): void => undefined;
@@ -75,7 +76,8 @@ async function report(
   try {
     // A store in memory has a simulated disk, from which the client could not fetch an export.
     const files = service.isInMemory ? env : service.env;
-    return { result: plainOf(await runTask(connection, task, work, files)) };
+    const hasLeft = (): boolean => lines.destroyed;
+    return { result: plainOf(await runForCommand(connection, task, { ...work, hasLeft }, files)) };
   } catch (error) {
     const isExpected = error instanceof StoreException;
     if (!isExpected) service.logger.error({ err: error }, 'a task failed');

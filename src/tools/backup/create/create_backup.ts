@@ -115,6 +115,7 @@ async function writeBackup(plan: Plan, scheduled: Scheduled | null): Promise<Bac
   const storage = storageOf(env, dest);
   const removeFolders = await storage.prepare();
   let published: Backup | null = null;
+  let isPublishing = false;
   try {
     if (known === null) await removeAbandoned(engine, dest);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
@@ -125,6 +126,7 @@ async function writeBackup(plan: Plan, scheduled: Scheduled | null): Promise<Bac
     // A server may take only one write a second to the lease, which a due backup needs first.
     await env.giveWay?.();
     const backup = await storage.exclusive(work, known === null ? 'add' : 'append', async () => {
+      isPublishing = true;
       const { backup, record } = await publish(plan, {
         ...body,
         takenBy,
@@ -144,12 +146,13 @@ async function writeBackup(plan: Plan, scheduled: Scheduled | null): Promise<Bac
     }
     // A sync must not wait for an outage twice, and a cancelled job can no longer reach its target.
     // Their drafts are removed later, like that of a killed process.
-    const isCancelled = scheduled !== null && plan.options.isStopped?.() === true;
-    if (isCancelled || (known !== null && error instanceof BucketException)) throw error;
+    const isStopped = plan.options.isStopped?.() === true;
+    if ((isStopped && scheduled !== null) || (known !== null && error instanceof BucketException))
+      throw error;
     // An abandoned rename, or a request that failed, may still publish it. The next survey settles
     // the record.
-    const unrecord =
-      scheduled === null && storage.folder !== null ? [() => forget(engine, id)] : [];
+    const mayAppear = scheduled !== null || storage.folder === null || (isStopped && isPublishing);
+    const unrecord = mayAppear ? [] : [() => forget(engine, id)];
     await undo(engine, [() => draft.discard(), ...unrecord, removeFolders]);
     throw error;
   }

@@ -9,18 +9,18 @@ import type { Bucket, Env, FileHandle, FileSystem, FolderLock } from '../../../i
 import { withTempInStore } from '../common/temp_folders.ts';
 import { BucketCache } from '../storage/bucket_cache.ts';
 import { isLockKey } from '../storage/bucket_lock.ts';
+import { CallLimit } from './call_limit.ts';
 import { Precedence } from './precedence.ts';
 
-/** Node has four threads for all files. Calls that hang must leave some to the WAL and to reads. */
-const CALLS_MAX = 2;
 const CALL_TIMEOUT_MS: number = 5 * 60_000;
 const UNLOCK_WAIT_MS = 1000;
 
 /**
- * All but a `backup` give way to backups. A `chore` adds no backup of its own: it merges, prunes or
- * checks. Chores make one system call at a time, and share a folder's lock with the other roles.
+ * A `renewal` and a `chore` give way to backups. A chore adds no backup of its own: it merges, prunes
+ * or checks. Chores make one system call at a time, and share a folder's lock with the other roles.
+ * The calls of a `command` have no time limit and no cache, as when it copies by itself.
  */
-export type Role = 'backup' | 'renewal' | 'chore';
+export type Role = 'backup' | 'renewal' | 'chore' | 'command';
 
 /** Runs a call on `path`. `discard` releases a result that arrives after it was abandoned. */
 type Guard = <T>(
@@ -42,16 +42,15 @@ export class TargetIo {
   readonly precedence: Precedence;
   readonly #env: Env;
   readonly #storeDir: string;
-  readonly #waiting = new Map<() => Promise<void>, Role>();
+  readonly #calls: CallLimit;
   /** The folder locks by path, each with at most one chore and one other job as its holders. */
   readonly #locks = new Map<string, { readonly lock: FolderLock; readonly holders: Set<string> }>();
   /** By URL. */
   readonly #caches = new Map<string, BucketCache>();
-  #running = 0;
-  #isChoreRunning = false;
 
   /** Every path outside `storeDir` counts as the target's, because its parents may hang with it. */
-  constructor(env: Env, storeDir: string) {
+  constructor(env: Env, storeDir: string, calls: CallLimit = new CallLimit()) {
+    this.#calls = calls;
     this.precedence = new Precedence(env);
     this.#env = env;
     this.#storeDir = storeDir;
@@ -63,8 +62,9 @@ export class TargetIo {
   }
 
   /** Returns a new access. All of them share the limit on concurrent calls. */
-  access(role: Role = 'backup'): TargetAccess {
+  access(role: Role = 'backup', isSerial: boolean = role === 'chore'): TargetAccess {
     const { fs, timers, buckets } = this.#env;
+    const isCommand = role === 'command';
     const requests = new AbortController();
     setMaxListeners(0, requests.signal);
     const pending = new Set<() => void>();
@@ -78,11 +78,13 @@ export class TargetIo {
       if (this.#isOfStore(path)) return call();
       if (reason !== null) return Promise.reject(new IoException(reason, path));
       return new Promise((resolve, reject) => {
-        const timer = timers.after(CALL_TIMEOUT_MS, () => abandon(`${path} does not respond`));
+        const timer = isCommand
+          ? null
+          : timers.after(CALL_TIMEOUT_MS, () => abandon(`${path} does not respond`));
         const leave = (): void => {
-          timer.cancel();
+          timer?.cancel();
           pending.delete(fail);
-          this.#waiting.delete(start);
+          this.#calls.cancel(start);
         };
         const fail = (): void => {
           leave();
@@ -94,13 +96,13 @@ export class TargetIo {
             .catch(reject)
             .finally(leave);
         pending.add(fail);
-        this.#enqueue(start, role);
+        this.#calls.enqueue(start, isSerial);
       });
     };
     const env: Env = {
       ...withTempInStore(this.#env, this.#storeDir),
-      ...(role !== 'backup' && { giveWay: () => this.precedence.giveWay() }),
-      buckets: buckets && ((url) => this.#openBucket(url, requests.signal)),
+      ...(role !== 'backup' && !isCommand && { giveWay: () => this.precedence.giveWay() }),
+      buckets: buckets && ((url) => this.#openBucket(url, requests.signal, role)),
       fs: this.#guardFs(fs, guard, role),
       timers: {
         after: (ms, task, keepsAlive) => timers.after(ms, task, keepsAlive),
@@ -112,9 +114,10 @@ export class TargetIo {
   }
 
   /** An abandoned job still deletes its lock, which would keep out the chores of the next run. */
-  #openBucket(url: string, signal: AbortSignal): Bucket {
+  #openBucket(url: string, signal: AbortSignal, role: Role): Bucket {
     const { buckets, timers } = this.#env;
-    const bucket = this.#cacheOf(url).wrap(buckets!(url, signal));
+    const plain = buckets!(url, signal);
+    const bucket = role === 'command' ? plain : this.#cacheOf(url).wrap(plain);
     const remove = (key: string): Promise<void> =>
       bucket.delete(key).catch((error: unknown) => {
         if (!signal.aborted || !isLockKey(key)) throw error;
@@ -124,7 +127,7 @@ export class TargetIo {
           .delete(key)
           .finally(() => timer.cancel());
       });
-    return { ...bucket, delete: remove };
+    return overriding(bucket, { delete: remove });
   }
 
   #cacheOf(url: string): BucketCache {
@@ -137,28 +140,6 @@ export class TargetIo {
     return `${path}/`.startsWith(`${this.#storeDir}/`);
   }
 
-  #enqueue(start: () => Promise<void>, role: Role = 'backup'): void {
-    this.#waiting.set(start, role);
-    this.#startCalls();
-  }
-
-  #startCalls(): void {
-    for (const [start, role] of this.#waiting) {
-      if (this.#running === CALLS_MAX) return;
-      if (role !== 'chore' || !this.#isChoreRunning) void this.#call(start, role === 'chore');
-    }
-  }
-
-  async #call(start: () => Promise<void>, isChore: boolean): Promise<void> {
-    this.#waiting.delete(start);
-    this.#running++;
-    if (isChore) this.#isChoreRunning = true;
-    await start();
-    if (isChore) this.#isChoreRunning = false;
-    this.#running--;
-    this.#startCalls();
-  }
-
   /** As `guard`, for a call that frees a resource: if it is abandoned, it still runs in its turn. */
   async #free(guard: Guard, path: string, free: () => Promise<void>): Promise<void> {
     let isStarted = false;
@@ -169,7 +150,8 @@ export class TargetIo {
       });
     } catch (error) {
       if (isStarted) throw error;
-      this.#enqueue(() => free().catch(() => undefined));
+      // Serial, so that the calls of an abandoned job take no more threads than it might have.
+      this.#calls.enqueue(() => free().catch(() => undefined), true);
     }
   }
 
@@ -205,6 +187,9 @@ export class TargetIo {
       realPath: (path) => guard(path, () => fs.realPath(path)),
       ensureFolder: (path) => guard(path, () => fs.ensureFolder(path)),
       remove: (path) => guard(path, () => fs.remove(path)),
+      ...(fs.removeEmptyFolder && {
+        removeEmptyFolder: (path: string) => guard(path, () => fs.removeEmptyFolder!(path)),
+      }),
       syncFolder: (path) => guard(path, () => fs.syncFolder(path)),
       rename: (from, to) => guard(to, () => fs.rename(from, to)),
       link: (from, to) => guard(to, () => fs.link(from, to)),

@@ -14,6 +14,7 @@ import { IllegalArgumentException, isOnHBase } from '../../../base/model/index.t
 import type { AsOf, Connection } from '../../../base/model/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../../storage/tso/index.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
+import { keepLease } from './export_lease.ts';
 
 /** Selects the point in time and the cell timestamps of an export. */
 export interface MomentOptions {
@@ -60,7 +61,7 @@ export interface TimeBounds {
   readonly max: bigint;
 }
 
-/** The moment is held until the export ends, which may take far longer than a pin's usual hour. */
+/** A pin that nobody renews must last until the export ends, far beyond a pin's usual hour. */
 export const LEASE_MS: number = 365 * 86_400_000;
 /** A timestamp this far ahead of the clock was chosen by its writer. */
 const FUTURE_MS = 60_000;
@@ -82,7 +83,7 @@ async function pinnedMoment(
   options: RangeOptions,
 ): Promise<ExportMoment> {
   const pin = await store.snapshot({ owner: 'export', leaseMs: LEASE_MS });
-  const release = (): Promise<void> => pin.release();
+  let release = (): Promise<void> => pin.release();
   try {
     // Export nothing that a crash could still undo.
     await store.sync();
@@ -105,7 +106,12 @@ async function pinnedMoment(
     const range = isWhole ? null : bounds(min, isOpen ? BigInt(ms) : endTime);
     const timeRange = isOpen ? { min, max: TIMESTAMP_END } : range;
     const scan = { asOf: asOf ?? pin.tso, ...(timeRange && { timeRange }) };
-    const isPast = tso < pin.tso;
+    const endLease = await keepLease(store, env.timers, { pinTso: pin.tso, tso });
+    if (endLease !== null) {
+      release = endLease;
+      await pin.release();
+    }
+    const isPast = endLease === null && tso < pin.tso;
     return { tso, isPast, ms, scan, notes, leftOut: () => Promise.resolve([]), release };
   } catch (error) {
     await release();
