@@ -334,7 +334,7 @@ test('a server of 0.4.0 is not given an index', async () => {
   await expect(current.declareTable(db, users(current, 'one'))).rejects.toThrow('earlier release');
 });
 
-describe('commands of 0.7.0 and of this tree', () => {
+describe('commands of a release and of this tree', () => {
   const cellar = (release: string, cwd: string, line: string) => {
     const root = release === 'current' ? ROOT : path.join(home, release);
     return launch([`${root}/dist/cli/main.js`, ...line.split(' '), '--data', 'db'], { cwd });
@@ -357,8 +357,12 @@ describe('commands of 0.7.0 and of this tree', () => {
     await expect(sharing).rejects.toThrow('is in use by process');
   });
 
-  test.each(bothWays('0.7.0'))('of %s export beside a holder of %s', async (own, host) => {
-    const { cwd, db, tso } = await hold(host, 'openShared');
+  test.each([
+    ...['0.7.0', '0.8.0'].flatMap(bothWays).map((pair) => [...pair, 'openShared']),
+    ...bothWays('0.8.0').map((pair) => [...pair, 'open']),
+  ])('of %s copy beside a program of %s that uses %s', async (own, host, how) => {
+    const { cwd, db, tso } = await hold(host, how);
+    await db.admin.snapshot('s', ['t']);
     await db.admin.createTable({ name: 'later', families: ['f'] });
     for (const [line, text] of Object.entries({
       'export --all one': 'Exported 2 table(s)',
@@ -366,6 +370,10 @@ describe('commands of 0.7.0 and of this tree', () => {
       [`export --all past --as-of ${tso}`]: 'Exported 1 table(s)',
       'export t whole --skip-damaged': 't: 1 row(s)',
       'backup create b': 'Created',
+      'backup create b --incremental --parallel 8': 'incremental',
+      'fork forked': 'Forked 2 table(s)',
+      'snapshot export s snapshots': 'Exported snapshot s',
+      'scan t': '1 row(s)',
     })) {
       const stdout = expect.stringContaining(text);
       expect(await cellar(own, cwd, line).ended).toEqual({ status: 0, stdout, stderr: '' });
@@ -377,6 +385,52 @@ describe('commands of 0.7.0 and of this tree', () => {
     await db.close();
     const { child } = cellar(own, cwd, 'backup create b --bandwidth 1K');
     await whenHeldBy(`${cwd}/db`, child.pid);
+    await expect(builds[other].open(`${cwd}/db`)).rejects.toThrow(`process ${child.pid}`);
+  });
+
+  /** Returns a command that holds the folder of a stopped program. */
+  async function holdBy(release: string, line: string) {
+    const { cwd, db } = await hold('current', 'open');
+    await db.close();
+    const command = cellar(release, cwd, line);
+    await whenHeldBy(`${cwd}/db`, command.child.pid);
+    return { cwd, ...command };
+  }
+
+  test.each(bothWays('0.8.0'))('a backup of %s gives way to an open of %s', async (own, other) => {
+    const { cwd, ended } = await holdBy(own, 'backup create b --bandwidth 100K');
+    closing(await builds[other].open(`${cwd}/db`));
+    expect(await ended).toMatchObject({ status: 0, stderr: '' });
+  });
+
+  test.each([...bothWays('0.7.0'), ['current', '0.8.0']])(
+    'a backup of %s refuses a put of %s',
+    async (own, other) => {
+      const { cwd, child } = await holdBy(own, 'backup create b --bandwidth 1K');
+      expect((await cellar(other, cwd, 'put t b f:a 1').ended).stderr).toMatch(refusal);
+      expect(child.exitCode).toBe(null);
+    },
+  );
+
+  test('a backup of 0.8.0 gives way to a put of this tree, and then ends or is refused', async () => {
+    const { cwd, ended } = await holdBy('0.8.0', 'backup create b --bandwidth 100K');
+    expect(await cellar('current', cwd, 'put t b f:a 1').ended).toMatchObject({ status: 0 });
+    const { stdout, stderr } = await ended;
+    expect(stdout + stderr).toMatch(RegExp(`^Created|${refusal.source}`));
+  });
+
+  test('a follower of this tree ends for an open of 0.8.0', async () => {
+    const { cwd, ended } = await holdBy('current', 'changes --follow');
+    closing(await builds['0.8.0'].open(`${cwd}/db`));
+    expect((await ended).status).toBe(1);
+  });
+
+  test.each([
+    ['current', '0.7.0'],
+    ['0.7.0', 'current'],
+    ['0.8.0', 'current'],
+  ])('a follower of %s refuses an open of %s', async (own, other) => {
+    const { cwd, child } = await holdBy(own, 'changes --follow');
     await expect(builds[other].open(`${cwd}/db`)).rejects.toThrow(`process ${child.pid}`);
   });
 });
