@@ -146,7 +146,8 @@ export class Patience {
   readonly #io: CliIo;
   readonly #isJob: boolean;
   readonly #timeoutMs: number | undefined;
-  readonly #restart: Restart | null;
+  /** A job that waits for another job also learns why that one begins again. */
+  #restart: Restart | null;
   #holderPid = 0;
   #sinceMs: number;
 
@@ -164,7 +165,7 @@ export class Patience {
     patienceMs: number = JOB_PATIENCE_MS,
   ): number {
     const nowMs = this.#io.env.clock.monotonicMs();
-    if (holderPid !== 0 && holderPid !== this.#holderPid) {
+    if (holderPid !== this.#holderPid) {
       if (this.#isJob) this.#sinceMs = nowMs;
       this.#holderPid = holderPid;
     }
@@ -175,7 +176,7 @@ export class Patience {
 
   /**
    * Returns whether to go on waiting for a holder whose lock names no role. That is a command that
-   * writes, or a program that answers no commands, so only a job that begins again waits for it.
+   * writes, or a program that answers no commands, so a job waits for it only after a change of hands.
    */
   waitsForWriter(locked: FolderLockedException): boolean {
     if (this.#restart === null) return false;
@@ -197,7 +198,11 @@ export class Patience {
     this.#announceWait(locked);
     if (this.#isJob && this.#io.env.fs instanceof RealFs) {
       await setMark(path, 'command');
-      if (await isMarked(path, 'progress')) this.#sinceMs = this.#io.env.clock.monotonicMs();
+      if (await isMarked(path, 'progress')) {
+        this.#sinceMs = this.#io.env.clock.monotonicMs();
+        this.#restart ??= 'lost';
+      }
+      if (await isMarkOfCommand(path, 'program')) this.#restart = 'yielded';
     }
     if (this.leftMs(locked) > 0) return letWriterStart(this.#io.env, path);
     if (role === 'job') locked.message += ', which has stopped making progress';

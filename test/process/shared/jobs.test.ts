@@ -108,6 +108,20 @@ describe('a job gives way', () => {
     if (line !== 'check') expect(await countCopy(cwd, 'backup')).toBe(ROWS + 1);
   });
 
+  test('and a job that waits for it waits for that command too', async () => {
+    const cwd = await stoppedStore();
+    const first = startCommand(cwd, `backup create out ${ENDLESS}`);
+    await whenBegun(cwd);
+    const second = startCommand(cwd, 'count t --data db');
+    await vi.waitUntil(() => isMarked(`${cwd}/db`, 'command'), PATIENT);
+    const shell = startCommand(cwd, 'shell --data db');
+    await whenHeldBy(`${cwd}/db`, shell.child.pid);
+    await kill(first.child);
+    await setTimeout(500);
+    shell.child.stdin.end();
+    expect(await second.ended).toMatchObject(DONE);
+  });
+
   test('and fails with the remedy if it never gets the time', async () => {
     const cwd = await stoppedStore();
     const job = startCommand(cwd, `backup create out ${ENDLESS}`);
