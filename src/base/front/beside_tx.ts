@@ -182,7 +182,7 @@ function followInTx(target: object, run: Run, name: string, keys: Keys): void {
     uses.useInTx();
     if (writes !== undefined) {
       for (const one of outer) one.writeBeside('transact', () => rangesOf(keys, writes, first));
-      for (const row of rowsOf(keys, writes, first)) uses.writeInTx(row);
+      for (const row of rowsOf(keys, writes, first)) uses.writeInTx(row, keys.table?.keyParts);
     } else if (reads === 'range') {
       for (const rows of rangesOf(keys, reads, first)) uses.scanInTx(rows);
     } else {

@@ -4,7 +4,7 @@
  */
 import { mapKeyOf } from '../cell/index.ts';
 import { normalizeScan, toRow } from '../model/index.ts';
-import type { Bytes, ScanOptions, TransactTarget } from '../model/index.ts';
+import type { Bytes, KeyedTable, ScanOptions, TransactTarget } from '../model/index.ts';
 import type { RowArgument } from './table_methods.ts';
 import { toRegionTransact } from './transact_options.ts';
 import { rangeOfRow } from './work_uses.ts';
@@ -12,6 +12,7 @@ import type { RowRange } from './work_uses.ts';
 
 /** Converts the keys of a table's methods to rows. */
 export interface Keys {
+  readonly table?: KeyedTable;
   row(key: unknown): Bytes;
   withBounds(options: object | undefined): ScanOptions | undefined;
 }

@@ -3,8 +3,9 @@
  * uses, or to its `{ prefix }`, and a write through `tx` to a row that was read only beside it. Work
  * that never uses `tx` may have forgotten it; that is a guess, so it only warns.
  */
-import { mapKeyOf, toStringBinary } from '../cell/index.ts';
-import type { MistakeCode, Mistakes } from '../model/index.ts';
+import { mapKeyOf } from '../cell/index.ts';
+import { shownRecord } from '../model/index.ts';
+import type { KeyedTable, MistakeCode, Mistakes } from '../model/index.ts';
 
 /** The rows from `from` up to `to`, as map keys. An empty `to` is the table's end. */
 export interface RowRange {
@@ -119,14 +120,14 @@ export class TableUses {
     this.#scannedInTx.push(rows);
   }
 
-  writeInTx(row: Uint8Array): void {
+  writeInTx(row: Uint8Array, keyParts: KeyedTable['keyParts']): void {
     const written = rangeOfRow(row);
     const isStale =
       this.#readBeside.has(written.from) &&
       !this.#readInTx.has(written.from) &&
       !this.#scannedInTx.some((rows) => overlap(rows, written));
     if (isStale) {
-      const text = `A transaction writes row '${toStringBinary(row)}' of table ${this.#table}, which its work has read only beside tx, so it can overwrite a concurrent update`;
+      const text = `A transaction writes row ${shownRecord({ name: this.#table, keyParts }, row)}, which its work has read only beside tx, so it can overwrite a concurrent update`;
       this.#reporter.report('CELLAR_READ_BESIDE_TX', text, this.#table);
     }
     this.#isWrittenInTx = true;

@@ -326,6 +326,8 @@ test('under strict, the mistake throws and nothing is written', async () => {
     await expect(call).rejects.toMatchObject({ code: 'IllegalArgumentException', mistake });
   }
   expect([await table.count(), codes]).toEqual([0, []]);
+  const stale = db.transact(async (tx) => await cases[0]![0](table.within(tx), table));
+  await expect(stale).rejects.toThrow('writes row [p, a] of table t');
 });
 
 test('under strict, a mistake whose error does not reach the caller warns', async () => {
