@@ -5,6 +5,7 @@
 import { IoException, isBucketUrl } from '../../io/index.ts';
 import { DataLayout } from '../../storage/manifest/index.ts';
 import { SNAPSHOTS } from '../../storage/rootdir/index.ts';
+import { resolvePaths } from '../../tools/tasks/index.ts';
 import type { Task, TaskResults } from '../../tools/tasks/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import type { Target, TargetOptions } from './target.ts';
@@ -48,9 +49,10 @@ function createdBy(task: Task, result: unknown): string[] {
 export async function requireVisible<T>(
   context: CliContext,
   holder: Target,
-  task: Task,
+  given: Task,
   run: () => Promise<T>,
 ): Promise<T> {
+  const task = resolvePaths(given);
   // A fork needs an empty folder. If it succeeds although a store is there, it went elsewhere.
   const isOccupied = task.task === 'fork' && (await exists(context, createdBy(task, null)[0]!));
   const result = await run();
