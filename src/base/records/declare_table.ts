@@ -220,7 +220,7 @@ function declaredView(db: PortableConnection, name: string, records: Records): u
       naming(records.schema.table, () => watchRecords(db, name, records, options)),
     async dropIndex(index: string, surplus?: unknown) {
       checkIgnoredOptions(
-        { mistakes: mistakesOf(db), operation: 'dropIndex' },
+        { mistakes: mistakesOf(db), operation: 'dropIndex', table: name },
         surplus,
         [],
         DRY_RUN,
