@@ -147,7 +147,7 @@ export const MUTANTS = [
     promise: 'required later',
     name: 'a field that was required later hides its record',
     file: 'src/base/records/record_schema.ts',
-    from: 'marks.length > 0 ? marks : this.required',
+    from: 'this.alwaysRequired.length > 0 ? this.alwaysRequired : this.required',
     to: 'this.required',
   },
   {
