@@ -56,7 +56,8 @@ function caller(seed: number, db: Any, users: Any, nowMs: () => number) {
     };
     const kind = random.int(100);
     if (kind < 25) return users.update(row, { ...some(0.3, { name: 'u' }), ...optional() });
-    if (kind < 55) return users.replace(row, { ...some(0.97, { name: 'r' }), ...optional() });
+    if (kind < 55)
+      return users.replace(row, { ...some(0.97, { name: 'r', kind: 'r' }), ...optional() });
     if (kind < 80) {
       const rows = pick([ROWS.slice(0, 4), ROWS.slice(0, 4), ROWS.slice(4), ROWS]);
       return raw.mutateRows(Array.from({ length: 1 + random.int(4) }, () => mutation(pick(rows))));
@@ -65,7 +66,7 @@ function caller(seed: number, db: Any, users: Any, nowMs: () => number) {
     // A condition locks its rows until a later turn.
     const conditions = [{ row, column: 'd:none', value: null }];
     if (kind < 96) return raw.mutateRows([mutation(row)], { conditions }).then(() => 0n);
-    return isAlone ? db.admin.flush() : users.put(row, { name: 'p' });
+    return isAlone ? db.admin.flush() : users.put(row, { name: 'p', kind: 'p' });
   };
 }
 
@@ -88,6 +89,8 @@ async function run(seed: number) {
       name: 'users',
       fields: {
         name: seed % 5 === 0 ? codecs.text : required(codecs.text),
+        // The untyped puts lack it, so their rows are then no records.
+        kind: seed % 5 === 1 ? required(codecs.text) : codecs.text,
         n: codecs.int,
         code: codecs.text,
       },
