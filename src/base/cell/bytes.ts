@@ -50,8 +50,11 @@ export function sameBytes(
   return true;
 }
 
-/** Below this many bytes a plain loop is faster than `Buffer.compare`, whose call alone costs about 100 ns. */
-const NATIVE_COMPARE_MIN = 48;
+/**
+ * Below this many bytes a plain loop is faster than `Buffer.compare`. That call and its two views
+ * cost as much as a loop over 100 equal bytes, and most keys differ well before their end.
+ */
+const NATIVE_COMPARE_MIN = 128;
 
 /** Orders two byte ranges as unsigned bytes, a prefix first. Negative, 0 or positive. */
 export function compareRanges(
