@@ -6,6 +6,7 @@ import type {
   DeleteRangeOptions,
   DeleteSpec,
   FilterSpec,
+  Mutation,
   PortableRegion,
   PortableTable,
   ScanOptions,
@@ -31,6 +32,8 @@ const TOO_LARGE = ['DoNotRetryIOException', 'IllegalArgumentException', 'Request
 
 interface Rows {
   readonly table: Pick<PortableTable, 'scan' | 'mutateRows' | 'batch'>;
+  /** Commits the deletes of a page, and throws as `table.mutateRows`, the default, does. */
+  readonly commit?: (page: readonly Mutation[]) => Promise<unknown>;
   /**
    * Lists the table's regions. Called after a commit was refused for spanning several. If this
    * member is null, each row is a commit of its own, as in HBase's shell.
@@ -89,9 +92,9 @@ export async function deleteRange(
  * the count so far.
  */
 export async function deleteScanned(
-  { table, regions }: Rows,
+  { table, regions, commit = (page) => table.mutateRows(page) }: Rows,
   range: ScanOptions,
-  spec: DeleteSpec,
+  spec: DeleteSpec | undefined,
   operation: string,
   check?: () => void,
 ): Promise<number> {
@@ -113,7 +116,7 @@ export async function deleteScanned(
       }
       const page = inFirstRegion(pending.slice(0, sizeMax), borders);
       try {
-        await table.mutateRows(page.map((row) => ({ delete: row, spec })));
+        await commit(page.map((row) => ({ delete: row, spec })));
         count += pending.splice(0, page.length).length;
       } catch (error) {
         if (page.length === 1 || !(error instanceof StoreException)) throw error;

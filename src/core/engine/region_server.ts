@@ -3,8 +3,10 @@ import { paced, quickly } from '../../io/index.ts';
 import type { Env, FolderLock, StoreException } from '../../io/index.ts';
 import { put, putLogEnd } from '../../storage/manifest/index.ts';
 import type { DataLayout, Edit, FolderClaim, Manifest } from '../../storage/manifest/index.ts';
+import { deleteScanned } from '../../base/front/index.ts';
 import { StoreClosedException } from '../../base/model/index.ts';
 import type { FileDescription, RegionDescription, StoreStatus } from '../../base/model/index.ts';
+import type { DeleteSpec, Mutation, ScanOptions, Table } from '../../base/model/index.ts';
 import { toDurability } from '../../base/mutation/index.ts';
 import type { Oracle } from '../../storage/tso/index.ts';
 import type { LogWriter } from '../../storage/wal/index.ts';
@@ -391,6 +393,18 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   /** Returns about how many bytes of store files hold these rows. Throws TableNotFoundException. */
   measureRange(name: string, from: Uint8Array, to: Uint8Array): Promise<number> {
     return this.track(() => measureRange(this.catalog.get(name), from, to));
+  }
+
+  /** Runs `deleteScanned` on a table of this store, for a caller that commits each page itself. */
+  deleteScanned(
+    table: Table,
+    scan: ScanOptions,
+    spec: DeleteSpec | undefined,
+    operation: string,
+    commit: (page: readonly Mutation[]) => Promise<unknown>,
+  ): Promise<number> {
+    const regions = async (): Promise<RegionDescription[]> => this.describeRegions(table.name);
+    return deleteScanned({ table, regions, commit }, scan, spec, operation);
   }
 
   close(): Promise<void> {
