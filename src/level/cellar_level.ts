@@ -25,12 +25,14 @@ import type {
   AbstractValueIteratorOptions,
   Transcoder,
 } from 'abstract-level';
-import { IllegalArgumentException, IoException, open } from '../index.ts';
+import { FolderLockedException, IllegalArgumentException, IoException, open } from '../index.ts';
 import type { ReadOptions, Result, StoreConnection, StoreOptions, Table } from '../index.ts';
-import { copyAtTheCall, copyData } from './copying.ts';
-import { isEmpty, toRow, toScan, valueOf } from './entries.ts';
+import { clearRows, clearsOf } from './clear.ts';
+import type { LaterPuts } from './clear.ts';
+import { copyData } from './copying.ts';
+import { copyRow, isEmpty, toRow, toScan, valueOf } from './entries.ts';
 import type { Range } from './entries.ts';
-import { throwLevelError } from './errors.ts';
+import { multithreadingError, throwLevelError } from './errors.ts';
 import { CellarIterator } from './iterator.ts';
 import type { IteratorOptions } from './iterator.ts';
 import { refuseLevelDbFolder } from './leveldb_folder.ts';
@@ -42,8 +44,9 @@ import type {
 } from './options.ts';
 import { CellarSnapshot, pinFor } from './snapshot.ts';
 import type { SnapshotOption } from './snapshot.ts';
+import { adaptLevel } from './sublevel.ts';
 import { TABLE_NAME, createTable, updateTable } from './table.ts';
-import { deleteEntry, durabilityOf, putEntry, writeBatch } from './writer.ts';
+import { deleteEntry, putEntry, writeBatch } from './writer.ts';
 import type { SyncOption, Write } from './writer.ts';
 
 interface Opened {
@@ -52,6 +55,7 @@ interface Opened {
 }
 
 type GetOptions = SnapshotOption & CacheOption;
+type ClearOptions = Range & SnapshotOption & SyncOption & { readonly limit: number };
 /** The encoding of the keys of a range. */
 type KeyOption<K> = Pick<AbstractDelOptions<K>, 'keyEncoding'>;
 /** The declaration of `keyEncoding` omits undefined, which stands for the database's own. */
@@ -69,6 +73,7 @@ const MANIFEST = {
   getSync: true,
   implicitSnapshots: true,
   explicitSnapshots: true,
+  signals: { iterators: true },
   additionalMethods: { approximateSize: true, compactRange: true },
 };
 
@@ -168,12 +173,13 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   /** The store's folder. */
   readonly location: string;
   readonly #storeOptions: StoreOptions;
-  /** Operations in flight, which `close` waits for. */
-  readonly #running = new Set<Promise<unknown>>();
+  /** Operations in flight, which `close` waits for, each with whether it may add keys. */
+  readonly #running = new Map<Promise<unknown>, boolean>();
   #opened: Opened | null = null;
+  readonly #clears = clearsOf(this);
 
   static {
-    copyAtTheCall(this.prototype);
+    adaptLevel(this.prototype);
   }
 
   /** Starts opening the store in the folder `location`. Throws TypeError without one. */
@@ -216,12 +222,16 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   }
 
   /** @internal */
-  async _open({ createIfMissing, errorIfExists, compression }: LevelOpenOptions): Promise<void> {
+  async _open(options: LevelOpenOptions): Promise<void> {
+    const { createIfMissing, errorIfExists, compression, multithreading } = options;
     await refuseLevelDbFolder(this.location, this.#storeOptions);
     const mustExist = createIfMissing === false;
     const missing = `cannot open ${this.location}: the database does not exist and createIfMissing is false`;
     const connection = await open(this.location, { ...this.#storeOptions, mustExist }).catch(
       (error: unknown) => {
+        if (multithreading === true && error instanceof FolderLockedException) {
+          throw multithreadingError(this.location, error);
+        }
         // A failure of the system has a cause, and a locked folder a code of its own.
         const isAbsent =
           error instanceof IoException && error.code === 'IoException' && !error.cause;
@@ -248,7 +258,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
 
   /** @internal */
   async _close(): Promise<void> {
-    await Promise.allSettled(this.#running);
+    await Promise.allSettled(this.#running.keys());
     await this.connection.close().catch(throwLevelError);
     this.#opened = null;
   }
@@ -274,7 +284,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
 
   /** @internal */
   async _getMany(keys: Buffer[], options: GetOptions): Promise<(Buffer | undefined)[]> {
-    return (await this.#read(keys, options)).map(valueOf);
+    return (await this.#read(keys, options)).map((result) => valueOf(result));
   }
 
   /** @internal */
@@ -289,7 +299,9 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
 
   /** @internal */
   async _put(key: Buffer, value: Buffer, options: SyncOption): Promise<void> {
-    await this.#track(putEntry(this.#requireOpen().table, key, value, options));
+    const written = putEntry(this.#requireOpen().table, key, value, options);
+    this.#clears.notify([{ type: 'put', key, value }], written);
+    await this.#track(written, true);
   }
 
   /** @internal */
@@ -299,12 +311,14 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
 
   /** @internal */
   async _batch(writes: readonly Write[], options: SyncOption): Promise<void> {
-    await this.#track(writeBatch(this.#requireOpen().table, writes, options));
+    const written = writeBatch(this.#requireOpen().table, writes, options);
+    this.#clears.notify(writes, written);
+    await this.#track(written, true);
   }
 
   /** @internal */
-  _clear(options: Range & SnapshotOption & SyncOption & { limit: number }): Promise<void> {
-    return this.#track(this.#clear(options));
+  _clear(options: ClearOptions): Promise<void> {
+    return this.#track(this.#clears.run((later) => this.#clear(options, later)));
   }
 
   /** @internal */
@@ -319,7 +333,9 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   }
 
   #read(keys: readonly Buffer[], options: GetOptions): Promise<(Result | null)[]> {
-    return this.#track(this.#requireOpen().table.getMany(keys.map(toRow), toReadOptions(options)));
+    return this.#track(
+      this.#requireOpen().table.getMany(keys.map(copyRow), toReadOptions(options)),
+    );
   }
 
   /** Checks, defers and encodes as `abstract-level` does for its own methods, then runs `work`. */
@@ -341,25 +357,29 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
       throw Object.assign(error, { code: 'LEVEL_DATABASE_NOT_OPEN' });
     }
     const encoding = this.keyEncoding<K2, K2>(options?.keyEncoding as MixedEncoding<K2>);
-    return this.#track(work(toRow(encoding.encode(keys[0])), toRow(encoding.encode(keys[1]))));
+    return this.#track(work(copyRow(encoding.encode(keys[0])), copyRow(encoding.encode(keys[1]))));
   }
 
-  async #clear(options: Range & SnapshotOption & SyncOption & { limit: number }): Promise<void> {
+  async #clear(options: ClearOptions, later: LaterPuts): Promise<void> {
     const { connection, table } = this.#requireOpen();
     const range = toScan(options);
     if (isEmpty(range) || options.limit === 0) return;
     const limit = options.limit > 0 ? { limit: options.limit } : {};
+    // An earlier put may still wait for its commit. But a limit counts the keys at the call, which
+    // later writes would change during this wait.
+    if (options.limit < 0 && !options.snapshot) {
+      await Promise.allSettled([...this.#running.keys()].filter((one) => this.#running.get(one)));
+    }
     const pin = pinFor(connection, options);
     try {
-      const durability = durabilityOf(options);
-      await table.deleteRange({ ...range, ...limit, all: true, asOf: pin.tso, durability });
+      await clearRows(connection, table, { ...range, ...limit, asOf: pin.tso }, options, later);
     } finally {
       pin.release();
     }
   }
 
-  async #track<T>(operation: Promise<T>): Promise<T> {
-    this.#running.add(operation);
+  async #track<T>(operation: Promise<T>, addsKeys = false): Promise<T> {
+    this.#running.set(operation, addsKeys);
     try {
       return await operation;
     } catch (error) {

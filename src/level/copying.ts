@@ -4,7 +4,9 @@
  * the database or sublevel has opened. All other calls reach the store, which copies, at once.
  */
 import { types } from 'node:util';
-import { AbstractChainedBatch, AbstractSublevel } from 'abstract-level';
+import { AbstractChainedBatch } from 'abstract-level';
+import { wrapMethod } from './methods.ts';
+import type { Method } from './methods.ts';
 
 /** The part of a database or sublevel that this file uses. */
 interface Level {
@@ -14,7 +16,6 @@ interface Level {
 }
 
 type Copier = (argument: unknown) => unknown;
-type Method = (this: Level, ...args: unknown[]) => unknown;
 
 /** The members of options and operations that hold keys and values. */
 const DATA_MEMBERS = ['key', 'value', 'gt', 'gte', 'lt', 'lte'];
@@ -34,35 +35,39 @@ const DEFERRED: Readonly<Record<string, readonly Copier[]>> = {
   values: [],
 };
 
-/** Overrides the inherited methods of a database's class, and gives it sublevels that copy too. */
+/** Makes the class of a database or sublevel copy the arguments that it keeps. */
 export function copyAtTheCall(prototype: object): void {
-  const inherited = Object.getPrototypeOf(prototype) as Record<string, Method>;
-  const override = (name: string, value: Method): void => {
-    Object.defineProperty(prototype, name, { value, writable: true, configurable: true });
-  };
   for (const [name, copiers] of Object.entries(DEFERRED)) {
-    const method = inherited[name]!;
-    override(name, function (...args) {
-      if (this.status !== 'opening') return method.apply(this, args);
-      const copies = args.map((argument, index) => (copiers[index] ?? copyMembers)(argument));
-      return copySeekTargets(method.apply(this, copies) as { seek?: Method });
-    });
+    wrapMethod<Level>(
+      prototype,
+      name,
+      (method) =>
+        function (...args) {
+          if (this.status !== 'opening') return method.apply(this, args);
+          const copies = args.map((argument, index) => (copiers[index] ?? copyMembers)(argument));
+          return copySeekTargets(method.apply(this, copies) as { seek?: Method<unknown> });
+        },
+    );
   }
-  override('_chainedBatch', function () {
-    return new CopyingBatch(this);
-  });
-  override('_sublevel', function (name, options) {
-    return new CopyingSublevel(this, name, options);
-  });
+  wrapMethod<Level>(
+    prototype,
+    '_chainedBatch',
+    () =>
+      function () {
+        return new CopyingBatch(this);
+      },
+  );
 }
 
 /** An iterator that was made before the open also defers its seeks. */
-function copySeekTargets(result: { seek?: Method }): unknown {
+function copySeekTargets(result: { seek?: Method<unknown> }): unknown {
   const { seek } = result;
   if (seek === undefined) return result;
-  result.seek = function (target, options) {
+  const copying: Method<unknown> = function (target, options) {
     return seek.call(this, copyData(target), options);
   };
+  // Not a literal in the assignment, which V8 would allocate among its old objects.
+  result.seek = copying;
   return result;
 }
 
@@ -93,16 +98,9 @@ function copyMembers(given: unknown): unknown {
   return copy;
 }
 
-/** The declarations of these classes omit the arguments that a subclass passes. */
-const Sublevel = AbstractSublevel as unknown as new (...args: unknown[]) => object;
+/** The declaration of this class omits the arguments that a subclass passes. */
 const Batch: new (db: Level, options: object) => AbstractChainedBatch<Level, unknown, unknown> =
   AbstractChainedBatch;
-
-class CopyingSublevel extends Sublevel {
-  static {
-    copyAtTheCall(this.prototype);
-  }
-}
 
 class CopyingBatch extends Batch {
   #operations: unknown[] = [];

@@ -17,17 +17,36 @@ export interface Range {
   readonly reverse: boolean;
 }
 
-/** Returns the row of a key, in new memory. */
-export const toRow = (key: Uint8Array): Buffer =>
-  key.length === 0 || key[0] === 0 ? Buffer.concat([ZERO, key]) : Buffer.from(key);
+/** Returns the row of a key, which may be the key itself. */
+export const toRow = (key: Buffer): Buffer =>
+  key.length === 0 || key[0] === 0 ? Buffer.concat([ZERO, key]) : key;
 
-/** Returns the key of a result. A copy, so that a kept key does not keep a whole batch alive. */
-export const keyOf = ({ row }: Result): Buffer => Buffer.from(row[0] === 0 ? row.subarray(1) : row);
+/** Returns the row of a key in new memory, for a caller that keeps it. */
+export const copyRow = (key: Buffer): Buffer => Buffer.from(toRow(key));
 
-/** Returns a copy of the value; undefined for a missing entry. */
-export function valueOf(result: Result | null): Buffer | undefined {
+/** Returns a row as a key of a Map. */
+export const nameOf = (row: Uint8Array): string =>
+  (Buffer.isBuffer(row) ? row : Buffer.from(row)).toString('latin1');
+
+/** Returns the key of a result, as `handOut` does. */
+export const keyOf = ({ row }: Result, isText: boolean): Buffer =>
+  handOut(row[0] === 0 ? row.subarray(1) : row, isText);
+
+/** Returns the value of a result as `handOut` does, or undefined for a missing entry. */
+export function valueOf(result: Result | null, isText = false): Buffer | undefined {
   const value = result?.value(COLUMN) ?? null;
-  return value === null ? undefined : Buffer.from(value);
+  return value === null ? undefined : handOut(value, isText);
+}
+
+/**
+ * Returns a copy with an ArrayBuffer of its own, as `classic-level` does: programs read and transfer
+ * `value.buffer`. That is slow above 64 bytes, so bytes that only become text are not copied.
+ */
+function handOut(bytes: Uint8Array, isText: boolean): Buffer {
+  if (isText) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const own = Buffer.allocUnsafeSlow(bytes.length);
+  own.set(bytes);
+  return own;
 }
 
 /** Returns the scan of a range. As in Level, `gte` and `lte` take precedence over `gt` and `lt`. */
@@ -37,8 +56,8 @@ export function toScan({ gt, gte, lt, lte, reverse }: Range): ScanOptions {
   const [first, last] = reverse ? [high, low] : [low, high];
   return {
     reversed: reverse,
-    ...(first.key && { start: toRow(first.key), startInclusive: first.isInclusive }),
-    ...(last.key && { stop: toRow(last.key), stopInclusive: last.isInclusive }),
+    ...(first.key && { start: copyRow(first.key), startInclusive: first.isInclusive }),
+    ...(last.key && { stop: copyRow(last.key), stopInclusive: last.isInclusive }),
   };
 }
 

@@ -18,7 +18,7 @@ export interface LevelOpenOptions extends AbstractOpenOptions {
   readonly blockRestartInterval?: number | undefined;
   /** Is accepted for compatibility, and ignored. */
   readonly maxFileSize?: number | undefined;
-  /** Is accepted for compatibility, and ignored. */
+  /** Is not supported: a second thread's open fails with `LEVEL_LOCKED`, and names this option. */
   readonly multithreading?: boolean | undefined;
 }
 

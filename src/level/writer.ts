@@ -1,6 +1,6 @@
 /** Level's writes as commits. */
 import type { Durability, Mutation, Table } from '../index.ts';
-import { COLUMN, toRow } from './entries.ts';
+import { COLUMN, nameOf, toRow } from './entries.ts';
 
 /** The option of writes that `classic-level` has. */
 export interface SyncOption {
@@ -16,11 +16,11 @@ export async function putEntry(
   value: Buffer,
   options: SyncOption,
 ): Promise<void> {
-  await table.put(toRow(key), { [COLUMN]: value }, { durability: durabilityOf(options) });
+  await table.put(toRow(key), { [COLUMN]: value }, durabilityOf(options));
 }
 
 export async function deleteEntry(table: Table, key: Buffer, options: SyncOption): Promise<void> {
-  await table.delete(toRow(key), { durability: durabilityOf(options) });
+  await table.delete(toRow(key), durabilityOf(options));
 }
 
 /** Commits the writes, of which there is at least one, atomically. */
@@ -29,17 +29,25 @@ export async function writeBatch(
   writes: readonly Write[],
   options: SyncOption,
 ): Promise<void> {
-  const durability = durabilityOf(options);
-  // In `mutateRows` a delete hides a put whatever their order, so only a key's last write goes.
-  const lastByKey = new Map(writes.map((write) => [write.key.toString('latin1'), write]));
-  const mutations = Array.from(lastByKey.values(), (write): Mutation => {
+  const spec = durabilityOf(options);
+  const mutations = resolveRepeats(writes).map((write): Mutation => {
     const row = toRow(write.key);
     return write.type === 'put'
-      ? { put: row, values: { [COLUMN]: write.value }, options: { durability } }
-      : { delete: row, spec: { durability } };
+      ? { put: row, values: { [COLUMN]: write.value }, options: spec }
+      : { delete: row, spec };
   });
   await table.mutateRows(mutations);
 }
 
-export const durabilityOf = ({ sync }: SyncOption): Durability =>
-  sync ? 'FSYNC_WAL' : 'USE_DEFAULT';
+/**
+ * Returns writes in which each key's last one wins. In `mutateRows` the last of two puts does, but a
+ * delete hides a put whatever their order.
+ */
+function resolveRepeats(writes: readonly Write[]): readonly Write[] {
+  if (writes.every(({ type }) => type === writes[0]!.type)) return writes;
+  return [...new Map(writes.map((write) => [nameOf(write.key), write])).values()];
+}
+
+/** Returns the options of a put or delete, or undefined for the store's default durability. */
+export const durabilityOf = ({ sync }: SyncOption): { durability: Durability } | undefined =>
+  sync ? { durability: 'FSYNC_WAL' } : undefined;
