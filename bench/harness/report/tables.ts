@@ -37,6 +37,12 @@ const APPLICATION_COLUMNS: readonly Column[] = [
   ratio('ratio', 'cellar'),
 ];
 
+const BESIDE_LEVEL_COLUMNS: readonly Column[] = [
+  figure('Cellar', 'cellar'),
+  peer('classic-level', 'classic-level'),
+  ratio('ratio', 'cellar'),
+];
+
 const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
   embedded: [
     figure('Cellar', 'cellar'),
@@ -48,11 +54,8 @@ const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
   applications: APPLICATION_COLUMNS,
   transactions: APPLICATION_COLUMNS,
   queries: [figure('Cellar', 'cellar'), peer('SQLite', 'sqlite'), ratio('ratio', 'cellar')],
-  guest: [
-    figure('Cellar', 'cellar'),
-    peer('classic-level', 'classic-level'),
-    ratio('ratio', 'cellar'),
-  ],
+  level: BESIDE_LEVEL_COLUMNS,
+  guest: BESIDE_LEVEL_COLUMNS,
   large: [
     figure('Cellar', 'cellar:64'),
     peer('classic-level', 'classic-level'),

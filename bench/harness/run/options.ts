@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import { APPLICATION_STORES } from '../../workloads/applications/stores.ts';
 import { STORES_OF_PART } from '../../workloads/embedded/stores/index.ts';
+import { LEVEL_STORES } from '../../workloads/level/driver.ts';
 import { QUERY_STORES } from '../../workloads/queries/stores.ts';
 import { BOOKS_STORES } from '../../workloads/transactions/driver.ts';
 import type { Scale } from './plan.ts';
@@ -16,6 +17,7 @@ const STORES = {
   ...STORES_OF_PART,
   applications: APPLICATION_STORES,
   transactions: BOOKS_STORES,
+  level: LEVEL_STORES,
   queries: QUERY_STORES,
 };
 

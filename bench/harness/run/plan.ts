@@ -9,6 +9,8 @@ export interface Layout extends Shape {
   readonly isQueried?: true;
   /** The stores are those of `bench/workloads/transactions`, and keep these books. */
   readonly books?: Books;
+  /** The stores are those of `bench/workloads/level`. */
+  readonly isLevel?: true;
 }
 
 export type RowKind = 'people' | 'members' | 'accounts' | 'texts' | 'blobs';
@@ -25,6 +27,8 @@ export interface Mix extends Omit<Shares, 'keys' | 'modify'> {
 /** What an application writes to all rows. A `cache` reads them instead, and `edits` changes some. */
 export type Filling =
   | 'people'
+  | 'unordered-people'
+  | 'replaced-people'
   | 'cache'
   | 'members'
   | 'edits'
@@ -60,6 +64,11 @@ export type Query =
   | 'load-csv'
   | 'test';
 
+/** A write of all keys: in atomic batches of so many facts each, or by one `clear`. */
+export type LevelWrite =
+  | { readonly type: 'put' | 'del'; readonly facts: number; readonly callers: number }
+  | { readonly type: 'clear' };
+
 export interface Timing {
   readonly warmMs: number;
   readonly turnMs: number;
@@ -71,6 +80,7 @@ export type Turn =
   | { readonly kind: 'fill'; readonly filling: Filling }
   | { readonly kind: 'repeat'; readonly operation: Operation; readonly ms: number }
   | { readonly kind: 'query'; readonly query: Query; readonly ms: number }
+  | { readonly kind: 'level'; readonly write: LevelWrite }
   /** With `audits`, the books are checked after the timed work. */
   | {
       readonly kind: 'transact';

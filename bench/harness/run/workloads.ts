@@ -1,5 +1,6 @@
 /** Every workload of `npm run bench`, in the order in which it runs. */
 import { planApplications } from '../../workloads/applications/workloads.ts';
+import { planLevel } from '../../workloads/level/workloads.ts';
 import { planQueries } from '../../workloads/queries/workloads.ts';
 import { planTransactions } from '../../workloads/transactions/workloads.ts';
 import type { Dataset, Layout, Mix, Scale, Timing, Turn, Unit, Workload } from './plan.ts';
@@ -8,6 +9,7 @@ export const PARTS = [
   'embedded',
   'applications',
   'transactions',
+  'level',
   'queries',
   'guest',
   'outgrown',
@@ -50,6 +52,7 @@ const COUNTER: Mix = { callers: 64, keys: 'one', increment: 1 };
 
 /** Returns the datasets of a part. A workload's full name is `dataset/workload`. */
 export function planPart(part: Part, scale: Scale): Dataset[] {
+  if (part === 'level') return planLevel(scale, CALLERS);
   const base = {
     embedded: EMBEDDED,
     applications: APPLICATIONS,

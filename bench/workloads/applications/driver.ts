@@ -24,6 +24,10 @@ const OPERATIONS_PER_TURN = 256;
 
 const keyOf = (row: number): string => String(row).padStart(9, '0');
 
+/** Returns a key that is unique to its row, and far from those of the rows next to it. */
+const unorderedKeyOf = (row: number): string =>
+  (Math.imul(row, 0x9e3779b1) >>> 0).toString(16).padStart(9, '0');
+
 const memberKeyOf = (row: number): MemberKey => [`team ${keyOf(Math.floor(row / 100))}`, row % 100];
 
 /** Returns a row's visits after the edits, which update a tenth of the rows and delete a fiftieth. */
@@ -76,7 +80,11 @@ export class ApplicationDriver {
     if (turn.kind === 'settle') return settleProcess();
     if (turn.kind === 'session') return this.#timeSession(turn.session);
     const store = (this.#store ??= await this.#open('store'));
-    if (turn.kind === 'fill') return rate(() => this.#fill(store, turn.filling));
+    if (turn.kind === 'fill') {
+      const sample = await rate(() => this.#fill(store, turn.filling));
+      await this.#checkFilling(store, turn.filling);
+      return sample;
+    }
     if (turn.kind !== 'repeat') throw new Error(`an application has no turn of kind ${turn.kind}`);
     const sample = await rate(() => this.#repeat(store, turn.operation, turn.ms));
     if (turn.operation === 'transfer') await this.#checkBalances(store);
@@ -94,6 +102,10 @@ export class ApplicationDriver {
     switch (filling) {
       case 'people':
         return this.#forRows(rows, (row) => store.putPerson(keyOf(row), personOf(row)));
+      case 'unordered-people':
+        return this.#forRows(rows, (row) => store.putPerson(unorderedKeyOf(row), personOf(row)));
+      case 'replaced-people':
+        return this.#forRows(rows, (row) => store.replacePerson(keyOf(row), personOf(row + 1)));
       case 'cache':
         return this.#forRows(rows, (row) => store.getVisits(keyOf(row)));
       case 'members':
@@ -172,6 +184,14 @@ export class ApplicationDriver {
           store.put(keyOf(job + WAITING_JOBS), this.#value),
         ]);
       }
+    }
+  }
+
+  /** Checks the fillings that no later workload reads. */
+  async #checkFilling(store: ApplicationStore, filling: Filling): Promise<void> {
+    for (let row = 0; row < this.#rows; row++) {
+      if (filling === 'unordered-people') equal(await store.getVisits(unorderedKeyOf(row)), row);
+      if (filling === 'replaced-people') equal(await store.getVisits(keyOf(row)), row + 1);
     }
   }
 

@@ -32,6 +32,8 @@ export interface Members {
 /** A write is on the disk when its promise resolves. A store holds one kind of row. */
 export interface ApplicationStore {
   putPerson(key: string, person: Person): Promise<unknown>;
+  /** Saves a whole record, so that no field of the old one remains. */
+  replacePerson(key: string, person: Person): Promise<unknown>;
   /** These two decode whole records, and return the `visits` of one or the sum over a range. */
   getVisits(key: string): Eventually<number>;
   sumVisits(start: string, limit: number): Eventually<number>;

@@ -7,7 +7,7 @@ import type { RowKind } from '../../harness/run/plan.ts';
 import { importCellar } from '../embedded/stores/cellar.ts';
 import { TUNED_PRAGMAS } from '../embedded/stores/index.ts';
 import { groupWrites, openSqlite } from '../embedded/stores/sqlite.ts';
-import type { MemberKey, OpenApplication, Person, Value } from './store.ts';
+import type { ApplicationStore, MemberKey, OpenApplication, Person, Value } from './store.ts';
 
 const cellar: OpenApplication = async ({ dir, dist, layout: { application } }) => {
   const { open, declareTable, orderedKey, codecs } = await importCellar<typeof Cellar>(dist);
@@ -51,6 +51,7 @@ const cellar: OpenApplication = async ({ dir, dist, layout: { application } }) =
       sumVisits: (start, limit) => sumOf(members.scan({ start, limit })),
     },
     putPerson: (key, person) => people.put(key, person),
+    replacePerson: (key, person) => people.replace(key, person),
     getVisits: async (key) => (await people.get(key))!.visits!,
     sumVisits: (start, limit) => sumOf(people.scan({ start, limit })),
     put: (key, value) => values.put(key, { value }),
@@ -102,6 +103,7 @@ const lmdb: OpenApplication = ({ dir }) => {
       sumVisits,
     },
     putPerson: (key, person) => db.put(key, person),
+    replacePerson: (key, person) => db.put(key, person),
     getVisits: (key) => db.get<Person>(key).visits,
     sumVisits,
     put: (key, value) => db.put(key, value),
@@ -147,6 +149,10 @@ const sqlite: OpenApplication = ({ dir }) => {
   const count = db.prepare<number>('SELECT count(*) FROM t').pluck();
   const getBalance = (key: string): number => Number(get.get(key));
   const write = groupWrites(db);
+  const savePerson: ApplicationStore['putPerson'] = (
+    key,
+    { name, email, city, note, age, visits, score, active },
+  ) => write(() => putPerson.run(key, name, email, city, note, age, visits, score, Number(active)));
   return {
     members: {
       put: (key, { name, email, city, note, age, visits, score, active }) =>
@@ -159,8 +165,8 @@ const sqlite: OpenApplication = ({ dir }) => {
       sumVisits: (start, limit) =>
         scanMembers.all(...start, limit).reduce((sum, { visits }) => sum + visits, 0),
     },
-    putPerson: (key, { name, email, city, note, age, visits, score, active }) =>
-      write(() => putPerson.run(key, name, email, city, note, age, visits, score, Number(active))),
+    putPerson: savePerson,
+    replacePerson: savePerson,
     getVisits: (key) => getPerson.get(key)!.visits,
     sumVisits: (start, limit) =>
       scanPeople.all(start, limit).reduce((sum, { visits }) => sum + visits, 0),

@@ -18,6 +18,7 @@ const STARTS = 5;
 /** By dataset. The others hold texts. */
 const ROW_KINDS: Readonly<Record<string, RowKind>> = {
   records: 'people',
+  unordered: 'people',
   edited: 'members',
   accounts: 'accounts',
   contended: 'accounts',
@@ -55,7 +56,15 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
       puts('people'),
       repeat('gets', 'gets', 'get-person', fromFiles),
       repeat('scans', 'scans of 50', 'scan-people', fromFiles),
+      {
+        id: 'replaces',
+        title: 'durable `replace` of each record',
+        unit: 'op/s',
+        warmUp: fromFiles,
+        turns: [fill('replaced-people')],
+      },
     ]),
+    dataset('unordered', 100_000, 'such records with keys in no order', [puts('unordered-people')]),
     dataset('edited', 100_000, 'such records with a key of two parts, some updated or deleted', [
       {
         ...puts('edits'),

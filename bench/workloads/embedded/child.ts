@@ -1,6 +1,7 @@
 /** The process of one embedded store. It responds to each request of its parent with one message. */
 import { ApplicationDriver } from '../applications/driver.ts';
 import { APPLICATION_STORES } from '../applications/stores.ts';
+import { LEVEL_STORES, LevelDriver } from '../level/driver.ts';
 import { QueryDriver } from '../queries/driver.ts';
 import { QUERY_STORES } from '../queries/stores.ts';
 import { BOOKS_STORES, BooksDriver } from '../transactions/driver.ts';
@@ -21,7 +22,7 @@ export interface Response {
   readonly error?: string;
 }
 
-let driver: StoreTurns | ApplicationDriver | QueryDriver | BooksDriver;
+let driver: StoreTurns | ApplicationDriver | QueryDriver | BooksDriver | LevelDriver;
 let printProfile: () => Promise<void>;
 
 async function handle(request: Request): Promise<Response> {
@@ -35,6 +36,9 @@ async function handle(request: Request): Promise<Response> {
     const { options } = request;
     const store = await BOOKS_STORES[request.open]!(options.layout.books!, options);
     driver = new BooksDriver(store, options.layout);
+  } else if ('open' in request && request.options.layout.isLevel) {
+    const { options } = request;
+    driver = new LevelDriver(await LEVEL_STORES[request.open]!(options.dist), options);
   } else if ('open' in request) {
     const { options } = request;
     const open = STORES[request.open]!;

@@ -24,9 +24,9 @@ export interface Usage extends Omit<TableUse, 'options'> {
 
 const TABLE = 'bench';
 
-/** Returns the library of a build, typed as the part that the caller uses. */
-export const importCellar = <T>(dist: string): Promise<T> =>
-  import(pathToFileURL(path.join(dist, 'bundle/library.js')).href) as Promise<T>;
+/** Returns an entry of a build, typed as the part that the caller uses. */
+export const importCellar = <T>(dist: string, entry = 'library'): Promise<T> =>
+  import(pathToFileURL(path.join(dist, `bundle/${entry}.js`)).href) as Promise<T>;
 
 /** Returns an opener that passes these settings to `open`. */
 export const cellar =

@@ -34,7 +34,7 @@ export const PEER_PACKAGES: readonly string[] = ['lmdb', 'classic-level', 'bette
 
 export const STORES_OF_PART: Readonly<
   Record<
-    Exclude<Part, 'server' | 'applications' | 'queries' | 'transactions'>,
+    Exclude<Part, 'server' | 'applications' | 'queries' | 'level' | 'transactions'>,
     Readonly<Record<string, OpenStore>>
   >
 > = {
