@@ -30,4 +30,4 @@ export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';
 export * from './slow_log.ts';
 export { cutToRegion } from './prefix_scan.ts';
-export { DescribedPolicies } from './described_policies.ts';
+export { DescribedPolicies, SENT_AFTER } from './described_policies.ts';

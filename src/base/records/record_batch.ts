@@ -1,5 +1,6 @@
 /** The calls of a typed table that take a list of operations: `batch` and `mutateRows`. */
 import { equalBytes, mapKeyOf } from '../cell/index.ts';
+import { SENT_AFTER } from '../front/described_policies.ts';
 import { failed, sendBatch } from '../model/conveniences.ts';
 import {
   SPLIT_GROUPS,
@@ -119,7 +120,9 @@ export async function mutateRecords(
   const tested = parseConditions(call, schema, options);
   const { mutations, rows, changed } = toRowsWrite(call, records, operations);
   const checking = checkOneGroup(table, records, [...rows, ...tested.map(({ row }) => row)]);
-  if (checking !== null) await checking;
+  // A later write would overtake a call that waits here. Only HBase's client promises no order.
+  if (checking !== null && !(SENT_AFTER in table)) await checking;
+  const held = checking && { [SENT_AFTER]: checking };
   const present = new Map(
     [...changed, ...tested.flatMap(({ row, needsRecord }) => (needsRecord ? [row] : []))].map(
       (row) => [mapKeyOf(row), row],
@@ -132,13 +135,17 @@ export async function mutateRecords(
   const returnsOutcome = options.conditions !== undefined;
   const outcome =
     conditions.length === 0
-      ? { processed: true, tso: await table.mutateRows(mutations) }
-      : await table.mutateRows(mutations, { conditions });
+      ? { processed: true, tso: await mutateAlways(table, mutations, held) }
+      : await table.mutateRows(mutations, { conditions, ...held });
   if (returnsOutcome) return outcome;
   // A caller without conditions does not expect that nothing is written.
   if (!outcome.processed) throw someNotFound(schema.table, changed);
   return outcome.tso;
 }
+
+/** Calls `mutateRows` without conditions. A spy sees options only if the call is held. */
+const mutateAlways = (table: Table, mutations: Mutation[], held: object | null): Promise<bigint> =>
+  table.mutateRows(mutations, ...((held === null ? [] : [held]) as []));
 
 /**
  * Reports rows that a split may separate, after which the call would always fail. If the policy must
@@ -171,10 +178,9 @@ function checkOneGroup(
     : policies.test(schema.table.name, separates, () => indexes!.db.admin.describeTable(name));
   if (typeof holds === 'boolean') return report(holds);
   const reported = holds.then((isMistake) => void report(isMistake));
-  if (mistakes.isStrict) return reported;
-  // A logger may throw, and the call may have ended by then.
+  // The call may have ended by then.
   reported.catch(() => undefined);
-  return null;
+  return mistakes.isStrict ? reported : null;
 }
 
 /** Returns the mutations of the operations, their rows, and those that must be records already. */
@@ -198,7 +204,7 @@ function toRowsWrite(
       throw needsTransact(call, `write record ${shownKey(records.schema.table, row)} twice`);
     written.set(mapKeyOf(row), row);
     if (isChange) changed.push(row);
-    // The call may wait for the split policy, and the caller may reuse its key meanwhile.
+    // A call to Apache HBase may wait for the split policy, and the caller may reuse its key meanwhile.
     return own.map((write) => ({ ...write, [ROW_MEMBERS.find((name) => name in write)!]: row }));
   });
   return { mutations, rows: written.values(), changed };

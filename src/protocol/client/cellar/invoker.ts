@@ -106,7 +106,8 @@ export class Invoker {
     this.#sendDelayed();
     try {
       if (!this.#isPart) this.session.checkOpen();
-      if (this.isDirect) return this.#link.direct!(target, method, args) as Promise<T>;
+      if (this.isDirect && call.after === undefined)
+        return this.#link.direct!(target, method, args) as Promise<T>;
       const what = target[0] === 'table' ? `${method} on table '${target[1]}'` : method;
       const send = (op: Operation): Promise<unknown> => this.#link.send(op, call);
       return this.session.run(what, this.limits, send, this.#isPart) as Promise<T>;

@@ -69,6 +69,8 @@ export interface Call {
   readonly needsDefault?: boolean;
   /** It is pointless once the socket is lost, so it does not wait for the server to return. */
   readonly endsWithSocket?: boolean;
+  /** It is sent when this resolves, and holds up the later calls until then. A rejection fails it. */
+  readonly after?: Promise<void> | undefined;
   /** Default: that of the running code. */
   readonly scope?: WorkScope;
 }
@@ -164,6 +166,10 @@ export class Link {
     let response: Response | null = null;
     let mayBeRunning = false;
     try {
+      if (call.after !== undefined) {
+        queue.takeBack(place);
+        await op.within(call.after);
+      }
       while (response === null) {
         try {
           response = await queue.send(place, send, (turn) => op.within(turn));

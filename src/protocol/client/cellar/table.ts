@@ -1,6 +1,7 @@
 /** A table on a Cellar server. Each method is the embedded table's, run there. */
 import { mapKeyOf } from '../../../base/cell/index.ts';
 import {
+  SENT_AFTER,
   checkAndMutateAll,
   checkExplainTarget,
   deleteRange,
@@ -101,6 +102,10 @@ export function serverReads(
   return withSummary(reads, 'Table', () => ({ name }));
 }
 
+interface Held {
+  [SENT_AFTER]?: Promise<void> | undefined;
+}
+
 export function serverTable(
   invoker: Invoker,
   transactor: RemoteTransactor,
@@ -115,11 +120,6 @@ export function serverTable(
   // In a folder's holder, the embedded table makes the request itself.
   const write = <T>(method: string, args: unknown[], request: () => WriteRequest): Promise<T> =>
     invoker.isDirect ? invoker.write(target, method, ...args) : send(request);
-  const sendRows = (request: WriteRequest): Promise<MutateRowsResult> =>
-    send<bigint | MutateRowsResult>(() => request).then(
-      (result) => (typeof result === 'bigint' ? { processed: true, tso: result } : result),
-      throwExplained,
-    );
   const batch = (operations: readonly Operation[]): Promise<OperationOutcome[]> =>
     whileOpen(invoker, () => runBatch(invoker, table, operations));
   const reads = serverReads(invoker, name);
@@ -154,7 +154,7 @@ export function serverTable(
     mutateRows: ((list: readonly Mutation[], options?: MutateRowsOptions) =>
       invoker.isDirect && options === undefined && !mayHidePut(list)
         ? invoker.write(target, 'mutateRows', list)
-        : whileOpen(invoker, () => mutateRows(list, options, sendRows))) as Table['mutateRows'],
+        : sendRows(invoker, table, list, options)) as Table['mutateRows'],
     checkAndMutate: (row, condition, action) => send(() => toCheckedWrite(row, condition, action)),
     batch: (operations, options = {}) => batchWith(options, () => batch(operations)),
     checkAndMutateAll: (checks) => checkAndMutateAll(checks, batch),
@@ -165,8 +165,25 @@ export function serverTable(
         work,
       ),
   };
+  (table as Held)[SENT_AFTER] = undefined;
   wrapTable(reportingTo(invoker.session.settings.mistakes, table));
   return table;
+}
+
+function sendRows(
+  invoker: Invoker,
+  table: ServerTable,
+  list: readonly Mutation[],
+  options: (MutateRowsOptions & Held) | undefined,
+): Promise<unknown> {
+  const send = async (request: WriteRequest): Promise<MutateRowsResult> => {
+    const write = new RemoteWrite(invoker, table.name);
+    const result = await write
+      .send<bigint | MutateRowsResult>(write.call(checked(table, request)), options?.[SENT_AFTER])
+      .catch(throwExplained);
+    return typeof result === 'bigint' ? { processed: true, tso: result } : result;
+  };
+  return whileOpen(invoker, () => mutateRows(list, options, send));
 }
 
 /** Returns the request, after reporting a put that it would hide. */
@@ -270,7 +287,7 @@ class RemoteWrite {
   }
 
   /** Returns the method's result, after it has called the `onHidden` of the puts. */
-  send<T>([method, ...args]: MethodCall): Promise<T> {
+  send<T>([method, ...args]: MethodCall, after?: Promise<void>): Promise<T> {
     const invoker = this.#invoker;
     const requests = this.#requests;
     const { listeners } = this.#arguments;
@@ -279,7 +296,7 @@ class RemoteWrite {
       (one) => one.kind !== 'get' && one.mutations.some(({ durability }) => durability === 0),
     );
     const target = ['table', this.#table] as const;
-    const call = { target, method, args, isRepeatable, needsDefault } as const;
+    const call = { target, method, args, isRepeatable, needsDefault, after } as const;
     const operations = method === 'batch' ? (args[0] as unknown[]) : null;
     if (listeners.length === 0) return this.#invoke(call, operations);
     const reporting = { method: 'reporting', args: [this.#table, method, args] };

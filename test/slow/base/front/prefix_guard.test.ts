@@ -374,3 +374,44 @@ test('an embedded store notices a policy that no longer keeps the rows together'
   const call = table.mutateRows([{ delete: 'a/1' }, { delete: 'a/2' }]);
   await expect(call).rejects.toMatchObject({ mistake: OUTSIDE });
 });
+
+describe.each(WAYS)('a strict mutateRows that must ask for the policy on %s', (way) => {
+  const fields = { data: codecs.bytes };
+  const both = (data: Buffer) => ['a', 'b'].map((put) => ({ put, values: { data } }));
+
+  test('keeps its place among the writes of its rows, and its arguments', async () => {
+    const db = await reach(way, STRICT);
+    const table = await declareTable(db, { name: 'wallets', fields });
+    await db.admin.alterTable({ name: 'wallets', SPLIT_ENABLED: false });
+    const data = Buffer.from('1');
+    const first = table.mutateRows(both(data));
+    data.write('9');
+    await Promise.all([first, db.table('wallets').put('a', { 'd:data': '2' })]);
+    const found = await table.getMany(['a', 'b']);
+    expect(found.map((one) => Buffer.from(one.data).toString())).toEqual(['2', '1']);
+  });
+
+  test('writes nothing if it is refused, and lets the later writes pass', async () => {
+    const db = await reach(way, STRICT);
+    const table = await declareTable(db, { name: 'wallets', fields });
+    const data = Buffer.from('1');
+    const calls = [
+      table.mutateRows(both(data)),
+      table.mutateRows([{ put: 'c', values: { data } }]),
+      table.mutateRows(both(data), { conditions: [{ row: 'c' }] }),
+      table.delete('c'),
+      table.put('d', { data }),
+    ];
+    const outcomes = calls.map((call) => resultOf(call.then(() => ({ value: 'done' }))));
+    expect(await Promise.all(outcomes)).toEqual([OUTSIDE, 'done', OUTSIDE, 'done', 'done']);
+    expect((await table.scan().toArray()).map(({ row }) => row)).toEqual(['d']);
+  });
+
+  test('is waited for by close', async () => {
+    const db = await reach(way, STRICT);
+    const table = await declareTable(db, { name: 'wallets', fields });
+    await db.admin.alterTable({ name: 'wallets', SPLIT_ENABLED: false });
+    const [tso] = await Promise.all([table.mutateRows(both(Buffer.from('1'))), db.close()]);
+    expect(tso).toBeTypeOf('bigint');
+  });
+});
