@@ -1,4 +1,5 @@
 /** The promise of a transaction's operation, which knows whether anything handles its rejection. */
+import { naming, namingAsync, namingTable, type KeyedTable } from '../model/shown_keys.ts';
 
 /** Receives the rejection of a watched promise, or of one derived from it by `then` or `catch`. */
 export type RejectionListener = (promise: WatchedPromise<unknown>, error: unknown) => void;
@@ -14,6 +15,8 @@ export class WatchedPromise<T> extends Promise<T> {
    * catches the error cannot be observed.
    */
   isAwaited = false;
+  /** The typed table that its error must name. */
+  table: KeyedTable | null = null;
   readonly #listener: RejectionListener;
 
   readonly #reject: (error: unknown) => void;
@@ -46,6 +49,7 @@ export class WatchedPromise<T> extends Promise<T> {
   }
 
   fail(error: unknown): void {
+    if (this.table !== null) namingTable(this.table, error);
     void super.then(undefined, () => this.#listener(this, error));
     this.#reject(error);
   }
@@ -92,6 +96,25 @@ export class FulfilledPromise<T> extends Promise<T> {
 
 // With the constructor of plain promises, `await` takes its fast path, and does not call `then`.
 Reflect.deleteProperty(FulfilledPromise.prototype, 'constructor');
+
+/**
+ * Returns the promise of a typed table's operation, whose error now names the table. A watched one is
+ * not chained, because the moment of its rejection decides whether `work` has handled that.
+ */
+export function namingRejection<T>(table: KeyedTable, promise: Promise<T>): Promise<T> {
+  if (promise instanceof FulfilledPromise) return promise as Promise<T>;
+  if (!(promise instanceof WatchedPromise)) return namingLater(table, promise);
+  promise.table = table;
+  return promise as Promise<T>;
+}
+
+/** A closure in `namingRejection` would make each of its calls allocate. */
+const namingLater = <T>(table: KeyedTable, promise: Promise<T>): Promise<T> =>
+  namingAsync(table, () => promise);
+
+/** As `naming`, and also for the rejection of an operation's promise. */
+export const namingOperation = <T>(table: KeyedTable, call: () => Promise<T>): Promise<T> =>
+  namingRejection(table, naming(table, call));
 
 /** Returns whether this is a native handler, as `await` and `Promise.all` pass to `then`. */
 const isBuiltIn = (handler: unknown): boolean =>

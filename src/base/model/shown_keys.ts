@@ -94,7 +94,8 @@ export const escapeControls = (text: string): string =>
 export function namingTable({ name }: KeyedTable, thrown: unknown): Error {
   const error = toError(thrown);
   const { constructor, message, stack } = error;
-  if (!CHECK_CLASSES.includes(constructor) || 'mistake' in error) return error;
+  if (!CHECK_CLASSES.includes(constructor) || 'mistake' in error || Object.isFrozen(error))
+    return error;
   const named = Array.from(message.matchAll(/(?<=\b[Tt]able '?)[\p{L}\p{N}_.:-]+/gu), String);
   const isNamed = named.some((one) => one === name || one.replace(/[.:]$/, '') === name);
   error.message = escapeControls(isNamed ? message : `${message} (table ${name})`);
@@ -112,12 +113,16 @@ export function naming<T>(table: KeyedTable, call: () => T): T {
   }
 }
 
-/** As `naming`, but rejects, also if the promise of `call` does. */
+/**
+ * As `naming`, but rejects, also if the promise of `call` does. A reason that is no error, as that of
+ * an abort may be, is passed on as it is.
+ */
 export async function namingAsync<T>(table: KeyedTable, call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {
-    throw namingTable(table, error);
+    namingTable(table, error);
+    throw error;
   }
 }
 

@@ -11,6 +11,7 @@ import { naming, namingAsync } from '../../model/shown_keys.ts';
 import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../record_reads.ts';
 import type { RecordSchema } from '../record_schema.ts';
+import { namingOperation } from '../../front/watched_promise.ts';
 import { PagedScanner } from '../../front/scanner.ts';
 import { PARTS, partsOf } from '../../front/transaction_table.ts';
 import { encodeBound, encodeLookup, rangeOf } from './index_range.ts';
@@ -86,7 +87,7 @@ export class IndexView {
       const spec = naming(table, () => normalizeScan(range));
       const read: Read<unknown[]> = async (reads, entries) =>
         (await new IndexWalk(reads, entries, spec, plan).toArray()).map(plan.decoder.toRow);
-      return asScan(this.#read(asOf, read));
+      return asScan(namingOperation(table, () => this.#read(asOf, read)));
     }
     let query: IndexQuery<ReadPlan>;
     const open = (): PagedScanner =>
@@ -128,7 +129,7 @@ export class IndexView {
 
   /** In a transaction a wrong argument throws at the call, as for the table's own methods. */
   #call<T>(call: () => Promise<T>): Promise<T> {
-    return ('check' in this.#source ? naming : namingAsync)(this.#schema.table, call);
+    return ('check' in this.#source ? namingOperation : namingAsync)(this.#schema.table, call);
   }
 
   #read<T>(asOf: AsOf | undefined, read: Read<T>): Promise<T> {

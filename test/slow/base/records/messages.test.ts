@@ -1,7 +1,8 @@
 /** Errors and warnings of a declared table name it, and show its keys as the program wrote them. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, declareTable, mapOf, orderedKey, required } from '../../../../src/index.ts';
-import { reachStore } from '../../../support/ways.ts';
+import { IllegalArgumentException } from '../../../../src/index.ts';
+import { WAYS, reach, reachStore } from '../../../support/ways.ts';
 
 const key = orderedKey('text', 'int');
 const [BOB, ANN, ZED] = [
@@ -192,5 +193,65 @@ describe.each(['open', 'shared', 'connect', 'native'] as const)('%s', (way) => {
       inTx((tx) => tx.scan({ select: ['x'] })),
     ];
     expect(await unreadable(calls.map((call) => [call]))).toEqual([]);
+  });
+});
+
+describe.each(WAYS)('on %s', (way) => {
+  const declare = async () => {
+    const db = await reach(way);
+    const fields = { n: required(codecs.long) };
+    const table = await declareTable(db, {
+      name: 'stock',
+      fields,
+      indexes: { byN: { on: ['n'] } },
+    });
+    await table.put('a', { n: 1n });
+    return table;
+  };
+
+  test.each([
+    ['update', (tx) => tx.update('a'.repeat(40_000), { n: 1n })],
+    ['update with options', (tx) => tx.update('a', { n: 1n }, { ttl: -1 })],
+    ['increment', (tx) => tx.increment('a'.repeat(40_000), { n: 1n })],
+    ['get', (tx) => tx.get('a', { unknown: 1 })],
+    ['whole get', (tx) => tx.get('a'.repeat(40_000))],
+    ['getMany', (tx) => tx.getMany(['a'], { unknown: 1 })],
+    ['scan', (tx) => tx.scan({ limit: -1 }).toArray()],
+    ['page', (tx) => tx.page({ cursor: 'zz' })],
+    ['count', (tx) => tx.count({ unknown: 1 })],
+    ['page of an index', (tx) => tx.index('byN').page({ cursor: 'zz' })],
+  ])("the rejection of a transaction's %s names the table", async (_, call) => {
+    const table = await declare();
+    const { value } = await table.transact('a', async (tx) => {
+      try {
+        return await call(tx);
+      } catch (error) {
+        return error;
+      }
+    });
+    expect(value).toMatchObject({ message: expect.stringMatching(/table stock\b/) });
+  });
+
+  test('an increment that nothing awaits fails its transaction, unless it is caught', async () => {
+    const table = await declare();
+    const forgotten = table.transact('b', async (tx) => void tx.increment('b', { n: 1n }));
+    await expect(forgotten).rejects.toMatchObject({ code: 'RecordNotFoundException' });
+    const caught = table.transact('b', async (tx) => {
+      const calls = [tx.update('b', { n: 1n }), tx.increment('b', { n: 1n })];
+      return Promise.all(calls).catch(() => 'caught');
+    });
+    expect((await caught).value).toBe('caught');
+  });
+
+  test("a call rejects with the program's own reason", async () => {
+    const table = await declare();
+    await expect(table.count({ signal: AbortSignal.abort('why') })).rejects.toBe('why');
+    const frozen: Error = Object.freeze(new IllegalArgumentException('mine'));
+    const record = {
+      get n(): bigint {
+        throw frozen;
+      },
+    };
+    await expect(table.put('a', record)).rejects.toBe(frozen);
   });
 });
