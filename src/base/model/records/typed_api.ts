@@ -339,7 +339,8 @@ export interface TypedTable<C, K = Bytes, T extends PortableTable = Table, R = f
   /**
    * Commits the writes only if all conditions hold and the records that they need exist, and returns
    * whether it did. Also throws IllegalArgumentException for a comparison with an object of several
-   * properties or an `exists: false` that the table cannot test, and UnsupportedOperationException if the server cannot check conditions.
+   * properties or an `exists: false` that the table cannot test, and UnsupportedOperationException if
+   * the server cannot check conditions.
    */
   mutateRows(
     operations: readonly TypedMutation<C, K, R>[],
