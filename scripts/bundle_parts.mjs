@@ -47,6 +47,8 @@ export const LIBRARY_PARTS = {
   server: under(
     'dist/server',
     'dist/shared/(?!open\\b)\\w+',
+    'dist/core/engine/open/secondary',
+    'dist/storage/wal/follower',
     'dist/protocol/gateway',
     'dist/protocol/budget',
     'dist/base/text',

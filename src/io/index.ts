@@ -13,7 +13,14 @@ export { forwarding } from './forwarding.ts';
 export { folderlessEnv, memoryEnv, withCopiedFiles, withOwnFolder } from './memory_env.ts';
 export { blockingExchange } from './real/blocking_stdio.ts';
 export { outputFileWriter } from './real/output_file.ts';
-export { RealRandom, isDateFaked, realEnv, unfakedNowMs, type RealEnvOptions } from './real/env.ts';
+export {
+  RealRandom,
+  isDateFaked,
+  realEnv,
+  systemOffsetMs,
+  unfakedNowMs,
+  type RealEnvOptions,
+} from './real/env.ts';
 export { MemoryBuckets } from './sim/buckets.ts';
 export { SimClock, type SimClockOptions, type VirtualTime } from './sim/clock.ts';
 export { SimEnv, simEnv, type SimEnvOptions } from './sim/env.ts';
@@ -25,6 +32,7 @@ export { PERSONALITIES, type PersonalityName } from './sim/personality.ts';
 export * from './portable.ts';
 export { isForbiddenByRuntime, lacksDescriptors } from './real/errors.ts';
 export { isBytes, isDate, isError, isPlainObject, toError } from './realms.ts';
+export * from './lock/head_file.ts';
 export * from './lock/holder_file.ts';
 export { knock } from './lock/kernel_lock.ts';
 export * from './lock/marks.ts';

@@ -16,6 +16,7 @@ import { HeldInRoleException, RUNTIME, isMarked, readHolderRecord, setMark } fro
 import type { Env, HolderRecord, Timer } from '../io/index.ts';
 import { LocalServer } from '../server/index.ts';
 import { askForBackups, backupsRefused } from './holder_backup.ts';
+import type { Secondaries } from './secondaries.ts';
 
 const POLL_FIRST_MS = 5;
 const POLL_LONGEST_MS = 200;
@@ -39,6 +40,7 @@ interface Obstacle {
 export class Membership implements SharedFolder {
   readonly path: string;
   local: LocalCall | null = null;
+  readonly secondaries: Secondaries | null;
   readonly #options: StoreOptions;
   readonly #env: Env;
   readonly #closed: AbortController = new AbortController();
@@ -58,8 +60,9 @@ export class Membership implements SharedFolder {
   /** The process that the search is waiting for. */
   #holderPid = 0;
 
-  constructor(path: string, options: StoreOptions, env: Env) {
+  constructor(path: string, options: StoreOptions, env: Env, secondaries: Secondaries | null) {
     this.path = path;
+    this.secondaries = secondaries;
     this.#options = options;
     this.#env = env;
   }
@@ -114,6 +117,7 @@ export class Membership implements SharedFolder {
     this.#stop();
     await this.#search?.catch(() => undefined);
     this.#socket?.destroy();
+    await this.secondaries?.close();
     await this.#release();
   }
 
@@ -176,11 +180,13 @@ export class Membership implements SharedFolder {
       throw error;
     }
     this.#spare = this.#socket = socket;
+    this.secondaries?.reset();
     // All that a holder sends unasked is its farewell.
     socket.on('data', () => socket.destroy()).resume();
     socket.once('close', () => {
       if (this.#socket !== socket) return;
       this.#spare = this.#socket = null;
+      this.secondaries?.reset();
       this.#findSoon();
     });
     return true;

@@ -11,6 +11,7 @@ import { CONNECTION_LOGGERS } from '../base/front/index.ts';
 import { checkTransactionKnobs } from '../core/txn/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
+import { Secondaries } from './secondaries.ts';
 import { refuseStoreInBucket } from '../storage/manifest/index.ts';
 
 /** They describe one open, and a takeover could come at any time. */
@@ -24,13 +25,21 @@ const ONLY_FOR_OPEN = [
 ] as const;
 
 /**
- * The options of {@link openShared}. `durability` and `strict` apply to this caller, whoever holds
+ * The options of {@link openShared}. `durability`, `strict` and `localReads` apply to this caller, whoever holds
  * the folder. The other options of `open` apply to all callers while this one is the holder.
  */
 export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)[number]> {
   /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */
   readonly timeoutMs?: number;
+  /**
+   * Whether this caller answers its reads from the holder's files once it reads much. The results
+   * are the same, and its own `blockCacheBytes` and `memstoreBytes` bound the memory. Default true.
+   */
+  readonly localReads?: boolean;
 }
+
+/** The value of `localReads` with which tests have every possible read answered locally. */
+const EAGER: unknown = 'eager';
 
 /**
  * Opens the store in `folder` together with other callers, creating it if absent. The first caller
@@ -46,16 +55,22 @@ export async function openShared(
     throw new IllegalArgumentException(`The data folder must be a path, not ${shown(folder)}`);
   }
   requireObject(options, 'Options of openShared');
-  const { timeoutMs: given, backup, strict, ...storeOptions } = options;
+  const { timeoutMs: given, backup, strict, localReads = true, ...storeOptions } = options;
   const mistakes = new Mistakes({ strict, logger: options.logger });
   const timeoutMs = parseTimeout(given);
   checkStoreOptions(storeOptions);
+  if (typeof localReads !== 'boolean' && localReads !== EAGER)
+    throw new IllegalArgumentException(
+      `localReads must be true or false, not ${shown(localReads)}`,
+    );
   checkOpenMistakes(folder, options, mistakes);
   const env = realEnv({ workersMax: 0 });
   // The path is resolved now, because the working directory may change before a takeover.
   const to = backup === undefined ? null : parseBackupOption(backup, env.fs).to;
   const held = to === null ? storeOptions : { ...storeOptions, backup: { ...backup, to } };
-  const membership = new Membership(env.fs.absolute!(folder), held, env);
+  const path = env.fs.absolute!(folder);
+  const secondaries = localReads ? new Secondaries(env, path, held, localReads === EAGER) : null;
+  const membership = new Membership(path, held, env, secondaries);
   await refuseStoreInBucket(env.fs, folder);
   const serverId = await membership.join(timeoutMs);
   const connection = new FolderConnection(

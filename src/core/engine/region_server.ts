@@ -18,6 +18,7 @@ import { CommitQueue } from './commit/commit_queue.ts';
 import { Turns } from './commit/turns.ts';
 import type { BackupHost, MigrationHost, TransactionHost } from './hosts.ts';
 import type { Logger } from './logger.ts';
+import { Head } from './install/head.ts';
 import { Installer } from './install/installer.ts';
 import { LateSyncs } from './install/late_sync.ts';
 import { BackupTurns } from './admin/backup_turns.ts';
@@ -124,6 +125,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly slowCalls: SlowCalls | null;
   readonly lateSyncs: LateSyncs;
   readonly installer: Installer;
+  readonly head: Head;
   readonly recovery: RecoverySummary;
   /** The store has no data folder. It may still have a WAL, for its change feed. */
   readonly isInMemory: boolean;
@@ -193,6 +195,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.installer = new Installer(this);
     this.schema = this.#createSchemaChanges();
     this.background = new Background(this);
+    this.head = new Head(this);
     this.regionChanges = new RegionChanges(this);
     this.splitter = new Splitter(this);
     this.snapshots = new TableSnapshots(this);
@@ -425,6 +428,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
         failures.push(error);
       }
     };
+    this.head.close();
     this.followers.wake();
     const unwatched = this.watches.close();
     this.maintenance.beginClose();

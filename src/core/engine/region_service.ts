@@ -97,6 +97,7 @@ export interface RegionService
   readonly catalog: Part<'catalog', 'find' | 'get' | 'enabled' | 'tables' | 'userTables'>;
   readonly manifest: Part<'manifest', 'get' | 'store'>;
   readonly oracle: Part<'oracle', 'allocate' | 'snapshot' | 'metrics' | 'refusal'>;
+  readonly head: Part<'head', 'offer' | 'leave'>;
   readonly feed: Pick<RegionServer['archive']['feed'], 'warnings'>;
   /** Runs a small write, and retries it from the disk reserve while the disk is full. */
   withReserve<T>(write: () => Promise<T>): Promise<T>;
@@ -115,6 +116,7 @@ export function createRegionService(engine: RegionServer): RegionService {
     catalog,
     manifest,
     oracle,
+    head: engine.head,
     feed: engine.archive.feed,
     withReserve: (write) => withReserve(env.fs, layout, write),
     checkOpen: () => engine.checkOpen(),

@@ -31,6 +31,16 @@ class RealClock implements Clock {
   }
 }
 
+/**
+ * Returns `nowMs` minus the machine's monotonic time, which is the same in all processes whose
+ * clocks agree. Returns NaN if the clock is injected or faked.
+ */
+export function systemOffsetMs(clock: Clock, nowMs: number): number {
+  if (!(clock instanceof RealClock) || isDateFaked()) return NaN;
+  const [seconds, nanoseconds] = process.hrtime();
+  return nowMs - (seconds * 1000 + nanoseconds / 1e6);
+}
+
 /** For code that needs nothing else: a whole `realEnv` reads the control group's files. */
 export class RealRandom implements Random {
   int(below: number): number {

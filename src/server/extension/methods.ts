@@ -22,7 +22,7 @@ export const XA: ReadonlySet<unknown> = new Set(Object.keys(XA_CHECKS));
 export const SESSION: ReadonlySet<unknown> = methodNames(`scanOpen scanNext pin openPin feedOpen
   feedNext transactBegin transactCall transactEnd reporting taskOpen taskNext release setDurability
   transactCalls transactWait tableShapes feedWait watchOpen cancel surveyExport commitRecords
-  leaseExport`);
+  leaseExport secondaryOffer`);
 
 /** The names of all methods. */
 export const METHODS: ReadonlySet<unknown> = new Set([

@@ -7,7 +7,7 @@ import { onAbort } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { ConnectionException } from '../../protocol/client/index.ts';
 import { Caller } from '../../core/engine/index.ts';
-import type { EmbeddedScanner } from '../../core/engine/index.ts';
+import type { EmbeddedScanner, RegionService } from '../../core/engine/index.ts';
 import { changesForCommand } from '../../embedded/index.ts';
 import type { Change, ChangesOptions } from '../../core/feed/index.ts';
 import {
@@ -67,7 +67,7 @@ const WAIT_MS_MAX = 10_000;
 
 export type SessionDependencies = Pick<
   ServerDependencies,
-  'connection' | 'env' | 'limits' | 'memory' | 'logger' | 'paths' | 'checkCall'
+  'connection' | 'env' | 'limits' | 'memory' | 'logger' | 'paths' | 'checkCall' | 'isLocal'
 >;
 
 interface Resource {
@@ -141,6 +141,8 @@ export class ClientSession {
   readonly #readyFeeds = new Set<string>();
   #endFeedWait: (() => void) | null = null;
   readonly #isDirect: boolean;
+  /** Set once the client has asked for an offer. */
+  #head: RegionService['head'] | null = null;
 
   /** With `isDirect`, the client is in this process, and its calls are never begun in parts. */
   constructor(
@@ -162,6 +164,7 @@ export class ClientSession {
     this.#prefix = Buffer.from(deps.env.random.bytes(8)).toString('hex');
     // A socket gets a new session whenever a kit's reset replaces the store.
     onAbort(ended, () => {
+      this.#head?.leave(this);
       for (const claim of this.claims) claim.release();
       for (const id of this.#resources.keys()) void this.release(id);
     });
@@ -396,6 +399,12 @@ export class ClientSession {
     const expired = new Promise<null>((resolve) => (expire = resolve));
     const timer = this.#deps.env.timers.after(ms, () => expire(null));
     return Promise.race([work, expired]).finally(() => timer.cancel());
+  }
+
+  /** Returns the state from which a caller of a shared folder can read for itself, or null. */
+  secondaryOffer(version: unknown): unknown {
+    if (this.#deps.isLocal !== true || this.#isDirect || this.#ended.aborted) return null;
+    return (this.#head = this.#deps.connection.service.head).offer(this, version);
   }
 
   tableShapes(): TableShapes {

@@ -24,6 +24,7 @@ export {
   type Edit,
   type ManifestReader,
   ManifestState,
+  packEdit,
   put,
   type PutEdit,
   remove,
@@ -39,3 +40,5 @@ export * from './data_files.ts';
 export * from './lost_files.ts';
 export * from './folder_claim.ts';
 export * from './takeover.ts';
+export { decodeEdits } from './journal.ts';
+export { Packer } from './pack.ts';

@@ -7,7 +7,7 @@ export type { OldCells } from './mutation_buffer.ts';
 export { RowLocks } from './row_locks.ts';
 export { Store } from './store.ts';
 export type { HistoryFile, SourceOptions } from './store.ts';
-export { cutDeadRanges } from './dead/cut.ts';
+export { cutDeadEdit, cutDeadRanges } from './dead/cut.ts';
 export type { Skippable } from './dead/skipper.ts';
 export { OwnFamily, overlay } from './own/own_family.ts';
 export type { OverlaidStore } from './own/own_family.ts';

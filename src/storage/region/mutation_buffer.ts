@@ -233,15 +233,7 @@ export class MutationBuffer {
 
   /** Calls `test` with the range in `buf` of each qualifier of an edit. Returns true as soon as it does. */
   someQualifier(index: number, test: (at: number, length: number) => boolean): boolean {
-    const { buf } = this;
-    const editAt = this.at[index]!;
-    const firstAt = qualifierAtOf(buf, editAt);
-    if (test(firstAt, timestampAt(buf, editAt) - firstAt)) return true;
-    let at = laterCellsAt(buf, editAt);
-    for (let left = this.cells[index]! - 1; left > 0; left--, at = laterCellEnd(buf, at)) {
-      if (test(at + LATER_HEADER_SIZE, buf[at]!)) return true;
-    }
-    return false;
+    return someQualifierOf(this.buf, this.at[index]!, this.cells[index]!, test);
   }
 
   /** Returns the offset of an edit's cell that has this qualifier, or -1. */
@@ -531,4 +523,20 @@ function copySmall(from: Uint8Array, to: Uint8Array, at: number): number {
   if (length > 32) to.set(from, at);
   else for (let i = 0; i < length; i++) to[at + i] = from[i]!;
   return at + length;
+}
+
+/** As `MutationBuffer#someQualifier`, for the row edit at `editAt`, which has so many cells. */
+export function someQualifierOf(
+  buf: Uint8Array,
+  editAt: number,
+  cells: number,
+  test: (at: number, length: number) => boolean,
+): boolean {
+  const firstAt = qualifierAtOf(buf, editAt);
+  if (test(firstAt, timestampAt(buf, editAt) - firstAt)) return true;
+  let at = laterCellsAt(buf, editAt);
+  for (let left = cells - 1; left > 0; left--, at = laterCellEnd(buf, at)) {
+    if (test(at + LATER_HEADER_SIZE, buf[at]!)) return true;
+  }
+  return false;
 }

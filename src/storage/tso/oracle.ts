@@ -81,6 +81,8 @@ export class Oracle {
   /** The last TSO that `next` issued, as two unsigned 32-bit halves. */
   high = 0;
   low = 0;
+  /** Called when a knob has changed. It must not throw. */
+  onKnobSet: (() => void) | null = null;
   readonly metrics: TsoMetrics;
   readonly pace: Pace;
   readonly #env: Env;
@@ -667,6 +669,7 @@ export class Oracle {
   setKnob(name: string, value: unknown): void {
     this.#knobs = changeKnob(this.#knobs, name, value);
     if (name === 'tso_time_offset_debug_mode' && value !== 0) this.#warnOfOffset();
+    this.onKnobSet?.();
   }
 
   #warnOfOffset(): void {

@@ -11,6 +11,7 @@ export type { SegmentInfo } from './segment.ts';
 export type { LogHold } from './segment_store.ts';
 export * from './recover.ts';
 export * from './reader.ts';
+export * from './follower.ts';
 export { LogTail } from './tail.ts';
 export * from './describe.ts';
 export * from './writer.ts';

@@ -43,6 +43,11 @@ export interface IndexHost {
    * connection that resends lost writes must treat it as a conditional write.
    */
   noteUniqueIndex?(): void;
+  /**
+   * Returns the result of `read` if that is short and needs no call to another process, and
+   * otherwise that of `ask`. `read` may be abandoned halfway, so it must change nothing.
+   */
+  readLocally?<T>(read: (reads: SteadyReads) => T | Promise<T>, ask: () => Promise<T>): Promise<T>;
   /** Returns reads at the current read point, which is pinned until their release. */
   atReadPoint(): SteadyReads | Promise<SteadyReads>;
   /**

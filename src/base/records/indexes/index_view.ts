@@ -144,7 +144,13 @@ export class IndexView {
       );
     }
     return known.use(name, (entries) =>
-      andThen(openReads(source, asOf), (reads) => releasing(reads, () => read(reads, entries))),
+      locallyOr(
+        source,
+        asOf,
+        (reads) => read(reads, entries),
+        () =>
+          andThen(openReads(source, asOf), (reads) => releasing(reads, () => read(reads, entries))),
+      ),
     );
   }
 
@@ -210,6 +216,18 @@ export function openReads(
   return steadyReadsOf(table, undefined);
 }
 
+/** Returns the result of `IndexHost#readLocally` where that applies, and otherwise that of `ask`. */
+function locallyOr<T>(
+  table: Table,
+  asOf: AsOf | undefined,
+  read: (reads: SteadyReads) => T | Promise<T>,
+  ask: () => T | Promise<T>,
+): T | Promise<T> {
+  const host = table as Table & Partial<IndexHost>;
+  if (asOf !== undefined || host.readLocally === undefined) return ask();
+  return host.readLocally(read, async () => ask());
+}
+
 function releasing<T>(reads: SteadyReads, read: () => T | Promise<T>): T | Promise<T> {
   let result: T | Promise<T> | undefined;
   try {
@@ -247,16 +265,26 @@ export function scanIndex(
   let reads: SteadyReads | null = null;
   let walk: IndexWalk | null = null;
   let isClosed = false;
+  /** A local read has returned all records at once. */
+  let isWhole = false;
   const release = (): void => {
     reads?.release();
     reads = null;
   };
-  const begin = async (entries: IndexEntries): Promise<Result[]> => {
+  const beginPinned = async (entries: IndexEntries): Promise<Result[]> => {
     release();
     reads = await openReads(table, asOf);
     return (walk = new IndexWalk(reads, entries, spec, plan)).next();
   };
-  const isDone = (): boolean => walk?.isDone === true;
+  const begin = async (entries: IndexEntries): Promise<Result[]> => {
+    walk = null;
+    const readWhole = (local: SteadyReads): Promise<Result[]> =>
+      new IndexWalk(local, entries, spec, plan).toArray();
+    const records = await locallyOr(table, asOf, readWhole, () => beginPinned(entries));
+    isWhole = walk === null;
+    return records;
+  };
+  const isDone = (): boolean => isWhole || walk?.isDone === true;
   const fetch = async (): Promise<Result[] | null> => {
     if (isDone()) return null;
     try {

@@ -278,7 +278,7 @@ export class Background {
   releasableLogBytes(): number {
     const full = this.#deps.log?.segments.slice(0, -1) ?? [];
     if (full.length === 0) return 0;
-    const { high, low } = this.#logNeededFrom(this.#oldestUnflushed());
+    const { high, low } = this.#logNeededFrom(this.oldestUnflushed());
     return full
       .filter(({ lastHigh, lastLow }) => isLess(lastHigh, lastLow, high, low))
       .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -292,7 +292,7 @@ export class Background {
 
   async #release(log: LogWriter): Promise<void> {
     const { readPoint, nonces, manifest, settings, archive } = this.#deps;
-    const oldest = this.#oldestUnflushed();
+    const oldest = this.oldestUnflushed();
     const { high, low } = this.#logNeededFrom(oldest);
     // Recovery reads nonces from the WAL, so save them before their segments are released.
     const durable = joinHalves(readPoint.durableHigh, readPoint.durableLow);
@@ -315,7 +315,7 @@ export class Background {
       for (let flushes = 0; flushes < RESERVE_FLUSHES_MAX; flushes++) {
         if (log === null || log.sizeBytes <= settings.logSegmentBytes) return;
         if (!(await isDiskFull(env.fs, layout))) return;
-        const place = this.#oldestUnflushed()?.place;
+        const place = this.oldestUnflushed()?.place;
         await withReserve(env.fs, layout, async () => {
           if (place !== undefined) await this.flusher.flush(place.table, place.region);
           await this.releaseLog();
@@ -328,9 +328,12 @@ export class Background {
     }
   }
 
-  #oldestUnflushed(): { place: RegionPlace; high: number; low: number } | null {
+  /** Returns the least write number in these tables' memstores, and its region; null if they are empty. */
+  oldestUnflushed(
+    tables: Iterable<TableState> = this.#deps.catalog.tables(),
+  ): { place: RegionPlace; high: number; low: number } | null {
     let oldest: { place: RegionPlace; high: number; low: number } | null = null;
-    for (const table of this.#deps.catalog.tables()) {
+    for (const table of tables) {
       for (const region of table.regions) {
         for (const store of region.stores) {
           for (const { minWriteHigh: high, minWriteLow: low } of unflushed(store)) {

@@ -94,6 +94,8 @@ export interface InstallerDependencies extends SwapDependencies {
 export class Installer {
   /** Called for each region that a bulk load or a staged commit has given files. */
   onLoaded: (table: TableState, region: Region) => void = () => undefined;
+  /** Called in the step in which a table or its files change. It must not throw. */
+  onSwapped: () => void = () => undefined;
   readonly #deps: InstallerDependencies;
   readonly #swap: VersionSwap;
   readonly #queue = new Set<QueuedInstall>();
@@ -177,6 +179,11 @@ export class Installer {
     const recorded = this.#record(unrecorded);
     this.#apply({ tables, changes: 'table' }, { edits });
     return recorded;
+  }
+
+  /** Whether the manifest names every file that is visible now. */
+  get isRecorded(): boolean {
+    return this.#unrecorded.size === 0;
   }
 
   /** Waits until the manifest names every file that is visible now. Throws if it cannot. */
@@ -272,6 +279,8 @@ export class Installer {
         families,
         regionTruncations,
       }));
+      if (tables.length > 0 || edit.edits.some(({ collection }) => collection === 'table'))
+        this.onSwapped();
       const swapped = this.#swap.apply(tables, changes === 'table', edit);
       const pending = [...this.#unrecorded].flatMap(({ edits }) => edits);
       for (const table of swapped.tables) checkRegionsCover(table);

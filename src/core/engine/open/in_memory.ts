@@ -2,6 +2,7 @@
 import { highOf, lowOf } from '../../../base/cell/index.ts';
 import { RealFs, folderlessEnv, withOwnFolder } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
+import type { BlockCache } from '../../../storage/hfile/index.ts';
 import { DataLayout, Manifest, logBoundsOf } from '../../../storage/manifest/index.ts';
 import { LogWriter, recoverLog } from '../../../storage/wal/index.ts';
 import { Nonces } from '../commit/nonces.ts';
@@ -25,6 +26,8 @@ export interface MemoryStore extends Pick<RegionServer, 'env' | 'layout' | 'mani
   readonly settings: Settings;
   readonly logger: Logger;
   readonly hasFeed: boolean;
+  /** Default: a new one of the size that `settings` give. */
+  readonly cache?: BlockCache;
 }
 
 /** Returns a new, empty store. Its own files never reach the real disk, whatever `env` is given. */

@@ -3,13 +3,7 @@
  * number and timestamps they had. Records of dropped tables and families are skipped, as are cells that a flush has
  * already brought into a store file.
  */
-import {
-  compareRanges,
-  rowLengthAt,
-  ROW_AT,
-  isLess,
-  joinHalves,
-} from '../../../base/cell/index.ts';
+import { compareRanges, rowLengthAt, ROW_AT, isLess } from '../../../base/cell/index.ts';
 import { CorruptionException } from '../../../io/index.ts';
 import { droppedIdKey } from '../../../storage/manifest/index.ts';
 import type { Manifest } from '../../../storage/manifest/index.ts';
@@ -23,13 +17,15 @@ import type { TableState } from '../state/table_state.ts';
 export class LogReplay {
   readonly #catalog: Catalog;
   readonly #manifest: Manifest;
-  readonly #nonces: Nonces;
+  readonly #nonces: Nonces | null;
   #region: Region | null = null;
+  /** Called after each edit that went into a memstore, for a store that is read meanwhile. */
+  onEdit: ((table: TableState, store: Store, record: LogRecord) => void) | null = null;
   commits = 0;
   /** Cells that went into memstores. */
   cells = 0;
 
-  constructor(catalog: Catalog, manifest: Manifest, nonces: Nonces) {
+  constructor(catalog: Catalog, manifest: Manifest, nonces: Nonces | null) {
     this.#catalog = catalog;
     this.#manifest = manifest;
     this.#nonces = nonces;
@@ -39,11 +35,7 @@ export class LogReplay {
   record(record: LogRecord): void {
     if (record.kind !== KIND_COMMIT) return;
     this.commits++;
-    const nonce = record.nonce;
-    if (nonce !== null) {
-      const tso = joinHalves(record.tsoHigh, record.tsoLow);
-      this.#nonces.recovered(nonce, tso);
-    }
+    if (record.nonceAt >= 0) this.#nonces?.recovered(record.nonce!, record.tso);
     while (record.nextGroup()) {
       const table = this.#tableOf(record);
       const family = table === null ? -1 : this.#familyOf(record, table);
@@ -93,6 +85,7 @@ export class LogReplay {
       if (!isLess(store.flushedHigh, store.flushedLow, tsoHigh, tsoLow)) continue;
       this.cells += editCells;
       store.memstore.insert(buf, editAt, editLength, tsoHigh, tsoLow, words, editCells);
+      this.onEdit?.(table, store, record);
     }
   }
 

@@ -36,6 +36,8 @@ export class ReadPoint {
   appliedLow = 0;
   /** Called when the durable point has moved. It must not throw. */
   onDurable: (() => void) | null = null;
+  /** Called before the read point moves, which it does only after a true. It must not throw. */
+  mayMoveTo: ((high: number, low: number) => boolean) | null = null;
   /** How far the log's progress alone would let the read point go. */
   #logHigh = 0;
   #logLow = 0;
@@ -47,7 +49,7 @@ export class ReadPoint {
   #head = 0;
   #failure: Error | null = null;
 
-  /** Sets every point, after recovery and before the first commit. */
+  /** Sets every point: after recovery, and in a secondary before each read. */
   start(high: number, low: number): void {
     this.high = this.durableHigh = this.appliedHigh = this.#logHigh = this.#logDurableHigh = high;
     this.low = this.durableLow = this.appliedLow = this.#logLow = this.#logDurableLow = low;
@@ -131,7 +133,7 @@ export class ReadPoint {
       high = hold.low === 0 ? hold.high - 1 : hold.high;
       low = hold.low === 0 ? 0xffffffff : hold.low - 1;
     }
-    if (isLess(this.high, this.low, high, low)) {
+    if (isLess(this.high, this.low, high, low) && this.mayMoveTo?.(high, low) !== false) {
       this.high = high;
       this.low = low;
     }

@@ -107,6 +107,7 @@ export class StoreFiles {
     readonly layout: DataLayout;
     readonly manifest: Manifest;
     readonly logger: Logger;
+    readonly cache?: BlockCache;
     readonly settings: {
       readonly blockCacheBytes: number;
       readonly cachesOnDemand: boolean;
@@ -118,10 +119,12 @@ export class StoreFiles {
     const warming = new WarmingBudget((deps.env.memoryBytes ?? 0) / 4);
     const context: FileContext = {
       fs: deps.env.fs,
-      cache: new BlockCache(
-        deps.settings.blockCacheBytes,
-        deps.settings.cachesOnDemand ? new CacheDemand(deps.env.clock) : null,
-      ),
+      cache:
+        deps.cache ??
+        new BlockCache(
+          deps.settings.blockCacheBytes,
+          deps.settings.cachesOnDemand ? new CacheDemand(deps.env.clock) : null,
+        ),
       readerOptions: { checksums: { ...javascriptChecksums }, codecs, warming },
     };
     const files = new StoreFiles({ ...deps, context });

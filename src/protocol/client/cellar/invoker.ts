@@ -7,6 +7,7 @@ import type { Limits } from '../options.ts';
 import type { Operation, Session } from '../rpc/session.ts';
 import { NOTICE_LIMITS, noticeOf } from './link.ts';
 import type { Call, Link, SharedFolder } from './link.ts';
+import type { LocalRead } from './local_reads.ts';
 import { isBucketUrl } from '../../../io/index.ts';
 
 export class Invoker {
@@ -65,6 +66,27 @@ export class Invoker {
     return this.invoke({ target, method, args, isRepeatable: true });
   }
 
+  /**
+   * Returns the result of `read` if this process can answer it, and otherwise that of `ask`. `rows`
+   * is null for a range of the table.
+   */
+  readLocally<T>(
+    table: string,
+    rows: readonly Uint8Array[] | null,
+    read: LocalRead<T>,
+    ask: (invoker: Invoker) => Promise<T>,
+  ): Promise<T> {
+    if (!this.mayReadLocally) return ask(this);
+    const askAs = (isPart: boolean): Promise<T> => ask(isPart ? this.withinOperation() : this);
+    return this.#link.localReads!.run(table, rows, read, askAs);
+  }
+
+  /** Whether `readLocally` may do without a call. */
+  get mayReadLocally(): boolean {
+    const { localReads, folder, delayed } = this.#link;
+    return localReads !== null && folder!.local === null && delayed.length === 0;
+  }
+
   /** Calls a method at most once. Throws OutcomeUnknownException if its response is lost. */
   write<T>(target: ExtensionTarget, method: string, ...args: unknown[]): Promise<T> {
     return this.invoke({ target, method, args, isRepeatable: false });
@@ -103,6 +125,7 @@ export class Invoker {
   /** Makes a call after those made before it. The caller may reuse the arguments at once. */
   invoke<T>(call: Call): Promise<T> {
     const { target, method, args } = call;
+    this.#link.localReads?.precede(call);
     this.#sendDelayed();
     try {
       if (!this.#isPart) this.session.checkOpen();

@@ -32,6 +32,8 @@ import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import { CallQueue } from './call_queue.ts';
 import type { CallPlace } from './call_queue.ts';
 import { FeedWaits } from './feed_waits.ts';
+import { LocalReads } from './local_reads.ts';
+import type { LocalSource, Written } from './local_reads.ts';
 import { OpenConditions } from './open_conditions.ts';
 import type { IsAnyCommitted } from './open_conditions.ts';
 
@@ -49,6 +51,8 @@ export interface SharedFolder {
   readonly path: string;
   /** Set while this caller is the holder. */
   readonly local: LocalCall | null;
+  /** Null if this caller sends all its reads to the holder. */
+  readonly secondaries: LocalSource | null;
   /**
    * Waits for a holder and returns a socket to it. Throws ConnectionException if this caller has
    * become the holder, and otherwise the reason why it could not.
@@ -67,6 +71,8 @@ export interface Call {
   readonly revise?: (isAnyCommitted: IsAnyCommitted) => Promise<void>;
   /** It commits a mutation that names no durability. */
   readonly needsDefault?: boolean;
+  /** The rows that it may write, if it is a call on one table. */
+  readonly written?: Written;
   /** It is pointless once the socket is lost, so it does not wait for the server to return. */
   readonly endsWithSocket?: boolean;
   /** It is sent when this resolves, and holds up the later calls until then. A rejection fails it. */
@@ -107,6 +113,7 @@ function decode(reader: ProtoReader): Response {
 export class Link {
   readonly session: Session;
   readonly folder: SharedFolder | null;
+  readonly localReads: LocalReads | null;
   readonly conditions: OpenConditions = new OpenConditions();
   readonly feedWaits: FeedWaits = new FeedWaits();
   /** Counts the calls that may have changed a schema. */
@@ -123,6 +130,8 @@ export class Link {
   constructor(session: Session, options: LinkOptions) {
     this.session = session;
     this.folder = options.folder;
+    const source = options.folder?.secondaries ?? null;
+    this.localReads = source && new LocalReads(source, session);
     this.#options = options;
   }
 
@@ -165,6 +174,7 @@ export class Link {
     };
     let response: Response | null = null;
     let mayBeRunning = false;
+    const noteEnd = this.localReads?.note(call);
     try {
       if (call.after !== undefined) {
         queue.takeBack(place);
@@ -197,6 +207,7 @@ export class Link {
       }
     } finally {
       queue.leave(place);
+      noteEnd?.();
       const isCancellable = isLongRead(method) || method === 'transactBegin';
       if (response === null && mayBeRunning && isCancellable) this.#cancel(place);
     }

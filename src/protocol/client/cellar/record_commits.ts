@@ -38,6 +38,7 @@ export async function commitRecordsRemotely(
       target: ['session'],
       method: 'commitRecords',
       args: [table.name, sent],
+      written: { table: table.name, list },
       isRepeatable: repeatsWrites && 'write',
       needsDefault: list.some(({ mutations }) => mutations[0]!.durability === 0),
     });

@@ -8,6 +8,8 @@ import { codeOf } from '../rpc/session.ts';
 import { ScanPosition, remoteScanner } from '../scanner.ts';
 import { scanOptions } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
+import { isPlainRead } from './local_reads.ts';
+import type { LocalTable } from './local_reads.ts';
 
 /** What these filters pass depends on the rows that they have seen before. */
 const WITH_STATE: readonly FilterSpec['type'][] = ['PageFilter', 'WhileMatchFilter'];
@@ -72,8 +74,15 @@ class ServerScan implements PageSource {
       if (!this.#startsOver) spec = { ...spec, from, to, limit };
     }
     const wantsAsOf = (asOf ?? 'now') === 'now' && !spec.readUncommitted;
-    const args = [this.#table, scanOptions({ spec, asOf }), wantsAsOf];
-    const page = await this.#invoker.read<ScanPage>(['session'], 'scanOpen', ...args);
+    const ask = (invoker: Invoker): Promise<ScanPage> =>
+      invoker.read(['session'], 'scanOpen', this.#table, scanOptions({ spec, asOf }), wantsAsOf);
+    const read = async (table: LocalTable): Promise<ScanPage> => ({
+      id: null,
+      results: await table.scan({ spec, asOf }),
+    });
+    const page = await (this.#id === null && isPlainRead(spec)
+      ? this.#invoker.readLocally(this.#table, null, read, ask)
+      : ask(this.#invoker));
     if (page.asOf !== undefined) this.#request = { spec, asOf: page.asOf };
     return page;
   }

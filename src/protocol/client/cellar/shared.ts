@@ -21,11 +21,14 @@ export interface SharedConnection extends Omit<
   readonly kind: 'shared';
   /** Whether this connection has the store open and serves the others. It changes at any time. */
   readonly isHolder: boolean;
+  /** The number of reads that this connection has answered from the files of another holder. */
+  readonly localReadCount: number;
 }
 
 export class FolderConnection extends ExtensionConnection implements SharedConnection {
   readonly kind = 'shared' as const;
   readonly #folder: SharedFolder;
+  readonly #link: Link;
   #closing: Promise<void> | null = null;
 
   /** `timeoutMs` bounds each operation that goes through the socket. */
@@ -50,12 +53,21 @@ export class FolderConnection extends ExtensionConnection implements SharedConne
     // The default of `open`, which this caller's writes have while it is the holder.
     const durability = settings.durability || FSYNC_WAL;
     const link = new Link(session, { address, authorization: undefined, folder, durability });
-    super(new Invoker(link, { timeoutMs, signal: undefined }), serverId);
+    const invoker = new Invoker(link, { timeoutMs, signal: undefined });
+    super(invoker, serverId);
     this.#folder = folder;
+    this.#link = link;
+    if (folder.secondaries === null) return;
+    folder.secondaries.askForOffer = async (version) =>
+      invoker.lacks('secondaryOffer') ? null : invoker.read(['session'], 'secondaryOffer', version);
   }
 
   get isHolder(): boolean {
     return this.#folder.local !== null;
+  }
+
+  get localReadCount(): number {
+    return this.#link.localReads?.count ?? 0;
   }
 
   override close(): Promise<void> {

@@ -22,17 +22,23 @@ import {
 } from '../../../base/front/index.ts';
 import { steadyReadsOf } from '../../../base/records/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
-import { toError } from '../../../io/index.ts';
-import { DoNotRetryIOException, mistakesOf, reportingTo } from '../../../base/model/index.ts';
+import { andThen, toError } from '../../../io/index.ts';
+import {
+  DoNotRetryIOException,
+  forExistence,
+  mistakesOf,
+  reportingTo,
+} from '../../../base/model/index.ts';
 import type { IndexHost } from '../../../base/model/index.ts';
 import type {
-  Bytes,
   MutateRowsOptions,
   MutateRowsResult,
   Mutation,
   Operation,
   OperationOutcome,
   ReadOptions,
+  ReadSpec,
+  Result,
   Table,
 } from '../../../base/model/index.ts';
 import type { ScanOptions } from '../../../base/model/index.ts';
@@ -51,6 +57,8 @@ import {
 import type { MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
 import type { Call } from './link.ts';
+import { isPlainRead } from './local_reads.ts';
+import type { LocalTable } from './local_reads.ts';
 import { failOvertaken } from './open_conditions.ts';
 import type { IsAnyCommitted, OpenCondition } from './open_conditions.ts';
 import { scanRemotely } from './scan.ts';
@@ -75,17 +83,35 @@ export function serverReads(
   const target = ['table', name] as const;
   const ofRead = (options?: ReadOptions): unknown => readOptions(toRead(adapt(options)));
   const ofScan = (options?: ReadOptions): unknown => scanOptions(toScan(adapt(options)));
-  const ofRow = (row: Bytes): Bytes => (invoker.isDirect ? row : ownRow(row));
   const read = <T>(method: string, args: () => unknown[], scan?: ScanOptions): Promise<T> =>
     whileOpen(invoker, () => {
       const call = { target, method, args: args(), isRepeatable: true };
       return invoker.withSignal(scan?.signal).invoke(call);
     });
+  const readRows = <T>(
+    method: 'get' | 'getMany' | 'exists',
+    rows: Uint8Array[],
+    options: ReadOptions | undefined,
+    readLocal: RowsRead<T>,
+  ): Promise<T> => {
+    const request = toRead(adapt(options));
+    const ask = (by: Invoker): Promise<T> =>
+      by.read(target, method, method === 'getMany' ? rows : rows[0], readOptions(request));
+    if (!isPlainRead(request.spec)) return ask(invoker);
+    return invoker.readLocally(name, rows, (table) => readLocal(table, rows, request.spec), ask);
+  };
   const reads: ServerSnapshotTable = {
     name,
-    get: (row, options) => read('get', () => [ofRow(row), ofRead(options)]),
-    getMany: (rows, options) => read('getMany', () => [toRows(rows), ofRead(options)]),
-    exists: (row, options) => read('exists', () => [ofRow(row), ofRead(options)]),
+    get: (row, options) =>
+      invoker.isDirect
+        ? read('get', () => [row, ofRead(options)])
+        : whileOpen(invoker, () => readRows('get', [ownRow(row)], options, getLocally)),
+    getMany: (rows, options) =>
+      whileOpen(invoker, () => readRows('getMany', toRows(rows), options, getManyLocally)),
+    exists: (row, options) =>
+      invoker.isDirect
+        ? read('exists', () => [row, ofRead(options)])
+        : whileOpen(invoker, () => readRows('exists', [ownRow(row)], options, existsLocally)),
     count: (options) => read('count', () => [ofScan(options)], options),
     scan: (options) => scanRemotely(invoker, name, toScan(adapt(options))),
     explain: (given) =>
@@ -105,6 +131,14 @@ export function serverReads(
 interface Held {
   [SENT_AFTER]?: Promise<void> | undefined;
 }
+
+type RowsRead<T> = (table: LocalTable, rows: Uint8Array[], spec: ReadSpec) => T | Promise<T>;
+
+const getLocally: RowsRead<Result | null> = (table, rows, spec) => table.get(rows[0]!, spec);
+const getManyLocally: RowsRead<(Result | null)[]> = (table, rows, spec) =>
+  table.getMany(rows, spec);
+const existsLocally: RowsRead<boolean> = (table, rows, spec) =>
+  andThen(table.get(rows[0]!, forExistence(spec)), (found) => found !== null);
 
 export function serverTable(
   invoker: Invoker,
@@ -128,6 +162,8 @@ export function serverTable(
     noteUniqueIndex: () => void invoker.conditions.uniqueTables.add(name),
     fillIndex: (family) => invoker.read(target, 'fillIndex', family),
     refreshIndex: (family, from) => invoker.read(target, 'refreshIndex', family, from),
+    readLocally: (read, ask) =>
+      invoker.readLocally(name, null, (local) => local.withSteadyReads(read), ask),
     async atReadPoint() {
       const { id, tso } = await invoker.read<{ id: string; tso: bigint }>(['session'], 'pin');
       return steadyReadsOf(reads, tso, () => void invoker.release(id));
@@ -296,7 +332,9 @@ class RemoteWrite {
       (one) => one.kind !== 'get' && one.mutations.some(({ durability }) => durability === 0),
     );
     const target = ['table', this.#table] as const;
-    const call = { target, method, args, isRepeatable, needsDefault, after } as const;
+
+    const written = { table: this.#table, list: requests };
+    const call = { target, method, args, isRepeatable, needsDefault, after, written } as const;
     const operations = method === 'batch' ? (args[0] as unknown[]) : null;
     if (listeners.length === 0) return this.#invoke(call, operations);
     const reporting = { method: 'reporting', args: [this.#table, method, args] };

@@ -1,5 +1,6 @@
 /** Invalidates dead ranges on the write path. */
 import { KEY_AT, ROW_AT, u16 } from '../../../base/cell/index.ts';
+import { someQualifierOf } from '../mutation_buffer.ts';
 import type { MutationBuffer } from '../mutation_buffer.ts';
 import type { Region } from '../region.ts';
 import type { DeadRanges } from './dead_ranges.ts';
@@ -11,17 +12,17 @@ export function cutDeadRanges({ stores }: Region, mutation: MutationBuffer): voi
     const ranges = stores[family]!.dead.present;
     if (!ranges.needsWrites) continue;
     for (let i = 0; i < mutation.count; i++) {
-      if (mutation.family[i] === family) cutEdit(ranges, mutation, i);
+      if (mutation.family[i] === family)
+        cutDeadEdit(ranges, mutation.buf, mutation.at[i]!, mutation.cells[i]!);
     }
   }
 }
 
-function cutEdit(ranges: DeadRanges, mutation: MutationBuffer, index: number): void {
-  const { buf } = mutation;
-  const at = mutation.at[index]!;
+/** Takes the columns of the row edit at `at`, which has so many cells, out of the ranges. */
+export function cutDeadEdit(ranges: DeadRanges, buf: Uint8Array, at: number, cells: number): void {
   const row = startOfRow(buf, at + ROW_AT, u16(buf, at + KEY_AT));
   if (!ranges.mayCoverRow(row)) return;
-  mutation.someQualifier(index, (qualifierAt, length) => {
+  someQualifierOf(buf, at, cells, (qualifierAt, length) => {
     ranges.cut(columnIn(row, buf, qualifierAt, length));
     return false;
   });

@@ -1,0 +1,273 @@
+/**
+ * The head tells the secondaries of other processes (`open/secondary.ts`) how far they may read.
+ * Only the processes of one machine share it. All numbers are big-endian.
+ *
+ *     offset  size  field
+ *          0     8  id            of the offer that it continues; 0 for none
+ *          8     8  read point
+ *         16     8  log end       segment (4) and offset (4) after the last appended record
+ *         24     8  cursor        the oracle's milliseconds, a double
+ *         32     8  clock offset  `systemOffsetMs` of the oracle's clock, a double
+ *         40     4  crc           CRC-32C of the above, because a read may overlap a write
+ *
+ * Invariants, while the file has the id of an offer:
+ * 1. The tables and their files are those of the offer. An install withdraws it in the step of its
+ *    swap, before any read or acknowledgement can follow.
+ * 2. The file's read point is not behind the store's. It is written before the read point moves.
+ * 3. Every cell up to that read point is in the offer's files, or in the WAL between the offer's
+ *    `from` and the log end. So a commit that skips the WAL withdraws the offer before it is visible.
+ *
+ * A head that cannot be written is emptied. If that fails too, the read point stays where it is and
+ * the store takes no more writes. No id is used twice.
+ */
+import { crc32c, highOf, isLess, joinHalves, lowOf, wordsOf } from '../../../base/cell/index.ts';
+import { HeadWriter, IS_UNDER_TEST, IoException } from '../../../io/index.ts';
+import { supportsHead, systemOffsetMs } from '../../../io/index.ts';
+import type { Env, StoreException, Timer } from '../../../io/index.ts';
+import { Packer, flushedRecordsOf, packEdit, put } from '../../../storage/manifest/index.ts';
+import type { AnyEdit, DataLayout, Manifest } from '../../../storage/manifest/index.ts';
+import type { Oracle } from '../../../storage/tso/index.ts';
+import { SEGMENT_HEADER_SIZE } from '../../../storage/wal/index.ts';
+import type { LogPlace, LogWriter } from '../../../storage/wal/index.ts';
+import type { Logger } from '../logger.ts';
+import type { Settings } from '../options.ts';
+import type { Catalog } from '../state/catalog.ts';
+import type { ReadPoint } from '../state/read_point.ts';
+import type { TableState } from '../state/table_state.ts';
+import type { Installer } from './installer.ts';
+
+export const HEAD_ID_AT = 0;
+export const HEAD_READ_POINT_AT = 8;
+export const HEAD_LOG_END_AT = 16;
+export const HEAD_CURSOR_AT = 24;
+export const HEAD_CLOCK_AT = 32;
+export const HEAD_CRC_AT = 40;
+export const HEAD_SIZE = 44;
+/** Raise it when the head, the offer or the meaning of the stored data changes. */
+export const OFFER_VERSION = 1;
+
+/** How often a holder without commits looks whether its clock was stepped or replaced. */
+const CLOCK_CHECK_MS = 100;
+const OFFERED: ReadonlySet<string> = new Set(['table', 'region', 'file', 'flushed', 'droppedId']);
+
+/** Returns whether two results of `systemOffsetMs` are of one clock. Each is rounded. */
+export const isSameClock = (offsetMs: number, otherMs: number): boolean =>
+  Math.abs(offsetMs - otherMs) < 1.5;
+
+/** The state from which a secondary starts. It is valid while the head has its `id`. */
+export interface Offer extends Pick<Settings, 'tableDefaults' | 'logSegmentBytes'> {
+  readonly id: number;
+  /** Records of the manifest, as `decodeEdits` reads them. */
+  readonly edits: Uint8Array;
+  /** The WAL before this position has no unflushed cell. */
+  readonly from: LogPlace;
+  /** The memory of the unflushed cells. */
+  readonly memstoreHeapBytes: number;
+}
+
+interface HeadDependencies {
+  readonly env: Env;
+  readonly layout: DataLayout;
+  readonly settings: Settings;
+  readonly logger: Logger;
+  readonly manifest: Manifest;
+  readonly catalog: Catalog;
+  readonly readPoint: ReadPoint;
+  readonly oracle: Oracle;
+  readonly log: LogWriter | null;
+  readonly installer: Installer;
+  readonly background: {
+    oldestUnflushed(tables?: Iterable<TableState>): { high: number; low: number } | null;
+  };
+  readonly isInMemory: boolean;
+  readonly isClosed: boolean;
+  mayWrite(): boolean;
+  logFailed(error: StoreException): void;
+}
+
+export class Head {
+  readonly #deps: HeadDependencies;
+  readonly #bytes = new Uint8Array(HEAD_SIZE);
+  readonly #words: DataView = wordsOf(this.#bytes);
+  /** The sessions that have got the offer. */
+  readonly #users = new Set<object>();
+  #file: HeadWriter | null = null;
+  /** 0 while there is no offer. Commits then cost nothing. */
+  #id = 0;
+  #skippedCount = 0;
+  #timer: Timer | null = null;
+  /** The file could not be emptied, so secondaries still trust its last content. */
+  #isStuck = false;
+  #hasWarned = false;
+
+  constructor(deps: HeadDependencies) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Returns the offer, which lasts at most until all its users `leave`. Returns null if the store
+   * cannot be read from its files now, or if the user knows another `version`.
+   */
+  offer(user: object, version: unknown): Offer | null {
+    const { log, settings, catalog } = this.#deps;
+    if (version !== OFFER_VERSION || log === null || !this.#isReadable(log)) return null;
+    try {
+      this.#begin(log);
+    } catch (error) {
+      this.#fail(error);
+    }
+    if (this.#id === 0) return null;
+    this.#users.add(user);
+    let memstoreHeapBytes = 0;
+    for (const table of catalog.tables()) memstoreHeapBytes += table.memstoreHeapBytes;
+    return {
+      id: this.#id,
+      edits: new Packer().encode(this.#captureEdits().map(packEdit)),
+      from: this.#findStart(log),
+      memstoreHeapBytes,
+      tableDefaults: settings.tableDefaults,
+      logSegmentBytes: settings.logSegmentBytes,
+    };
+  }
+
+  leave(user: object): void {
+    if (this.#users.delete(user) && this.#users.size === 0) this.#withdraw();
+  }
+
+  #isReadable(log: LogWriter): boolean {
+    const deps = this.#deps;
+    // `mayWrite` looks at the lock now, so the `LOCK` that the user has opened is no successor's.
+    if (deps.isInMemory || deps.isClosed || !deps.mayWrite()) return false;
+    if (!deps.installer.isRecorded || !supportsHead(deps.layout.dir)) return false;
+    const unlogged = [...log.unloggedTables].flatMap((id) => deps.catalog.byId(id) ?? []);
+    const oldest = deps.background.oldestUnflushed(unlogged);
+    const skipped = log.lastSkippedTso;
+    return oldest === null || isLess(highOf(skipped), lowOf(skipped), oldest.high, oldest.low);
+  }
+
+  /** Writes the head, with a new id unless an offer stands. Throws the system's errors. */
+  #begin(log: LogWriter): void {
+    const { env, layout, readPoint, installer, oracle } = this.#deps;
+    if (this.#file?.isDeleted === true) this.close();
+    if (log.skippedCount !== this.#skippedCount) this.#withdraw();
+    if (this.#isStuck) return;
+    this.#file ??= new HeadWriter(layout.dir);
+    if (this.#id === 0) {
+      this.#id = 1 + env.random.int(2 ** 32) * 2 ** 20 + env.random.int(2 ** 20);
+      this.#skippedCount = log.skippedCount;
+      readPoint.mayMoveTo = this.#publish;
+      installer.onSwapped = () => this.#withdraw();
+      oracle.onKnobSet = this.#checkClock;
+    }
+    this.#publish(readPoint.high, readPoint.low);
+    this.#checkClock();
+  }
+
+  /** The manifest counts a file that is synced late as unflushed, so the stores have the last word. */
+  #captureEdits(): AnyEdit[] {
+    const { manifest, catalog } = this.#deps;
+    const edits: AnyEdit[] = manifest.capture().filter(({ collection }) => OFFERED.has(collection));
+    for (const { regions } of catalog.tables()) {
+      for (const { id: regionId, stores } of regions) {
+        for (const { familyId, flushedHigh, flushedLow } of stores) {
+          const tso = joinHalves(flushedHigh, flushedLow);
+          if (tso > (manifest.flushedTo(regionId, familyId) ?? 0n))
+            edits.push(put('flushed', { regionId, familyId, tso }));
+        }
+      }
+    }
+    return edits;
+  }
+
+  #findStart(log: LogWriter): LogPlace {
+    const oldest = this.#deps.background.oldestUnflushed();
+    if (oldest === null) return logEndOf(log);
+    const { segments } = log;
+    const { number: segment } =
+      segments.find(
+        ({ lastHigh, lastLow }) => !isLess(lastHigh, lastLow, oldest.high, oldest.low),
+      ) ?? segments[0]!;
+    const flushed = flushedRecordsOf(this.#deps.manifest);
+    return { segment, offset: flushed?.segment === segment ? flushed.offset : SEGMENT_HEADER_SIZE };
+  }
+
+  /** Returns whether no secondary can read below this read point any more. */
+  readonly #publish = (high: number, low: number): boolean => {
+    const { log, oracle } = this.#deps;
+    if (log!.skippedCount !== this.#skippedCount) this.#withdraw();
+    if (this.#id !== 0) {
+      const words = this.#words;
+      const end = logEndOf(log!);
+      words.setUint32(HEAD_READ_POINT_AT, high);
+      words.setUint32(HEAD_READ_POINT_AT + 4, low);
+      words.setUint32(HEAD_LOG_END_AT, end.segment);
+      words.setUint32(HEAD_LOG_END_AT + 4, end.offset);
+      words.setFloat64(HEAD_CURSOR_AT, oracle.physicalMs);
+      words.setFloat64(HEAD_CLOCK_AT, this.#measureClock());
+      this.#write();
+    }
+    return !this.#isStuck;
+  };
+
+  /** Returns NaN if no other process can tell the oracle's time. A test may fake it at any moment. */
+  #measureClock(): number {
+    const { env, oracle } = this.#deps;
+    const isPlain = oracle.refusal() === null && oracle.knobs.tso_time_offset_debug_mode === 0;
+    return isPlain && !IS_UNDER_TEST ? systemOffsetMs(env.clock, oracle.nowMs()) : NaN;
+  }
+
+  readonly #checkClock = (): void => {
+    const { env, readPoint } = this.#deps;
+    this.#timer?.cancel();
+    if (this.#id === 0) return;
+    this.#timer = env.timers.after(CLOCK_CHECK_MS, this.#checkClock);
+    const [written, offsetMs] = [this.#words.getFloat64(HEAD_CLOCK_AT), this.#measureClock()];
+    if (!Object.is(written, offsetMs) && !isSameClock(written, offsetMs))
+      this.#publish(readPoint.high, readPoint.low);
+  };
+
+  #withdraw(): void {
+    if (this.#id === 0) return;
+    this.#id = 0;
+    this.#write();
+  }
+
+  #write(): void {
+    this.#words.setFloat64(HEAD_ID_AT, this.#id);
+    this.#words.setUint32(HEAD_CRC_AT, crc32c(this.#bytes, 0, HEAD_CRC_AT));
+    try {
+      this.#file!.write(this.#bytes);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Ends the offer without a write. */
+  #fail(error: unknown): void {
+    const text = 'failed to write the head: other processes send their reads to this one';
+    if (!this.#hasWarned) this.#deps.logger.warn({ err: error }, text);
+    this.#hasWarned = true;
+    this.#id = 0;
+    try {
+      this.#file?.clear();
+    } catch (cause) {
+      const { path } = this.#file!;
+      this.#isStuck = true;
+      this.#deps.logFailed(new IoException(`cannot write or empty ${path}`, path, { cause }));
+    }
+  }
+
+  /** Withdraws the offer and deletes the file. Never throws. */
+  close(): void {
+    this.#withdraw();
+    this.#timer?.cancel();
+    try {
+      this.#file?.close();
+    } catch {
+      // The next holder replaces the file.
+    }
+    this.#file = null;
+  }
+}
+
+const logEndOf = (log: LogWriter): LogPlace => log.endPlace ?? log.syncedPlace;

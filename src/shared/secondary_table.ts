@@ -1,0 +1,65 @@
+/**
+ * The reads that a secondary answers. They are short, because a secondary ends with the holder's
+ * next flush, and only the holder can keep the files of a long read.
+ */
+import type { ScanRequest } from '../base/front/index.ts';
+import type { ReadSpec, Result, SteadyReads } from '../base/model/index.ts';
+import { Caller, ReadPointReads, checkUserTable } from '../core/engine/index.ts';
+import type { Secondary } from '../core/engine/index.ts';
+import type { LocalTable } from '../protocol/client/index.ts';
+
+/** A local read has fewer rows than this, or fewer entries of an index. */
+const ROWS_LIMIT = 256;
+/** It has no stack of its own, which would cost more than the read. */
+const TOO_LONG = new RangeError('the read is too long for a secondary');
+
+export class SecondaryTable implements LocalTable {
+  readonly #engine: Secondary['engine'];
+  readonly #name: string;
+
+  /** Throws TableNotFoundException for a system table. */
+  constructor(engine: Secondary['engine'], name: string) {
+    this.#engine = engine;
+    this.#name = checkUserTable(name);
+  }
+
+  get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
+    const { reads } = this.#engine;
+    const table = reads.table(this.#name, spec);
+    return reads.getIn(table, table.regionOf(row), row, spec);
+  }
+
+  getMany(rows: readonly Uint8Array[], spec: ReadSpec): Promise<(Result | null)[]> {
+    if (rows.length >= ROWS_LIMIT) throw TOO_LONG;
+    return Promise.all(rows.map(async (row) => this.get(row, spec)));
+  }
+
+  async scan(request: ScanRequest): Promise<Result[]> {
+    const scanner = new Caller({ engine: this.#engine }, 0).scan(this.#name, request);
+    try {
+      const results = await scanner.withResults('encoded').fetch(ROWS_LIMIT);
+      if (!scanner.hasEnded) throw TOO_LONG;
+      return results ?? [];
+    } finally {
+      scanner.close();
+    }
+  }
+
+  async withSteadyReads<T>(read: (reads: SteadyReads) => T | Promise<T>): Promise<T> {
+    const reads = new ReadPointReads(this.#engine, this.#name);
+    let entries = 0;
+    try {
+      return await read({
+        getMany: (rows, options) => reads.getMany(rows, options),
+        async scan(options) {
+          const found = await reads.scan(options);
+          if ((entries += found.length) >= ROWS_LIMIT) throw TOO_LONG;
+          return found;
+        },
+        release: () => undefined,
+      });
+    } finally {
+      reads.release();
+    }
+  }
+}
