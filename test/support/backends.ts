@@ -7,7 +7,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { connect } from '../../src/protocol/client/index.ts';
 import { open, openShared, startServer } from '../../src/index.ts';
-import type { PortableConnection } from '../../src/index.ts';
+import type { PortableConnection, SharedOptions } from '../../src/index.ts';
+import { EAGER } from './local_reads.ts';
 
 export interface Opened {
   readonly db: PortableConnection;
@@ -28,9 +29,9 @@ async function served(scheme: string, native: boolean): Promise<Opened> {
 }
 
 /** Returns the holder of a new folder, or the caller after it. */
-async function shared(role: 0 | 1): Promise<Opened> {
+async function shared(role: 0 | 1, options?: SharedOptions): Promise<Opened> {
   const folder = mkdtempSync(`${tmpdir()}/cellar-shared-`);
-  const callers = [await openShared(folder), await openShared(folder)];
+  const callers = [await openShared(folder), await openShared(folder, options)];
   const close = async () => {
     for (const db of callers.toReversed()) await db.close();
     rmSync(folder, { recursive: true });
@@ -48,6 +49,7 @@ export const BACKENDS: readonly Backend[] = [
   { name: 'Cellar server, native', isNative: true, open: () => served('hbase+zk', true) },
   { name: 'shared, holder', isNative: false, open: () => shared(0) },
   { name: 'shared, second caller', isNative: false, open: () => shared(1) },
+  { name: 'shared, local reads', isNative: false, open: () => shared(1, EAGER) },
   ...(HBASE_URL === undefined
     ? []
     : [{ name: 'Apache HBase', isNative: true, open: async () => own(await connect(HBASE_URL)) }]),

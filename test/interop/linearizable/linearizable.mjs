@@ -1,42 +1,91 @@
 // npm run suite -- linearizable [--ops N]: clients work on a few rows of a store on the disk while it flushes, compacts and splits;
 // porcupine (test/interop/linearizable/porcupine, needs Go) looks for an order of each row's operations that explains all their answers.
-import { deepStrictEqual } from 'node:assert';
-import { execFileSync } from 'node:child_process';
+// With --shared, each client has its own connection to a shared folder and reads locally, and the holder is another process that is killed.
+// --holder DIR names a built checkout of another release, which is then every second holder.
+import { deepStrictEqual, ok } from 'node:assert';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { open } from '../../../dist/bundle/library.js';
+import { open, openShared } from '../../../dist/bundle/library.js';
 
-const { values } = parseArgs({ options: { ops: { type: 'string', default: '20000' } } });
+const { values } = parseArgs({
+  options: {
+    ops: { type: 'string', default: '20000' },
+    shared: { type: 'boolean', default: false },
+    holder: { type: 'string' },
+  },
+});
 const CLIENTS = 8;
 const ROWS = ['a', 'b', 'c', 'd'];
 const COLUMN = 'f:q';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'cellar-linearizable-'));
-const connection = await open(path.join(dir, 'store'));
-await connection.admin.createTable({ name: 't', families: ['f'] });
-const table = connection.table('t');
-for (const row of ROWS) await table.put(row, { [COLUMN]: 0n });
+const folder = path.join(dir, 'store');
+/** A two-phase commit is staged in files. */
+const STAGING = { transactions: { txn_spill_bytes: 1 }, logSegmentBytes: 65_536 };
+const HOLDER = `require(process.argv[1]).openShared(process.argv[2], ${JSON.stringify(STAGING)}).then(() => console.log(), console.error);
+  process.stdin.on('end', () => process.exit()).resume();`;
+const BUILDS = [
+  path.join(import.meta.dirname, '../../..'),
+  ...(values.holder ? [values.holder] : []),
+];
+let connections = [];
+let holder = null;
+let holders = 0;
+let localReads = 0;
+
+async function closeAll() {
+  for (const db of new Set(connections)) {
+    await db.close();
+    localReads += db.localReadCount ?? 0;
+  }
+}
+
+/** Gives the folder to a new process, and each client a new connection. No call may be running. */
+async function startHolder() {
+  await closeAll();
+  const library = path.resolve(BUILDS[holders++ % BUILDS.length], 'dist/bundle/library.cjs');
+  holder = spawn(process.execPath, ['-e', HOLDER, library, folder], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  await once(holder.stdout, 'data');
+  const join = () => openShared(folder, { ...STAGING, localReads: 'eager' });
+  connections = await Promise.all(Array.from({ length: CLIENTS + 1 }, join));
+}
+
+if (values.shared) await startHolder();
+else connections = Array(CLIENTS + 1).fill(await open(folder));
+await connections[0].admin.createTable({ name: 't', families: ['f'] });
+for (const row of ROWS) await connections[0].table('t').put(row, { [COLUMN]: 0n });
 
 const numberOf = (result) => Number(Buffer.from(result.value(COLUMN)).readBigInt64BE());
 const cellOf = (value) => ({ [COLUMN]: BigInt(value) });
 
 /** Each gives what it found out and what it wrote. Nobody else writes `fresh`. */
 const OPERATIONS = {
-  async get(row) {
+  async get({ table }, row) {
     return { was: numberOf(await table.get(row)) };
   },
-  async put(row, fresh) {
+  async scan({ table }, row) {
+    return { was: numberOf((await table.scan({ start: row, limit: 1 }).toArray())[0]) };
+  },
+  async getMany({ table }, row) {
+    return { was: numberOf((await table.getMany(ROWS))[ROWS.indexOf(row)]) };
+  },
+  async put({ table }, row, fresh) {
     await table.put(row, cellOf(fresh));
     return { wrote: fresh };
   },
-  async increment(row) {
+  async increment({ table }, row) {
     const sum = numberOf((await table.increment(row, { [COLUMN]: 1 })).result);
     return { was: sum - 1, wrote: sum };
   },
-  async checkAndPut(row, fresh) {
+  async checkAndPut({ table }, row, fresh) {
     const seen = numberOf(await table.get(row));
     const { processed } = await table.checkAndMutate(
       row,
@@ -45,7 +94,7 @@ const OPERATIONS = {
     );
     return processed ? { was: seen, wrote: fresh } : { wasNot: seen };
   },
-  async interactive(row, fresh) {
+  async interactive({ connection }, row, fresh) {
     const swap = async (tx) => {
       const was = numberOf(await tx.table('t').get(row));
       tx.table('t').put(row, cellOf(fresh));
@@ -53,7 +102,7 @@ const OPERATIONS = {
     };
     return (await connection.transact(swap)).value;
   },
-  async twoPhase(row, fresh) {
+  async twoPhase({ connection }, row, fresh) {
     const txn = connection.transaction({ label: `swap-${fresh}`, isolation: 'snapshot' });
     await txn.begin();
     const was = numberOf(await txn.get('t', row));
@@ -73,28 +122,66 @@ const histories = ROWS.map(() => []);
 let left = Number(values.ops);
 let tick = 0;
 
-async function client() {
-  const kinds = Object.keys(OPERATIONS);
+/** The kinds that clients may begin, and the operations that are running. */
+let kinds = Object.keys(OPERATIONS);
+const running = new Map();
+
+/** Runs `work` when only operations of the kinds in `allowed` are left. */
+async function whileOnly(allowed, work) {
+  kinds = allowed;
+  while ([...running.values()].some((kind) => !allowed.includes(kind))) await sleep(1);
+  await work();
+  kinds = Object.keys(OPERATIONS);
+}
+
+async function client(_, index) {
   while (left-- > 0) {
+    while (kinds.length === 0) await sleep(1);
+    const connection = connections[index];
     const at = randomInt(ROWS.length);
     const kind = kinds[randomInt(kinds.length)];
     const call = ++tick;
-    const outcome = await OPERATIONS[kind](ROWS[at], 1000 * call);
+    running.set(index, kind);
+    const outcome = await OPERATIONS[kind](
+      { connection, table: connection.table('t') },
+      ROWS[at],
+      1000 * call,
+    );
+    running.delete(index);
     histories[at].push({ kind, call, return: ++tick, ...outcome });
   }
 }
 
 async function meddle() {
   const cuts = ROWS.slice(1);
-  while (left > 0) {
-    await connection.admin.flush('t');
-    await connection.admin.compact('t', { major: true });
-    if (cuts.length > 0) await connection.admin.split('t', cuts.pop());
+  for (let round = 1; left > 0; round++) {
+    const { admin } = connections[CLIENTS];
+    await admin.flush('t');
+    await admin.compact('t', { major: true });
+    if (cuts.length > 0) await admin.split('t', cuts.pop());
+    if (!values.shared) continue;
+    await sleep(100);
+    await admin.modifyFamily('t', { name: 'f', TTL: round % 2 ? 86_400 : 2_147_483_647 });
+    await sleep(100);
+    if (round % 4 === 0) await whileOnly([], startHolder);
+    // A kill aborts the two-phase transactions that are open. One of the clients takes over.
+    else if (round % 4 === 3)
+      await whileOnly(
+        kinds.filter((kind) => kind !== 'twoPhase'),
+        killHolder,
+      );
   }
 }
 
+async function killHolder() {
+  if (holder?.kill('SIGKILL')) await once(holder, 'exit');
+  holder = null;
+  await connections[CLIENTS].tso();
+}
+
 await Promise.all([meddle(), ...Array.from({ length: CLIENTS }, client)]);
-await connection.close();
+await killHolder();
+await closeAll();
 
 // The judge is tried, too: behind everything somebody reads the first value.
 const stale = [...histories[0], { call: ++tick, return: ++tick, was: 0 }];
@@ -110,6 +197,10 @@ deepStrictEqual(
   `${verdicts}: the histories are in ${dir}`,
 );
 rmSync(dir, { recursive: true });
+if (values.shared) {
+  console.log(`${localReads} reads were local, under ${holders} holders that were killed`);
+  ok(localReads > Number(values.ops) / 8, 'too few reads were local');
+}
 console.log(
   `${values.ops} operations on ${ROWS.length} rows are linearizable; a stale read is refused`,
 );

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { builtModule } from '../../release/built_module.mjs';
 import { COMMITS } from '../../release/fixture.ts';
 import { launch, whenHeldBy } from '../../support/beside.ts';
+import { EAGER } from '../../support/local_reads.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
@@ -180,6 +181,34 @@ test("0.5.0 declares no table with expiry: 'record', and keeps no index of one",
   expect(await (await declare(current, db, indexed)).index('byUser').count()).toBe(1);
   await db.close();
   await expect(old.open(folder)).rejects.toMatchObject({ code: 'NewerVersionException' });
+});
+
+test.each(['0.7.0', '0.8.0'])('local reads follow the folder to %s and back', async (release) => {
+  const folder = scratchFolder();
+  const first = closing(await builds.current.openShared(folder));
+  const db = closing(await builds.current.openShared(folder, EAGER));
+  expect(await exercise(db)).toEqual(await embedded());
+  /** Returns how many of twenty reads were local. Each must see the holder's last put. */
+  const follow = async (holder) => {
+    const before = db.localReadCount;
+    for (let n = 0n; n < 20n; n++) {
+      await holder.table('t').put('n', { 'f:n': n });
+      expect((await db.table('t').get('n')).int64('f:n')).toBe(n);
+    }
+    return db.localReadCount - before;
+  };
+  /** An idle caller leaves the folder to one that has a call waiting. */
+  const succeed = async (holder, build) => {
+    const next = closing(await build.openShared(folder));
+    await holder.close();
+    await next.tso();
+    expect(next.isHolder).toBe(true);
+    return next;
+  };
+  expect(await follow(first)).toBe(20);
+  const old = await succeed(first, builds[release]);
+  expect(await follow(old)).toBe(0);
+  expect(await follow(await succeed(old, builds.current))).toBeGreaterThan(17);
 });
 
 test('a write is refused by a holder that would weaken its durability', async () => {

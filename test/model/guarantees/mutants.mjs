@@ -61,9 +61,16 @@ export const MUTANTS = [
     promise: 'A shared folder',
     name: 'a new holder forgets the nonces in the WAL',
     file: 'src/core/engine/open/replay.ts',
-    from: 'this.#nonces.recovered(nonce, tso);',
-    to: '',
+    from: 'this.#nonces?.recovered(record.nonce!, record.tso);',
+    to: ';',
     needsBuild: true,
+  },
+  {
+    promise: 'A local read',
+    name: 'a secondary skips one look at the head in twenty',
+    file: 'src/core/engine/open/secondary.ts',
+    from: 'if (!this.#readHead()) return false;',
+    to: 'if ((this.looks = (this.looks ?? 0) + 1) % 20 !== 0 && !this.#readHead()) return false;',
   },
   {
     promise: '`transact` is atomic',

@@ -3,14 +3,17 @@ import { afterAll, beforeAll, describe, test } from 'vitest';
 import { seeds } from '../../support/rounds.ts';
 import { useClock } from '../programs/clock.ts';
 import { localHolder } from '../programs/holder.ts';
-import { WAYS } from '../programs/sites.ts';
+import { WAYS, checkLocalReads } from '../programs/sites.ts';
 import * as library from './library.ts';
 import { IndexRunner } from './runner.ts';
 
 describe.each(WAYS)('on %s', (way) => {
   const runner = new IndexRunner(way, library, localHolder(library));
   beforeAll(() => useClock('frozen'));
-  afterAll(() => runner.close().finally(() => useClock('running')));
+  afterAll(async () => {
+    await runner.close().finally(() => useClock('running'));
+    checkLocalReads(runner, 5);
+  });
 
   test.each(seeds(40))('program %i reads what a sorted map has', (seed) => runner.run(seed));
 });

@@ -3,7 +3,7 @@
  *
  *     --seeds N   how many programs on each connection; default 2,000, or 1 with --seed
  *     --seed N    the first seed; default a fresh one
- *     --way NAME  only open, openShared or connect
+ *     --way NAME  only open, openShared, localReads or connect
  *     --expiry KIND  only tables that expire by value or by record
  *
  * A seed fixes the choices but not the timing, so a race may need several runs.
@@ -16,7 +16,7 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { useClock } from '../programs/clock.ts';
 import { holderProcess } from '../programs/holder.ts';
-import { WAYS, type Way } from '../programs/sites.ts';
+import { WAYS, checkLocalReads, isShared, type Way } from '../programs/sites.ts';
 import { IndexRunner } from './runner.ts';
 import { hasSeedLeft } from '../programs/seed_budget.ts';
 
@@ -24,7 +24,7 @@ import { hasSeedLeft } from '../programs/seed_budget.ts';
 const SHARED_PROCESSES = 3;
 /**
  * A holder is killed after about seven programs, before V8's optimizing compiler has paid for itself.
- * The other two connections run the engine optimized.
+ * The other connections run the engine optimized.
  */
 const HOLDER_FLAGS = ['--no-opt'];
 
@@ -59,12 +59,13 @@ async function runSeeds(way: Way): Promise<boolean> {
   await holder.kill();
   const seconds = Math.round(process.uptime());
   console.log(`${way}: ${failed} of ${ran} seeds from ${first} failed, in ${seconds} s`);
+  checkLocalReads(runner, 5);
   return failed === 0;
 }
 
 /** As `runSeeds`. A program moves the clock of its whole process, so connections cannot share one. */
 async function runApart(way: Way): Promise<boolean> {
-  const size = Math.ceil(count / (way === 'openShared' ? SHARED_PROCESSES : 1));
+  const size = Math.ceil(count / (isShared(way) ? SHARED_PROCESSES : 1));
   const runs = [];
   for (let at = 0; at < count; at += size)
     runs.push(forkSeeds(way, first + at, Math.min(size, count - at)));

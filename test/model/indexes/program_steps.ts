@@ -1,4 +1,5 @@
 /** The steps that a program takes itself, and its crashes. */
+import { isShared } from '../programs/sites.ts';
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { frozenMs, setFrozenMs } from '../programs/clock.ts';
@@ -344,5 +345,5 @@ export async function crash(p: Program) {
   const { site, way } = p.setting;
   await burst(p, async () => (p.r.oneIn(2) ? site.crash() : undefined), { mayLoseReplies: true });
   // After a takeover this process holds the folder. Another process is to hold it again.
-  if (way === 'openShared') await site.reopen().then(() => p.attach());
+  if (isShared(way)) await site.reopen().then(() => p.attach());
 }

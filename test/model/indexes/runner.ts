@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { SITES } from '../programs/sites.ts';
+import { SITES, isShared } from '../programs/sites.ts';
 import { Program } from './program.ts';
 import { compareAll, compareQuery } from './reads.ts';
 import * as programSteps from './program_steps.ts';
@@ -39,11 +39,16 @@ async function runProgram(p: Program) {
 }
 
 export class IndexRunner {
+  readonly way;
+  programCount = 0;
+  /** Of the stores that were closed. */
+  localReadCount = 0;
   #store: { site; folder: string; programs: number } | null = null;
   readonly #setting;
 
   /** `expiry` limits the programs to one kind of table, and `plan` fixes their steps. */
   constructor(way, library, holder, expiry?: string, plan?: string[]) {
+    this.way = way;
     this.#setting = { way, library, holder, expiry, plan };
   }
 
@@ -52,12 +57,11 @@ export class IndexRunner {
     const { way, library, holder } = this.#setting;
     if (this.#store === null) {
       const folder = mkdtempSync(path.join(tmpdir(), 'cellar-indexes-'));
-      const isShared = way === 'openShared';
       const options = {
-        durability: isShared ? 'SYNC_WAL' : 'FSYNC_WAL',
+        durability: isShared(way) ? 'SYNC_WAL' : 'FSYNC_WAL',
         logSegmentBytes: 256 * 1024,
       };
-      const machine = isShared ? null : new library.TestMachine();
+      const machine = isShared(way) ? null : new library.TestMachine();
       const site = new SITES[way]({
         library,
         holder,
@@ -68,6 +72,7 @@ export class IndexRunner {
       this.#store = { site, folder, programs: 0 };
       await site.open();
     }
+    this.programCount++;
     const program = new Program(seed, { ...this.#setting, ...this.#store });
     let isSpent = true;
     try {
@@ -85,6 +90,7 @@ export class IndexRunner {
     const store = this.#store;
     this.#store = null;
     await store?.site.close().catch(() => undefined);
+    this.localReadCount += store?.site.localReadCount ?? 0;
     if (store !== null) rmSync(store.folder, { recursive: true, force: true });
   }
 }

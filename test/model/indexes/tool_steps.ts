@@ -1,4 +1,5 @@
 /** The steps that an operator takes on a program's table. */
+import { isShared } from '../programs/sites.ts';
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { frozenMs } from '../programs/clock.ts';
@@ -38,7 +39,7 @@ export async function region(p: Program) {
 }
 
 export async function copy(p: Program) {
-  if (p.hasCopied || p.setting.way === 'openShared') return;
+  if (p.hasCopied || isShared(p.setting.way)) return;
   p.hasCopied = true;
   const kept = p.model.copy();
   const goOn = await p.setting.site.copy(p.r.pick('backup', 'fork', 'overwrite'), p.name);

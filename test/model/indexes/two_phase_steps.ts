@@ -1,4 +1,5 @@
 /** Two-phase transactions on a program's table, with other work and kills between their operations. */
+import { isShared } from '../programs/sites.ts';
 import assert from 'node:assert/strict';
 import { INDEXES, TTLS, VALUES, fieldsOf } from './declarations.ts';
 import { ALL_ROWS } from './model.ts';
@@ -124,7 +125,7 @@ async function prepare(p: Program, mayToggle: boolean) {
 
 /** Goes on in a restored backup or a fork, which has the prepared transactions too. */
 async function restore(p: Program) {
-  if (p.hasCopied || p.setting.way === 'openShared') return;
+  if (p.hasCopied || isShared(p.setting.way)) return;
   p.hasCopied = true;
   const goOn = await p.setting.site.copy(p.r.pick('backup', 'fork'), p.name);
   await goOn();

@@ -3,10 +3,11 @@
  *
  *     --seeds N       how many programs for each model; default 2,000, or 1 with --seed
  *     --seed N        the first seed; default a fresh one
- *     --way NAME      only open, openShared or connect
+ *     --way NAME      only open, openShared, localReads or connect
  *     --model NAME    only calls (model.ts) or map (map/sorted_map.ts)
  *     --clock NAME    only the programs with a running or a frozen clock
  *     --build DIR     a built checkout to test in place of this one
+ *     --holder DIR    a built checkout of another release, for the holder of a shared folder
  *     --shrink N      how many failures of each topic are reduced and printed; default 1
  *     --without A,B   leaves features of the generators out, to look past a known fault
  *     --program JSON  runs a program that a failure has printed
@@ -26,7 +27,7 @@ import { Mismatch } from './outcomes.ts';
 import type { Program } from './program.ts';
 import { Runner } from './run.ts';
 import { shrink } from './shrink.ts';
-import { WAYS } from './sites.ts';
+import { WAYS, checkLocalReads } from './sites.ts';
 import { hasSeedLeft } from './seed_budget.ts';
 
 interface Case {
@@ -52,6 +53,7 @@ const { values } = parseArgs({
     clock: text,
     model: text,
     build: text,
+    holder: text,
     shrink: text,
     program: text,
     without: text,
@@ -73,11 +75,14 @@ if (models.length === 0) throw new Error('--model takes calls or map');
 
 const bundle = pathToFileURL(path.join(values.build ?? '.', 'dist/bundle/'));
 const libraryUrl = new URL('library.js', bundle).href;
+const holderUrl =
+  values.holder === undefined
+    ? libraryUrl
+    : pathToFileURL(path.join(values.holder, 'dist/bundle/library.js')).href;
 const library = {
   ...(await import(libraryUrl)),
   ...(await import(new URL('testing.js', bundle).href)),
 };
-const holder = holderProcess(libraryUrl);
 const generators = values.program
   ? [() => JSON.parse(values.program!)]
   : models.map(([, one]) => one);
@@ -147,7 +152,8 @@ async function runSeeds(runner: Runner, chosen: Case[]) {
 }
 
 console.log(`up to ${count} seeds from ${first} on ${ways.join(', ')}`);
-const runners = ways.map((way) => new Runner(way, library, holder));
+const holders = ways.map(() => holderProcess(holderUrl));
+const runners = ways.map((way, i) => new Runner(way, library, holders[i]!));
 let ran = 0;
 // In rounds, so that each model and each clock has its share when the time is up.
 while (hasSeedLeft(ran, count)) {
@@ -170,5 +176,10 @@ console.log(
 );
 for (const runs of failures.values())
   for (const run of runs.slice(0, shrinksMax)) await report(run);
-await holder.kill();
+for (const holder of holders) await holder.kill();
+for (const runner of runners) {
+  if (runner.way === 'localReads') console.log(`${runner.localReadCount} reads were local`);
+  // A holder of an earlier release offers none.
+  if (values.holder === undefined) checkLocalReads(runner, 1);
+}
 process.exit(failed === 0 ? 0 : 1);

@@ -8,13 +8,13 @@ import { generate } from './generate.ts';
 import { localHolder } from './holder.ts';
 import { generateForMap } from './map/generate.ts';
 import { Runner } from './run.ts';
-import { WAYS } from './sites.ts';
+import { WAYS, checkLocalReads } from './sites.ts';
 
 const library = { ...cellar, TestMachine };
 
 describe.each(WAYS)('on %s', (way) => {
   const runner = new Runner(way, library, localHolder(library));
-  afterAll(() => runner.close());
+  afterAll(() => runner.close().then(() => checkLocalReads(runner, 1)));
 
   test.each(seeds(40))('program %i does what the model does', (seed) => runner.run(generate(seed)));
 
@@ -40,7 +40,10 @@ describe.each(CLOCKS.flatMap((clock) => WAYS.map((way) => [way, clock] as const)
   (way, clock) => {
     const runner = new Runner(way, library, localHolder(library));
     beforeAll(() => useClock(clock));
-    afterAll(() => runner.close().finally(() => useClock('running')));
+    afterAll(async () => {
+      await runner.close().finally(() => useClock('running'));
+      checkLocalReads(runner, 1);
+    });
 
     test.each(seeds(40).filter((seed) => generateForMap(seed).clock === clock))(
       'program %i does what a sorted map does',

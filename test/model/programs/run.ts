@@ -16,7 +16,7 @@ import { expectList, showRow } from './outcomes.ts';
 import { FAMILIES, TOMB, uses } from './program.ts';
 import type { CallStep, Library, Program, Step } from './program.ts';
 import { runScan } from './scans.ts';
-import { SITES } from './sites.ts';
+import { SITES, isShared } from './sites.ts';
 import type { Site, Way } from './sites.ts';
 import { runTransaction } from './transactions.ts';
 
@@ -26,6 +26,9 @@ const PROGRAMS_PER_STORE = 20;
 /** Runs programs one after another, on one kind of connection. */
 export class Runner {
   readonly way: Way;
+  programCount = 0;
+  /** Of the stores that were closed. */
+  localReadCount = 0;
   readonly #library: Library;
   readonly #holder: Holder;
   #store: { site: Site; folder: string; options: SharedOptions; programs: number } | null = null;
@@ -38,6 +41,7 @@ export class Runner {
 
   /** Rejects with Mismatch, or with an error of the store that no call should have met. */
   async run(program: Program | MapProgram) {
+    this.programCount++;
     const isAlone = needsOwnStore(program);
     if (isAlone) await this.close();
     const store = await this.#storeFor(program);
@@ -50,7 +54,7 @@ export class Runner {
       () => true,
     );
     const hasOtherHolder =
-      this.way === 'openShared' && (uses(program, 'handOver') || uses(program, 'crash'));
+      isShared(this.way) && (uses(program, 'handOver') || uses(program, 'crash'));
     if (hasFailed || isAlone || hasOtherHolder || store.programs === PROGRAMS_PER_STORE) {
       await context.leave(this.close());
     }
@@ -63,6 +67,7 @@ export class Runner {
     const store = this.#store;
     this.#store = null;
     await store?.site.close().finally(() => rmSync(store.folder, { recursive: true, force: true }));
+    this.localReadCount += store?.site.localReadCount ?? 0;
   }
 
   async #storeFor(program: Program | MapProgram) {
@@ -83,7 +88,7 @@ export class Runner {
       holder: this.#holder,
       folder: path.join(folder, 'data'),
       options,
-      machine: isForMap && this.way !== 'openShared' ? new this.#library.TestMachine() : null,
+      machine: isForMap && !isShared(this.way) ? new this.#library.TestMachine() : null,
     });
     await site.open();
     return (this.#store = { site, folder, options, programs: 0 });

@@ -1,8 +1,9 @@
-/** The three ways to reach a store, and what can happen to each. */
+/** The ways to reach a store, and what can happen to each. */
 import { once } from 'node:events';
 import net from 'node:net';
 import type { RunningServer, ServerConnection } from '../../../src/index.ts';
-import type { SharedOptions, StoreConnection } from '../../../src/index.ts';
+import type { SharedConnection, SharedOptions, StoreConnection } from '../../../src/index.ts';
+import { EAGER } from '../../support/local_reads.ts';
 import type { Holder } from './holder.ts';
 import type { Library } from './program.ts';
 
@@ -32,7 +33,10 @@ export abstract class Site {
   /** Programs use the first. Concurrent transactions use a second too, where there can be one. */
   connections: Db[] = [];
   readonly isRemote: boolean = true;
+  /** The reads that its closed connections have answered from a holder's files. */
+  localReadCount = 0;
   protected readonly setting: Setting;
+  readonly #counted = new WeakSet<object>();
 
   constructor(setting: Setting) {
     this.setting = setting;
@@ -46,6 +50,10 @@ export abstract class Site {
 
   async close() {
     await Promise.all(this.connections.map((db) => db.close()));
+    for (const db of this.connections as Partial<SharedConnection>[]) {
+      if (!this.#counted.has(db)) this.localReadCount += db.localReadCount ?? 0;
+      this.#counted.add(db);
+    }
   }
 
   async reopen() {
@@ -117,12 +125,13 @@ class Embedded extends Site {
 }
 
 class Shared extends Site {
+  protected readonly callerOptions: SharedOptions = {};
   #isWeak = false;
 
   async open() {
     const { library, holder, folder, options } = this.setting;
     await holder.hold(folder, options);
-    await this.join(() => library.openShared(folder, options));
+    await this.join(() => library.openShared(folder, { ...options, ...this.callerOptions }));
   }
 
   handOver(isWeak = false) {
@@ -145,6 +154,10 @@ class Shared extends Site {
   override async close() {
     await super.close().finally(() => this.setting.holder.close());
   }
+}
+
+class LocalReads extends Shared {
+  protected override readonly callerOptions = EAGER;
 }
 
 class Served extends Site {
@@ -196,6 +209,23 @@ class Served extends Site {
   }
 }
 
-export const SITES = { open: Embedded, openShared: Shared, connect: Served };
+export const SITES = {
+  open: Embedded,
+  openShared: Shared,
+  localReads: LocalReads,
+  connect: Served,
+};
 export type Way = keyof typeof SITES;
 export const WAYS = Object.keys(SITES) as Way[];
+export const isShared = (way: Way) => way === 'openShared' || way === 'localReads';
+
+/** Throws if a runner of the way `localReads` has had fewer than `perProgram` for each program. */
+export function checkLocalReads(
+  { way, localReadCount, programCount }: { way: Way; localReadCount: number; programCount: number },
+  perProgram: number,
+) {
+  // A few programs may well make no read that can be local.
+  if (way !== 'localReads' || programCount < 20) return;
+  if (localReadCount < perProgram * programCount)
+    throw new Error(`${programCount} programs had only ${localReadCount} local reads`);
+}

@@ -63,13 +63,16 @@ async function bank() {
     await using db = await openShared(folder);
     const stored = await countsOf(db);
     const lines = readFileSync(`${top}/acknowledged`, 'utf8').trim().split('\n');
-    const acknowledged = new Map(lines.map((line) => line.split(' ') as [string, string]));
+    const acknowledged = new Map(lines.map((line) => line.split(' ', 2) as [string, string]));
     for (const lane of new Set([...stored.keys(), ...acknowledged.keys()])) {
       // A worker that was killed may have had one more write under way.
       const extra = (stored.get(lane) ?? 0n) - BigInt(acknowledged.get(lane) ?? 0);
       expect([0n, 1n], lane).toContain(extra);
     }
-    return lines.length;
+    const localReads = new Map(
+      lines.map((line) => [line.split('-')[1], Number(line.split(' ')[2])]),
+    );
+    return { writes: lines.length, localReads: [...localReads.values()].reduce((a, b) => a + b) };
   };
   const fail = (error: unknown) => void (failure += String(error));
   return { top, folder, workers, addWorker, until, progress, fail, finish };
@@ -119,7 +122,9 @@ test('50 kills of the holder lose and repeat nothing, and backups from outside r
   await progress();
   isDone = true;
   await backingUp;
-  expect(await finish()).toBeGreaterThan(2000);
+  const { writes, localReads } = await finish();
+  expect(writes).toBeGreaterThan(2000);
+  expect(localReads).toBeGreaterThan(500);
   expect(backups.length).toBeGreaterThanOrEqual(5);
   const step = Math.ceil(backups.length / 8);
   for (const id of backups.filter((_, i) => i % step === 0)) {

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConnectionException } from '../../../src/protocol/client/errors.ts';
 import { readHolderRecord } from '../../../src/io/index.ts';
 import { dialHolder } from '../../../src/protocol/client/index.ts';
@@ -10,11 +10,27 @@ import { Unanswered } from '../../../src/protocol/client/rpc/channel.ts';
 import { Operation } from '../../../src/protocol/client/rpc/session.ts';
 import { open, openShared } from '../../../src/index.ts';
 import type { SharedConnection, SharedOptions } from '../../../src/index.ts';
+import { EAGER } from '../../support/local_reads.ts';
 import { PATIENT, scratchFolder } from '../../support/processes.ts';
 
+let reading: SharedOptions = {};
+let localReadCount = 0;
+
+/** Lets the callers of the current suite read so. Eager ones must answer `leastLocal` reads. */
+function useReading(kind: 'usual' | 'local', leastLocal: number) {
+  beforeAll(() => {
+    reading = kind === 'local' ? EAGER : {};
+    localReadCount = 0;
+    return () => {
+      reading = {};
+      if (kind === 'local') expect(localReadCount).toBeGreaterThanOrEqual(leastLocal);
+    };
+  });
+}
+
 async function join(folder: string, options?: SharedOptions) {
-  const db = await openShared(folder, options);
-  onTestFinished(() => db.close());
+  const db = await openShared(folder, { ...reading, ...options });
+  onTestFinished(() => db.close().then(() => void (localReadCount += db.localReadCount)));
   return db;
 }
 
@@ -32,7 +48,13 @@ const rowOf = (i: number) => `r${String(i).padStart(4, '0')}`;
 const puts = (count: number, value: string) =>
   Array.from({ length: count }, (_, i) => ({ put: rowOf(i), values: { 'f:a': value } }));
 
-describe.each([0, 1])('caller %i', (role) => {
+describe.each([
+  [0, 'usual'],
+  [1, 'usual'],
+  [1, 'local'],
+] as const)('caller %i with %s reads', (role, kind) => {
+  useReading(kind, 3);
+
   test('has the asynchronous methods of an embedded store, with its results and errors', async () => {
     const { all } = await callers(2);
     await using model = await open();
@@ -117,7 +139,9 @@ describe.each([0, 1])('caller %i', (role) => {
   });
 });
 
-describe('when the holder closes', () => {
+describe.each(['usual', 'local'] as const)('when the holder closes, with %s reads', (kind) => {
+  useReading(kind, 1);
+
   test('one idle caller takes over', async () => {
     const [holder, ...others] = (await callers(4)).all;
     await holder!.close();
