@@ -17,8 +17,10 @@ const READS_BEFORE_OPEN_MAX = 65_536;
 const REPLAY_BYTES_PER_READ = 4096;
 /** Each process has its own cache, above the one page cache of the system. */
 const CACHE_BYTES_MAX = 32 * 1024 * 1024;
-/** A review closes the files that the holder has replaced, and everything if no read has come. */
+/** A review closes the files that the holder has replaced. */
 const REVIEW_MS = 1000;
+/** After so many reviews without a read, all files and memory are released. */
+const IDLE_REVIEWS_MAX = 3;
 
 interface Opened {
   readonly secondary: Secondary;
@@ -43,7 +45,7 @@ export class Secondaries implements LocalSource {
   #resets = 0;
   #readsWaited = 0;
   #readsToWait = READS_BEFORE_OPEN;
-  #hasRead = false;
+  #idleReviews = 0;
   #timer: Timer | null = null;
 
   constructor(env: Env, folder: string, options: OpenOptions, isEager: boolean) {
@@ -56,7 +58,7 @@ export class Secondaries implements LocalSource {
   }
 
   read<T>(table: string, read: LocalRead<T>): T | Promise<T> | typeof NOT_LOCAL {
-    this.#hasRead = true;
+    this.#idleReviews = 0;
     this.#timer ??= this.#env.timers.after(REVIEW_MS, this.#review);
     const result = this.#readOpened(table, read);
     if (result !== NOT_LOCAL || this.#opened !== null) return result;
@@ -133,8 +135,7 @@ export class Secondaries implements LocalSource {
   }
 
   readonly #review = (): void => {
-    if (!this.#hasRead) return this.reset();
-    this.#hasRead = false;
+    if (this.#idleReviews++ === IDLE_REVIEWS_MAX) return this.reset();
     this.#timer = this.#env.timers.after(REVIEW_MS, this.#review);
     this.#opened?.secondary.review();
     if (this.#opened?.secondary.isObsolete === true) this.#drop();

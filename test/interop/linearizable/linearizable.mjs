@@ -26,8 +26,8 @@ const COLUMN = 'f:q';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'cellar-linearizable-'));
 const folder = path.join(dir, 'store');
-/** A two-phase commit is staged in files. */
-const STAGING = { transactions: { txn_spill_bytes: 1 }, logSegmentBytes: 65_536 };
+/** A large two-phase commit is staged in files. */
+const STAGING = { transactions: { txn_spill_bytes: 4096 }, logSegmentBytes: 65_536 };
 const HOLDER = `require(process.argv[1]).openShared(process.argv[2], ${JSON.stringify(STAGING)}).then(() => console.log(), console.error);
   process.stdin.on('end', () => process.exit()).resume();`;
 const BUILDS = [
@@ -106,7 +106,8 @@ const OPERATIONS = {
     const txn = connection.transaction({ label: `swap-${fresh}`, isolation: 'snapshot' });
     await txn.begin();
     const was = numberOf(await txn.get('t', row));
-    await txn.load([{ put: row, values: cellOf(fresh) }], { table: 't' });
+    const padding = values.shared && randomInt(20) === 0 ? { 'f:padding': 'x'.repeat(5000) } : {};
+    await txn.load([{ put: row, values: { ...cellOf(fresh), ...padding } }], { table: 't' });
     try {
       await txn.prepare();
     } catch (error) {

@@ -8,7 +8,7 @@ const folder = newFolder('indexes');
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
 process.on('SIGINT', () => process.exit(130));
 for (const name of sources().filter((one) =>
-  /^(src\/io|test\/model\/(programs|indexes))\//.test(one),
+  /^(src\/io\/|test\/model\/(programs|indexes)\/|test\/support\/local_reads)/.test(one),
 )) {
   writeBuilt(folder, name, transpile(readSource(name), name));
 }

@@ -7,7 +7,9 @@ import { newFolder, readSource, sources, transpile, writeBuilt } from '../../sup
 const folder = newFolder('programs');
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
 process.on('SIGINT', () => process.exit(130));
-for (const name of sources().filter((one) => /^(src\/io|test\/model\/programs)\//.test(one))) {
+for (const name of sources().filter((one) =>
+  /^(src\/io\/|test\/model\/programs\/|test\/support\/local_reads)/.test(one),
+)) {
   writeBuilt(folder, name, transpile(readSource(name), name));
 }
 await import(pathToFileURL(path.join(folder, 'test/model/programs/main.js')).href);

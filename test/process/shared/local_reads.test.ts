@@ -10,7 +10,6 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, declareTable, openShared } from '../../../src/index.ts';
 import type { SharedOptions } from '../../../src/index.ts';
 import { HeadWriter } from '../../../src/io/index.ts';
-import { Link } from '../../../src/protocol/client/cellar/link.ts';
 import { EAGER } from '../../support/local_reads.ts';
 import { PATIENT, kill, scratchFolder } from '../../support/processes.ts';
 
@@ -262,15 +261,15 @@ describe.runIf(process.platform === 'linux')('local reads', () => {
       const spec = { name: 's', fields: { user: codecs.text }, expiry: 'record' } as const;
       const sessions = await declareTable(db, spec);
       expect(await local(() => sessions.get('a'))).toEqual([null, true]);
-      const send = Link.prototype.send;
-      let reading;
-      vi.spyOn(Link.prototype, 'send').mockImplementation(function (this: Link, op, call) {
-        const sent = send.call(this, op, call);
-        if (call.method === 'commitRecords') reading = local(() => sessions.get('a'));
+      const reads: Promise<unknown[]>[] = [];
+      const commitRecords = db['commitRecords'].bind(db);
+      db['commitRecords'] = (...args) => {
+        const sent = commitRecords(...args);
+        reads.push(local(() => sessions.get('a')));
         return sent;
-      });
+      };
       await Promise.all(['ada', 'bob', 'cy', 'di'].map((user) => sessions.put('a', { user })));
-      expect((await reading)[1]).toBe(false);
+      expect((await reads[0]!)[1]).toBe(false);
     });
 
     test('a long scan does not see a write that was called after it', async () => {
