@@ -1,5 +1,5 @@
 /** The reads that a caller of a shared folder answers from the holder's files. */
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { linkSync, readFileSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { statSync, writeFileSync } from 'node:fs';
@@ -9,12 +9,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, declareTable, openShared } from '../../../src/index.ts';
 import type { SharedOptions } from '../../../src/index.ts';
+import { LateSyncs } from '../../../src/core/engine/install/late_sync.ts';
 import { HeadWriter } from '../../../src/io/index.ts';
+import { Link } from '../../../src/protocol/client/cellar/link.ts';
 import { EAGER } from '../../support/local_reads.ts';
 import { PATIENT, kill, scratchFolder } from '../../support/processes.ts';
 
-const DIST = path.resolve(import.meta.dirname, '../../../dist');
-const LIBRARY = `${DIST}/bundle/library.cjs`;
+const LIBRARY = path.resolve(import.meta.dirname, '../../../dist/bundle/library.cjs');
 const DURABILITIES = ['SKIP_WAL', 'ASYNC_WAL', 'SYNC_WAL', 'FSYNC_WAL'] as const;
 const rowOf = (i: number) => `r${String(i).padStart(5, '0')}`;
 const puts = (count: number, value: string, from = 0) =>
@@ -140,6 +141,19 @@ describe.runIf(process.platform === 'linux')('local reads', () => {
       expect(await get('a')).toEqual(['1', true]);
     });
 
+    test('a file that is not yet synced counts as flushed', async () => {
+      const spec = { families: [{ name: 'f', VERSIONS: 1 }], STORE_FILE_SYNC: 'false' };
+      const { holder, held, get } = await pair({ spec });
+      await held.put('a', { 'f:a': 'old' }, { ts: 1 });
+      await held.put('a', { 'f:a': 'new' }, { ts: 2 });
+      const late = vi.spyOn(LateSyncs.prototype, 'begin').mockReturnValue();
+      await holder.admin.flush('t');
+      expect(late).toHaveBeenCalled();
+      // As in HBase, the flush has dropped the old version for good.
+      await held.delete('a', { versions: ['f:a'], ts: 2 });
+      expect([await held.get('a'), await get('a')]).toEqual([null, [null, true]]);
+    });
+
     test('a staged commit is seen at once', async () => {
       const { holder, db, get } = await pair({ holder: { transactions: { txn_spill_bytes: 1 } } });
       for (const label of ['one', 'two', 'three']) {
@@ -211,16 +225,13 @@ describe.runIf(process.platform === 'linux')('local reads', () => {
       // A copy by hard links keeps the old `LOCK` alive.
       linkSync(`${folder}/LOCK`, `${scratchFolder()}/LOCK`);
       child.kill('SIGKILL');
-      execFileSync(process.execPath, [
-        `${DIST}/cli/main.cjs`,
-        'put',
-        't',
-        'a',
-        'f:a',
-        'new',
-        '--data',
-        folder,
-      ]);
+      const successor = `require(process.argv[1]).open(process.argv[2]).then(async (db) => {
+        await db.table('t').put('a', { 'f:a': 'new' });
+        process.kill(process.pid, 'SIGKILL');
+      })`;
+      expect(spawnSync(process.execPath, ['-e', successor, LIBRARY, folder]).signal).toBe(
+        'SIGKILL',
+      );
       expect(textOf(await table.get('a'))).toBe('new');
     });
   });
@@ -276,9 +287,11 @@ describe.runIf(process.platform === 'linux')('local reads', () => {
       const { held, table, get } = await pair();
       await held.batch(puts(600, 'old'));
       await get('a');
+      const send = vi.spyOn(Link.prototype, 'send');
       const scanning = table.scan().toArray();
       const writing = table.put(rowOf(599), { 'f:a': 'new' }, { durability: 'ASYNC_WAL' });
       expect(new Set((await scanning).map(textOf))).toEqual(new Set(['old']));
+      expect(send.mock.calls.map(([, { method }]) => method)).toEqual(['scanOpen', 'put']);
       await writing;
     });
 

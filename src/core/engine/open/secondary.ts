@@ -123,16 +123,15 @@ export class Secondary {
       return false;
     }
     this.engine.readPoint.start(high, low);
-    if (this.#expiring.size === 0) return true;
-    const found = typeof table === 'string' ? this.#find(table) : undefined;
-    return found !== undefined && (!this.#expiring.has(found) || this.#hasHoldersTime());
+    return !this.#mayExpire(table) || this.#hasHoldersTime();
   }
 
-  #find(name: string): TableState | undefined {
+  #mayExpire(table: string): boolean {
     try {
-      return this.engine.catalog.find(name);
+      return this.#expiring.size > 0 && this.#expiring.has(this.engine.catalog.get(table));
     } catch {
-      return undefined;
+      // The read itself fails for this name.
+      return false;
     }
   }
 
