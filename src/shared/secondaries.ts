@@ -9,6 +9,7 @@ import type { Env, Timer } from '../io/index.ts';
 import { NOT_LOCAL } from '../protocol/client/index.ts';
 import type { LocalRead, LocalSource } from '../protocol/client/index.ts';
 import { SecondaryTable } from './secondary_table.ts';
+import type { ScanRecord } from './secondary_table.ts';
 
 /** An open costs about as much as this many calls. After a useless one, the number doubles. */
 const READS_BEFORE_OPEN = 256;
@@ -22,7 +23,7 @@ const REVIEW_MS = 1000;
 /** After so many reviews without a read, all files and memory are released. */
 const IDLE_REVIEWS_MAX = 3;
 
-interface Opened {
+interface Opened extends ScanRecord {
   readonly secondary: Secondary;
   readonly head: HeadReader;
   /** The number of reads that it has begun. */
@@ -78,13 +79,14 @@ export class Secondaries implements LocalSource {
     if (opened === null) return NOT_LOCAL;
     const { secondary } = opened;
     secondary.creditBytes += this.#isEager ? Infinity : REPLAY_BYTES_PER_READ;
+    if (this.#isEager) opened.scansToSkip = 0;
     if (!secondary.catchUp(table, this.#isEager ? Infinity : undefined)) {
       if (secondary.isObsolete) this.#drop();
       return NOT_LOCAL;
     }
     const { engine } = secondary;
     try {
-      const result = read(new SecondaryTable(engine, table));
+      const result = read(new SecondaryTable(engine, table, opened));
       opened.reads++;
       return result instanceof Promise ? engine.track(() => result) : result;
     } catch {
@@ -107,7 +109,7 @@ export class Secondaries implements LocalSource {
         return;
       const cache = (this.#cache ??= new SecondaryCache(this.#cacheBytes));
       const secondary = await Secondary.open({ env, folder, offer, head, cache, memstoreBytes });
-      this.#opened = { secondary, head, reads: 0 };
+      this.#opened = { secondary, head, reads: 0, scansToSkip: 0 };
       head = null;
       if (resets !== this.#resets) this.#drop();
     } catch {

@@ -13,12 +13,22 @@ const ROWS_LIMIT = 256;
 /** It has no stack of its own, which would cost more than the read. */
 const TOO_LONG = new RangeError('the read is too long for a secondary');
 
+/** A scan that turns out long is read twice. So many after it are tried only if their limit is low. */
+const SCANS_TO_SKIP = 16;
+
+/** What the reads of one secondary have learned about the caller's scans. */
+export interface ScanRecord {
+  scansToSkip: number;
+}
+
 export class SecondaryTable implements LocalTable {
+  readonly #record: ScanRecord;
   readonly #engine: Secondary['engine'];
   readonly #name: string;
 
   /** Throws TableNotFoundException for a system table. */
-  constructor(engine: Secondary['engine'], name: string) {
+  constructor(engine: Secondary['engine'], name: string, record: ScanRecord) {
+    this.#record = record;
     this.#engine = engine;
     this.#name = checkUserTable(name);
   }
@@ -35,11 +45,17 @@ export class SecondaryTable implements LocalTable {
   }
 
   async scan(request: ScanRequest): Promise<Result[]> {
+    const record = this.#record;
+    if (request.spec.limit > ROWS_LIMIT && record.scansToSkip > 0) {
+      record.scansToSkip--;
+      throw TOO_LONG;
+    }
     const scanner = new Caller({ engine: this.#engine }, 0).scan(this.#name, request);
     try {
       const results = await scanner.withResults('encoded').fetch(ROWS_LIMIT);
-      if (!scanner.hasEnded) throw TOO_LONG;
-      return results ?? [];
+      if (scanner.hasEnded) return results ?? [];
+      record.scansToSkip = SCANS_TO_SKIP;
+      throw TOO_LONG;
     } finally {
       scanner.close();
     }

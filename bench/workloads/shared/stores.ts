@@ -20,8 +20,15 @@ export interface Store {
   settle(): unknown;
 }
 
-const VALUE = new Uint8Array(100).fill(1);
-const VALUES = { 'f:v': VALUE };
+let writes = 0;
+
+/** Each value is new, because SQLite neither writes nor syncs one that a row has already. */
+function newValue(): Buffer {
+  const value = Buffer.allocUnsafe(100).fill(1);
+  value.writeDoubleBE(process.pid + ++writes / 2 ** 30);
+  return value;
+}
+
 const COUNTER = Buffer.from('n');
 
 async function cellar(db: Pick<SharedConnection, 'table' | 'transact' | 'admin'>): Promise<Store> {
@@ -30,17 +37,17 @@ async function cellar(db: Pick<SharedConnection, 'table' | 'transact' | 'admin'>
   return {
     get: async (key) => (await table.get(key))?.value('f:v'),
     scan: (start, limit) => table.scan({ start, limit }).toArray(),
-    put: (key) => table.put(key, VALUES),
+    put: (key) => table.put(key, { 'f:v': newValue() }),
     putAll: (keys) =>
       table.batch(
-        keys.map((put) => ({ put, values: VALUES })),
+        keys.map((put) => ({ put, values: { 'f:v': newValue() } })),
         { throwOnError: true },
       ),
     increment: () => table.increment(COUNTER, { 'f:n': 1 }),
     transact: (read, written) =>
       db.transact(async (tx) => {
         await tx.table('t').get(read);
-        tx.table('t').put(written, VALUES);
+        tx.table('t').put(written, { 'f:v': newValue() });
       }),
     settle: () => db.admin.flush('t'),
   };
@@ -59,10 +66,10 @@ function sqlite(folder: string): Store {
   return {
     get: (key) => select.get(key),
     scan: (start, limit) => range.all(start, limit),
-    put: (key) => write(() => insert.run(key, VALUE)),
-    putAll: (keys) => write(() => keys.forEach((key) => insert.run(key, VALUE))),
+    put: (key) => write(() => insert.run(key, newValue())),
+    putAll: (keys) => write(() => keys.forEach((key) => insert.run(key, newValue()))),
     increment: () => write(() => add.run(COUNTER)),
-    transact: (read, written) => write(() => (select.get(read), insert.run(written, VALUE))),
+    transact: (read, written) => write(() => (select.get(read), insert.run(written, newValue()))),
     settle: () => db.pragma('wal_checkpoint(TRUNCATE)'),
   };
 }
@@ -85,10 +92,11 @@ function lmdb(folder: string): Store {
   return {
     get: (key) => db.get(key),
     scan: (start, limit) => db.getRange({ start, limit }).asArray,
-    put: (key) => db.put(key, VALUE),
-    putAll: (keys) => keys.map((key) => db.put(key, VALUE)).at(-1)!,
+    put: (key) => db.put(key, newValue()),
+    putAll: (keys) => keys.map((key) => db.put(key, newValue())).at(-1)!,
     increment: () => db.transaction(add),
-    transact: (read, written) => db.transaction(() => (db.get(read), void db.put(written, VALUE))),
+    transact: (read, written) =>
+      db.transaction(() => (db.get(read), void db.put(written, newValue()))),
     settle: () => undefined,
   };
 }

@@ -445,6 +445,21 @@ describe.runIf(process.platform === 'linux')('local reads', () => {
       expect((await get(rowOf(999)))[1]).toBe(true);
     });
 
+    test('after a long scan, only scans with a low limit are tried at first', async () => {
+      const { held, table, local, get } = await pair({ reader: {} });
+      await held.batch(puts(300, 'v'));
+      await vi.waitUntil(async () => (await get('a'))[1], { interval: 0, timeout: 60_000 });
+      const isLocal = async (options) => (await local(() => table.scan(options).toArray()))[1];
+      const short = { prefix: rowOf(1) };
+      expect([await isLocal(short), await isLocal({}), await isLocal({ limit: 5 })]).toEqual([
+        true,
+        false,
+        true,
+      ]);
+      for (let i = 0; i < 16; i++) expect(await isLocal(short)).toBe(false);
+      expect(await isLocal(short)).toBe(true);
+    });
+
     test("unflushed cells beyond the reader's memstoreBytes stay with the holder", async () => {
       const { holder, held, get } = await pair({ reader: { ...EAGER, memstoreBytes: 1 << 20 } });
       expect(await get('a')).toEqual([null, true]);

@@ -53,7 +53,7 @@ describe.each([
   [1, 'usual'],
   [1, 'local'],
 ] as const)('caller %i with %s reads', (role, kind) => {
-  useReading(kind, 3);
+  useReading(kind, 2);
 
   test('has the asynchronous methods of an embedded store, with its results and errors', async () => {
     const { all } = await callers(2);
