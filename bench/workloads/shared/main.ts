@@ -31,6 +31,7 @@ interface Workload {
 const ROWS = 100_000;
 const ROUNDS = 5;
 const TURN_MS = 300;
+const WARM_UP_MS = 900;
 const anyKey = (): Uint8Array => hashedKey(Math.floor(Math.random() * ROWS));
 const keysOf = (keyOf: (i: number) => Uint8Array): Uint8Array[] =>
   Array.from({ length: 1000 }, (_, i) => keyOf(i));
@@ -78,11 +79,15 @@ async function fill(store: Store): Promise<void> {
 }
 
 /** Returns calls, or rows, a second. */
-async function turn(store: Store, { callers, rows = 1, call }: Workload): Promise<number> {
+async function turn(
+  store: Store,
+  { callers, rows = 1, call }: Workload,
+  ms: number,
+): Promise<number> {
   const startMs = performance.now();
   let calls = 0;
   const caller = async (): Promise<void> => {
-    for (; performance.now() < startMs + TURN_MS; calls++) await call(store);
+    for (; performance.now() < startMs + ms; calls++) await call(store);
   };
   await Promise.all(Array.from({ length: callers }, caller));
   return (1000 * calls * rows) / (performance.now() - startMs);
@@ -92,8 +97,8 @@ async function turn(store: Store, { callers, rows = 1, call }: Workload): Promis
 async function serveTurns(kind: string, role: string, folder: string): Promise<void> {
   const store = await STORES[kind]!(folder);
   if (role === 'first') await fill(store);
-  process.on('message', (index: number) => {
-    void turn(store, WORKLOADS[index]!).then((rate) => process.send!(rate));
+  process.on('message', ([index, ms]: [number, number]) => {
+    void turn(store, WORKLOADS[index]!, ms).then((rate) => process.send!(rate));
   });
   process.send!(0);
 }
@@ -128,7 +133,7 @@ async function main(saves: boolean): Promise<void> {
       // The first round is the warm-up.
       for (let round = 0; round <= ROUNDS; round++) {
         for (const [i, child] of contestants.entries()) {
-          child.send(index);
+          child.send([index, round === 0 ? WARM_UP_MS : TURN_MS]);
           rates[i]!.push(await answerOf(child));
         }
       }

@@ -66,7 +66,7 @@ export const MUTANTS = [
     needsBuild: true,
   },
   {
-    promise: 'A local read',
+    promise: 'gives what the holder would',
     name: 'a secondary skips one look at the head in twenty',
     file: 'src/core/engine/open/secondary.ts',
     from: 'if (!this.#readHead()) return false;',

@@ -29,7 +29,7 @@ test('every method is allowed or refused', () => {
     dropFamily enableTable disableTable truncateTable dropTable flush compact vacuum bulkLoad split
     mergeRegions normalize setSwitch snapshot deleteSnapshot cloneSnapshot restoreSnapshot
     releasePin setKnob begin load prepare commit rollback fence start end forget`;
-  const unneeded = 'list scan recover openPin watchOpen';
+  const unneeded = 'list scan recover openPin watchOpen secondaryOffer';
   expect([...METHODS].filter((method) => !allowed(method)).sort()).toEqual(
     names(`${changing} ${unneeded}`),
   );
