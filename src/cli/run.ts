@@ -128,7 +128,7 @@ function usageJson(text: string): string {
   return toJson({ error: 'UsageError', message, retryable: false });
 }
 
-export interface ProgramOutput {
+interface ProgramOutput {
   writeOut(text: string): void;
   writeErr(text: string): void;
   outputError(text: string, write: (text: string) => void): void;

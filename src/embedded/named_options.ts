@@ -14,7 +14,7 @@ import {
 } from '../base/model/index.ts';
 
 /** `oracle` holds knobs, a server sets `address` itself, and the other two are objects. */
-export type NamedOption = Exclude<
+type NamedOption = Exclude<
   keyof OpenOptions,
   'oracle' | 'address' | 'logger' | 'slowRequestMs' | 'env'
 >;

@@ -11,7 +11,7 @@ import {
 import type { CheckedCall, OptionRules } from '../base/model/index.ts';
 
 /** Checks one argument of `operation` and returns it, or its default. */
-export interface Parameter<T> {
+interface Parameter<T> {
   (given: unknown, operation: string): T;
   /** Reports probable mistakes, and refuses only what would lose data. It may return a correction. */
   readonly checkLeniently?: (call: CheckedCall, given: unknown, next: unknown) => unknown;

@@ -25,7 +25,7 @@ export function folderlessEnv(clock?: Clock): Env {
  * Returns `given` with a file system in memory, by default an empty one. Jobs run on the calling
  * thread, because a worker could not see those files.
  */
-export function withOwnFiles(given: Env, fs: FileSystem = emptyFs(given)): Env {
+function withOwnFiles(given: Env, fs: FileSystem = emptyFs(given)): Env {
   const executor = new InlineExecutor(() => env);
   // Such a store is small and short-lived, so native checksums would not repay their loading.
   const env: Env = { ...given, fs, executor, loadsNativeCode: false };

@@ -23,7 +23,7 @@ interface Position {
  * The unfinished clears of a database and its sublevels. Each of those defers its calls in a queue
  * of its own until it has opened, so calls do not always arrive in the order in which they were made.
  */
-export class Clears {
+class Clears {
   readonly #unfinished = new Set<LaterPuts>();
   /** The position of the call that is on the stack, if it is a `clear` or was deferred. */
   #position: Position | null = null;

@@ -9,7 +9,7 @@ export interface Pin {
 }
 
 /** Pins the present. Level requires that synchronously, which `connection.snapshot()` is not. */
-export function pinNow({ engine }: StoreConnection): Pin {
+function pinNow({ engine }: StoreConnection): Pin {
   engine.reads.clock.followedMs();
   return engine.pins.holdSnapshot(engine.oracle.cursor(), 'a Level snapshot', Infinity);
 }

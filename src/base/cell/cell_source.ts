@@ -167,7 +167,7 @@ export interface RunSink {
 }
 
 /** The least and the greatest timestamp of a source, in halves. */
-export interface TimestampBounds {
+interface TimestampBounds {
   readonly minTimestampHigh: number;
   readonly minTimestampLow: number;
   readonly maxTimestampHigh: number;

@@ -15,7 +15,7 @@ import zlib from 'node:zlib';
 import { loadBlockStream, loadZstdFrames } from './codec_stream.ts';
 import type { StreamCodec } from './codec_stream.ts';
 
-export type HadoopStream = 'deflate' | 'gz' | 'snappy' | 'lz4' | 'zstd' | 'zstd blocks';
+type HadoopStream = 'deflate' | 'gz' | 'snappy' | 'lz4' | 'zstd' | 'zstd blocks';
 
 const PACKAGE = 'org.apache.hadoop.';
 

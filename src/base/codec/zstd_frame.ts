@@ -16,7 +16,7 @@ const COMPRESSED = 2;
 const BLOCK_SIZE_MAX = 128 * 1024;
 const CHECKSUM_SIZE = 4;
 
-export interface ZstdFrameHeader {
+interface ZstdFrameHeader {
   /** Bytes of content that the header states; null if it states none. */
   readonly size: number | null;
   readonly blocksAt: number;
@@ -43,7 +43,7 @@ export function zstdFrameAt(data: Uint8Array, at: number): ZstdFrameHeader {
   };
 }
 
-export interface ZstdFrame {
+interface ZstdFrame {
   readonly end: number;
   /** The content has at most so many bytes. */
   readonly sizeMax: number;

@@ -1,6 +1,6 @@
 /** The WebAssembly zstd, for versions of Node whose zlib has none. */
 
-export interface ZstdWasm {
+interface ZstdWasm {
   /** Returns one zstd frame of `data`. */
   compress(data: Uint8Array, level: number): Uint8Array;
   /** Returns the content of frames, of `defaultHeapSize` bytes at most if they state no size. */

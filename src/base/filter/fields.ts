@@ -5,7 +5,7 @@
 import { NO_BYTES } from '../cell/index.ts';
 import type { FilterSpec } from '../model/index.ts';
 
-export type FieldKind =
+type FieldKind =
   | 'flag'
   | 'int'
   | 'long'
@@ -39,7 +39,7 @@ export interface FilterField<Name = string> {
   readonly fields?: readonly FilterField[];
 }
 
-export interface FilterShape<Name = string> {
+interface FilterShape<Name = string> {
   /** In the order of the filter language's arguments. */
   readonly fields: readonly FilterField<Name>[];
   /** The numbers of arguments that the language takes, or a list. Absent: not in the language. */

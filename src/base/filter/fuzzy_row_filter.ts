@@ -124,7 +124,7 @@ function matches({ bytes, isFixed }: FuzzyPattern, cell: CellView): boolean {
  * there is none. `row` must not match. Trailing wildcard bytes are left out. For a reversed scan,
  * it returns the exclusive upper bound of the rows to read next. HBase: getNextForFuzzyRule.
  */
-export function nextFuzzyRow(
+function nextFuzzyRow(
   row: Uint8Array,
   { bytes, isFixed }: FuzzyPattern,
   reversed: boolean,

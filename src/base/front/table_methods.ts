@@ -24,7 +24,7 @@ export interface TableMethod {
 
 type Members = keyof Table | keyof GroupTransaction | keyof DeclaredTable<object>;
 /** Only the table of an HBase client has `writeCells`. */
-export type TableMethodName = Exclude<Members, 'name' | 'raw'> | 'writeCells';
+type TableMethodName = Exclude<Members, 'name' | 'raw'> | 'writeCells';
 
 const DELETE_GUARDS = [...WRITE_GUARDS, 'ts', 'columns', 'families', 'family', 'versions'];
 

@@ -9,7 +9,7 @@ import { isUtf8 } from 'node:buffer';
 import { toStringBinary } from '../cell/index.ts';
 
 /** The part of a Result that is read here. */
-export interface ResultData {
+interface ResultData {
   readonly row: Uint8Array;
   readonly cells: readonly {
     readonly family: string;

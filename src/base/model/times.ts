@@ -4,7 +4,7 @@
  */
 
 /** How to read a time that has no zone. A date alone is always midnight UTC, as in JavaScript. */
-export type DefaultZone = 'local' | 'utc';
+type DefaultZone = 'local' | 'utc';
 
 /** The forms of `parseTime`, for error messages. */
 export const TIME_FORMS =

@@ -13,7 +13,7 @@ import { allOf, isPlain } from './value_filters.ts';
 const ROWS_OPTIONS: ReadonlySet<string> = new Set(['conditions']);
 const CONDITION_MEMBERS: ReadonlySet<string> = new Set(['row', 'where', 'exists']);
 
-export interface RowTest {
+interface RowTest {
   readonly row: Uint8Array;
   /** The row must be a record, besides passing `condition`. */
   readonly needsRecord: boolean;

@@ -39,7 +39,7 @@ type Decode = (result: Result, reader?: InPlaceReader) => Values;
 type Query = ScanOptions & { readonly select?: unknown; readonly where?: unknown };
 
 /** Turns the results of a read into records. Its functions throw RangeError for a stored row. */
-export interface RecordDecoder {
+interface RecordDecoder {
   /** Null if every result is a record. */
   readonly keeps: Keeps | null;
   /** False if `keeps` looks only at the names of columns. */

@@ -2,7 +2,7 @@
 import type { PortableTable, ReadOptions, Result } from '../../base/model/index.ts';
 import type { Shape, Store } from './driver.ts';
 
-export const COUNTER_COLUMN = 'f:n';
+const COUNTER_COLUMN = 'f:n';
 const NO_VALUE = new Uint8Array(0);
 
 /** How a benchmark's use of the table differs from the defaults. */

@@ -72,7 +72,7 @@ function writeOptionsOf(flags: WriteFlags): MutationOptions {
 }
 
 /** `--durability`, as every writing command takes it. */
-export function durabilityOption(): Option {
+function durabilityOption(): Option {
   return new Option('--durability <D>', "overrides the table's durability").choices(DURABILITIES);
 }
 

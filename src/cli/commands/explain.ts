@@ -77,7 +77,7 @@ function targetOf(
 }
 
 /** An explanation for people. */
-export function explanationLines(explanation: ReadExplanation): string[] {
+function explanationLines(explanation: ReadExplanation): string[] {
   const { table, operation, totals, elapsedMs, waitedMs, readPoint, regions } = explanation;
   const { regionsRead, regionsRuledOut, filesRead, filesRuledOut } = totals;
   return [

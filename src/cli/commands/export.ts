@@ -88,7 +88,7 @@ function parseTimestamp(text: string): bigint {
 }
 
 /** Bytes a second: a number, with k, M or G. */
-export function parseBandwidth(text: string): number {
+function parseBandwidth(text: string): number {
   const match = /^(\d+(?:\.\d+)?)\s*([kKmMgG]?)(?:i?[bB])?(?:\/s)?$/.exec(text);
   if (match === null) throw new UsageError(`'${text}' is not a bandwidth such as 20M`);
   const unit = { '': 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3 }[match[2]!.toLowerCase()]!;

@@ -122,7 +122,7 @@ function cloneTarget(words: readonly string[]): string | Record<string, string> 
 }
 
 /** Returns a snapshot's line. Apache HBase tells only its name, table and time. */
-export function snapshotText(snapshot: SnapshotDescription | PortableSnapshot): string {
+function snapshotText(snapshot: SnapshotDescription | PortableSnapshot): string {
   const named = `${snapshot.name}: ${snapshot.tables.join(', ')}`;
   const time = new Date(snapshot.createdMs).toISOString();
   if (!('tso' in snapshot)) return `${named} (${time})`;

@@ -24,7 +24,7 @@ import type { DemoSet } from './data.ts';
 /** Quakes loaded, of how many. */
 export type DemoProgress = (done: number, total: number) => void;
 
-export interface DemoOutcome {
+interface DemoOutcome {
   /** False if the set was there already. */
   readonly loaded: boolean;
   readonly quakes: number;

@@ -4,7 +4,7 @@ import type { DemoProgress } from './demo.ts';
 
 const LINES = 4;
 
-export interface DemoDisplay {
+interface DemoDisplay {
   readonly report: DemoProgress;
   /** Gives the terminal back as it was; to be called however loading ends. */
   stop(): void;

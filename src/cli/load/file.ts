@@ -20,7 +20,7 @@ import {
 import { keepStream, openInput, streamInput, type Input } from './source.ts';
 import type { WriteCheck } from './write_check.ts';
 
-export interface LoadFileOptions {
+interface LoadFileOptions {
   readonly flags: FileFlags;
   /** The words of --columns; null to go by the header. */
   readonly roles: readonly FieldRole[] | null;

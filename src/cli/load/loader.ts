@@ -40,7 +40,7 @@ export interface LoadOptions {
   readonly batchStarts?: ReadonlySet<number> | undefined;
 }
 
-export interface LoadReport {
+interface LoadReport {
   /** A bad line, in order within its batch. */
   badLine(line: number, reason: string): void;
   /** After each batch. */

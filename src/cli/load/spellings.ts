@@ -13,7 +13,7 @@ const RIVALS = {
   words: 'bytes',
 } as const;
 
-export type Convention = keyof typeof RIVALS;
+type Convention = keyof typeof RIVALS;
 
 /** The conventions that a file is seen to use. A first pass over the file collects them. */
 export class Conventions {
@@ -88,7 +88,7 @@ export class Conventions {
 }
 
 /** A value's plain text under each convention that allows it. */
-export type Readings = ReadonlyMap<Convention, string>;
+type Readings = ReadonlyMap<Convention, string>;
 
 /** Digits are grouped by threes, or as in India. */
 const numberPattern = (decimal: string, group: string): RegExp =>

@@ -5,7 +5,7 @@ import type { SavedTypes, ValueType } from '../../base/model/index.ts';
 /** The columns that a file fills, and the row key, with their types from --types, if any. */
 export type LoadedTypes = ReadonlyMap<string, ValueType | undefined>;
 
-export interface TypesPlan {
+interface TypesPlan {
   readonly changes: ReadonlyMap<string, ValueType>;
   readonly warnings: readonly string[];
 }

@@ -14,7 +14,7 @@ const GUARANTEES: Readonly<Record<string, string>> = {
   FSYNC_WAL: 'a commit is on the disk before it is acknowledged',
 };
 
-export interface ListenerFacts {
+interface ListenerFacts {
   readonly advertised: string | null;
   readonly hasUsers: boolean;
   readonly tls: { readonly clientCa?: unknown } | undefined;

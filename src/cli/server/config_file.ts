@@ -35,7 +35,7 @@ export interface Config {
   readonly rpcLimits: Partial<RpcLimits>;
 }
 
-export interface ConfigSources {
+interface ConfigSources {
   readonly env: Env;
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Default: CELLAR_CONFIG. */

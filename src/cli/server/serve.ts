@@ -94,7 +94,7 @@ export interface ServeOptions extends BackupFlags, GatewayFlags, ListenerTlsFlag
 }
 
 /** 0 takes any free one. */
-export type PortOrOff = number | 'off';
+type PortOrOff = number | 'off';
 
 /** Returns the `serve` command. `done` gets the exit status when the server has stopped. */
 export function serveCommand(host: ServeHost, done: (status: number) => void): Command {

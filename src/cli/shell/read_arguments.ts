@@ -47,7 +47,7 @@ export const SCAN_NAMES: readonly string[] = [
 ];
 
 /** A column as the shell names it: `f`, `f:q`, or `f:q:toInt`. */
-export interface ShellColumn {
+interface ShellColumn {
   readonly family: string;
   /** Null for the whole family. */
   readonly qualifier: Uint8Array | null;

@@ -23,7 +23,7 @@ import { guarded, quietProgress, workProgress } from '../runtime/work_progress.t
 import type { WorkProgress } from '../runtime/work_progress.ts';
 
 /** Takes each item of a read or a diff; false stops the task. Clear `progress` before printing. */
-export type TaskItem = (
+type TaskItem = (
   item: Parameters<NonNullable<TaskWork['onItem']>>[0],
   progress: WorkProgress,
 ) => Promise<boolean>;

@@ -7,7 +7,7 @@ import { WatchMemory } from './watch/watch_memory.ts';
 
 const MEMSTORE_SHARE = 1 / 4;
 
-export interface ProcessMemory {
+interface ProcessMemory {
   readonly memstores: MemstorePool;
   readonly caches: CachePool;
   readonly watches: WatchMemory;

@@ -3,7 +3,7 @@ import type { Manifest, SchemaVersion } from '../../storage/manifest/index.ts';
 import { indexStateOf, recordFamiliesOf, tableSettings } from '../../base/model/index.ts';
 import { LEDGER_TABLE } from '../txn/index.ts';
 
-export interface NamedTable {
+interface NamedTable {
   readonly name: string;
   /** A table of the store's own: not for the feed. */
   readonly isHidden: boolean;

@@ -8,7 +8,7 @@ import type { FeedHost } from '../engine/index.ts';
 import { openLog } from './record_cursor.ts';
 
 /** `expired`: the WAL no longer reaches back to the position. `foreign`: it never had it. */
-export type PositionState = 'present' | 'expired' | 'foreign';
+type PositionState = 'present' | 'expired' | 'foreign';
 
 /** Looks for the record of a position. Throws CorruptionException and IoException. */
 export async function findPosition(engine: FeedHost, tso: bigint): Promise<PositionState> {

@@ -2,7 +2,7 @@
 import type { ChangeCell, CommitChange } from '../../base/model/change.ts';
 
 /** `c` created, `u` updated (only with what was there before), `d` deleted. */
-export type RowOp = 'c' | 'u' | 'd';
+type RowOp = 'c' | 'u' | 'd';
 
 /** A column as `family:qualifier` in latin1, so that no byte is lost. `family` alone: all its columns, where they are deleted. */
 export type ColumnName = string;

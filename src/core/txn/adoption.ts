@@ -35,7 +35,7 @@ export interface Adoption {
   readonly place: () => Promise<void>;
 }
 
-export interface AdopterDependencies {
+interface AdopterDependencies {
   readonly engine: TransactionHost;
   readonly ledger: Ledger;
   readonly registry: Registry;

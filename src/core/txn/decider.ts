@@ -31,7 +31,7 @@ import { isXaBranch } from './xid.ts';
 /** The source of a decision: XA's verbs, or anything else (another interface, a timeout, a drop). */
 export type DecidedBy = 'xa' | 'other';
 
-export interface DeciderDependencies {
+interface DeciderDependencies {
   readonly memory: SharedMemory;
   readonly engine: TransactionHost;
   readonly ledger: Ledger;

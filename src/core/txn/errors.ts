@@ -5,7 +5,7 @@ import type { TransactionStatus } from '../../base/model/index.ts';
 import { LogClosedException, LogFailedException as LogFailure } from '../../storage/wal/index.ts';
 
 /** Returns the error for a failed WAL write or sync. Only the next open can tell the outcome. */
-export function outcomeUnknown(what: string, cause: unknown): TransactionException {
+function outcomeUnknown(what: string, cause: unknown): TransactionException {
   return new TransactionException(
     'OUTCOME_UNKNOWN',
     `${what} has an unknown outcome: repeat it after the store is reopened`,

@@ -208,7 +208,7 @@ export class Expiry {
 }
 
 /** Returns why the transaction has expired, or null if it has not. */
-export function dueReason(txn: Txn, nowMs: number): AbortReason | null {
+function dueReason(txn: Txn, nowMs: number): AbortReason | null {
   if (txn.state === 'PREPARED') return nowMs >= txn.expiresMs ? 'PREPARED_TIMEOUT' : null;
   if (txn.state !== 'OPEN') return null;
   if (nowMs >= txn.expiresMs) return 'TIMEOUT';

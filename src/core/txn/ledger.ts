@@ -484,13 +484,13 @@ export function recordOf(value: Uint8Array | null): LedgerRecord | null {
 export const recordBytes = (record: LedgerRecord): Uint8Array =>
   Buffer.from(JSON.stringify(record), 'utf8');
 
-export function idRow(id: bigint): Uint8Array {
+function idRow(id: bigint): Uint8Array {
   return Buffer.concat([Buffer.from('i'), u64Bytes(id)]);
 }
 
 const heuristicRow = (id: bigint): Uint8Array => Buffer.concat([Buffer.from('h'), u64Bytes(id)]);
 
-export const labelRow = (namespace: string, label: string): Uint8Array =>
+const labelRow = (namespace: string, label: string): Uint8Array =>
   toBytes(`l${namespace}\0${label}`);
 
 export const fenceRow = (producer: string): Uint8Array => toBytes(`f${producer}`);

@@ -23,7 +23,7 @@ export function requireWholeLedger({ manifest }: Pick<TransactionHost, 'manifest
   );
 }
 
-export interface LedgerDamageDependencies {
+interface LedgerDamageDependencies {
   readonly engine: TransactionHost;
   readonly stager: Stager;
 }

@@ -26,7 +26,7 @@ import { limitedSizeAt, ownTagsFault } from '../../base/mutation/index.ts';
 import { badRequest } from './requests.ts';
 import { BatchBuilder } from './staging/staging.ts';
 
-export interface LoadLimits {
+interface LoadLimits {
   readonly bytesMax: number;
   readonly rowsMax: number;
   /** What the earlier pieces of the request have used. */

@@ -17,7 +17,7 @@ import type { LoadBatch, LoadedRequest } from './staging/staging.ts';
 import type { StagedFiles } from './staging/staged_files.ts';
 
 /** The properties that are fixed when a transaction begins. */
-export interface TxnFacts {
+interface TxnFacts {
   readonly id: bigint;
   readonly namespace: string;
   readonly label: string;
@@ -35,7 +35,7 @@ export interface TxnFacts {
 }
 
 /** Rows with intents, by table. */
-export interface IntentRows {
+interface IntentRows {
   readonly tableId: number;
   readonly rows: readonly Uint8Array[];
 }

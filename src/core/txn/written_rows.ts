@@ -18,7 +18,7 @@ type Part = { readonly tableId: number } & (
 );
 
 /** A row that two transactions write, or a file that must be read to know whether there is one. */
-export type Overlap =
+type Overlap =
   | { readonly tableId: number; readonly row: Uint8Array }
   | { readonly owner: Txn; readonly unread: FileRecord };
 

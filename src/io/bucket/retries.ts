@@ -40,7 +40,7 @@ export class Outage {
   }
 }
 
-export interface RetryOptions {
+interface RetryOptions {
   readonly classify: (error: unknown) => FailureKind;
   /** Is shared by the requests to one server. */
   readonly outage?: Outage;

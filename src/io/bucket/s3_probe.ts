@@ -7,7 +7,7 @@ export type Conditions = 'quoted' | 'bare' | 'none';
 export type Condition = { readonly IfNoneMatch: '*' } | { readonly IfMatch: string };
 
 /** The object that a probe writes. */
-export interface ProbedObject {
+interface ProbedObject {
   readonly url: string;
   /** Returns null if the object is absent. */
   readonly readEtag: () => Promise<string | null>;

@@ -18,7 +18,7 @@ export interface ProcessIdentity {
 }
 
 /** `unknown`: it cannot be seen from here, being in another container or on another machine. */
-export type Liveness = 'alive' | 'dead' | 'unknown';
+type Liveness = 'alive' | 'dead' | 'unknown';
 
 /** Returns what `read` finds in /proc; empty if the system has no such entry. */
 function textOrEmpty(read: () => string): string {

@@ -3,13 +3,13 @@ import { BucketException, untilAborted } from '../bucket/bucket.ts';
 import type { OpenBucket, StoredObject } from '../bucket/bucket.ts';
 import type { Clock } from '../env.ts';
 
-export interface BucketRequest {
+interface BucketRequest {
   readonly kind: 'list' | 'get' | 'put' | 'delete';
   readonly url: string;
 }
 
 /** With `lose-reply` the request takes effect, and then fails. */
-export type BucketFault = 'fail' | 'lose-reply' | null;
+type BucketFault = 'fail' | 'lose-reply' | null;
 
 const PAGE_KEYS = 1000;
 

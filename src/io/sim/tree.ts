@@ -26,7 +26,7 @@ interface EntryEdit {
 }
 
 /** Edits that reach the disk together. */
-export type EntryChange = readonly EntryEdit[];
+type EntryChange = readonly EntryEdit[];
 
 function edit(entries: Map<string, SimNode>, { name, node }: EntryEdit): void {
   if (node === null) entries.delete(name);

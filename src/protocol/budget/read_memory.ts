@@ -19,7 +19,7 @@ const RUNNING_MAX = 16;
 export const NO_MEMORY_FOR_RESPONSE =
   'cannot send the response: other requests use up the request memory; try again, or read less at a time';
 
-export interface ReadMemoryOptions {
+interface ReadMemoryOptions {
   /** The part of the free memory for reads that are not the next to be sent. Default: all of it. */
   readonly share?: number;
   /** A read up to this size never waits. Default: the pool's small request. */

@@ -17,7 +17,7 @@ export const SMALL_REQUEST_BYTES: number = 64 * 1024;
 /** A lower ceiling is most likely a number of MiB without its unit. */
 const CEILING_BYTES_MIN = 1024 * 1024;
 /** A pool's reserve is one such part of the ceiling. */
-export const RESERVE_SHARE = 32;
+const RESERVE_SHARE = 32;
 
 const POOLS = [
   'rpcFrames',

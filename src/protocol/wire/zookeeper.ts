@@ -41,7 +41,7 @@ export const ZK_NOT_READ_ONLY = -119;
 /** A packet's length, its own four bytes not counted. */
 export const ZK_LENGTH_SIZE = 4;
 
-export interface ZkConnect {
+interface ZkConnect {
   readonly timeoutMs: number;
   /** 0: a new session. */
   readonly sessionId: bigint;

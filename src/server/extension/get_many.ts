@@ -16,7 +16,7 @@ const GETS_OF_FIRST_PART = 8;
 /** The size of a later part, if its rows are like those of the part before it. */
 const PART_BYTES = 8 * 1024 * 1024;
 
-export interface GetManyContext {
+interface GetManyContext {
   readonly caller: Caller;
   readonly env: Pick<Env, 'clock' | 'timers'>;
   /** Counts the rows. The caller releases it when they are sent. */

@@ -11,7 +11,7 @@ import type { BatchMemory } from './batch_memory.ts';
 import type { CallOrder } from './call_order.ts';
 import { TABLE, callMethod } from './methods.ts';
 
-export interface LongCallContext {
+interface LongCallContext {
   readonly caller: Caller;
   readonly timers: Timers;
   readonly batches: BatchMemory;

@@ -81,7 +81,7 @@ interface KeptResource extends LeasedResource {
   readonly callNumber: unknown;
 }
 
-export interface Resources {
+interface Resources {
   readonly leases: LeaseTable<KeptResource>;
   readonly batches: BatchMemory;
   readonly lists: CallLists;

@@ -9,7 +9,7 @@ import { ThriftServer } from './thrift/thrift_server.ts';
 
 export type GatewayName = 'thrift' | 'thrift2' | 'rest';
 
-export interface GatewayKind {
+interface GatewayKind {
   /** Its member in the server's options and addresses; its flag is `--<name>-port`. */
   readonly name: GatewayName;
   /** The protocol's name in the help and the banner. */

@@ -16,7 +16,7 @@ const CALLER = { host: '', port: 0, key: 'a caller' };
 /**
  * Returns the handler of an authenticated caller's paused socket, or null to refuse the purpose.
  */
-export type Admit = (purpose: LocalPurpose) => Promise<((socket: Socket) => void) | null>;
+type Admit = (purpose: LocalPurpose) => Promise<((socket: Socket) => void) | null>;
 
 /** Neither the listener nor its sockets keep the process alive. */
 export class LocalListener {

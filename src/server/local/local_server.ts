@@ -27,7 +27,7 @@ import { serveBackupRequest } from './backup_request.ts';
 import { checkCommandCall, checkCommandRoute } from './command_calls.ts';
 import { LocalListener } from './local_listener.ts';
 
-export interface LocalServerOptions {
+interface LocalServerOptions {
   /** As in `ServerOptions`. Default: callers may read, write and remove any path. */
   readonly allowedPaths?: readonly string[] | undefined;
   /** The request memory of the process's server, if it has one. */

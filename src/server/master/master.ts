@@ -61,7 +61,7 @@ export class Master {
   }
 }
 
-export interface ProcedureCall {
+interface ProcedureCall {
   readonly request: Nonced;
   readonly call: RpcCall;
   readonly kind: string;

@@ -30,7 +30,7 @@ interface Procedure {
   readonly done: Promise<void>;
 }
 
-export interface ProcedureRequest {
+interface ProcedureRequest {
   /** The name of HBase's class for such a procedure, which lists show. */
   readonly kind: string;
   readonly owner: string;

@@ -96,7 +96,7 @@ const unmergeable = (why: string): RemoteException =>
 const isNeighbour = (left: Region, right: Region): boolean =>
   left !== right && Buffer.compare(left.endKey, right.startKey) === 0;
 
-export interface PlaceOfRegion {
+interface PlaceOfRegion {
   readonly table: TableState;
   readonly region: Region;
 }

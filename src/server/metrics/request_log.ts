@@ -4,7 +4,7 @@ import { SlowLog } from '../../base/front/index.ts';
 import type { Clock } from '../../io/index.ts';
 
 /** By default a request that takes this long is slow. */
-export const SLOW_REQUEST_MS = 100;
+const SLOW_REQUEST_MS = 100;
 /** HBase: hbase.regionserver.slowlog.ringbuffer.size. */
 const SLOW_REQUESTS_MAX = 256;
 const TEXT_LENGTH_MAX = 200;
@@ -17,7 +17,7 @@ export const REQUEST_BOUNDS_MS: readonly number[] = Array.from(
   (_, index) => 2 ** (index - 6),
 );
 
-export type RequestProtocol = 'rpc' | 'http' | 'thrift' | 'thrift2' | 'rest';
+type RequestProtocol = 'rpc' | 'http' | 'thrift' | 'thrift2' | 'rest';
 
 export interface SlowRequest {
   readonly protocol: RequestProtocol;
@@ -37,7 +37,7 @@ export interface SlowRequest {
 }
 
 /** The requests of one operation. */
-export class OperationTimes {
+class OperationTimes {
   /** Requests in each bucket of `REQUEST_BOUNDS_MS`; not cumulative. */
   readonly buckets: Float64Array = new Float64Array(REQUEST_BOUNDS_MS.length + 1);
   count = 0;

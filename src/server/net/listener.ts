@@ -108,7 +108,7 @@ function createSecureServer(
   });
 }
 
-export interface SharedProtocols {
+interface SharedProtocols {
   readonly rpc: ProtocolServer | null;
   readonly zookeeper: ProtocolServer | null;
   readonly http: ProtocolServer | null;

@@ -9,7 +9,7 @@ import type { Session } from './handshake.ts';
 import type { RpcAnswer, RpcCall, RpcMethod } from './service.ts';
 
 /** The connection, as its calls see it. */
-export interface CallHost {
+interface CallHost {
   readonly socket: Socket;
   readonly output: FrameOutput;
   /** Aborted when the connection has closed. */

@@ -17,7 +17,7 @@ import { inheritPolling } from '../net/polled_writes.ts';
 export const READ_SIZE: number = 64 * 1024;
 
 /** Receives the first `length` bytes. The buffer is reused after it returns. */
-export type BytesListener = (bytes: Uint8Array, length: number) => void;
+type BytesListener = (bytes: Uint8Array, length: number) => void;
 
 interface TcpHandle {
   readonly fd: number;

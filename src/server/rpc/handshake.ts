@@ -33,7 +33,7 @@ export interface Session {
  * `continue`: another step follows. `wait`: it needs more input. `finish`: send the output, then
  * close. `drop`: close without a response. A session is a promise while its compressor loads.
  */
-export type HandshakeStep = 'continue' | 'wait' | 'finish' | 'drop' | Session | Promise<Session>;
+type HandshakeStep = 'continue' | 'wait' | 'finish' | 'drop' | Session | Promise<Session>;
 
 /** On the wire: SASL status SUCCESS, then -88, which tells the client to continue as SIMPLE. */
 const SWITCH_TO_SIMPLE: Uint8Array = Uint8Array.of(0, 0, 0, 0, 0xff, 0xff, 0xff, 0xa8);

@@ -18,7 +18,7 @@ import type { RunningServer, ServerAddresses, ServerOptions } from './server_api
 type Options = ServerOptions & { readonly connection: Connection; readonly env: Env };
 
 /** The abilities of a server that a test kit has started. */
-export interface KitAbilities {
+interface KitAbilities {
   readonly classes?: UserClasses | undefined;
   /** The store whose `connection` is served. */
   readonly movable?: MovableStore | undefined;

@@ -58,7 +58,7 @@ export async function startServerWith(
 }
 
 /** State that outlives a server whose store is served again. */
-export interface LastingState {
+interface LastingState {
   readonly fixtures?: Fixtures;
   readonly files?: ClusterFiles | undefined;
   readonly classes?: UserClasses | undefined;

@@ -13,10 +13,7 @@ import type { GatewayContext } from '../gateway/context.ts';
 import { GATEWAYS } from '../gateway/gateways.ts';
 import type { GatewayName } from '../gateway/gateways.ts';
 
-export interface StandaloneOptions extends Pick<
-  GatewayContext,
-  'env' | 'memory' | 'logger' | 'auth'
-> {
+interface StandaloneOptions extends Pick<GatewayContext, 'env' | 'memory' | 'logger' | 'auth'> {
   /** Stays open when the gateways close. */
   readonly connection: RemoteConnection;
   readonly host: string;
@@ -25,7 +22,7 @@ export interface StandaloneOptions extends Pick<
   readonly slowRequestMs: number | undefined;
 }
 
-export interface RunningGateways extends AsyncDisposable {
+interface RunningGateways extends AsyncDisposable {
   readonly addresses: Partial<Record<GatewayName, string>>;
   /** The addresses that other machines can use without authentication. */
   readonly exposed: readonly string[];

@@ -19,7 +19,7 @@ import { addMetricsRoute } from '../http/monitoring.ts';
 import { addRoute } from '../http/routes.ts';
 import { oracleMetrics } from '../metrics/txn_metrics.ts';
 
-export interface OracleDependencies extends RouteDependencies {
+interface OracleDependencies extends RouteDependencies {
   readonly oracle: FailoverOracle;
   readonly logger?: Logger | undefined;
 }

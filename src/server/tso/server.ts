@@ -49,7 +49,7 @@ export interface TsoServerOptions {
   readonly logger?: Logger | FastifyBaseLogger;
 }
 
-export interface TsoServer {
+interface TsoServer {
   /** The advertised URL. */
   readonly url: string;
   readonly isLoopback: boolean;

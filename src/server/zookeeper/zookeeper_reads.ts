@@ -47,7 +47,7 @@ const ACKNOWLEDGED: ReadonlySet<number> = new Set([
 /** create, delete, setData, setACL, multi and their variants. */
 const WRITES: ReadonlySet<number> = new Set([1, 2, 5, 7, 13, 14, 15, 16, 19, 20, 21]);
 
-export interface ZkResponse {
+interface ZkResponse {
   readonly error: number;
   readonly body: Uint8Array;
 }

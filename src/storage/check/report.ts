@@ -2,7 +2,7 @@
 import type { Env } from '../../io/index.ts';
 
 /** Progress, rate limit and cancellation of a long job. */
-export interface CheckWork {
+interface CheckWork {
   readonly env: Env;
   /** Whether there is a rate limit. */
   readonly isPaced: boolean;

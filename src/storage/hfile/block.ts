@@ -51,7 +51,7 @@ export const MAGIC_ROOT_INDEX = 'IDXROOT2';
 export const MAGIC_BLOOM_CHUNK = 'BLMFBLK2';
 export const MAGIC_BLOOM_META = 'BLMFMET2';
 export const MAGIC_DELETE_FAMILY_BLOOM_META = 'DFBLMET2';
-export const MAGIC_META = 'METABLKc';
+const MAGIC_META = 'METABLKc';
 export const MAGIC_FILE_INFO = 'FILEINF2';
 
 export type BlockMagic =
@@ -209,7 +209,7 @@ export function expectMagic(
   );
 }
 
-export interface BlockSizes {
+interface BlockSizes {
   readonly sizeOnDisk: number;
   /** Header and plain data, without checksums. */
   readonly plainSizeWithHeader: number;

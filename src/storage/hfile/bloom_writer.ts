@@ -10,7 +10,7 @@ import { HASH_MURMUR } from './hashes.ts';
 import { IndexEntryList } from './index_writer.ts';
 import { putVlong } from '../../base/codec/index.ts';
 
-export interface BloomWriterOptions {
+interface BloomWriterOptions {
   readonly chunkBytes: number;
   readonly errorRate: number;
   /** Name in the meta block; empty for row keys. */

@@ -54,7 +54,7 @@ function rotate(value: number, by: number): number {
 }
 
 /** MurmurHash3, x86, 32 bits. */
-export function murmur3(buf: Uint8Array, at: number, length: number, seed: number): number {
+function murmur3(buf: Uint8Array, at: number, length: number, seed: number): number {
   const c1 = 0xcc9e2d51;
   const c2 = 0x1b873593;
   let h = seed;
@@ -78,7 +78,7 @@ export function murmur3(buf: Uint8Array, at: number, length: number, seed: numbe
 }
 
 /** Bob Jenkins' lookup3, `hashlittle`. */
-export function jenkins(buf: Uint8Array, at: number, length: number, seed: number): number {
+function jenkins(buf: Uint8Array, at: number, length: number, seed: number): number {
   let a = (0xdeadbeef + length + seed) | 0;
   let b = a;
   let c = a;

@@ -32,7 +32,7 @@ import type { FileStamp } from './data_block.ts';
 import { check, ByteReader } from '../../base/codec/index.ts';
 
 /** Where the blocks of an index lie. */
-export interface BlockExtents {
+interface BlockExtents {
   readonly count: number;
   /** Offsets in the file; exact, below 2^53. */
   readonly offsets: Float64Array | Uint32Array;
@@ -295,7 +295,7 @@ function checkKey(keys: Uint8Array, at: number, length: number): void {
  * Compares a flat key with a seek key. A key without a family sorts before every cell of its row.
  * The flat key omits the first `skip` bytes of its row, which must equal those of the seek key.
  */
-export function compareIndexKey(
+function compareIndexKey(
   keys: Uint8Array,
   at: number,
   length: number,

@@ -196,7 +196,7 @@ function flag(value: boolean): Uint8Array {
   return Uint8Array.of(value ? 0xff : 0);
 }
 
-export interface InfoOptions {
+interface InfoOptions {
   readonly createdMs: number;
   readonly encoding?: EncodingName;
   readonly rowBlocks?: boolean;
@@ -210,7 +210,7 @@ export interface InfoOptions {
   readonly extraInfo?: ReadonlyMap<string, Uint8Array>;
 }
 
-export interface InfoKeys {
+interface InfoKeys {
   readonly lastKey: Uint8Array;
   readonly lastBloomKey: Uint8Array;
   readonly hasBloom: boolean;

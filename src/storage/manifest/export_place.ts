@@ -9,7 +9,7 @@ export const EXPORT_MARKER = '_cellar.partial';
 /** The deepest folders of an export are `<namespace>/<table>/<family>`. */
 export const EXPORT_DEPTH_MAX = 3;
 
-export interface ExportPlace {
+interface ExportPlace {
   /** The export's own folder. */
   readonly root: string;
   /** The path from there to the given folder, with a final slash; empty for the root. */

@@ -47,10 +47,10 @@ import { NewerVersionException } from '../../base/model/index.ts';
 export const FORMAT_VERSION = 2;
 
 export const HEADER_SIZE = 40;
-export const CURRENT_SIZE = 48;
+const CURRENT_SIZE = 48;
 export const RECORD_HEADER_SIZE = 24;
 export const RECORD_LENGTH_MAX: number = 1 << 28;
-export const RECORD_ALIGNMENT = 8;
+const RECORD_ALIGNMENT = 8;
 
 /** On disk: kinds of records. */
 export const KIND_CHECKPOINT = 1;
@@ -178,7 +178,7 @@ export function decodeCurrent(buf: Uint8Array, path: string): CurrentPointer {
 }
 
 /** Bytes that a record with this payload takes in the file. */
-export function recordSize(payloadLength: number): number {
+function recordSize(payloadLength: number): number {
   const size = RECORD_HEADER_SIZE + payloadLength;
   return size + ((RECORD_ALIGNMENT - (size % RECORD_ALIGNMENT)) % RECORD_ALIGNMENT);
 }
@@ -250,7 +250,7 @@ export function wholeRecords(
   return records;
 }
 
-export interface RecordScan {
+interface RecordScan {
   readonly records: readonly RecordSpan[];
   /** End of the last whole record in sequence. */
   readonly endAt: number;

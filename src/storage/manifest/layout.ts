@@ -82,7 +82,7 @@ export function splitTableName(table: string): { namespace: string; qualifier: s
 }
 
 /** What a region's name is made of: `<table>,<start key>,<region id>`. */
-export interface RegionNameParts {
+interface RegionNameParts {
   readonly table: string;
   readonly startKey: Uint8Array;
   /** Unix milliseconds of the region's creation; a daughter's is above its parent's. */

@@ -21,7 +21,7 @@ const LOG_NEXT = 'log.next';
 export const LOG_FLUSHED = 'log.flushed';
 
 /** The bounds in the form that log recovery takes; null where none is recorded. */
-export interface LogBounds {
+interface LogBounds {
   readonly start: number | null;
   readonly reached: LogPlace | null;
 }

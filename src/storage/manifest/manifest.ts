@@ -44,7 +44,7 @@ import {
 import { ManifestState, packEdit, put, remove } from './state.ts';
 import type { AnyEdit, Edit, PutEdit } from './state.ts';
 
-export interface ManifestOptions {
+interface ManifestOptions {
   /**
    * A checkpoint starts when the appended edits exceed both this size and that of the last
    * checkpoint. Default 64 KiB.

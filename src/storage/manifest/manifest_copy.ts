@@ -26,7 +26,7 @@ import type { AnyEdit } from './state.ts';
 export const manifestCopyPath = (dir: string): string => `${dir}/cellar-manifest.copy`;
 
 /** The bytes of a record file with a whole header. */
-export interface ManifestImage {
+interface ManifestImage {
   readonly path: string;
   readonly identity: FileIdentity;
   readonly buf: Uint8Array;

@@ -95,7 +95,7 @@ export interface RegionRecord {
   readonly removedTso: bigint | null;
 }
 
-export type FileKind = 'store' | 'history' | 'staged' | 'reference';
+type FileKind = 'store' | 'history' | 'staged' | 'reference';
 
 /** Overrides a file's write numbers and LATEST timestamps (bulk load, staged transactions). */
 export interface FileStamp {
@@ -160,7 +160,7 @@ export interface FileRecord {
 }
 
 /** Cells of this store at or below `tso` are in its files: replay skips them. */
-export interface FlushedRecord {
+interface FlushedRecord {
   readonly regionId: number;
   readonly familyId: number;
   readonly tso: bigint;
@@ -217,7 +217,7 @@ export interface SnapshotRecord {
   readonly tables: readonly SnapshotTable[];
 }
 
-export type TransactionState = 'OPEN' | 'PREPARED' | 'COMMITTED' | 'ABORTED';
+type TransactionState = 'OPEN' | 'PREPARED' | 'COMMITTED' | 'ABORTED';
 
 /** The state of a transaction at a checkpoint. The decision record in the WAL is authoritative. */
 export interface TransactionRecord {
@@ -250,7 +250,7 @@ export interface BackupRecord {
 }
 
 /** Keeps the history at and above a TSO readable, and the log from it on if `log`. */
-export interface HoldRecord {
+interface HoldRecord {
   readonly id: string;
   readonly owner: string;
   readonly tso: bigint;
@@ -260,7 +260,7 @@ export interface HoldRecord {
 }
 
 /** A table or family id whose log records replay and backup skip. */
-export interface DroppedIdRecord {
+interface DroppedIdRecord {
   readonly kind: 'table' | 'family';
   readonly id: number;
   readonly tso: bigint;
@@ -275,7 +275,7 @@ export interface NoncesRecord {
   readonly body: Uint8Array;
 }
 
-export interface SettingRecord {
+interface SettingRecord {
   readonly name: string;
   readonly value: string;
 }
@@ -286,7 +286,7 @@ interface Entry<K extends Key, R> {
 }
 
 /** Key and record of each collection. */
-export interface Collections {
+interface Collections {
   readonly store: Entry<string, StoreRecord>;
   readonly namespace: Entry<string, NamespaceRecord>;
   readonly table: Entry<number, TableRecord>;

@@ -56,10 +56,7 @@ export function historyMergeJob(
 }
 
 /** The job of a worker. Removes what it wrote when it fails. */
-export async function mergeHistory(
-  input: HistoryMergeInput,
-  env: Env,
-): Promise<HistoryMergeOutput> {
+async function mergeHistory(input: HistoryMergeInput, env: Env): Promise<HistoryMergeOutput> {
   const cache = new BlockCache(1024 * 1024);
   const readers: HFileReader[] = [];
   const merge = new Merge(env, input);

@@ -105,10 +105,7 @@ export function rewriteEachJob(
 }
 
 /** Runs the rewrites in sequence. If one fails, it removes the output of all. */
-export async function rewriteEach(
-  inputs: readonly RewriteInput[],
-  env: Env,
-): Promise<RewriteOutput[]> {
+async function rewriteEach(inputs: readonly RewriteInput[], env: Env): Promise<RewriteOutput[]> {
   const outputs: RewriteOutput[] = [];
   try {
     for (const input of inputs) outputs.push(await rewrite(input, env));

@@ -40,7 +40,7 @@ export interface SourceOptions {
 }
 
 /** The fields in which one version of a store may differ from the next. */
-export type StoreFields = Pick<
+type StoreFields = Pick<
   Store,
   'settings' | 'memstore' | 'frozen' | 'files' | 'history' | 'flushedHigh' | 'flushedLow'
 >;

@@ -32,7 +32,7 @@ export interface ListedRegion extends RegionInfo {
 }
 
 /** Where the files of a table may be. */
-export interface TablePlace {
+interface TablePlace {
   /** HBase's root directory. */
   readonly root: string;
   readonly table: string;

@@ -24,7 +24,7 @@ import { Oracle } from './oracle.ts';
 import type { NotCalibratedReason, OracleSnapshot } from './oracle.ts';
 import { Term } from './term.ts';
 
-export interface FailoverOptions {
+interface FailoverOptions {
   /** Has the family `LEASE_FAMILY`. Its operations should have a time limit. */
   readonly table: PortableTable;
   readonly env: Env;
@@ -37,7 +37,7 @@ export interface FailoverOptions {
 }
 
 /** The master, as a follower knows it. */
-export interface RemoteMaster extends LeaseHolder {
+interface RemoteMaster extends LeaseHolder {
   /** Aborted when it is known to be master no longer. */
   readonly deposed: AbortSignal;
 }

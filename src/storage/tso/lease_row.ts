@@ -25,7 +25,7 @@ export interface LeaseHolder {
   readonly leaseMs: number;
 }
 
-export interface MasterLease {
+interface MasterLease {
   /** Grows by one at each takeover. */
   readonly term: number;
   /** Null after the master has resigned. */

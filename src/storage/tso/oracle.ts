@@ -40,7 +40,7 @@ import { loadState, type SavedStateOptions } from './saved_state.ts';
 import { ClockWatch } from './clock_watch.ts';
 import { SteadyClock } from './steady_clock.ts';
 
-export interface OracleOptions extends SavedStateOptions {
+interface OracleOptions extends SavedStateOptions {
   readonly env: Env;
   readonly serverId: string;
   readonly knobs?: Partial<TsoKnobs>;

@@ -47,7 +47,7 @@ const TEXTS = {
 
 export const ANY_TABLE = '*';
 
-export type ControlKind = keyof typeof TEXTS;
+type ControlKind = keyof typeof TEXTS;
 
 type FieldsOf<Text> = Text extends `${string}{${infer Field}}${infer Rest}`
   ? Field | FieldsOf<Rest>

@@ -52,7 +52,7 @@ const TYPE_NAMES: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** What a dump shows of a record, as plain data. 64-bit numbers are decimal strings. */
-export interface RecordSummary {
+interface RecordSummary {
   readonly segment: number;
   readonly offset: number;
   readonly size: number;

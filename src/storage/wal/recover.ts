@@ -68,7 +68,7 @@ export interface FlushedRecords extends LogPlace {
 }
 
 /** Bytes `from` … `to` of a file whose records are unreadable; 0 … 0 if the file is missing. */
-export interface LostRange {
+interface LostRange {
   readonly path: string;
   readonly from: number;
   readonly to: number;

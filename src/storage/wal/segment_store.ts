@@ -24,7 +24,7 @@ interface Spare {
 
 const SPARES_MAX = 2;
 
-export interface SegmentStoreOptions {
+interface SegmentStoreOptions {
   readonly dir: string;
   /** The folder for released segments that are kept; null if there is none. */
   readonly archiveDir: string | null;

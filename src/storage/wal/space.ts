@@ -28,7 +28,7 @@ export interface LogTail {
   readonly offset: number;
 }
 
-export interface LogSpaceOptions {
+interface LogSpaceOptions {
   readonly segmentBytes: number;
   /** Null for a fresh log. */
   readonly tail: LogTail | null;

@@ -36,7 +36,7 @@ export interface PullOptions extends WorkOptions {
   readonly connection?: ClusterOptions;
 }
 
-export interface PulledTable extends CopiedIndexes {
+interface PulledTable extends CopiedIndexes {
   readonly table: string;
   /** The cells of this run. */
   readonly cells: number;

@@ -14,13 +14,13 @@ import { retentionOf } from './schemas.ts';
 const VERSION = 2;
 
 /** The copy of one table. */
-export interface PullRequest {
+interface PullRequest {
   readonly url: string;
   readonly source: TableSchema;
   readonly range: object;
 }
 
-export interface PullPosition {
+interface PullPosition {
   /** The scans that remain. */
   readonly passes: readonly CopyPass[];
   /** The cluster and the table that the cells came from. */

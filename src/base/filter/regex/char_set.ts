@@ -82,9 +82,9 @@ export function casesOf(point: number, isUnicode: boolean): readonly number[] {
 export const EVERYTHING: CharSet = new CharSet(() => true);
 export const NOTHING: CharSet = new CharSet(() => false);
 export const DIGIT: CharSet = CharSet.range(0x30, 0x39);
-export const LOWER: CharSet = CharSet.range(0x61, 0x7a);
-export const UPPER: CharSet = CharSet.range(0x41, 0x5a);
-export const ALPHA: CharSet = LOWER.union(UPPER);
+const LOWER: CharSet = CharSet.range(0x61, 0x7a);
+const UPPER: CharSet = CharSet.range(0x41, 0x5a);
+const ALPHA: CharSet = LOWER.union(UPPER);
 export const WORD: CharSet = ALPHA.union(DIGIT).union(CharSet.one(0x5f));
 export const SPACE: CharSet = CharSet.of(' \t\n\u000b\f\r');
 export const HORIZONTAL: CharSet = CharSet.of('\t \u00a0\u1680\u180e\u202f\u205f\u3000').union(

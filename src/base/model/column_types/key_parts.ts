@@ -14,7 +14,7 @@
  */
 
 /** The kinds of value that a key can have as a part. */
-export type PartType = 'text' | 'int' | 'long' | 'double' | 'date' | 'bytes';
+type PartType = 'text' | 'int' | 'long' | 'double' | 'date' | 'bytes';
 
 /** The type of one part of a key. `desc` reverses its order. */
 export type KeyPart = PartType | `${Exclude<PartType, 'bytes'>} desc`;

@@ -65,7 +65,7 @@ export interface ShownColumn {
 }
 
 /** The newest cell of each column of a row. */
-export interface ShownCells {
+interface ShownCells {
   readonly columns: readonly ShownColumn[];
   value(index: number): Uint8Array;
 }

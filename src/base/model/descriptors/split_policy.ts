@@ -45,7 +45,7 @@ export interface SplitPolicy {
   readonly groups?: SplitGroups;
 }
 
-export interface SplitSizes {
+interface SplitSizes {
   readonly maxFileSizeBytes: number;
   readonly memstoreFlushSizeBytes: number;
 }

@@ -20,7 +20,7 @@ import { readIndexMember, readSavedTypes, type TypesHolder } from '../column_typ
 /** Stored in tables: these never change. */
 export const INDEX_ATTRIBUTE = 'CELLAR_INDEX';
 export const FIRST_BUILD_ATTRIBUTE = 'CELLAR_FIRST_BUILD';
-export const HORIZON_ATTRIBUTE = 'CELLAR_EXPIRED_BEFORE';
+const HORIZON_ATTRIBUTE = 'CELLAR_EXPIRED_BEFORE';
 export const INDEXED_TYPES = [
   'text',
   'binary',
@@ -32,7 +32,7 @@ export const INDEXED_TYPES = [
 ] as const;
 const ID = /^[\da-f]{8}$/;
 
-export type IndexedType = (typeof INDEXED_TYPES)[number];
+type IndexedType = (typeof INDEXED_TYPES)[number];
 export type IndexState = 'unbuilt' | 'building' | 'ready';
 
 export interface IndexPart {

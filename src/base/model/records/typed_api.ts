@@ -85,7 +85,7 @@ type Bound = 'prefix' | 'start' | 'stop';
  * Options whose `prefix`, `start` and `stop` are typed keys. A bound of fewer parts than the key
  * includes or excludes all rows that begin with them.
  */
-export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
+type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
   readonly [B in Bound]?: KeyPrefix<K>;
 };
 /** The options of a typed scan, whose bounds are keys or their first parts. */

@@ -72,7 +72,7 @@ function parsePart(
 }
 
 /** The changes to a table's indexes. Saved indexes that are not named stay. */
-export interface IndexChanges {
+interface IndexChanges {
   readonly declared?: readonly IndexDefinition[];
   /** These get a new, empty family. */
   readonly rebuilt?: readonly string[];

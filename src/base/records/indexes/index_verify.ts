@@ -15,7 +15,7 @@ import { ownTable } from '../own_table.ts';
 
 const VERIFY_ROWS = 1000;
 
-export interface IndexReport {
+interface IndexReport {
   /** The rows that have all fields of the index. */
   readonly records: number;
   /** Those among them that lack their entry. Reads through the index would miss them. */

@@ -10,7 +10,7 @@ import { KnownIndexes } from './known_indexes.ts';
 import { ownTable } from '../own_table.ts';
 
 /** A range whose bounds are the first values of the index, written as `[ada, 7]`. */
-export type UntypedRange = Pick<
+type UntypedRange = Pick<
   ScanOptions,
   | 'startInclusive'
   | 'stopInclusive'

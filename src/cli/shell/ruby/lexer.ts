@@ -3,7 +3,7 @@ import { IncompleteError, ShellSyntaxError } from './errors.ts';
 import { Float, narrow, type ShellValue } from './values.ts';
 
 /** A piece of a string literal: text, bytes from an escape, or the tokens of a `#{…}`. */
-export type StringPart = string | Uint8Array | Token[];
+type StringPart = string | Uint8Array | Token[];
 
 export interface Token {
   /** `mark` is an operator or punctuation, `end` a line end or `;`, `label` is `name:`. */

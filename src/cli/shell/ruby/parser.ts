@@ -31,7 +31,7 @@ export type Node =
   | { readonly kind: 'if'; readonly test: Node; readonly yes: Node[]; readonly no: Node[] };
 
 /** The methods that take a block. After any other, `{` opens a hash. */
-export const ITERATORS: readonly string[] = ['each', 'each_with_index', 'map', 'times', 'upto'];
+const ITERATORS: readonly string[] = ['each', 'each_with_index', 'map', 'times', 'upto'];
 
 /** Binary operators, from the weakest binding to the strongest. */
 const LEVELS: readonly (readonly string[])[] = [

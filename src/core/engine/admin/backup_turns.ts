@@ -9,7 +9,7 @@ import { InterruptedIOException } from '../../../base/model/index.ts';
 
 const STOP_POLL_MS = 100;
 
-export interface TurnRequest {
+interface TurnRequest {
   /** The one name of the target, however its path was spelled. */
   readonly target: string;
   /** Ends the wait for the turn. */

@@ -25,7 +25,7 @@ import type { Env, Job } from '../../../io/index.ts';
 import { hasMobReference, ownTagsFault } from '../../../base/mutation/index.ts';
 
 /** Survives structured cloning. */
-export interface InspectInput {
+interface InspectInput {
   readonly path: string;
   /** Where the file came from, for messages. */
   readonly sourcePath: string;
@@ -40,7 +40,7 @@ export interface InspectInput {
 }
 
 /** The rows of the file that lie in one region. */
-export interface FilePart {
+interface FilePart {
   readonly regionIndex: number;
   readonly cellCount: number;
   readonly firstRow: Uint8Array;

@@ -50,7 +50,7 @@ import type { CommitQueue } from '../commit/commit_queue.ts';
 
 const COPY_BYTES: number = 1 << 20;
 
-export interface BulkLoadDependencies {
+interface BulkLoadDependencies {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly catalog: Catalog;

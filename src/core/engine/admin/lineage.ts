@@ -18,7 +18,7 @@ import { backupDetail } from '../install/log_archive.ts';
 const PREFIX = 'table.source/';
 
 /** A lineage edge: `copy` was made from `source`. */
-export type LineageEdge = readonly [copy: string, source: string];
+type LineageEdge = readonly [copy: string, source: string];
 
 const settingOf = (edge: LineageEdge): string => PREFIX + edge.join('/');
 

@@ -1,6 +1,6 @@
 /** Plans the normalizer's splits and merges (HBase: SimpleRegionNormalizer). */
 
-export interface NormalizerOptions {
+interface NormalizerOptions {
   readonly canSplit: boolean;
   readonly canMerge: boolean;
   /** 0 means unset. `targetSizeBytes` takes precedence. */
@@ -8,7 +8,7 @@ export interface NormalizerOptions {
   readonly targetSizeBytes: number;
 }
 
-export interface NormalizerPlan {
+interface NormalizerPlan {
   /** Runs of neighbours to merge into one, by index, first and last. */
   readonly merges: readonly (readonly [first: number, last: number])[];
   /** Indexes of regions to split. */

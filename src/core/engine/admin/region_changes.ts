@@ -42,7 +42,7 @@ import type { TableState } from '../state/table_state.ts';
 const REDISTRIBUTED_BYTES_MAX: number = 2 * 1024 * 1024;
 const FLUSHES_MAX = 5;
 
-export interface RegionChangeDependencies {
+interface RegionChangeDependencies {
   readonly manifest: Manifest;
   readonly readPoint: ReadPoint;
   readonly env: Env;

@@ -57,7 +57,7 @@ import { checkIndexChange } from './index_changes.ts';
 import { refuseNewFaults } from './schema_faults.ts';
 import type { NewTable, TableEditSources } from './table_edits.ts';
 
-export interface SchemaDependencies extends TableEditSources {
+interface SchemaDependencies extends TableEditSources {
   readonly catalog: Catalog;
   readonly installer: Installer;
   readonly logger: Logger;
@@ -77,11 +77,7 @@ export interface TableToPlace extends NewTable {
 }
 
 /** Called before a table, or these families of it, are dropped. Throws if they must stay. */
-export type DropGuard = (
-  table: TableState,
-  familyIds: readonly number[],
-  force: boolean,
-) => Promise<void>;
+type DropGuard = (table: TableState, familyIds: readonly number[], force: boolean) => Promise<void>;
 
 interface TruncateOptions extends DropOptions {
   /** Default true. */

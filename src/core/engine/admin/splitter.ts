@@ -24,7 +24,7 @@ import { isAllowed, splitPolicyOf } from '../../../base/model/descriptors/split_
 import type { SplitPolicy } from '../../../base/model/descriptors/split_policy.ts';
 import type { TableState } from '../state/table_state.ts';
 
-export interface SplitterDependencies {
+interface SplitterDependencies {
   readonly catalog: Catalog;
   readonly manifest: Manifest;
   readonly logger: Logger;
@@ -44,7 +44,7 @@ const GROWTH_BEFORE_RETRY = 2;
 /** A load fills a region to this share of its limit, so that the next flush does not split it. */
 const FILLED_SHARE = 0.75;
 
-export interface RegionGrowth {
+interface RegionGrowth {
   readonly spareBytes: number;
   readonly splitRow: (row: Uint8Array) => Uint8Array;
 }
@@ -322,7 +322,7 @@ export function sizeOf(region: Region): number {
 }
 
 /** Returns whether the region still has references to a parent's files. */
-export function hasReferences(region: Region): boolean {
+function hasReferences(region: Region): boolean {
   return region.stores.some(({ files }) => files.some(({ info }) => info.isReference));
 }
 

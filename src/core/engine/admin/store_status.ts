@@ -15,7 +15,7 @@ import type { Watches } from '../watch/watches.ts';
 import type { RegionChanges } from './region_changes.ts';
 import type { Splitter } from './splitter.ts';
 
-export interface StatusSources {
+interface StatusSources {
   readonly settings: Settings;
   readonly catalog: Catalog;
   readonly readPoint: ReadPoint;

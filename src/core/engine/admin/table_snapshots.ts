@@ -43,7 +43,7 @@ import { withReserve } from '../state/reserve.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
 
-export interface TableSnapshotsDependencies extends CaptureDependencies {
+interface TableSnapshotsDependencies extends CaptureDependencies {
   readonly catalog: Catalog;
   readonly schema: SchemaChanges;
   readonly queue: Pick<CommitQueue, 'rowTimes'>;

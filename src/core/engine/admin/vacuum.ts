@@ -35,7 +35,7 @@ import type { HolderDependencies } from './vacuum_holders.ts';
 import { planVacuum } from './vacuum_plan.ts';
 import type { VacuumPlan } from './vacuum_plan.ts';
 
-export interface VacuumDependencies extends HolderDependencies {
+interface VacuumDependencies extends HolderDependencies {
   readonly catalog: Catalog;
   readonly past: PastTables;
   readonly queue: CommitQueue;

@@ -26,7 +26,7 @@ export interface HolderDependencies {
 }
 
 /** The goals and leftovers of a vacuum. */
-export interface VacuumFacts {
+interface VacuumFacts {
   readonly table: TableState;
   /** The vacuum tried to delete the history up to this TSO. */
   readonly horizon: bigint;

@@ -6,7 +6,7 @@ import type { VacuumHolder } from '../../../base/model/index.ts';
 /** Disk space that a vacuum leaves free for the WAL and for flushes. */
 const SPARE_BYTES: number = 256 * 1024 * 1024;
 
-export interface PlanFacts {
+interface PlanFacts {
   readonly table: string;
   /** The files of the live table, and of the dropped tables of its name. */
   readonly live: readonly FileRecord[];
@@ -18,7 +18,7 @@ export interface PlanFacts {
 }
 
 /** Files to be deleted, unless a holder keeps them. */
-export interface VacuumRemoval {
+interface VacuumRemoval {
   readonly what: 'store files' | 'history files' | 'files of dropped tables' | 'WAL segments';
   readonly files: number;
   /** Null if the data is given up. */

@@ -15,7 +15,7 @@ import type { Timing } from '../commit/row_times.ts';
 import type { WriteDependencies } from '../write/dependencies.ts';
 
 /** The result of an operation that ran alone. `processed` counts only for a checkAndMutate. */
-export interface OperationResult {
+interface OperationResult {
   readonly tso: bigint | null;
   readonly result: Result | null;
   readonly processed?: boolean;

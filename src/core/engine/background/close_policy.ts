@@ -17,7 +17,7 @@ const REPLAY_BYTES_MAX: number = 256 * 1024;
 /** Writing and syncing a region's file takes longer than replaying this much. */
 const REPLAY_BYTES_PER_REGION: number = 16 * 1024;
 
-export interface CloseDependencies {
+interface CloseDependencies {
   readonly log: LogWriter | null;
   readonly catalog: Catalog;
   readonly manifest: Manifest;

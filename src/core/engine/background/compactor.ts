@@ -39,7 +39,7 @@ const FILES_FORCED_IN_LOAD = 24;
 const LOAD_MS = 5000;
 const CONCURRENCY_MAX = 1;
 
-export interface CompactorDependencies extends Omit<CompactionDependencies, 'rests' | 'waivers'> {
+interface CompactorDependencies extends Omit<CompactionDependencies, 'rests' | 'waivers'> {
   readonly logger: Logger;
   readonly rules: CompactionRules;
   /** Called when a compaction has given a region new files, and perhaps new history. */

@@ -12,7 +12,7 @@ import type { TableState } from '../state/table_state.ts';
 const READER_WAITS_MAX = 50;
 const READER_WAIT_MS = 20;
 
-export interface SpaceDependencies {
+interface SpaceDependencies {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly archive: LogArchive;

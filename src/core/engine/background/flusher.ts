@@ -32,7 +32,7 @@ const RETRY_MS = 1000;
 const BRIEF_BYTES_MAX = 4 * 1024 * 1024;
 const NOTHING_WRITTEN: RewriteOutput = { file: null, history: null, cellsRead: 0 };
 
-export interface FlusherDependencies extends FileSwitchDependencies {
+interface FlusherDependencies extends FileSwitchDependencies {
   readonly env: Env;
   readonly queue: CommitQueue;
   readonly readPoint: ReadPoint;
@@ -50,7 +50,7 @@ export interface RegionPlace {
 }
 
 /** The two steps in which a checkpoint takes part in its flush. */
-export interface CheckpointSteps {
+interface CheckpointSteps {
   /** Runs in the step that freezes the memstores. The manifest has every live file then, synced. */
   readonly frozen: () => void;
   /** Returns further edits for the commit that installs the `written` files. */

@@ -57,7 +57,7 @@ const MERGE_RULES: CompactionRules = {
   sizeMax: 64 * MEBIBYTE,
 };
 
-export interface HistoryDependencies extends RetentionDependencies {
+interface HistoryDependencies extends RetentionDependencies {
   readonly env: Env;
   readonly installer: Installer;
   readonly files: StoreFiles;

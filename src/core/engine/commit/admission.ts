@@ -24,7 +24,7 @@ export interface AdmissionLog {
 }
 
 /** The oracle as admission sees it; see `Oracle`. */
-export interface AdmissionClock {
+interface AdmissionClock {
   refusal(): StoreException | null;
   hasRoom(): boolean;
   waitForRoom(): Promise<void>;

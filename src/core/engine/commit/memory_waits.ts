@@ -7,7 +7,7 @@ import type { Clock, Timer, Timers } from '../../../io/index.ts';
 
 const FLUSH_TIMEOUTS = 12;
 
-export interface MemoryWaitsDependencies {
+interface MemoryWaitsDependencies {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly timers: Timers;
   readonly timeoutMs: number;

@@ -6,7 +6,7 @@ import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
 import { MemoryWaits } from './memory_waits.ts';
 import { MemstorePool } from './memstore_pool.ts';
 
-export interface MemstoreLimits {
+interface MemstoreLimits {
   readonly serverBytes: number;
   readonly regionBytes: number;
   /** A writer gets RegionTooBusyException after this long without progress (memory_waits.ts). */

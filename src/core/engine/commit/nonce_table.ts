@@ -17,7 +17,7 @@ export const NONCE_SIZE = 16;
 export const NONCE_RECORD_SIZE: number = NONCE_SIZE + 8;
 const BUCKETS_MIN = 64;
 
-export interface NonceLimits {
+interface NonceLimits {
   /** Records per chunk. */
   readonly chunkCount: number;
   /** This many records are always kept; older ones may be dropped before they expire. */

@@ -47,7 +47,7 @@ export interface HistoryWaiver {
  * Returns further edits of the same commit, given the records of the new store files and history
  * files. That commit is made even if no store has anything to install.
  */
-export type FurtherEdits = (written: readonly FileRecord[]) => readonly Edit[];
+type FurtherEdits = (written: readonly FileRecord[]) => readonly Edit[];
 
 export interface FileSwitchDependencies {
   readonly installer: Installer;

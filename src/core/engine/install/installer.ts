@@ -82,7 +82,7 @@ interface Unrecorded {
   attempt: Promise<void> | null;
 }
 
-export interface InstallerDependencies extends SwapDependencies {
+interface InstallerDependencies extends SwapDependencies {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly log: Pick<LogWriter, 'sync'> | null;

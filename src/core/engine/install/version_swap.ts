@@ -38,7 +38,7 @@ export interface SwapDependencies extends VersionSources {
 }
 
 /** The tables and regions that have a new version after a swap. */
-export interface Swapped {
+interface Swapped {
   readonly tables: TableState[];
   readonly regions: Region[];
   /** The regions that got cells which did not pass through their memstores. */

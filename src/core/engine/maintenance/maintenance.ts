@@ -36,7 +36,7 @@ const CLOSE_SHARE = 0.95;
 /** A longer timer would fire at once. */
 const TIMER_MS_MAX: number = 2 ** 31 - 1;
 
-export interface MaintenanceDependencies extends SurveySources {
+interface MaintenanceDependencies extends SurveySources {
   readonly isInMemory: boolean;
   readonly recovery: { readonly cleanClose: boolean };
   /** Returns false once the store has failed or has lost its lock. */

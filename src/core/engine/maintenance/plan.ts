@@ -70,7 +70,7 @@ export interface RetainedState {
   readonly heldBy: string | null;
 }
 
-export interface MaintenanceState {
+interface MaintenanceState {
   readonly memstores: readonly MemstoreState[];
   readonly stores: readonly StoreState[];
   readonly retained: readonly RetainedState[];

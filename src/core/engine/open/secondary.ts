@@ -41,7 +41,7 @@ import type { TableState } from '../state/table_state.ts';
 import { startInMemory } from './in_memory.ts';
 import { LogReplay } from './replay.ts';
 
-export interface SecondaryDependencies {
+interface SecondaryDependencies {
   readonly env: Env;
   readonly folder: string;
   readonly offer: Offer;

@@ -11,7 +11,7 @@ import type { Logger } from '../logger.ts';
 
 const BULK_FOLDER = /^[0-9a-f]{32}$/;
 
-export interface SweepDependencies {
+interface SweepDependencies {
   readonly fs: FileSystem;
   readonly layout: DataLayout;
   readonly manifest: Manifest;

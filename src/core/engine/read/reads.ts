@@ -599,7 +599,7 @@ function withoutEntries(spec: ScanSpec, stores: readonly ReadableFamily[]): Scan
 }
 
 /** The existing cell that a read-modify-write builds on. */
-export interface NewestCell {
+interface NewestCell {
   /** A copy, which the caller owns. */
   readonly value: Uint8Array;
   readonly tsHigh: number;

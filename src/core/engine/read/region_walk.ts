@@ -8,7 +8,7 @@ import { regionIndexOf } from '../../../storage/region/index.ts';
 import type { ReadableRegion } from '../state/past_tables.ts';
 
 /** The next region and the remaining key range, which is not yet clipped to the region. */
-export interface WalkStep<R = ReadableRegion> {
+interface WalkStep<R = ReadableRegion> {
   readonly region: R;
   readonly from: Uint8Array;
   readonly to: Uint8Array;

@@ -18,7 +18,7 @@ import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import type { OpenScans, ReleasableScan } from './open_scans.ts';
 import { RegionWalk } from './region_walk.ts';
 
-export interface ScanOpener {
+interface ScanOpener {
   readonly table: ReadableTable;
   /** Opens the rows of `spec` that the region holds; null if it holds none. */
   open(region: ReadableRegion, spec: ScanSpec): RegionRows | null;

@@ -11,7 +11,7 @@ import type { MutationBuffer } from '../../../storage/region/index.ts';
 export const ROW_HEADER_SIZE = 4;
 export const EDIT_HEADER_SIZE = 8;
 /** The offsets of the row key's u16 length and of its bytes. */
-export const PACKED_KEY_LENGTH_AT: number = ROW_HEADER_SIZE + EDIT_HEADER_SIZE + KEY_AT;
+const PACKED_KEY_LENGTH_AT: number = ROW_HEADER_SIZE + EDIT_HEADER_SIZE + KEY_AT;
 export const PACKED_KEY_AT: number = PACKED_KEY_LENGTH_AT + 2;
 
 /** Points at a packed row. */

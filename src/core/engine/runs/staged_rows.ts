@@ -25,7 +25,7 @@ const PIECE_BYTES: number = 48 * 1024 * 1024;
 const ROW_BYTES_MAX: number = 4 * 1024 * 1024;
 
 /** `small`: the rows belong in the WAL. `repeated`: a row key or a unique value came twice. */
-export type RunOutcome = 'committed' | 'small' | 'repeated';
+type RunOutcome = 'committed' | 'small' | 'repeated';
 
 /** @internal Its methods must not overlap, and nothing else may write the table meanwhile. */
 export class StagedRows {

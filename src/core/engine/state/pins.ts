@@ -70,13 +70,13 @@ export class PastHold {
 }
 
 /** The oldest TSO that must stay readable, and its holder. */
-export interface OldestNeed {
+interface OldestNeed {
   readonly tso: bigint;
   readonly owner: string;
 }
 
 /** A pin, hold, scan or transaction. */
-export interface HistoryNeed extends OldestNeed {
+interface HistoryNeed extends OldestNeed {
   /** False for a scan or a transaction, which ends by itself. */
   readonly isPin: boolean;
   /** Set only for a named pin. */

@@ -30,7 +30,7 @@ import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 const EMPTY: Uint8Array = new Uint8Array(0);
 
 /** The minimum timestamp of cells that take the commit's time. */
-export interface MinTimestamp {
+interface MinTimestamp {
   readonly floorHigh: number;
   readonly floorLow: number;
 }
@@ -38,7 +38,7 @@ export interface MinTimestamp {
 export const NO_FLOOR: MinTimestamp = { floorHigh: 0, floorLow: 0 };
 
 /** The argument of `MutationBuffer#add`, to be filled again for each cell. */
-export type CellFieldsToAdd = {
+type CellFieldsToAdd = {
   -readonly [K in keyof Parameters<MutationBuffer['add']>[0]]: Parameters<
     MutationBuffer['add']
   >[0][K];

@@ -36,7 +36,7 @@ export interface Version {
   readonly ttlMs: number;
 }
 
-export interface ColumnChange {
+interface ColumnChange {
   /** Null if the column is absent afterwards. */
   readonly next: Version | null;
   /** The commit's time must not be earlier. */

@@ -28,7 +28,7 @@ const PARTIAL = "a two-phase transaction must put all of the index's fields, or 
 const DATED =
   "a two-phase transaction cannot give the index's fields a timestamp, by ts or by timestamps: 'load'";
 
-export interface EntryDependencies {
+interface EntryDependencies {
   readonly reads: Pick<Reads, 'appliedRow' | 'clock'>;
   readonly oracle: Oracle;
 }

@@ -29,7 +29,7 @@ import type { NewCell } from './new_cells.ts';
 import { prepareReplace, scopeToRead } from './replace.ts';
 
 /** The region that is read and the buffer that is filled. */
-export interface WriteContext {
+interface WriteContext {
   readonly table: TableState;
   readonly region: Region;
   readonly buffer: MutationBuffer;
@@ -43,7 +43,7 @@ export interface WriteContext {
   readonly isMultiRow: boolean;
 }
 
-export interface PreparedMutations {
+interface PreparedMutations {
   /** No two cells have the same key. */
   readonly distinct: boolean;
   readonly durability: number;

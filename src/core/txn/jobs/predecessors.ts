@@ -9,7 +9,7 @@ import { jobOf, parseWriter } from './run.ts';
 import type { Origin, RunRecord, Writer, Written } from './run.ts';
 
 /** The starting sink. `stream` is null if it continues none. */
-export interface Successor {
+interface Successor {
   readonly job: string;
   readonly table: string;
   readonly prefix: string;

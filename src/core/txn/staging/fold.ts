@@ -25,7 +25,7 @@ import type { CellGroup } from '../cells.ts';
 import { sortLoaded } from './load_order.ts';
 import type { LoadBatch } from './staging.ts';
 
-export interface Folded {
+interface Folded {
   /** The encoded groups (cells.ts). */
   readonly block: Uint8Array;
   readonly groups: CellGroup[];

@@ -35,14 +35,14 @@ export interface SpillFile {
   readonly sizeBytes: number;
 }
 
-export interface SpillInput {
+interface SpillInput {
   readonly batches: readonly LoadBatch[];
   /** Folder and first part of the names of the spills; each gets `-<table>-<family>`. */
   readonly prefix: string;
   readonly nowMs: number;
 }
 
-export interface MergeInput {
+interface MergeInput {
   /** All of one family. */
   readonly spills: readonly SpillFile[];
   /** As in `SpillInput`. */
@@ -75,7 +75,7 @@ export function spillsToMerge(spills: readonly SpillFile[]): readonly SpillFile[
 }
 
 /** Writes one spill for each table and family. Runs on a worker. */
-export async function writeSpills(input: SpillInput, env: Env): Promise<readonly SpillFile[]> {
+async function writeSpills(input: SpillInput, env: Env): Promise<readonly SpillFile[]> {
   const spills: SpillFile[] = [];
   for (const cells of sortLoaded(input.batches)) {
     spills.push(await writeSpill(input, cells, env, (writer) => writeCells(writer, cells)));

@@ -49,7 +49,7 @@ export interface SealFamily {
   readonly folders: readonly string[];
 }
 
-export interface SealInput {
+interface SealInput {
   readonly families: readonly SealFamily[];
   /** The cells in memory; empty if the transaction has spills. */
   readonly batches: readonly LoadBatch[];
@@ -324,7 +324,7 @@ export function crcOfFiles(
 }
 
 /** The files whose digest is computed again after a restart. */
-export interface DigestInput {
+interface DigestInput {
   readonly files: readonly {
     readonly tableId: number;
     readonly familyId: number;
@@ -332,7 +332,7 @@ export interface DigestInput {
   }[];
 }
 
-export interface DigestOutput {
+interface DigestOutput {
   readonly cells: number;
   /** The result of `crcOfFiles`. */
   readonly crc: number;

@@ -39,7 +39,7 @@ const SPILL_BYTES: number = 8 * 1024 * 1024;
 /** All open transactions together may keep the memstore limit divided by this in memory. */
 const MEMORY_SHARE = 4;
 
-export interface StagerDependencies {
+interface StagerDependencies {
   readonly memory: SharedMemory;
   readonly engine: TransactionHost;
   readonly ledger: Ledger;

@@ -8,7 +8,7 @@ const SESSION = ['session'] as const;
 const POLL_MS = 250;
 
 /** The options that stay on the client, since they are code. */
-export interface Callbacks {
+interface Callbacks {
   readonly onProgress?: (figures: never) => void;
   readonly isStopped?: () => boolean;
   readonly logger?: unknown;
@@ -17,7 +17,7 @@ export interface Callbacks {
 type FolderTask = <T>(folder: string, options?: Callbacks) => Promise<T>;
 
 /** The methods of `backups`. `embedded/served.ts` gives them their public types. */
-export interface RemoteBackups extends Record<'create' | 'restore' | 'fork', FolderTask> {
+interface RemoteBackups extends Record<'create' | 'restore' | 'fork', FolderTask> {
   sync(): Promise<void>;
   export<T>(
     tables: readonly string[] | null,

@@ -92,7 +92,7 @@ export const noticeOf = (method: 'release' | 'cancel', id: string | number): Cal
   endsWithSocket: true,
 });
 
-export interface LinkOptions {
+interface LinkOptions {
   readonly address: Address;
   readonly authorization: string | undefined;
   /** Null for a server. */

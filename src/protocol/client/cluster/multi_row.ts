@@ -15,7 +15,7 @@ import type { Cluster } from './cluster.ts';
 import type { Location } from './locator.ts';
 import { copyMessage } from './registry.ts';
 
-export interface MultiRowCall {
+interface MultiRowCall {
   /** The method of the API, for errors. */
   readonly method: string;
   readonly table: string;

@@ -26,7 +26,7 @@ import type { RowAccess } from './replace.ts';
 
 const BACKOFF_MS_MAX = 200;
 
-export interface TransactContext {
+interface TransactContext {
   readonly cluster: Cluster;
   readonly limits: Limits;
   readonly access: RowAccess;

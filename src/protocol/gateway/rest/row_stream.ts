@@ -56,7 +56,7 @@ export function cellsWithin(result: Result, bytesMax: number): Cell[] {
   );
 }
 
-export interface RowsOptions {
+interface RowsOptions {
   /** One of `MESSAGE_TYPES`. */
   readonly type: string;
   readonly headers?: RestResponse['headers'];

@@ -14,7 +14,7 @@ export class ApplicationError extends Error {
 export const UNKNOWN_METHOD = 1;
 export const INVALID_MESSAGE_TYPE = 2;
 export const INTERNAL_ERROR = 6;
-export const PROTOCOL_ERROR = 7;
+const PROTOCOL_ERROR = 7;
 
 /** Returns the error as an ApplicationError. */
 export function malformed(error: unknown): ApplicationError {

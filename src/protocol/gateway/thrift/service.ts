@@ -27,7 +27,7 @@ const serviceOf = (...parts: Methods[]): ReadonlyMap<string, Method> =>
   new Map(parts.flatMap((part) => Object.entries(part)));
 
 /** The methods of `Hbase` and of `THBaseService`. */
-export const SERVICES: Readonly<Record<ServiceName, ReadonlyMap<string, Method>>> = {
+const SERVICES: Readonly<Record<ServiceName, ReadonlyMap<string, Method>>> = {
   thrift: serviceOf(V1_READS, V1_WRITES, V1_ADMIN),
   thrift2: serviceOf(V2_DATA, V2_ADMIN),
 };

@@ -8,7 +8,7 @@ export const PROTOCOLS: Readonly<Record<WireFormat['protocol'], Protocol>> = {
   compact: { Reader: CompactReader, Writer: CompactWriter },
 };
 
-export interface WireFormat {
+interface WireFormat {
   readonly protocol: 'binary' | 'compact';
   /** Whether each message follows its length. */
   readonly isFramed: boolean;

@@ -126,7 +126,7 @@ function readPairs(messages: readonly Fields[]): Texts {
   return Object.fromEntries(messages.map((pair) => [textOf(pair.bytes(1)), textOf(pair.bytes(2))]));
 }
 
-export function encodeFamily(family: FamilySchema): Uint8Array {
+function encodeFamily(family: FamilySchema): Uint8Array {
   const message = new MessageWriter().text(1, family.name);
   writePairs(message, 2, family.attributes);
   writePairs(message, 3, family.configuration);

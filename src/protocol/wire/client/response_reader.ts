@@ -119,7 +119,7 @@ export function readRowResponse(reader: ProtoReader, block: Uint8Array): RowResp
 }
 
 /** The response to one action of a Multi. */
-export interface ActionResponse extends RowResponse {
+interface ActionResponse extends RowResponse {
   index: number;
   failure: RemoteFailure | null;
 }

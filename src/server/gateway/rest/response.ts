@@ -18,7 +18,7 @@ const SAFETY_HEADERS = {
 
 const GZIP = { level: constants.Z_BEST_SPEED };
 
-export interface SendOptions {
+interface SendOptions {
   readonly wantsGzip: boolean;
   readonly connection: RestConnection;
   readonly timers: Timers;

@@ -20,7 +20,7 @@ const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /** JSON lines with rows and values in this encoding, or KeyValues, each after its u32 length. */
-export type LoadFormat = LineEncoding | 'cells';
+type LoadFormat = LineEncoding | 'cells';
 
 interface LoadBodyOptions {
   readonly format: LoadFormat;

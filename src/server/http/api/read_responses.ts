@@ -17,7 +17,7 @@ const WHOLE_BYTES_MAX = 1024 * 1024;
 /** So is a response up to this size, whatever its rows take. */
 const START_BYTES = 256 * 1024;
 
-export interface ReadResponse {
+interface ReadResponse {
   readonly body: Buffer | Iterable<Buffer>;
   /** The memory that the response takes until it is sent. */
   readonly heldBytes: number;

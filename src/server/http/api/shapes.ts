@@ -82,7 +82,7 @@ export interface HistoryJson {
   readonly now_ms: number;
 }
 
-export interface SlowRequestJson {
+interface SlowRequestJson {
   readonly protocol: string;
   readonly operation: string;
   readonly table: string | null;

@@ -17,7 +17,7 @@ import type { Router } from '../router.ts';
 const COUNT_MAX = 10_000;
 
 /** The oracle behind the routes. */
-export interface TsoSource {
+interface TsoSource {
   readonly id: string;
   /** Returns the server that handles such a request, or null for this one. */
   remoteMaster(method: 'GET' | 'POST'): Master | null;

@@ -20,7 +20,7 @@ const EMPTY: Uint8Array = new Uint8Array(0);
 const PACKAGE = 'hbase.pb.';
 
 /** The response of an endpoint. */
-export class EndpointAnswer {
+class EndpointAnswer {
   readonly #className: string;
   readonly #message: Uint8Array;
 

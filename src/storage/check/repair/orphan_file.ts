@@ -28,7 +28,7 @@ export interface OrphanFile {
 }
 
 /** Takes the KeyValue at `at`. */
-export type CellListener = (buf: Uint8Array, at: number) => unknown;
+type CellListener = (buf: Uint8Array, at: number) => unknown;
 
 /** Returns the family of the KeyValue at `cellAt`. */
 export function familyOf(buf: Uint8Array, cellAt: number): string {

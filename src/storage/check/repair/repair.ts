@@ -42,7 +42,7 @@ import { takeBackReturned } from './returned.ts';
 import { finishRollbacks } from './rolled_back.ts';
 import { dropSuperseded, resetRegions, unbuildIndexes } from './tables.ts';
 
-export interface RepairOptions {
+interface RepairOptions {
   readonly dryRun: boolean;
   /** Takes the report. Until it has settled, a later run would report the losses again. */
   readonly onReport?: (report: RepairReport) => Promise<void>;

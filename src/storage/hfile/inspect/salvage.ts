@@ -35,7 +35,7 @@ export interface Salvaged {
   readonly hasIndex: boolean;
 }
 
-export interface SalvageOptions {
+interface SalvageOptions {
   readonly checksums: Checksums;
   /** What the manifest says; used only if the file's own metadata is lost. */
   readonly hasTags: boolean;

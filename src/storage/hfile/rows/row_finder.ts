@@ -38,7 +38,7 @@ const SEARCHES_BEFORE_INDEX = SEARCHES_PER_STEP - 1;
 const SEARCHES_PER_REQUEST = 4096;
 
 /** The part of `HFileReader` that a finder uses. */
-export interface SearchedFile {
+interface SearchedFile {
   readonly trailer: Trailer;
   readonly properties: HFileProperties;
   readonly stamp: FileStamp | null;

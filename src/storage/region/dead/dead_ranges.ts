@@ -29,7 +29,7 @@ export interface Span {
  * A range is dead for every reader whose read point and time are at least `tso` and `nowMs`. No
  * memstore has a cell in it with a write number above `tso`.
  */
-export interface DeadRange extends Readonly<Span>, Viewpoint {
+interface DeadRange extends Readonly<Span>, Viewpoint {
   /** An estimate of its cells. */
   readonly cells: number;
 }

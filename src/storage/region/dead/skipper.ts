@@ -51,7 +51,7 @@ export interface Skippable {
   readonly cacheBlocks?: boolean | undefined;
 }
 
-export interface SkipperOptions extends Skippable {
+interface SkipperOptions extends Skippable {
   readonly dead: KnownDead;
   readonly spec: MatchSpec;
   readonly high: number;

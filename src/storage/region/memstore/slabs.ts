@@ -31,7 +31,7 @@ export const TAGS_FLAG = 0x80000000;
 export const NO_REF = 0;
 /** The bytes that one slab number addresses, and the size to which regular slabs grow. */
 export const SLAB_SIZE = 2097152;
-export const SLAB_COUNT_MAX = 8192;
+const SLAB_COUNT_MAX = 8192;
 
 const SLAB_SIZE_MIN = 8192;
 /** A cell (or reservation) of this size gets a slab of just its size, so that no slab wastes more than a quarter. */

@@ -13,10 +13,10 @@ import {
 /** The results of `hides`. */
 export const NOT_DELETED = 0;
 /** This cell is hidden; the next of the column may not be. */
-export const VERSION_DELETED = 1;
+const VERSION_DELETED = 1;
 /** This cell and every older one of the column are hidden. */
 export const COLUMN_DELETED = 2;
-export type DeleteResult = typeof NOT_DELETED | typeof VERSION_DELETED | typeof COLUMN_DELETED;
+type DeleteResult = typeof NOT_DELETED | typeof VERSION_DELETED | typeof COLUMN_DELETED;
 
 export class DeleteTracker {
   /** No marker is remembered: nothing is hidden. */

@@ -17,7 +17,7 @@ export const HIDDEN_COLUMN = 6;
 export const HIDDEN_DUPLICATE = 7;
 export const HIDDEN_STORE_LIMIT = 8;
 const REASONS = 9;
-export type HiddenReason =
+type HiddenReason =
   | typeof HIDDEN_MARKER
   | typeof HIDDEN_VERSIONS
   | typeof HIDDEN_TTL

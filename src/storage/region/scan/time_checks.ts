@@ -7,7 +7,7 @@ import { findTtl } from '../../../base/mutation/index.ts';
 const TWO_TO_32 = 0x100000000;
 
 /** The oldest timestamp that has not expired: cells strictly older have. `high` is -1 when nothing expires. */
-export interface OldestUnexpired {
+interface OldestUnexpired {
   readonly high: number;
   readonly low: number;
 }

@@ -165,14 +165,14 @@ export function dependentsOf(set: Pick<BackupSet, 'backups'>, backup: BackupIds)
 }
 
 /** A requested point in time; null for the newest. */
-export type AsOfMoment = bigint | Date | null;
+type AsOfMoment = bigint | Date | null;
 
 export interface ChosenChain {
   readonly chain: readonly Backup[];
   readonly tso: bigint;
 }
 
-export interface ChainOptions {
+interface ChainOptions {
   /** Only this backup's chain. */
   readonly id: string | null;
   /** Null: all that were backed up. */

@@ -63,7 +63,7 @@ const VERSION_MAX = 8;
  *     covering  has commits that skipped the WAL
  *     staged    belongs to a transaction that was PREPARED at some time in the part
  */
-export type FileRole = 'live' | 'history' | 'loaded' | 'covering' | 'staged';
+type FileRole = 'live' | 'history' | 'loaded' | 'covering' | 'staged';
 
 export interface BackedRecord {
   readonly role: FileRole;
@@ -139,7 +139,7 @@ export interface BackupPart {
 }
 
 /** Backups that one copy of a store took, after another copy had continued its earlier ones. */
-export interface BackupBranch {
+interface BackupBranch {
   /** The id of its first backup. */
   readonly id: string;
   /** Not below the end of any backup that the other copies had taken when it began. */

@@ -13,7 +13,7 @@ const ANCESTORS_SETTING = 'store.ancestors';
 const RESUMED_SETTING = 'backup.resumed';
 
 /** A store that continues the chain from which it was restored. */
-export interface Resumed extends Resumption {
+interface Resumed extends Resumption {
   /** The store id of that chain, which the store's own backups have too. */
   readonly storeId: string;
   /** The end of that chain. */

@@ -11,7 +11,7 @@ import { CorruptionException } from '../../../io/index.ts';
 import { crcText } from './checked_file.ts';
 import { ExportFormatException } from './errors.ts';
 
-export interface Sealed {
+interface Sealed {
   readonly format: string;
   readonly version: number;
 }

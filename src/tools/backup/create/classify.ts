@@ -34,7 +34,7 @@ export interface FolderFacts {
   readonly unreadable: readonly string[];
 }
 
-export interface Ownership {
+interface Ownership {
   /** The records that the manifest should have of the store's own backups, the newest first. */
   readonly own: readonly BackupRecord[];
   /** The backups that another copy took after the store's last recorded one, the oldest first. */

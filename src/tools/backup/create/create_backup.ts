@@ -49,7 +49,7 @@ import {
 import type { BackupSource } from './source.ts';
 
 /** A chain that a schedule has surveyed, and that only it has extended since. */
-export interface KnownChain {
+interface KnownChain {
   readonly parent: Backup;
   /** The present ids of the full backup and of the parent, which may have been merged. */
   readonly ids: readonly string[];

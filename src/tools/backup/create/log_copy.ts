@@ -36,13 +36,13 @@ import type { Work } from '../../work/index.ts';
 import type { Draft } from '../storage/index.ts';
 import { ChainEndedException } from './errors.ts';
 
-export interface LogCopy {
+interface LogCopy {
   readonly log: readonly FileEntry[];
   readonly skipped: readonly SkippedRange[];
   readonly hasVacuum: boolean;
 }
 
-export interface LogCopyOptions {
+interface LogCopyOptions {
   readonly work: Work;
   readonly engine: StoreParts;
   readonly from: bigint;

@@ -17,7 +17,7 @@ export interface Checkpoint extends Required<Pick<BackupBody, 'tables' | 'prepar
   readonly records: readonly BackedRecord[];
 }
 
-export interface CheckpointOptions {
+interface CheckpointOptions {
   /** The name that status and errors show for the holder of the WAL and the history. */
   readonly owner: string;
   /** Null for all tables that exist at the checkpoint. */

@@ -21,7 +21,7 @@ import { verifyFiles } from './verify.ts';
 import { MERGE_TAG, removingBackups } from './removal.ts';
 import type { Removal, RemovalOptions } from './removal.ts';
 
-export interface MergePlan {
+interface MergePlan {
   /** The backups that go, the oldest first. */
   readonly sources: readonly Backup[];
   /** The id of the backup that replaces them. */

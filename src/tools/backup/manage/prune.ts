@@ -18,7 +18,7 @@ import { verifyBackup } from './verify.ts';
 import { removingBackups } from './removal.ts';
 import type { RemovalOptions } from './removal.ts';
 
-export interface PruneOptions extends DeleteOptions, VerifyOptions, RemovalOptions {
+interface PruneOptions extends DeleteOptions, VerifyOptions, RemovalOptions {
   /** Limits the prune to one store (see `describeOwner`). Default: every store in the folder. */
   readonly owner?: BackupOwner;
 }

@@ -29,7 +29,7 @@ export interface PruneFacts {
   readonly vacated: ReadonlySet<string>;
 }
 
-export interface PrunedChain {
+interface PrunedChain {
   /** In the order of their deletion, the newest first. */
   readonly backups: readonly Backup[];
   /** Chains that stay, and must be verified first. They hold as new a state of all its tables. */
@@ -37,7 +37,7 @@ export interface PrunedChain {
 }
 
 /** Why a chain stays although the rule has no place for it. */
-export type SpareReason =
+type SpareReason =
   /** It has the last state of tables that newer chains lack. */
   | { readonly reason: 'last-backup'; readonly tables: readonly string[] }
   /** The intact chains that could replace it share their files with the store, and it does not. */

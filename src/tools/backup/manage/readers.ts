@@ -28,7 +28,7 @@ interface Choice {
   readonly chain: readonly Backup[];
 }
 
-export interface ReaderLease<C> {
+interface ReaderLease<C> {
   readonly choice: C;
   /** Ends the lease. It may be called again. */
   readonly release: () => Promise<void>;

@@ -13,7 +13,7 @@ import type { Mirror } from '../storage/index.ts';
 /** In a bucket, a small backup takes two round trips. A disk reads best in order. */
 const BACKUPS_AT_ONCE = 8;
 
-export interface ChainSource {
+interface ChainSource {
   readonly dest: string;
   readonly mirror: Mirror;
   /** `dest` is the data folder that is forked. Its files have no CRCs. */

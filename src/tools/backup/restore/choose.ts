@@ -32,7 +32,7 @@ export interface ChoiceOptions {
 }
 
 /** An existing store that is restored into. */
-export interface ExistingStore {
+interface ExistingStore {
   readonly dir: string;
   readonly manifest: ManifestReader;
 }

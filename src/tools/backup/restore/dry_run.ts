@@ -15,7 +15,7 @@ import type { RestoreOptions, RestoreReport } from './restore_run.ts';
 
 const VIEW_ROOT = '/cellar-dry-run';
 
-export interface RestorePlan extends RestoreReport {
+interface RestorePlan extends RestoreReport {
   /** Tables of the target that the restore would overwrite. */
   readonly replaces: readonly string[];
 }

@@ -26,7 +26,7 @@ import { buildInside, undoInterruptedMove } from '../common/store_place.ts';
 import { readingBackups } from '../manage/readers.ts';
 
 /** A run that began without a store. Its commits last only if they are backed up. */
-export interface DisklessStart {
+interface DisklessStart {
   /** Null if the target has none, or if the schedule is to take it. */
   readonly lease: Lease | null;
 }

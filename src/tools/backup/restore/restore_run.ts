@@ -112,7 +112,7 @@ export interface RestoreTarget {
   readonly isNew: boolean;
 }
 
-export interface RestoreDependencies {
+interface RestoreDependencies {
   readonly target: RestoreTarget;
   readonly work: Work;
   readonly source: ChainFiles;

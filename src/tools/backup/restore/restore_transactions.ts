@@ -46,7 +46,7 @@ export type FamilyIds = Pick<FileRecord, 'tableId' | 'familyId'>;
 
 export const familyKey = ({ tableId, familyId }: FamilyIds): string => `${tableId}/${familyId}`;
 
-export interface RestoredTransactionsDependencies {
+interface RestoredTransactionsDependencies {
   readonly engine: BackupHost;
   readonly work: Work;
   readonly manager: TransactionManager;

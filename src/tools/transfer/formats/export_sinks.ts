@@ -19,7 +19,7 @@ import { drainerOf, firstOfKeys } from '../../backup/common/cell_files.ts';
 
 type Counts = Pick<ExportedFile, 'rows' | 'cells'>;
 
-export interface ExportSink {
+interface ExportSink {
   /** Adds a row, or a part of one. Returns a promise to await, or null. */
   add(result: Result): Promise<void> | null;
   /** Returns the files, in the order of their names. `added` counts what the sink was given. */
@@ -27,7 +27,7 @@ export interface ExportSink {
   abort(): Promise<void>;
 }
 
-export interface SinkOptions {
+interface SinkOptions {
   readonly work: Work;
   /** The export's folder, and the table's below it. */
   readonly out: string;

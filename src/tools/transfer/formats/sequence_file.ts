@@ -69,7 +69,7 @@ const textOf = (text: string): Uint8Array => {
 };
 
 /** Where bytes go. */
-export interface ByteSink {
+interface ByteSink {
   /** Takes the bytes without a copy. They stay valid until the second `add` after this one. */
   add(bytes: Uint8Array): boolean;
 }
@@ -181,7 +181,7 @@ export class SequenceFileWriter {
 }
 
 /** A record of a file. */
-export interface SequenceRecord {
+interface SequenceRecord {
   readonly row: Uint8Array;
   readonly value: Uint8Array;
   /** The file offset of the record or of its block. */

@@ -22,7 +22,7 @@ const ORIGIN = '.cellar-origin';
 /** Another export into the same folder may have been stopped and be about to end. */
 const LOCK_WAIT_MS = 3_000;
 
-export interface SnapshotTarget {
+interface SnapshotTarget {
   readonly root: string;
   /** Tells these snapshots from others of the same names. */
   readonly origin: string;

@@ -20,7 +20,7 @@ const REMEDY = 'take a full export, and import that into a new table';
 
 export type RangedScan = Omit<ScanOptions, 'timeRange'> & { readonly timeRange?: TimeBounds };
 
-export interface LostDeletes {
+interface LostDeletes {
   /** Begins with "table NAME may lack deletes", and gives the cause. */
   readonly text: string;
   readonly remedy: string;

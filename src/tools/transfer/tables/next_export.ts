@@ -40,7 +40,7 @@ export interface PlannedExport {
 }
 
 /** Plans an export that continues `earlier`, or a full one, and holds its TSO while `use` runs. */
-export type Planner = <T>(
+type Planner = <T>(
   earlier: ExportManifest | null,
   use: (planned: PlannedExport) => Promise<T>,
 ) => Promise<T>;

@@ -23,7 +23,7 @@ export interface ImportProgress {
   readonly cells: number;
 }
 
-export interface StagedPart {
+interface StagedPart {
   readonly end: ImportProgress;
   readonly cells: number;
   readonly deletes: number;

@@ -16,7 +16,7 @@ import { scanFor } from '../../work/index.ts';
 import type { Work } from '../../work/index.ts';
 
 /** How a cell or table of the second side differs from the first. */
-export type DifferenceKind = 'added' | 'removed' | 'changed';
+type DifferenceKind = 'added' | 'removed' | 'changed';
 
 /** A cell that only one side has, or whose value or tags differ. */
 export interface Difference {

@@ -117,7 +117,7 @@ export interface RestFamily {
   readonly compression?: string;
 }
 
-export interface RestSchema {
+interface RestSchema {
   readonly name?: string;
   readonly ColumnSchema: readonly RestFamily[];
   readonly attributes: Texts;

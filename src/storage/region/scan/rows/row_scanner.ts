@@ -52,7 +52,7 @@ export interface RowSearch {
   readonly findOwnRow: (from: Uint8Array) => Uint8Array | null;
 }
 
-export interface RowScanOptions {
+interface RowScanOptions {
   /** The scanner releases them. */
   readonly cursors: RowCursors;
   /** Cut to the region. */
