@@ -147,7 +147,7 @@ function addAlter(program: Command, context: CliContext): void {
 
 function addTypes(program: Command, context: CliContext): void {
   targetCommand(program, 'types <TABLE> [COLUMN=TYPE...]', (options, args) =>
-    'clear' in options || args.length > 1 ? 'writer' : 'reader',
+    'clear' in options || args.length > 1 ? 'writing-reader' : 'reader',
   )
     .description("print or set the types of a table's columns")
     .option('--clear', 'remove all types')

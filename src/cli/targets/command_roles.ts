@@ -4,9 +4,11 @@ import type { Command, OptionValues } from 'commander';
 /**
  * - A `job` reads or copies, and can begin again. It gives the folder up to a writer.
  * - A `reader` prints as it goes, or ends at once.
+ * - A `writing-reader` is a form of a reader that may write. A job gives way to it, as to a writer.
+ *   Otherwise it is a reader: programs and jobs wait for it, and a program refuses only its writes.
  * - A `writer` needs the folder for itself, so it fails beside a program that uses `open`.
  */
-export type Role = 'job' | 'reader' | 'writer';
+export type Role = 'job' | 'reader' | 'writing-reader' | 'writer';
 
 /** A role, or for a command with several forms a function of its options and arguments. */
 export type DeclaredRole = Role | ((options: OptionValues, args: readonly string[]) => Role);
@@ -28,7 +30,7 @@ export function declareRole(command: Command, role: DeclaredRole): Command {
 export const writerWith =
   (...names: readonly string[]): DeclaredRole =>
   (options) =>
-    names.some((name) => name in options) ? 'writer' : 'reader';
+    names.some((name) => name in options) ? 'writing-reader' : 'reader';
 
 /** Returns the role of a command that writes unless it has this option. */
 export const writerUnless =

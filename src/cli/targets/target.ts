@@ -152,9 +152,7 @@ async function openFolder(
   for (; ; await io.env.timers.sleep(POLL_MS)) {
     let locked: FolderLockedException;
     try {
-      const store = await (role === 'writer'
-        ? takeAsWriter(() => io.openStore(folder, access))
-        : io.openStore(folder, access, role));
+      const store = await takeFolder(io, folder, access, role);
       if (role === 'job') turn.hold(io.env, folder);
       return { kind: 'folder', store };
     } catch (error) {
@@ -207,6 +205,17 @@ async function openFolder(
       { pid: holderPid, address: null },
     );
   }
+}
+
+/** Opens the store in a command's role. Throws FolderLockedException if the folder stays held. */
+function takeFolder(
+  io: CliIo,
+  folder: string,
+  access: StoreAccess,
+  role: Role,
+): Promise<Connection> {
+  if (role === 'job' || role === 'reader') return io.openStore(folder, access, role);
+  return takeAsWriter(() => io.openStore(folder, access, role === 'writer' ? undefined : 'reader'));
 }
 
 /** The program's record is unreadable for other users. This spares them the wait, and says why. */

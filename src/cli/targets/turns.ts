@@ -181,8 +181,11 @@ export class Patience {
   waitsForWriter(locked: FolderLockedException): boolean {
     if (this.#restart === null) return false;
     this.#announceWait(locked);
-    const patienceMs = this.#restart === 'yielded' ? WRITER_PATIENCE_MS : JOB_PATIENCE_MS;
-    return this.leftMs(locked, patienceMs) > 0;
+    return this.#leftForWriterMs(locked) > 0;
+  }
+
+  #leftForWriterMs(locked: FolderLockedException): number {
+    return this.leftMs(locked, this.#restart === 'yielded' ? WRITER_PATIENCE_MS : JOB_PATIENCE_MS);
   }
 
   #announceWait({ path, holderPid }: FolderLockedException): void {
@@ -204,7 +207,9 @@ export class Patience {
       }
       if (await isMarkOfCommand(path, 'program')) this.#restart = 'yielded';
     }
-    if (this.leftMs(locked) > 0) return letWriterStart(this.#io.env, path);
+    // A job may have given way to a reader's form that writes, such as `index --rebuild`.
+    const leftMs = role === 'reader' ? this.#leftForWriterMs(locked) : this.leftMs(locked);
+    if (leftMs > 0) return letWriterStart(this.#io.env, path);
     if (role === 'job') locked.message += ', which has stopped making progress';
     throw locked;
   }
