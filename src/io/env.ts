@@ -132,6 +132,11 @@ export interface LockNote extends RoleNote {
   readonly address: string | null;
   /** Also takes the lock of another host on a network disk, once its heartbeat has stopped. */
   readonly displacesRemote?: boolean;
+  /**
+   * A heartbeat waits for the holder's next change in the folder. A beat blocks the thread, which on
+   * a disk that has stopped responding would be for good.
+   */
+  readonly defersBeats?: boolean;
 }
 
 export interface LockHolder {

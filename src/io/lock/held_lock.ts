@@ -9,7 +9,7 @@ import { promises, readFileSync, statSync, utimes, writeFileSync } from 'node:fs
 import * as path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Mutex } from '../mutex.ts';
-import type { FolderLock } from '../env.ts';
+import type { FolderLock, LockNote } from '../env.ts';
 import { IoException, LockLostException } from '../errors.ts';
 import { inMicrotask } from '../microtask.ts';
 import { isDiskFull, systemCode, toIoException } from '../real/errors.ts';
@@ -37,6 +37,9 @@ export class HeldLock implements FolderLock, Fence {
   readonly #file: string;
   readonly #kernel: KernelLock;
   readonly #heartbeat: NodeJS.Timeout;
+  readonly #onBeat: (() => void) | undefined;
+  /** Only with `defersBeats`. */
+  #isBeatDue = false;
   #record: LockRecord;
   /** `LOCK` is empty, because the disk had no block for the record. */
   #isBlank: boolean;
@@ -53,14 +56,19 @@ export class HeldLock implements FolderLock, Fence {
     record: LockRecord,
     kernel: KernelLock,
     isBlank: boolean,
-    onBeat?: () => void,
+    { onBeat, defersBeats = false }: LockNote,
   ) {
     this.#folder = folder;
     this.#file = path.join(folder, LOCK_NAME);
     this.#record = record;
     this.#kernel = kernel;
     this.#isBlank = isBlank;
-    this.#heartbeat = systemTimers.setInterval(() => this.#beat(onBeat), HEARTBEAT_MS).unref();
+    this.#onBeat = onBeat;
+    const onDue = (): void => {
+      if (defersBeats) this.#isBeatDue = true;
+      else this.#beat();
+    };
+    this.#heartbeat = systemTimers.setInterval(onDue, HEARTBEAT_MS).unref();
   }
 
   get warning(): string | null {
@@ -73,6 +81,7 @@ export class HeldLock implements FolderLock, Fence {
   }
 
   check(): void {
+    if (this.#isBeatDue && this.#isHeld) this.#beat();
     if (performance.now() - this.#checkedAtMs > CHECK_VALID_MS) this.isLost();
     if (this.#loss !== null) throw this.#loss;
   }
@@ -141,9 +150,10 @@ export class HeldLock implements FolderLock, Fence {
     }
   }
 
-  #beat(onBeat: (() => void) | undefined): void {
+  #beat(): void {
+    this.#isBeatDue = false;
     if (this.isLost()) return;
-    onBeat?.();
+    this.#onBeat?.();
     // A failed beat is one missed beat. Not `Date`, which a test may have faked.
     const seconds = (performance.timeOrigin + performance.now()) / 1000;
     utimes(this.#file, seconds, seconds, () => undefined);

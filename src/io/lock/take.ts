@@ -77,7 +77,7 @@ export async function lockRealFolder(
     // A check holds only the kernel lock, and leaves a killed holder's record in place.
     throw lockedBy(folder, found && livenessOf(found, ownIdentity()) !== 'dead' ? found : null);
   }
-  const { role, onBeat } = note;
+  const { role } = note;
   const own = ownRecord(folder, kernel, note.address);
   const record = role === undefined ? own : { ...own, role, uid: process.geteuid?.() ?? null };
   const temp = tempPathOf(folder, record.token);
@@ -88,7 +88,7 @@ export async function lockRealFolder(
       if (!(await tryToTake(taker, isBlank))) continue;
       removeLockFile(temp);
       await sweep(folder);
-      return new HeldLock(folder, record, kernel, isBlank, onBeat);
+      return new HeldLock(folder, record, kernel, isBlank, note);
     }
     throw new IoException(`cannot lock ${folder}: the lock keeps changing`, folder);
   } catch (error) {

@@ -5,7 +5,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import { BucketException, IoException, overriding } from '../../../io/index.ts';
-import type { Bucket, Env, FileHandle, FileSystem, FolderLock } from '../../../io/index.ts';
+import type { Bucket, Env, FileHandle, FileSystem } from '../../../io/index.ts';
+import type { FolderLock, LockNote } from '../../../io/index.ts';
 import { withTempInStore } from '../common/temp_folders.ts';
 import { BucketCache } from '../storage/bucket_cache.ts';
 import { isLockKey } from '../storage/bucket_lock.ts';
@@ -158,6 +159,8 @@ export class TargetIo {
   #guardFs(fs: FileSystem, guard: Guard, role: Role): FileSystem {
     const close = (handle: FileHandle): Promise<void> => handle.close();
     const release = (lock: FolderLock): Promise<void> => lock.release();
+    const lockFolder: FileSystem['lockFolder'] = (path, note) =>
+      role === 'command' ? lockWhenResponsive(fs, path, note) : fs.lockFolder(path, note);
     return overriding(fs, {
       open: async (path, mode) => {
         const handle = await guard(path, () => fs.open(path, mode), close);
@@ -169,7 +172,7 @@ export class TargetIo {
         const { lock, holders = new Set<string>() } =
           held?.holders.has(holder) === false
             ? held
-            : { lock: await guard(path, () => fs.lockFolder(path, note), release) };
+            : { lock: await guard(path, () => lockFolder(path, note), release) };
         this.#locks.set(path, { lock, holders: holders.add(holder) });
         return {
           setAddress: (address) => guard(path, () => lock.setAddress(address)),
@@ -213,4 +216,23 @@ export class TargetIo {
       syncSync: () => handle.syncSync(),
     };
   }
+}
+
+/**
+ * As `fs.lockFolder`. The calls of a lock block the thread, so this one makes them only when the disk
+ * has just responded to a call that does not.
+ */
+async function lockWhenResponsive(
+  fs: FileSystem,
+  path: string,
+  note: LockNote,
+): Promise<FolderLock> {
+  // NFS answers a `stat` from its cache.
+  const whenResponsive = (): Promise<unknown> => fs.list(path).catch(() => null);
+  await whenResponsive();
+  const lock = await fs.lockFolder(path, { ...note, defersBeats: true });
+  return {
+    setAddress: (address) => lock.setAddress(address),
+    release: () => whenResponsive().then(() => lock.release()),
+  };
 }
