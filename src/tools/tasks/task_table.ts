@@ -78,8 +78,8 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     isPolled: true,
     limitsCalls: true,
     onHBase: BACKUP,
-    run: async ({ engine }, { dest, options }, work) => {
-      const backup = await createBackup(engine, dest, { ...options, ...work });
+    run: async ({ engine }, { dest, options, firstAskedMs }, work) => {
+      const backup = await createBackup(engine, dest, { ...options, ...work }, firstAskedMs);
       const warnings = [...(backup.warnings ?? []), ...engine.archive.warnings];
       return { ...summaryOf(backup), ...(warnings.length > 0 && { warnings }) };
     },

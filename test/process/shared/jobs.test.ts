@@ -2,11 +2,12 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { open, openShared } from '../../../src/index.ts';
 import { isMarked, setMark } from '../../../src/io/index.ts';
+import { HEARTBEAT_MS } from '../../../src/io/lock/record.ts';
 import { runCommand, startCommand, startProgram, whenHeldBy } from '../../support/beside.ts';
 import { ROOT } from '../../support/pages.ts';
 import { PATIENT, kill, scratchFolder, serve } from '../../support/processes.ts';
@@ -31,6 +32,12 @@ async function stoppedStore(): Promise<string> {
 const whenBegun = (cwd: string) => vi.waitUntil(() => existsSync(`${cwd}/out`), PATIENT);
 const whenLocked = (cwd: string) =>
   vi.waitUntil(() => spawnSync('flock', ['-n', `${cwd}/db`, 'true']).status === 1, PATIENT);
+
+/** Returns the options of a process that runs `code` before its own. */
+function preloading(cwd: string, code: string) {
+  writeFileSync(`${cwd}/preload.cjs`, code);
+  return { env: { ...process.env, NODE_OPTIONS: '--require ./preload.cjs' } };
+}
 
 const JOBS = {
   backup: { line: 'backup create out', back: 'restore out copy' },
@@ -140,6 +147,35 @@ describe('a job gives way', () => {
   });
 });
 
+describe('a form of a reading command that writes', () => {
+  const TYPES = 'types t f:n=text --data db';
+
+  test('works beside a program if it changes nothing', async () => {
+    const cwd = await stoppedStore();
+    expect(await runCommand(cwd, TYPES)).toMatchObject(DONE);
+    await startProgram(cwd);
+    expect(await runCommand(cwd, TYPES)).toMatchObject(DONE);
+    const stderr = expect.stringContaining('is the only writer');
+    expect(await runCommand(cwd, 'types t --clear --data db')).toMatchObject({ status: 1, stderr });
+  });
+
+  test.skipIf(process.platform === 'win32').each([
+    ['a program', async (cwd: string) => (await open(`${cwd}/db`)).close()],
+    [
+      'a job',
+      async (cwd: string) => expect(await runCommand(cwd, 'count t --data db')).toMatchObject(DONE),
+    ],
+  ])('lets %s wait for it', async (_, use) => {
+    const cwd = await stoppedStore();
+    const hook = `const fs = require('fs'), { linkSync } = fs;
+      fs.linkSync = (from, to) => (linkSync(from, to), to.endsWith('LOCK') && process.kill(process.pid, 'SIGSTOP'));`;
+    const { child, ended } = startCommand(cwd, TYPES, preloading(cwd, hook));
+    await whenHeldBy(`${cwd}/db`, child.pid);
+    await Promise.all([use(cwd), setTimeout(1000).then(() => child.kill('SIGCONT'))]);
+    expect(await ended).toMatchObject(DONE);
+  });
+});
+
 test.each([
   ['backup', 'closes'],
   ['backup', 'is killed'],
@@ -172,6 +208,27 @@ test.each([1, 2, 3, 4])(
     expect(await runCommand(cwd, 'backup create out --timeout 90000 --data db')).toMatchObject(
       DONE,
     );
+  },
+);
+
+test.each(['open', 'openShared'])(
+  'a store that began empty warns once, although its program (%s) exits before it responds',
+  async (how) => {
+    const cwd = await stoppedStore();
+    const line = 'backup create out --incremental-or-full --data db';
+    expect(await runCommand(cwd, line)).toMatchObject(DONE);
+    rmSync(`${cwd}/db`, { recursive: true });
+    const hook = `const { promises } = require('fs'), { rename } = promises;
+      promises.rename = (from, to) => rename(from, to).then(() => /partial-[^/\\\\]*$/.test(from) && process.exit());`;
+    const night = async () => {
+      const { child } = await startProgram(cwd, `${how}('db')`, preloading(cwd, hook));
+      const result = await runCommand(cwd, line);
+      expect(child.exitCode).toBe(0);
+      return result;
+    };
+    const stderr = expect.stringMatching(/^warning: this store began empty.*\n$/);
+    expect(await night()).toMatchObject({ status: 0, stderr });
+    expect(await night()).toMatchObject(DONE);
   },
 );
 
@@ -214,6 +271,41 @@ test('two jobs do not keep a program from exiting', async () => {
   expect(await program.end()).toMatchObject(DONE);
 });
 
+/** The disk of `out` dies as a backup gets its name. Calls that would block the thread are noted. */
+const DYING_DISK = `const fs = require('fs');
+  disk = { isDead: false, blocking: [], hung: [] };
+  const isOnDisk = (path) => /[/\\\\]out([/\\\\]|$)/.test(path);
+  for (const owner of [fs, fs.promises]) {
+    for (const [name, call] of Object.entries(owner)) {
+      if (typeof call !== 'function' || /^[A-Z]/.test(name)) continue;
+      owner[name] = Object.assign((...args) => {
+        if (disk.hung && name === 'rename' && /partial-[^/]*$/.test(args[0])) disk.isDead = true;
+        if (!disk.isDead || !isOnDisk(args[0])) return call(...args);
+        if (!name.endsWith('Sync')) return new Promise((go) => disk.hung.push(go)).then(() => call(...args));
+        disk.blocking.push(name);
+        return call(...args);
+      }, call);
+    }
+  }`;
+
+test('a disk that dies under the lock of a backup does not block the program', async () => {
+  const cwd = await stoppedStore();
+  const program = await startProgram(cwd, `open('db')`, preloading(cwd, DYING_DISK));
+  const job = startCommand(cwd, 'backup create out --data db');
+  await vi.waitUntil(() => program.ask('disk.isDead'), PATIENT);
+  expect(existsSync(`${cwd}/out/LOCK`)).toBe(true);
+  await kill(job.child);
+  // The close waits until the backup is given up, which releases the lock.
+  await Promise.all([program.ask('db.close()'), setTimeout(HEARTBEAT_MS)]);
+  expect(await program.ask('disk.blocking')).toEqual([]);
+  await program.ask('disk.isDead = false, disk.hung.forEach((go) => go()), disk.hung = null');
+  await vi.waitUntil(() => !existsSync(`${cwd}/out/LOCK`), PATIENT);
+  expect(await runCommand(cwd, 'backup create out --incremental-or-full --data db')).toMatchObject(
+    DONE,
+  );
+  expect(await countCopy(cwd, 'backup')).toBe(ROWS);
+});
+
 /** Makes a command suspend itself once, when it has asked for its first rows. */
 const SUSPEND = `let isAsked = false;
   for (const [owner, name] of [[require('net').Socket.prototype, 'write'], [require('fs'), 'writeSync']]) {
@@ -230,9 +322,7 @@ describe.runIf(process.platform === 'linux').each(['open', 'openShared'])('besid
   async function suspend(line: string) {
     const cwd = await stoppedStore();
     const program = await startProgram(cwd, `${how}('db')`);
-    writeFileSync(`${cwd}/suspend.cjs`, SUSPEND);
-    const env = { ...process.env, NODE_OPTIONS: '--require ./suspend.cjs' };
-    const command = startCommand(cwd, `${line} --data db`, { env });
+    const command = startCommand(cwd, `${line} --data db`, preloading(cwd, SUSPEND));
     const stat = `/proc/${command.child.pid}/stat`;
     await vi.waitUntil(() => readFileSync(stat, 'utf8').includes(') T '), PATIENT);
     // The program fills the socket meanwhile.

@@ -1,7 +1,8 @@
 /** Relates a store to the one that came before it. */
 import { plainOf, richOf } from '../../../base/codec/index.ts';
-import { put } from '../../../storage/manifest/index.ts';
+import { put, settingsUnder } from '../../../storage/manifest/index.ts';
 import type { Edit, ManifestReader } from '../../../storage/manifest/index.ts';
+import { shortDigest } from '../common/short_digest.ts';
 import type { Ancestor, Backup, Resumption } from './format.ts';
 import { timelineOf } from './timelines.ts';
 
@@ -11,6 +12,8 @@ const ORIGIN_SETTING = 'store.origin';
 const ANCESTORS_SETTING = 'store.ancestors';
 /** A manifest setting: `Resumed` in JSON. */
 const RESUMED_SETTING = 'backup.resumed';
+/** The manifest settings of transfer/tables/import_position.ts. An origin follows. */
+export const IMPORTED_PREFIX = 'imported.';
 
 /** A store that continues the chain from which it was restored. */
 interface Resumed extends Resumption {
@@ -46,6 +49,27 @@ export const putOrigin = ({ storeId }: Backup): Edit =>
 /** Returns the id of the store from which this one was restored or forked, or null. */
 export const originOf = (manifest: ManifestReader): string | null =>
   manifest.get('setting', ORIGIN_SETTING)?.value ?? null;
+
+/** Returns the origin of an exported table: its store, its name, and the selection of its cells. */
+export const digestOrigin = (
+  storeId: string | undefined,
+  table: string | null,
+  selection: unknown[],
+): string => shortDigest(JSON.stringify([storeId, table, selection]));
+
+/** Returns the origins of which the store has imported an export. */
+export const listImportedOrigins = (manifest: ManifestReader): string[] =>
+  [...settingsUnder(manifest, IMPORTED_PREFIX).keys()].flatMap(
+    (key) => /^[0-9a-f]{16}/.exec(key) ?? [],
+  );
+
+/** Returns whether the store has imported a whole table that one of these backups has too. */
+export function hasImportedFrom(manifest: ManifestReader, backups: readonly Backup[]): boolean {
+  const origins = listImportedOrigins(manifest);
+  return backups.some(({ storeId, tables }) =>
+    tables.some((table) => origins.includes(digestOrigin(storeId, table, []))),
+  );
+}
 
 /**
  * Returns the last backup of a store in whose `place` this one began empty, or null. That happens

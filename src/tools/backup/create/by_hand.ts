@@ -4,7 +4,7 @@ import { StoreException, isBucketUrl } from '../../../io/index.ts';
 import { hasStore } from '../../../storage/manifest/index.ts';
 import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
-import { describeLostStore, findLostStore, originOf } from '../chain/origin.ts';
+import { describeLostStore, findLostStore, hasImportedFrom, originOf } from '../chain/origin.ts';
 import { BACKUP_WARNING, namingWriter } from '../common/errors.ts';
 import { absoluteDest, expectKeys, resolveDest } from '../storage/index.ts';
 import { endsChain, takeBackup } from './create_backup.ts';
@@ -25,15 +25,18 @@ type TakenBackup = Backup & {
  * place of an incremental one. Throws BackupException (with the reason why an incremental one
  * cannot be taken), TableNotFoundException, InterruptedIOException, CorruptionException or
  * IoException. The folder and the store's chains are then as they were.
+ *
+ * A caller that retries gives `firstAskedMs`: it has not seen the warnings of the backups since then.
  */
 export async function createBackup(
   engine: RegionServer,
   dest: string,
   options: BackupOptions = {},
+  firstAskedMs?: number,
 ): Promise<TakenBackup> {
   const { env, logger } = engine;
   const backup = await namingWriter(env, () => takeInTurn(engine, dest, options));
-  const warnings = await describeLoss(engine, dest, backup);
+  const warnings = await describeLoss(engine, dest, backup, firstAskedMs);
   if (!isBucketUrl(dest) && (await hasStore(env.fs, dest).catch(() => false))) {
     warnings.push(
       `${dest} is the data folder of another store, and backups into it fail while that store is open: back up to a folder of its own`,
@@ -45,19 +48,26 @@ export async function createBackup(
 
 /**
  * Returns a warning if this is the first backup in `dest` of a store that began empty in the place
- * of another. A plain full backup counts too, because the increments after it are silent.
+ * of another. A plain full backup counts too, because the increments after it are silent. As for
+ * exports, a store that has imported the lost store's data counts as restored.
  */
 async function describeLoss(
   { env, manifest }: RegionServer,
   dest: string,
   { id, kind, storeDir = '' }: Backup,
+  firstAskedMs: number = Infinity,
 ): Promise<string[]> {
-  if (kind !== 'full' || originOf(manifest) !== null) return [];
+  if ((kind !== 'full' && firstAskedMs === Infinity) || originOf(manifest) !== null) return [];
+  const isReported = (other: string): boolean =>
+    (manifest.get('backup', other)?.createdMs ?? Infinity) < firstAskedMs;
   try {
     const earlier = (await backupIdsIn(env, dest)).filter((other) => other !== id);
-    if (earlier.some((other) => manifest.get('backup', other) !== undefined)) return [];
-    const lost = findLostStore((await readBackups(env, dest, earlier)).backups, storeDir, manifest);
-    return lost === null ? [] : [describeLostStore(lost, dest)];
+    if (earlier.some(isReported)) return [];
+    const { backups } = await readBackups(env, dest, earlier);
+    const lost = findLostStore(backups, storeDir, manifest);
+    return lost === null || hasImportedFrom(manifest, backups)
+      ? []
+      : [describeLostStore(lost, dest)];
   } catch (error) {
     // The backup is whole, so it must not be reported as failed.
     if (!(error instanceof StoreException)) throw error;

@@ -1,5 +1,4 @@
 /** Reads the source of an import: a Cellar export, the output of HBase's Export, or HFiles. */
-import { createHash } from 'node:crypto';
 import { READY, WAIT } from '../../../base/cell/index.ts';
 import { BlockCache, HFileReader, isInRange } from '../../../storage/hfile/index.ts';
 import { inSequenceOrder, readHBaseTable } from '../../../storage/rootdir/index.ts';
@@ -11,6 +10,7 @@ import { describeUnfinishedExport, resolvePlace } from '../../../storage/manifes
 import type { TableSchema } from '../../../base/model/index.ts';
 import { requireFolder } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
+import { shortDigest } from '../../backup/common/short_digest.ts';
 import { BlockBuilder, cellsIn } from './cell_block.ts';
 import { readExportManifest } from './export_manifest.ts';
 import type { ExportFormat, ExportManifest } from './export_manifest.ts';
@@ -19,10 +19,6 @@ import { MessageFault, ResultReader } from './result_message.ts';
 import { readSequenceFile } from './sequence_file.ts';
 import { readTextCells } from './text_source.ts';
 import { bareLength, firstOfKeys } from '../../backup/common/cell_files.ts';
-
-/** Returns 16 hex digits that stand for `text` in the settings of an import. */
-export const shortDigest = (text: string): string =>
-  createHash('sha256').update(text).digest('hex').slice(0, 16);
 
 /** A table's part of what is imported. */
 export interface SourceTable {

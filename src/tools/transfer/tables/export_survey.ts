@@ -14,11 +14,10 @@ import {
 } from '../../../base/model/index.ts';
 import type { PortableConnection, TableDescription } from '../../../base/model/index.ts';
 import { TASK_INVOKERS, UnsupportedOperationException } from '../../../protocol/client/index.ts';
-import { originOf } from '../../backup/chain/origin.ts';
+import { listImportedOrigins, originOf } from '../../backup/chain/origin.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
 import { LEASE_MS } from './export_moment.ts';
-import { listImportedOrigins } from './import_position.ts';
 import { findSkippedRows } from './skip_damage.ts';
 import type { SkippedRows } from './skip_damage.ts';
 
@@ -113,7 +112,7 @@ async function surveyEngine(
     const source = {
       storeId: manifest.store.storeId,
       isRestored: originOf(manifest) !== null,
-      importedOrigins: listImportedOrigins(store.engine),
+      importedOrigins: listImportedOrigins(manifest),
     };
     return { ...tables, source, skipped, release };
   } catch (error) {

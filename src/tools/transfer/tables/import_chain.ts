@@ -13,7 +13,7 @@ import type { RegionServer } from '../../../core/engine/index.ts';
 import { settingsUnder } from '../../../storage/manifest/index.ts';
 import { selectionIn } from '../formats/export_chain.ts';
 import { tablesKnownTo } from '../formats/export_manifest.ts';
-import { shortDigest } from '../formats/import_source.ts';
+import { shortDigest } from '../../backup/common/short_digest.ts';
 import type { ImportSource } from '../formats/import_source.ts';
 import { isPositionOutside } from './import_position.ts';
 import type { Chosen } from './import_targets.ts';

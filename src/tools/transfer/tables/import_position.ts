@@ -6,15 +6,12 @@
  *     imported.<origin>.<table>   <table id>:<end in milliseconds>:<end TSO, or nothing>
  */
 import type { RegionServer } from '../../../core/engine/index.ts';
-import { settingsUnder } from '../../../storage/manifest/index.ts';
+import { IMPORTED_PREFIX, digestOrigin } from '../../backup/chain/origin.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { hasGap, rangeOfExport, selectionIn, timeText } from '../formats/export_chain.ts';
 import type { ExportEnd, ExportRange } from '../formats/export_chain.ts';
 import type { ExportManifest } from '../formats/export_manifest.ts';
-import { shortDigest } from '../formats/import_source.ts';
 import { exportedOf, type Chosen } from './import_targets.ts';
-
-const PREFIX = 'imported.';
 
 /**
  * Records the import of one table's export. Returns null, or a warning if it begins after the table's
@@ -71,18 +68,8 @@ function settingOf(
   { source: { manifest }, table, target }: Chosen,
   selection: unknown[] = selectionIn(manifest?.options ?? {}),
 ): string {
-  return `${PREFIX}${digestOrigin(manifest?.storeId, table.name, selection)}.${target}`;
+  return `${IMPORTED_PREFIX}${digestOrigin(manifest?.storeId, table.name, selection)}.${target}`;
 }
-
-const digestOrigin = (
-  storeId: string | undefined,
-  table: string | null,
-  selection: unknown[],
-): string => shortDigest(JSON.stringify([storeId, table, selection]));
-
-/** Returns the origins of which the store has imported an export. */
-export const listImportedOrigins = ({ manifest }: RegionServer): string[] =>
-  [...settingsUnder(manifest, PREFIX).keys()].flatMap((key) => /^[0-9a-f]{16}/.exec(key) ?? []);
 
 /** Returns the origin of each table of an export. */
 export const originsIn = ({ storeId, tables, options }: ExportManifest): string[] =>

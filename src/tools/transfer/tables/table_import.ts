@@ -50,7 +50,8 @@ import type { ImportProgress } from './staged_import.ts';
 import { InterruptedIOException } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import { cellsIn, isSameRow } from '../formats/cell_block.ts';
-import { readBlocks, readCells, shortDigest } from '../formats/import_source.ts';
+import { shortDigest } from '../../backup/common/short_digest.ts';
+import { readBlocks, readCells } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { Work, WorkOptions } from '../../work/index.ts';
 

@@ -1,10 +1,12 @@
 /** Backups by hand that run unattended: the fallback to a full one, and a disk that is absent. */
 import { describe, expect, test } from 'vitest';
+import type { Connection } from '../../../../src/base/model/index.ts';
 import { SILENT } from '../../../../src/core/engine/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { remove } from '../../../../src/storage/manifest/index.ts';
 import { deleteBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
 import { copyTree, treeOf } from '../../../support/copy_tree.ts';
 import { INCREMENTAL } from '../../../support/races.ts';
 import { SMALL, onStore } from '../../../support/transactions.ts';
@@ -77,6 +79,23 @@ describe('a store that began empty in the place of a lost one', () => {
       expect((await night('/shop')).warnings).toEqual([]);
     }),
   );
+
+  test("is silent if it has imported that store's export", () =>
+    onStore(1, async (_, env) => {
+      const night = async (fill: (db: Connection) => Promise<unknown>) => {
+        const warnings: string[] = [];
+        const logger = { ...SILENT, warn: (_: object, text: string) => void warnings.push(text) };
+        await env.fs.remove('/shop');
+        await using db = await openEmbedded('/shop', { ...SMALL, env, logger });
+        await fill(db);
+        await db.backups.create(TO, OR_FULL);
+        return warnings;
+      };
+      const create = (db: Connection) => db.admin.createTable({ name: 't', families: ['f'] });
+      await night((db) => create(db).then(() => exportTables(db, env, null, '/out')));
+      expect(await night(create)).toHaveLength(1);
+      expect(await night((db) => importTables(db, env, '/out', { create: true }))).toEqual([]);
+    }));
 });
 
 describe('an absent disk', () => {
