@@ -127,15 +127,18 @@ test('the program stays the only writer', async () => {
     'import out',
     'check --repair',
     'vacuum t',
-    'types t f:a=text',
-    'tso --allocate 1',
-    'wal archive --on',
   ])
     expect(await cellar(line), line).toMatchObject({
       status: 1,
       stderr: expect.stringMatching(`^FolderLockedException: .* in use by process ${process.pid}`),
     });
-  for (const line of ['reset', 'push --status'])
+  for (const line of [
+    'types t f:a=text',
+    'tso --allocate 1',
+    'wal archive --on',
+    'reset',
+    'push --status',
+  ])
     expect(await cellar(line), line).toMatchObject({
       status: 1,
       stderr: expect.stringContaining('only writer'),
