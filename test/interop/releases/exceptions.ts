@@ -300,4 +300,15 @@ export const CORRECTIONS: readonly Correction[] = [
       },
     ],
   },
+  {
+    result: "After a fixture's first test, a dropped seed may be a clean-up, so it only warns.",
+    edits: [
+      {
+        releases: ['0.8.0'],
+        file: '/testing/layer.test.ts',
+        was: 'await expect(file.reset()).rejects.toThrow(/rows of table t',
+        now: 'if (i > 0) await file.reset(); else $&',
+      },
+    ],
+  },
 ];
