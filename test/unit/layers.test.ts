@@ -341,6 +341,19 @@ describe('layers', () => {
     expect(matching(filesOutside('io'), ...outside)).toEqual([]);
   });
 
+  test('a module exports the functions that workers look up in it by name', () => {
+    const jobs = FILES.flatMap((file) =>
+      Array.from(
+        codeOf(file).matchAll(/module: import\.meta\.url,\s+name: '(\w+)'/g),
+        ([, name]) => ({ file, name }),
+      ),
+    );
+    const hidden = nonEmpty(jobs, 'job').filter(
+      ({ file, name }) => !new RegExp(`export (async )?function ${name}\\(`).test(codeOf(file)),
+    );
+    expect(hidden).toEqual([]);
+  });
+
   test('only io, client and server touch sockets', () => {
     const files = filesOutside('io', 'protocol/client', 'server');
     expect(matching(files, /node:net/, /node:tls/, /node:http/, /fastify/)).toEqual([]);

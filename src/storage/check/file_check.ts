@@ -43,7 +43,7 @@ interface SliceOutput {
 }
 
 /** The job of a worker. Throws CorruptionException and IoException. */
-async function verifySlice(input: SliceInput, env: Env): Promise<SliceOutput> {
+export async function verifySlice(input: SliceInput, env: Env): Promise<SliceOutput> {
   const holes: Hole[] = [];
   const [outcome] = await Promise.allSettled([readSlice(input, readingAround(env.fs, holes))]);
   if (holes[0] !== undefined) throw holeError(holes[0]);

@@ -56,7 +56,10 @@ export function historyMergeJob(
 }
 
 /** The job of a worker. Removes what it wrote when it fails. */
-async function mergeHistory(input: HistoryMergeInput, env: Env): Promise<HistoryMergeOutput> {
+export async function mergeHistory(
+  input: HistoryMergeInput,
+  env: Env,
+): Promise<HistoryMergeOutput> {
   const cache = new BlockCache(1024 * 1024);
   const readers: HFileReader[] = [];
   const merge = new Merge(env, input);

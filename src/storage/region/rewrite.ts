@@ -105,7 +105,10 @@ export function rewriteEachJob(
 }
 
 /** Runs the rewrites in sequence. If one fails, it removes the output of all. */
-async function rewriteEach(inputs: readonly RewriteInput[], env: Env): Promise<RewriteOutput[]> {
+export async function rewriteEach(
+  inputs: readonly RewriteInput[],
+  env: Env,
+): Promise<RewriteOutput[]> {
   const outputs: RewriteOutput[] = [];
   try {
     for (const input of inputs) outputs.push(await rewrite(input, env));

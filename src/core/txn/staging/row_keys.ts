@@ -39,7 +39,7 @@ export function rowKeysJob(path: string): Job<string, RowKeys[]> {
 }
 
 /** Returns the file's rows in chunks. Rejects with CorruptionException for a bad checksum. */
-async function readRowKeys(path: string, env: Env): Promise<RowKeys[]> {
+export async function readRowKeys(path: string, env: Env): Promise<RowKeys[]> {
   const chunks: RowKeys[] = [];
   let buf = new Uint8Array(FIRST_BYTES);
   const at: number[] = [];

@@ -75,7 +75,7 @@ export function spillsToMerge(spills: readonly SpillFile[]): readonly SpillFile[
 }
 
 /** Writes one spill for each table and family. Runs on a worker. */
-async function writeSpills(input: SpillInput, env: Env): Promise<readonly SpillFile[]> {
+export async function writeSpills(input: SpillInput, env: Env): Promise<readonly SpillFile[]> {
   const spills: SpillFile[] = [];
   for (const cells of sortLoaded(input.batches)) {
     spills.push(await writeSpill(input, cells, env, (writer) => writeCells(writer, cells)));
