@@ -286,7 +286,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
 const OTHERS: Readonly<Record<string, string>> = {
   db: 'recordExport commitOf commitRecords followRows touchedRows httpUrl callServer clusterStatus',
   admin: 'maintain clusterStatus',
-  table: 'atReadPoint fillIndex refreshIndex noteUniqueIndex',
+  table: 'atReadPoint fillIndex refreshIndex noteUniqueIndex readLocally',
   transactions: `pending known adopt setKnob close loadCells streamLoad end isActive forget heuristic
     read withRuns`,
   xa: 'rollbackStatus',

@@ -83,7 +83,7 @@ export class LocalReads {
 
   /**
    * Returns the result of `read` or, failing that, of `ask`. `rows` is null for a range. `ask` is
-   * told whether it is part of a running operation, for which `close` waits.
+   * given whether it is part of a running operation, for which `close` waits.
    */
   run<T>(
     table: string,
