@@ -22,6 +22,13 @@ import {
 import { KIND_EDITS, encodeRecord } from '../../../src/storage/manifest/format.ts';
 import { describeManifest } from '../../support/describe_manifest.ts';
 import { findCurrent } from '../../../src/storage/manifest/record_file.ts';
+import { Packer, packEdit } from '../../../src/storage/manifest/index.ts';
+import type { Manifest } from '../../../src/storage/manifest/index.ts';
+import { toScan } from '../../../src/base/front/index.ts';
+import { Secondary, SecondaryCache, settingsOf } from '../../../src/core/engine/index.ts';
+import * as HEAD from '../../../src/core/engine/install/head.ts';
+import type { HeadReader } from '../../../src/io/index.ts';
+import { SecondaryTable } from '../../../src/shared/secondary_table.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import * as wal from '../../../src/storage/wal/index.ts';
 import { readAll } from '../../support/hfile.ts';
@@ -246,6 +253,16 @@ function* recordsIn(records: Uint8Array): Generator<[number, number]> {
   }
 }
 
+/** Returns the records with the checksums that they need in this segment. */
+function sealedRecords(input: Uint8Array, segment: number): Buffer {
+  const records = Buffer.from(input);
+  for (const [at, size] of recordsIn(records)) {
+    const crc = crc32c(records, at + 8, size - 8, wal.segmentSeed(segment));
+    records.writeUInt32BE(crc, at + wal.CRC_AT);
+  }
+  return records;
+}
+
 /** An input is the records of the last WAL segment. */
 export const log: FuzzTarget = {
   async seeds() {
@@ -255,10 +272,8 @@ export const log: FuzzTarget = {
   },
   async run(input) {
     const { path, bytes, number } = await lastSegment();
-    const records = Buffer.from(input);
-    for (const [at, size] of recordsIn(records)) {
-      const crc = crc32c(records, at + 8, size - 8, wal.segmentSeed(number));
-      records.writeUInt32BE(crc, at + wal.CRC_AT);
+    const records = sealedRecords(input, number);
+    for (const [at] of recordsIn(records)) {
       const record = new wal.LogRecord();
       record.load(records, at, 0);
       await unlessRefused(() => wal.describeRecord(record, { cells: true }));
@@ -267,6 +282,69 @@ export const log: FuzzTarget = {
     const header = bytes.subarray(0, wal.SEGMENT_HEADER_SIZE);
     await writeFile(machine.env.fs, path, Buffer.concat([header, records, Buffer.alloc(4096)]));
     await recoverAndRead(machine);
+  },
+};
+
+const OFFER_ID = 1;
+let offeredEdits: Promise<Uint8Array> | undefined;
+
+/** Returns the killed store's tables without their files, so that a secondary replays every cell. */
+async function captureTables(): Promise<Uint8Array> {
+  const store = await (await machineWithStore()).open(DIR, SMALL);
+  const edits = (store.service.manifest as Manifest).capture();
+  await store.close();
+  const tables = edits.filter(({ collection }) => ['table', 'region'].includes(collection));
+  return new Packer().encode(tables.map(packEdit));
+}
+
+/** An input is a holder's head without its checksum, and then the records of the last WAL segment. */
+export const secondary: FuzzTarget = {
+  async seeds() {
+    const [records] = await log.seeds();
+    const { number } = await lastSegment();
+    return [records, Buffer.alloc(0)].map((logged) => {
+      const head = Buffer.alloc(HEAD.HEAD_CRC_AT);
+      head.writeDoubleBE(OFFER_ID, HEAD.HEAD_ID_AT);
+      head.writeUInt32BE(2 ** 31 - 1, HEAD.HEAD_READ_POINT_AT);
+      head.writeUInt32BE(number, HEAD.HEAD_LOG_END_AT);
+      head.writeUInt32BE(wal.SEGMENT_HEADER_SIZE + logged.length, HEAD.HEAD_LOG_END_AT + 4);
+      return Buffer.concat([head, logged]);
+    });
+  },
+  async run(input) {
+    const { path, bytes, number } = await lastSegment();
+    const head = Buffer.alloc(HEAD.HEAD_SIZE);
+    input.copy(head, 0, 0, HEAD.HEAD_CRC_AT);
+    head.writeUInt32BE(crc32c(head, 0, HEAD.HEAD_CRC_AT), HEAD.HEAD_CRC_AT);
+    const records = sealedRecords(input.subarray(HEAD.HEAD_CRC_AT), number);
+    const { env } = await machineWithStore();
+    const header = bytes.subarray(0, wal.SEGMENT_HEADER_SIZE);
+    await writeFile(env.fs, path, Buffer.concat([header, records]));
+    const offer = {
+      ...settingsOf(SMALL),
+      id: OFFER_ID,
+      edits: await (offeredEdits ??= captureTables()),
+      from: { segment: number, offset: header.length },
+      memstoreHeapBytes: 0,
+    };
+    const reader = await Secondary.open({
+      env,
+      folder: DIR,
+      offer,
+      head: { read: (into: Uint8Array) => head.copy(into) > 0 } as HeadReader,
+      cache: new SecondaryCache(1 << 20),
+      memstoreBytes: 1 << 24,
+    });
+    reader.creditBytes = 1 << 24;
+    if (reader.catchUp('fx', Infinity)) {
+      assert.strictEqual(head.readDoubleBE(HEAD.HEAD_ID_AT), OFFER_ID);
+      const table = new SecondaryTable(reader.engine, 'fx', { scansToSkip: 0 });
+      await unlessRefused(() => table.scan(toScan({ versions: 3, limit: 100 })));
+    } else {
+      const [seed] = await secondary.seeds();
+      assert.ok(!input.equals(seed), 'the secondary has refused a valid head and WAL');
+    }
+    await reader.close();
   },
 };
 
