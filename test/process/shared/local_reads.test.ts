@@ -280,6 +280,24 @@ describe("local reads keep the order of a connection's calls", () => {
     expect((await reads[0]!)[1]).toBe(false);
   });
 
+  test('a read follows a strict mutateRows that waits for the split policy', async () => {
+    const { db, local } = await pair({ reader: { ...EAGER, strict: true } });
+    const wallets = await declareTable(db, { name: 'w', fields: { coins: codecs.int } });
+    await db.admin.alterTable({ name: 'w', SPLIT_ENABLED: false });
+    expect(await local(() => wallets.get('a'))).toEqual([null, true]);
+    const send = vi.spyOn(Link.prototype, 'send');
+    const before = db.localReadCount;
+    const writing = wallets.mutateRows(['a', 'b'].map((put) => ({ put, values: { coins: 1 } })));
+    await Promise.all([writing, wallets.get('b'), wallets.get('c')]);
+    expect(send.mock.calls.map(([, { method, after }]) => [method, after !== undefined])).toEqual([
+      ['describeTable', false],
+      ['mutateRows', true],
+      ['get', false],
+    ]);
+    expect(db.localReadCount - before).toBe(1);
+    expect(await local(() => wallets.get('b'))).toEqual([{ coins: 1 }, true]);
+  });
+
   test('a long scan does not see a write that was called after it', async () => {
     const { held, table, get } = await pair();
     await held.batch(puts(600, 'old'));
