@@ -76,15 +76,10 @@ export class Invoker {
     read: LocalRead<T>,
     ask: (invoker: Invoker) => Promise<T>,
   ): Promise<T> {
-    if (!this.mayReadLocally) return ask(this);
-    const askAs = (isPart: boolean): Promise<T> => ask(isPart ? this.withinOperation() : this);
-    return this.#link.localReads!.run(table, rows, read, askAs);
-  }
-
-  /** Whether `readLocally` may do without a call. */
-  get mayReadLocally(): boolean {
     const { localReads, folder, delayed } = this.#link;
-    return localReads !== null && folder!.local === null && delayed.length === 0;
+    if (localReads === null || folder!.local !== null || delayed.length > 0) return ask(this);
+    const askAs = (isPart: boolean): Promise<T> => ask(isPart ? this.withinOperation() : this);
+    return localReads.run(table, rows, read, askAs);
   }
 
   /** Calls a method at most once. Throws OutcomeUnknownException if its response is lost. */

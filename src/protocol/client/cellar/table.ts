@@ -332,7 +332,6 @@ class RemoteWrite {
       (one) => one.kind !== 'get' && one.mutations.some(({ durability }) => durability === 0),
     );
     const target = ['table', this.#table] as const;
-
     const written = { table: this.#table, list: requests };
     const call = { target, method, args, isRepeatable, needsDefault, after, written } as const;
     const operations = method === 'batch' ? (args[0] as unknown[]) : null;
