@@ -142,7 +142,7 @@ export class TargetIo {
   }
 
   /** As `guard`, for a call that frees a resource: if it is abandoned, it still runs in its turn. */
-  async #free(guard: Guard, path: string, free: () => Promise<void>): Promise<void> {
+  async #free(guard: Guard, role: Role, path: string, free: () => Promise<void>): Promise<void> {
     let isStarted = false;
     try {
       await guard(path, () => {
@@ -151,8 +151,9 @@ export class TargetIo {
       });
     } catch (error) {
       if (isStarted) throw error;
-      // Serial, so that the calls of an abandoned job take no more threads than it might have.
-      this.#calls.enqueue(() => free().catch(() => undefined), true);
+      // A command may be limited to one thread. A chore's lock must not wait for its hung call,
+      // because the store's next start needs that lock.
+      this.#calls.enqueue(() => free().catch(() => undefined), role === 'command');
     }
   }
 
@@ -164,7 +165,7 @@ export class TargetIo {
     return overriding(fs, {
       open: async (path, mode) => {
         const handle = await guard(path, () => fs.open(path, mode), close);
-        return this.#isOfStore(path) ? handle : this.#guardHandle(handle, guard);
+        return this.#isOfStore(path) ? handle : this.#guardHandle(handle, guard, role);
       },
       lockFolder: async (path, note) => {
         const holder = role === 'chore' ? role : 'backup';
@@ -179,7 +180,7 @@ export class TargetIo {
           release: async () => {
             if (!holders.delete(holder) || holders.size > 0) return;
             this.#locks.delete(path);
-            await this.#free(guard, path, () => lock.release());
+            await this.#free(guard, role, path, () => lock.release());
           },
         };
       },
@@ -201,7 +202,7 @@ export class TargetIo {
     });
   }
 
-  #guardHandle(handle: FileHandle, guard: Guard): FileHandle {
+  #guardHandle(handle: FileHandle, guard: Guard, role: Role): FileHandle {
     const { path } = handle;
     return {
       path,
@@ -210,7 +211,7 @@ export class TargetIo {
       sync: () => guard(path, () => handle.sync()),
       truncate: (sizeBytes) => guard(path, () => handle.truncate(sizeBytes)),
       size: () => guard(path, () => handle.size()),
-      close: () => this.#free(guard, path, () => handle.close()),
+      close: () => this.#free(guard, role, path, () => handle.close()),
       readSync: (buf, at) => handle.readSync(buf, at),
       writeSync: (data, at) => handle.writeSync(data, at),
       syncSync: () => handle.syncSync(),
