@@ -68,17 +68,20 @@ export class Program {
   #wasOptional = false;
   /** The table or a write of version 3 has given `zip` a ttl. */
   #zipHadTtl = false;
+  /** Under a frozen clock, no read of a table with a ttl is local. */
+  readonly #usesTtls: boolean;
 
   constructor(seed: number, setting) {
     const r = (this.r = new Choices(seed));
     this.name = `t${seed}`;
     this.setting = setting;
+    this.#usesTtls = setting.way !== 'localReads' || seed % 2 === 0;
     const [expiry, versions] = [r.pick('value', 'value', 'record'), r.pick(1, 3)];
     this.model.isWhole = (setting.expiry ?? expiry) === 'record';
     const isLasting = (this.hasLastingOlder = r.oneIn(2));
     // Beside such a version, the table begins as one in which `zip` can hide no record.
     this.model.ttl =
-      isLasting && !this.model.isWhole ? Infinity : r.pick(Infinity, Infinity, ...TTLS);
+      isLasting && !this.model.isWhole ? Infinity : this.pickTableTtl(Infinity, Infinity);
     if (!this.model.isWhole) this.model.versions = versions;
     this.#options = this.model.isWhole ? { expiry: 'record' } : { versions };
     this.#required = r.pick(['a'], ['note', 'b'], ...(isLasting ? [] : [[], [], []]));
@@ -86,6 +89,15 @@ export class Program {
     this.versions = isLasting ? [r.pick(2, 3, 3, 3), 1] : [r.pick(1, 1, 2, 3), r.pick(1, 1, 3)];
     this.indexes = Object.keys(INDEXES).filter(() => r.oneIn(2));
     this.log.push(this.model.isWhole ? 'expiry by record' : 'expiry by value');
+  }
+
+  /** Returns one of `others` or, if the program uses ttls, of `TTLS`. */
+  pickTableTtl(...others: number[]): number {
+    return this.r.pick(...others, ...(this.#usesTtls ? TTLS : []));
+  }
+
+  pickWriteTtl(): number | undefined {
+    return this.#usesTtls && this.r.oneIn(3) ? this.r.pick(...TTLS) : undefined;
   }
 
   get db() {
@@ -254,7 +266,7 @@ export class Program {
     const optional = columns.filter((one) => !required.includes(one));
     if (kind === 'delete') return base;
     if (kind === 'remove') return { ...base, remove: [r.pick(...optional)] };
-    const ttl = r.oneIn(3) ? r.pick(...TTLS) : undefined;
+    const ttl = this.pickWriteTtl();
     if (kind === 'increment') {
       const counter = r.pick(...COUNTERS.filter((one) => columns.includes(one)));
       return { ...base, ttl, values: { [counter]: r.pick(-1n, 1n) } };

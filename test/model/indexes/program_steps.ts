@@ -3,7 +3,7 @@ import { isShared } from '../programs/sites.ts';
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { frozenMs, setFrozenMs } from '../programs/clock.ts';
-import { INDEXES, LEAP_MS, TTLS, VALUES, nested } from './declarations.ts';
+import { INDEXES, LEAP_MS, VALUES, nested } from './declarations.ts';
 import { ALL_ROWS } from './model.ts';
 import { DUPLICATE, NOT_FOUND, ROWS, codeOf, send, sendBatch, type Program } from './program.ts';
 import { chooseQuery, compareAll, compareQuery, compareRecords, withoutZip } from './reads.ts';
@@ -300,7 +300,7 @@ export async function keepWorking(p: Program, work: Promise<unknown>) {
 
 /** Declares another ttl. In an indexed table, a longer one changes no result, even meanwhile. */
 export async function retime(p: Program) {
-  const ttl = p.r.pick(Infinity, ...TTLS);
+  const ttl = p.pickTableTtl(Infinity);
   const isSeamless = ttl > p.model.ttl && p.indexes.length > 0 && !p.model.isWhole;
   p.log.push(`(${p.model.ttl} to ${ttl})`);
   // Random steps seldom leave expired values in the store just before its ttl grows.

@@ -1,7 +1,7 @@
 /** Two-phase transactions on a program's table, with other work and kills between their operations. */
 import { isShared } from '../programs/sites.ts';
 import assert from 'node:assert/strict';
-import { INDEXES, TTLS, VALUES, fieldsOf } from './declarations.ts';
+import { INDEXES, VALUES, fieldsOf } from './declarations.ts';
 import { ALL_ROWS } from './model.ts';
 import { ROWS, codeOf, type Program } from './program.ts';
 import { batch, burst, expire, kill, retime, toggle, transact } from './program_steps.ts';
@@ -31,7 +31,7 @@ function chooseWrites(p: Program) {
     const values = Object.fromEntries(
       fields.map((field) => [field, kept?.[field]?.value ?? r.pick(...VALUES[field])]),
     );
-    const put = { ...base, kind: 'put', values, ttl: r.oneIn(3) ? r.pick(...TTLS) : undefined };
+    const put = { ...base, kind: 'put', values, ttl: p.pickWriteTtl() };
     // A field that is deleted and then put counts as put.
     return kept && !put.ttl ? [{ ...base, kind: 'remove', remove: [fields[0]] }, put] : put;
   });
