@@ -192,8 +192,9 @@ test.each(['0.7.0', '0.8.0'])('local reads follow the folder to %s and back', as
   const follow = async (holder) => {
     const before = db.localReadCount;
     for (let n = 0n; n < 20n; n++) {
-      await holder.table('t').put('n', { 'f:n': n });
-      expect((await db.table('t').get('n')).int64('f:n')).toBe(n);
+      // Table t has a ttl, and so no local reads under a test runner.
+      await holder.table('u').put('n', { 'f:n': n });
+      expect((await db.table('u').get('n')).int64('f:n')).toBe(n);
     }
     return db.localReadCount - before;
   };
