@@ -18,6 +18,7 @@
  * Releases up to 0.6.0 ignore storeId, sinceTso, isIncremental, isNew and warnings, and 0.7.0 also
  * ignores disabled and receipt.
  */
+import { StoreException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
 import { EXPORT_MANIFEST, exchangeName } from '../../../storage/manifest/index.ts';
@@ -178,4 +179,13 @@ function isTable(table: unknown): boolean {
     ...(files as readonly ({ path?: unknown } | null)[]).map((file) => file?.path),
   ];
   return paths.every((path) => !leavesFolder(path));
+}
+
+/**
+ * Returns null for a StoreException, and throws any other error. Damage to one export must not stop
+ * the work on another one, or on its readable files.
+ */
+export function nullIfUnreadable(error: unknown): null {
+  if (error instanceof StoreException) return null;
+  throw error;
 }

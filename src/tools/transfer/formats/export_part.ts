@@ -1,10 +1,9 @@
 /** Compares a folder within an export with that export's manifest. Users may edit such a folder. */
 import { entryFault } from '../../backup/common/checked_file.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
-import { StoreException } from '../../../io/index.ts';
 import { EXPORT_MANIFEST, findExport } from '../../../storage/manifest/index.ts';
 import type { Work } from '../../work/index.ts';
-import { readExportManifest } from './export_manifest.ts';
+import { nullIfUnreadable, readExportManifest } from './export_manifest.ts';
 import type { ImportSource } from './import_source.ts';
 
 /**
@@ -21,10 +20,7 @@ export async function checkExportPart(
   const place = await findExport(work.env.fs, dir);
   if (place === null) return [];
   const { root, prefix } = place;
-  const manifest = await readExportManifest(work.env, root).catch((error: unknown) => {
-    if (error instanceof StoreException) return null;
-    throw error;
-  });
+  const manifest = await readExportManifest(work.env, root).catch(nullIfUnreadable);
   const found = new Set(files.map(({ path }) => prefix + path.slice(dir.length + 1)));
   // The layout tells the tables apart, also if the manifest is damaged.
   const folders = new Set([...found].flatMap((path) => /^[^/]+\/[^/]+(?=\/)/.exec(path) ?? []));

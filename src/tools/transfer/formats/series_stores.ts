@@ -1,9 +1,8 @@
 /** Tells apart the stores that have exported into one series. */
 import { dirname } from 'node:path';
-import { StoreException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { groupBy } from '../../backup/common/group_by.ts';
-import { readExportManifest } from './export_manifest.ts';
+import { nullIfUnreadable, readExportManifest } from './export_manifest.ts';
 import { chainName, isSeriesEntry, readSeries } from './export_series.ts';
 import type { ChainExport, Series, SeriesEntry } from './export_series.ts';
 
@@ -54,10 +53,4 @@ export async function findOtherStores(env: Env, dir: string): Promise<OtherStore
       time: chains.at(-1)!.manifest.time,
       exports: chainPattern(chains.at(-1)!),
     }));
-}
-
-/** Damage to an old chain must not stop the work on another one. */
-function nullIfUnreadable(error: unknown): null {
-  if (error instanceof StoreException) return null;
-  throw error;
 }
