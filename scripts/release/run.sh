@@ -27,8 +27,7 @@ npm pack --silent --pack-destination "$out"
   cd "$work/app"
   npm init --yes >/dev/null
   npm install --silent "$out/cellardb-$version.tgz"
-  # The README's second program.
-  awk '/^```$/ && n == 2 { exit } n == 2; /^```js$/ { n++ }' "$root/README.md" >bank.mjs
+  sed -n '/`bank.mjs`:$/,/^```$/p' "$root/README.md" | sed '1,/^```js$/d; $d' >bank.mjs
   node bank.mjs
   node_modules/.bin/cellar scan accounts --data bank.db | grep savings
   node_modules/.bin/cellar --version | grep -F "$version"
