@@ -64,7 +64,7 @@ export const listImportedOrigins = (manifest: ManifestReader): string[] =>
   );
 
 /** Returns whether the store has imported a whole table that one of these backups has too. */
-export function hasImportedFrom(manifest: ManifestReader, backups: readonly Backup[]): boolean {
+function hasImportedFrom(manifest: ManifestReader, backups: readonly Backup[]): boolean {
   const origins = listImportedOrigins(manifest);
   return backups.some(({ storeId, tables }) =>
     tables.some((table) => origins.includes(digestOrigin(storeId, table, []))),
@@ -90,8 +90,19 @@ export function findLostStore(
   return [...lastOfEach.values()].findLast(isLost) ?? null;
 }
 
-/** Returns the warning about a store that `findLostStore` has found among the backups in `dest`. */
-export function describeLostStore({ storeId }: Backup, dest: string): string {
-  const id = storeId.slice(0, 8);
-  return `this store began empty in the place of store ${id}, whose backups are in ${dest}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`;
+/**
+ * Returns a warning if `findLostStore` finds a store among the backups in `dir`, or else none. As for
+ * exports, a store that has imported the lost store's data counts as restored.
+ */
+export function describeLostStore(
+  { backups, dir }: { readonly backups: readonly Backup[]; readonly dir: string },
+  place: string,
+  manifest: ManifestReader,
+): string[] {
+  const lost = findLostStore(backups, place, manifest);
+  if (lost === null || hasImportedFrom(manifest, backups)) return [];
+  const id = lost.storeId.slice(0, 8);
+  return [
+    `this store began empty in the place of store ${id}, whose backups are in ${dir}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`,
+  ];
 }

@@ -4,7 +4,7 @@ import { StoreException, isBucketUrl } from '../../../io/index.ts';
 import { hasStore } from '../../../storage/manifest/index.ts';
 import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
-import { describeLostStore, findLostStore, hasImportedFrom, originOf } from '../chain/origin.ts';
+import { describeLostStore, originOf } from '../chain/origin.ts';
 import { BACKUP_WARNING, namingWriter } from '../common/errors.ts';
 import { absoluteDest, expectKeys, resolveDest } from '../storage/index.ts';
 import { endsChain, takeBackup } from './create_backup.ts';
@@ -48,8 +48,7 @@ export async function createBackup(
 
 /**
  * Returns a warning if this is the first backup in `dest` of a store that began empty in the place
- * of another. A plain full backup counts too, because the increments after it are silent. As for
- * exports, a store that has imported the lost store's data counts as restored.
+ * of another. A plain full backup counts too, because the increments after it are silent.
  */
 async function describeLoss(
   { env, manifest }: RegionServer,
@@ -64,10 +63,7 @@ async function describeLoss(
     const earlier = (await backupIdsIn(env, dest)).filter((other) => other !== id);
     if (earlier.some(isReported)) return [];
     const { backups } = await readBackups(env, dest, earlier);
-    const lost = findLostStore(backups, storeDir, manifest);
-    return lost === null || hasImportedFrom(manifest, backups)
-      ? []
-      : [describeLostStore(lost, dest)];
+    return describeLostStore({ backups, dir: dest }, storeDir, manifest);
   } catch (error) {
     // The backup is whole, so it must not be reported as failed.
     if (!(error instanceof StoreException)) throw error;

@@ -6,7 +6,7 @@ import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import type { LeaseNote } from '../chain/lease_note.ts';
 import { readMark, readMarks, removeMark, writeMark } from '../chain/marks.ts';
-import { describeLostStore, findLostStore } from '../chain/origin.ts';
+import { describeLostStore } from '../chain/origin.ts';
 import { describeStore } from '../chain/store_wide.ts';
 import { Timelines, branchText, storeText, timelineOf } from '../chain/timelines.ts';
 import type { Line } from '../chain/timelines.ts';
@@ -102,7 +102,7 @@ export class Lineage {
       ...(isDisplaced ? [describeDisplaced(dest)] : []),
       ...(others.length > 0 ? [describeDiverged(dest, others)] : []),
       ...(cannotRestart ? [describeAmbiguous(dest)] : []),
-      ...this.#describeLostStore(engine),
+      ...describeLostStore(this.set, this.storeDir, engine.manifest),
     ];
     if (timeline !== null) await this.#markIfDue(engine, survey, timelines, timeline);
   }
@@ -131,11 +131,6 @@ export class Lineage {
     for (const other of this.marks.keys()) {
       if (timelines.backupsOf(other).length === 0) await removeMark(engine.env, survey.dest, other);
     }
-  }
-
-  #describeLostStore({ manifest }: StoreParts): string[] {
-    const lost = findLostStore(this.set.backups, this.storeDir, manifest);
-    return lost === null ? [] : [describeLostStore(lost, this.set.dir)];
   }
 }
 

@@ -8,6 +8,7 @@ import {
 import { chainOf } from '../../../../src/tools/backup/chain/chains.ts';
 import { takeBackup } from '../../../../src/tools/backup/create/create_backup.ts';
 import { sourceOf } from '../../../../src/tools/backup/create/source.ts';
+import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
@@ -350,6 +351,21 @@ describe('the daily check', () => {
     for (const row of 'bc') await site.put(row).then(() => site.pass(8 * DAY));
     expect(await site.restored()).toEqual({ a: 'a', b: 'b', c: 'c' });
   });
+});
+
+test("a store that has imported the lost one's export does not warn of the loss", async () => {
+  const site = await Site.start();
+  const { env } = site.machine;
+  await site.put('a');
+  await exportTables(site.db, env, null, '/out');
+  await site.db.close();
+  await site.fs.remove('/data');
+  site.machine.clock.advance(MINUTE);
+  await site.open();
+  await importTables(site.db, env, '/out', { create: true });
+  await site.pass();
+  expect(site.status.warnings).toEqual([]);
+  expect(await site.db.table('t').exists('a')).toBe(true);
 });
 
 test('a store that began empty after a loss does not pass for the lost one', async () => {
