@@ -10,6 +10,12 @@ export const joinHalves = (high: number, low: number): bigint =>
 export const highOf = (tso: bigint): number => Number(tso >> 32n);
 export const lowOf = (tso: bigint): number => Number(tso & 0xffffffffn);
 
+/** Returns the latest timestamp of a store file or a memstore. Above 2 ** 53 it is rounded. */
+export const maxMsOf = (times: {
+  readonly maxTimestampHigh: number;
+  readonly maxTimestampLow: number;
+}): number => times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow;
+
 /** Each half of a read point that sees every applied cell. */
 export const NEWEST = 0xffffffff;
 

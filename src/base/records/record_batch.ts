@@ -21,7 +21,8 @@ import { notFound, recordNotFound } from './record_writes.ts';
 import type { Records } from './records.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
-const ROW_MEMBERS = ['put', 'delete', 'increment'];
+/** The kinds of mutation into which a typed `mutateRows` turns its operations. */
+const MUTATION_KINDS = ['put', 'delete', 'increment'];
 const LISTED_MAX = 5;
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
@@ -205,7 +206,7 @@ function toRowsWrite(
     written.set(mapKeyOf(row), row);
     if (isChange) changed.push(row);
     // A call to Apache HBase may wait for the split policy, and the caller may reuse its key meanwhile.
-    return own.map((write) => ({ ...write, [ROW_MEMBERS.find((name) => name in write)!]: row }));
+    return own.map((write) => ({ ...write, [MUTATION_KINDS.find((name) => name in write)!]: row }));
   });
   return { mutations, rows: written.values(), changed };
 }

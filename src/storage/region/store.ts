@@ -3,7 +3,7 @@
  * a flush and in store files; a read merges them, newest first. Cells that a flush or compaction
  * dropped are in history files, which only reads as of an earlier TSO use. A store is immutable.
  */
-import { NO_BYTES, isLess } from '../../base/cell/index.ts';
+import { NO_BYTES, isLess, maxMsOf } from '../../base/cell/index.ts';
 import type { CellSource } from '../../base/cell/index.ts';
 import type { KeyHash } from '../hfile/index.ts';
 import type { FamilySettings } from '../../base/model/index.ts';
@@ -105,7 +105,7 @@ export class Store {
   mayHaveMarkerSince(ts: number): boolean {
     return (
       this.memstores.some(({ stats }) => stats.newestMarkerMs >= ts) ||
-      this.files.some(({ info }) => info.maxTimestampHigh * 2 ** 32 + info.maxTimestampLow >= ts)
+      this.files.some(({ info }) => maxMsOf(info) >= ts)
     );
   }
 

@@ -2,7 +2,7 @@
  * Removes store files whose cells have all expired, without a rewrite (HBase:
  * DefaultStoreFileManager#getUnneededFiles). Such a file becomes a history file as it is.
  */
-import { joinHalves } from '../../../base/cell/index.ts';
+import { maxMsOf } from '../../../base/cell/index.ts';
 import { put, remove } from '../../../storage/manifest/index.ts';
 import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
 import { TTL_FOREVER } from '../../../base/model/index.ts';
@@ -24,7 +24,7 @@ interface ExpiryDependencies {
 /** Returns the time from which the family's TTL hides all cells of the file, or Infinity. */
 export function expiryOf({ info }: StoreFile, { ttlSeconds, minVersions }: FamilySettings): number {
   if (ttlSeconds >= TTL_FOREVER || minVersions > 0) return Infinity;
-  return Number(joinHalves(info.maxTimestampHigh, info.maxTimestampLow)) + ttlSeconds * 1000 + 1;
+  return maxMsOf(info) + ttlSeconds * 1000 + 1;
 }
 
 /**

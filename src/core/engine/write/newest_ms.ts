@@ -1,5 +1,5 @@
 /** The newest timestamps of stored cells, which tell a write whether any is ahead of the clock. */
-import { timestampAt, u32 } from '../../../base/cell/index.ts';
+import { maxMsOf, timestampAt, u32 } from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
 import type { Result } from '../../../base/model/index.ts';
 import type { Region } from '../../../storage/region/index.ts';
@@ -13,9 +13,6 @@ export function newestMsOf({ stores }: Region): number {
   }
   return newestMs;
 }
-
-const maxMsOf = (times: { maxTimestampHigh: number; maxTimestampLow: number }): number =>
-  times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow;
 
 /** Returns the latest timestamp among a result's cells, without decoding them. */
 export function newestMsIn({ packedIn: buf, packedAt, byteLength }: Result): number {

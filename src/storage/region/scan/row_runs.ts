@@ -14,6 +14,7 @@ import {
   TIMESTAMP_FROM_KEY_END,
   WAIT,
   compareBytes,
+  maxMsOf,
   sameBytes,
   u16,
   u32,
@@ -85,8 +86,7 @@ export class RowRuns {
     this.#start = start;
     this.#qualifiersFrom = sources.files.map(() => null);
     for (const { info } of sources.files.toReversed()) {
-      const newest = info.maxTimestampHigh * 2 ** 32 + info.maxTimestampLow;
-      this.#newestFrom.unshift(Math.max(newest, this.#newestFrom[0] ?? 0));
+      this.#newestFrom.unshift(Math.max(maxMsOf(info), this.#newestFrom[0] ?? 0));
     }
   }
 
