@@ -175,14 +175,12 @@ async function run(
   const indexes = isChecked
     ? await checkLines(file, reading, errorsMax, writes, newIndexCheck)
     : null;
-  if (indexes?.isIncomplete === true) {
-    if (flags.strict === true) {
-      throw new DoNotRetryIOException(
-        `nothing was loaded: --strict cannot check over a million records against a unique index. Split ${file.name}`,
-      );
-    }
-    warnings.push('only a million records were checked against the unique indexes');
+  if (indexes?.isIncomplete === true && flags.strict === true) {
+    throw new DoNotRetryIOException(
+      `nothing was loaded: --strict cannot check over a million records against a unique index. Split ${file.name}`,
+    );
   }
+  warnings.push(...(indexes?.warnings ?? []));
   await provideFamilies(target, schema, roles === null ? [...writes.families] : familiesOf(roles));
   let isRefused = true;
   try {

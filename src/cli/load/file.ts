@@ -171,5 +171,6 @@ export async function checkLines(
   if (hasMisread) return checkLines(file, context, errorsMax, writes, newIndexCheck);
   if (badCount <= errorsMax) return indexes;
   const summary = `nothing was loaded: ${file.name} has ${badCount} bad line(s), which --max-errors ${badCount} leaves out`;
-  throw new UnreadableFileException([summary, ...quoted].map(escapeControls).join('\n'));
+  const message = [summary, ...quoted, ...(indexes?.warnings ?? [])];
+  throw new UnreadableFileException(message.map(escapeControls).join('\n'));
 }

@@ -1,12 +1,12 @@
 /** The values of some columns as they would be after the lines of a file up to now. */
 import { mapKeyOf } from '../../base/cell/index.ts';
 import type { IndexedColumn, SteadyReads } from '../../base/model/index.ts';
+import { ByteMap } from './byte_map.ts';
 import { isOf, type LinePut } from './line_put.ts';
 import { KEYS_MAX } from './named_fields.ts';
 
 export interface Version {
-  /** In the form of `mapKeyOf`, as are the keys of records. */
-  readonly value: string;
+  readonly value: Uint8Array;
   readonly ts: bigint;
   /** A later line has deleted this version and all older ones, and has left no visible value. */
   readonly isErased?: boolean;
@@ -16,44 +16,93 @@ export interface Version {
 export type Versions = readonly (Version | null)[];
 
 export class NewestVersions {
-  readonly readOptions: { columns: string[] };
   readonly #columns: readonly IndexedColumn[];
   readonly #reads: SteadyReads;
-  readonly #written = new Map<string, Versions>();
+  /** The records of the lines up to now, in the form of `encode`. */
+  readonly #written = new ByteMap();
   /** The table's records, for the lines that were last read ahead. */
   readonly #stored = new Map<string, Versions>();
 
   constructor(columns: readonly IndexedColumn[], reads: SteadyReads) {
-    this.readOptions = { columns: columns.map(({ name }) => name) };
     this.#columns = columns;
     this.#reads = reads;
   }
 
+  /** Whether the lines up to now have more records than a check covers. */
   get isFull(): boolean {
-    return this.#written.size >= KEYS_MAX;
+    return this.#written.size > KEYS_MAX;
   }
 
   /** Reads the records of the next puts. */
   async readAhead(puts: readonly LinePut[]): Promise<void> {
     const keys = puts.map(({ row }) => row);
+    const options = { columns: this.#columns.map(({ name }) => name) };
     this.#stored.clear();
-    for (const record of await this.#reads.getMany(keys, this.readOptions)) {
+    for (const record of await this.#reads.getMany(keys, options)) {
       if (record === null) continue;
       const { cells } = record;
       const versions = this.#columns.map((column) => {
         const cell = cells.find(({ family, qualifier }) => isOf(column, family, qualifier));
-        return cell === undefined ? null : { value: mapKeyOf(cell.value), ts: cell.ts };
+        return cell === undefined ? null : { value: cell.value, ts: cell.ts };
       });
       this.#stored.set(mapKeyOf(record.row), versions);
     }
   }
 
-  /** Returns the versions of a record that was read ahead, or null if it is new. */
-  get(key: string): Versions | null {
-    return this.#written.get(key) ?? this.#stored.get(key) ?? null;
+  /**
+   * Returns the versions of a record that was read ahead, or null if it is new. Their values are
+   * valid until the next `set` of that record.
+   */
+  get(key: Uint8Array): Versions | null {
+    const written = this.#written.get(key);
+    if (written !== null) return decode(written);
+    return this.#stored.size === 0 ? null : (this.#stored.get(mapKeyOf(key)) ?? null);
   }
 
-  set(key: string, versions: Versions): void {
-    this.#written.set(key, versions);
+  set(key: Uint8Array, versions: Versions): void {
+    this.#written.set(key, encode(versions));
   }
+}
+
+/** Each column has one of these bytes. Unless it is absent, an i64 timestamp and a u32 length follow. */
+const ABSENT = 0;
+const VISIBLE = 1;
+const ERASED = 2;
+const TS_AT = 1;
+const LENGTH_AT = 9;
+const VALUE_AT = 13;
+
+const sizeOf = (version: Version | null): number =>
+  version === null ? 1 : VALUE_AT + version.value.length;
+
+function encode(versions: Versions): Buffer {
+  const bytes = Buffer.allocUnsafe(versions.reduce((sum, version) => sum + sizeOf(version), 0));
+  let at = 0;
+  for (const version of versions) {
+    if (version === null) bytes[at] = ABSENT;
+    else {
+      bytes[at] = version.isErased === true ? ERASED : VISIBLE;
+      bytes.writeBigInt64LE(version.ts, at + TS_AT);
+      bytes.writeUInt32LE(version.value.length, at + LENGTH_AT);
+      bytes.set(version.value, at + VALUE_AT);
+    }
+    at += sizeOf(version);
+  }
+  return bytes;
+}
+
+function decode(bytes: Buffer): Versions {
+  const versions: (Version | null)[] = [];
+  for (let at = 0; at < bytes.length; at += sizeOf(versions.at(-1)!)) {
+    if (bytes[at] === ABSENT) versions.push(null);
+    else {
+      const valueAt = at + VALUE_AT;
+      versions.push({
+        value: bytes.subarray(valueAt, valueAt + bytes.readUInt32LE(at + LENGTH_AT)),
+        ts: bytes.readBigInt64LE(at + TS_AT),
+        isErased: bytes[at] === ERASED,
+      });
+    }
+  }
+  return versions;
 }

@@ -1,24 +1,25 @@
 /**
- * Finds the puts that `IndexWriter` refuses because of another version with their timestamp: a put
- * with a TTL that changes the visible version, and with KEEP_DELETED_CELLS a put of a deleted version.
+ * Follows the visible version of each indexed column through the lines of a file, and applies the
+ * writer's rules on other versions to each put.
  */
-import { LATEST, mapKeyOf } from '../../base/cell/index.ts';
+import { LATEST, equalBytes } from '../../base/cell/index.ts';
 import { TTL_FOREVER, familySettings } from '../../base/model/index.ts';
 import type {
   Cell,
+  FamilySettings,
   IndexEntries,
   IndexedColumn,
   PortableTable,
   TableSchema,
 } from '../../base/model/index.ts';
 import { steadyReadsOf } from '../../base/records/index.ts';
-import { DELETED_PUT, TTL_OVERWRITE, bypassError } from '../../core/engine/index.ts';
+import { bypassError, findDeletedPut, findTtlOverwrite } from '../../core/engine/index.ts';
 import { findValue, isOf, type LinePut } from './line_put.ts';
 import { NewestVersions, type Version, type Versions } from './newest_versions.ts';
 
 interface CheckedColumn extends IndexedColumn {
   readonly entries: IndexEntries;
-  readonly keepsDeleted: boolean;
+  readonly keepDeletedCells: FamilySettings['keepDeletedCells'];
   /** That of the family. */
   readonly ttlMs: number;
 }
@@ -35,27 +36,32 @@ export class VersionCheck {
         const family = families.find(({ name }) => name === column.family)!;
         const { keepDeletedCells, ttlSeconds } = familySettings(family);
         const ttlMs = ttlSeconds === TTL_FOREVER ? Infinity : 1000 * ttlSeconds;
-        return { ...column, entries, keepsDeleted: keepDeletedCells !== 'FALSE', ttlMs };
+        return { ...column, entries, keepDeletedCells, ttlMs };
       }),
     );
     this.#records = new NewestVersions(this.#columns, steadyReadsOf(table, undefined));
   }
 
-  /** Reads the records of the next puts. Returns false, without a read, if they are not checked. */
-  async readAhead(puts: readonly LinePut[]): Promise<boolean> {
-    const keepsDeleted = this.#columns.some((column) => column.keepsDeleted);
-    const isNeeded =
-      !this.#records.isFull &&
-      puts.some(
-        ({ options }) => options?.ts !== undefined && (keepsDeleted || options.ttl !== undefined),
-      );
-    if (isNeeded) await this.#records.readAhead(puts);
-    return isNeeded;
+  get isFull(): boolean {
+    return this.#records.isFull;
+  }
+
+  /** Returns whether the rules could refuse one of these puts. */
+  appliesTo(puts: readonly LinePut[]): boolean {
+    const keepsDeleted = this.#columns.some((column) => column.keepDeletedCells !== 'FALSE');
+    return puts.some(
+      ({ options }) => options?.ts !== undefined && (keepsDeleted || options.ttl !== undefined),
+    );
+  }
+
+  /** Reads the records of the next puts. */
+  readAhead(puts: readonly LinePut[]): Promise<void> {
+    return this.#records.readAhead(puts);
   }
 
   /** Returns the record's versions after a put that was read ahead, or the error of its write. */
   async plan(put: LinePut, nowMs: number): Promise<Versions | Error> {
-    const olds = this.#records.get(mapKeyOf(put.row));
+    const olds = this.#records.get(put.row);
     const versions: (Version | null)[] = [];
     for (const [at, column] of this.#columns.entries()) {
       const next = await this.#afterPut(put, column, olds?.[at] ?? null, nowMs);
@@ -67,7 +73,7 @@ export class VersionCheck {
 
   /** Remembers the result of `plan` for the later lines. */
   apply({ row }: LinePut, versions: Versions): void {
-    this.#records.set(mapKeyOf(row), versions);
+    this.#records.set(row, versions);
   }
 
   async #afterPut(
@@ -76,21 +82,23 @@ export class VersionCheck {
     old: Version | null,
     nowMs: number,
   ): Promise<Version | Error | null> {
-    const bytes = findValue(put, column);
-    if (bytes === null) return old;
+    const value = findValue(put, column);
+    if (value === null) return old;
     const { ts = LATEST, ttl = Infinity } = put.options ?? {};
-    const value = mapKeyOf(bytes);
     const own = ts < nowMs - Math.min(ttl, column.ttlMs) ? null : { value, ts };
     if (old?.isErased === true) return ts > old.ts ? (own ?? old) : old;
-    if (old === null || ts === LATEST || (ts === old.ts && value === old.value)) return own ?? old;
+    if (old === null || ts === LATEST || (ts === old.ts && equalBytes(value, old.value)))
+      return own ?? old;
     const markers = await this.#readMarkers(put.row, column, old.ts);
     // The version of an earlier line may itself lie beneath a marker.
     if (isHidden(old.ts, markers)) return own;
     if (ts < old.ts) return old;
-    const { name } = this.#table;
-    if (ts === old.ts && ttl !== Infinity) return bypassError(name, column.entries, TTL_OVERWRITE);
-    if (!isHidden(ts, markers)) return own ?? { ...old, isErased: true };
-    return column.keepsDeleted ? bypassError(name, column.entries, DELETED_PUT) : old;
+    const isDeleted = isHidden(ts, markers);
+    const fault = isDeleted
+      ? findDeletedPut(column.keepDeletedCells, old, ts)
+      : findTtlOverwrite(old, { value, ts, ttlMs: put.options?.ttl ?? 0 });
+    if (fault !== null) return bypassError(this.#table.name, column.entries, fault);
+    return isDeleted ? old : (own ?? { ...old, isErased: true });
   }
 
   async #readMarkers(row: Uint8Array, column: IndexedColumn, min: bigint): Promise<Cell[]> {

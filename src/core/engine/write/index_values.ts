@@ -6,7 +6,7 @@
  * be later than all that have one, and no value may lie beneath one that expires or is deleted.
  */
 import { BEFORE_LOW, LATEST_HIGH, LATEST_LOW } from '../../../base/cell/index.ts';
-import { TYPE_PUT, equalBytes } from '../../../base/cell/index.ts';
+import { TYPE_PUT } from '../../../base/cell/index.ts';
 import {
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
@@ -20,6 +20,7 @@ import { ttlOfTags } from '../../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { IndexFault, WatchedColumn } from '../state/table_indexes.ts';
 import { newCellFields } from './encode_cells.ts';
+import { findTtlOverwrite } from './version_rules.ts';
 
 /** Stand for the commit's time and for the millisecond after it, in comparisons. */
 export const AT_COMMIT: number = 2 ** 64;
@@ -50,14 +51,6 @@ interface ColumnChange {
 const VERSION_DELETE = {
   way: 'Deleting the newest version of an indexed column',
   remedy: 'Delete all versions of the column, as deleteall does in the shell',
-};
-export const DELETED_PUT: IndexFault = {
-  way: 'A put of a deleted version',
-  remedy: 'Give it a later timestamp',
-};
-export const TTL_OVERWRITE: IndexFault = {
-  way: 'A put with a ttl at the timestamp of the stored value',
-  remedy: 'Give the put a later timestamp',
 };
 
 /** Returns the refusal of a write that would have to wait longer than `AHEAD_MS_MAX`. */
@@ -116,7 +109,7 @@ export function changeOf(
   }
   if (next === null || next.ts <= hiddenTs)
     return { next: null, leastMs: usesCommitTime ? leastMs : 0, eraseTs: -1, fault: null };
-  const { ts, ttlMs, value } = next;
+  const { ts, ttlMs } = next;
   if (deletedTimes.includes(ts)) {
     // Any flush may drop the older values of a family of one version, so they can go too. That does
     // not hold for a value that this commit puts.
@@ -125,7 +118,7 @@ export function changeOf(
     const fault = !mayErase || losesPut ? VERSION_DELETE : null;
     return { next: null, leastMs: usesCommitTime ? leastMs : ts, eraseTs: ts, fault };
   }
-  const fault = ttlMs > 0 && ts === old?.ts && !equalBytes(old.value, value) ? TTL_OVERWRITE : null;
+  const fault = findTtlOverwrite(old, next);
   const beneath =
     ttlMs === 0 || buffer.outlasts ? [] : putTimes.filter((one) => one > hiddenTs && one < ts);
   const eraseTs = Math.max(-1, ...beneath);
@@ -155,14 +148,13 @@ export function versionOf(
   return { value: buffer.valueOfCell(edit, buffer.findCell(edit, qualifier)), ts, ttlMs };
 }
 
-/** Returns whether one of the edits puts a later version than `visible`. */
-export const hasPutAbove = (
-  buffer: MutationBuffer,
-  edits: readonly number[],
-  visible: Version | null,
-): boolean =>
-  visible !== null &&
-  edits.some((edit) => buffer.typeOf(edit) === TYPE_PUT && timeOf(buffer, edit) > visible.ts);
+/** Returns the latest timestamp of the puts among the edits, or -Infinity if there is none. */
+export function latestPutTime(buffer: MutationBuffer, edits: readonly number[]): number {
+  let latest = -Infinity;
+  for (const edit of edits)
+    if (buffer.typeOf(edit) === TYPE_PUT) latest = Math.max(latest, timeOf(buffer, edit));
+  return latest;
+}
 
 /** Adds the marker that deletes a column's versions up to `eraseTs`, or a marker of another `type`. */
 export function addErasure(

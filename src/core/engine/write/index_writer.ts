@@ -25,9 +25,10 @@ import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/tabl
 import type { TableState } from '../state/table_state.ts';
 import { EntryCells } from './entry_cells.ts';
 import { scanRow } from './scan_row.ts';
-import { AT_COMMIT, addErasure, changeOf, hasPutAbove, storedVersion } from './index_values.ts';
-import { AHEAD_MS_MAX, DELETED_PUT, aheadOfClock, valuesOf } from './index_values.ts';
+import { AT_COMMIT, addErasure, changeOf, latestPutTime, storedVersion } from './index_values.ts';
+import { AHEAD_MS_MAX, aheadOfClock, valuesOf } from './index_values.ts';
 import type { Version } from './index_values.ts';
+import { findDeletedPut } from './version_rules.ts';
 
 export interface IndexDependencies {
   readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock'>;
@@ -100,12 +101,11 @@ export class IndexWriter {
         // A transaction may have read the older value that its delete of a version uncovered.
         const mayErase = versions === 1 && !readsOwnWrites;
         const change = changeOf(mutation, own, column, olds[at]!, mayErase);
-        const { next, leastMs, eraseTs, fault } = change;
+        const { next, leastMs, eraseTs } = change;
+        const fault =
+          change.fault ?? findDeletedPut(keepDeletedCells, next, latestPutTime(mutation, given));
         const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
         if (fault !== null) throw indexes.bypass(entries, fault.way, fault.remedy);
-        // A flush would keep the deleted put in place of the visible value, and uncover an older one.
-        if (keepDeletedCells !== 'FALSE' && hasPutAbove(mutation, given, next))
-          throw indexes.bypass(entries, DELETED_PUT.way, DELETED_PUT.remedy);
         this.#waitFor(mutation, leastMs, { entries }, key);
         if (eraseTs >= 0) addErasure(mutation, key, column, eraseTs);
         nexts[at] = next;
