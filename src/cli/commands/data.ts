@@ -215,7 +215,7 @@ async function printRead(
 ): Promise<void> {
   const printer = context.printer(flags);
   const style = new CellStyle(printer, flags.as);
-  let results = resultPrinter(printer, read, style, flags);
+  let results = resultPrinter(printer, read, style, flags, context.io.env);
   results.begin();
   const shown = { isRead: true };
   const prepare = async (target: Target): Promise<ReadTask> => {
@@ -225,27 +225,25 @@ async function printRead(
     style.expiry = types.expiry;
     // The headings of the columns depend on which words are fields.
     const columns = (flags.columns ?? []).map(types.column);
-    results = resultPrinter(printer, read, style, { ...flags, columns });
+    results = resultPrinter(printer, read, style, { ...flags, columns }, context.io.env);
     hintAtTyped(context, types.saved, flags);
     return buildTask(types);
   };
-  const done = await runOrAsk(
-    context,
-    flags,
-    prepare,
-    'reading',
-    { mustExist: true },
-    async (item) => {
+  const printAll = async (): Promise<number | null> => {
+    const options = { mustExist: true };
+    const done = await runOrAsk(context, flags, prepare, 'reading', options, async (item) => {
       if (!('results' in item)) return true;
       for (const result of resultsOf(item)) results.print(result);
       shown.isRead = await results.drain();
       return shown.isRead;
-    },
-  );
-  // Who reads the lines went away: that is no interruption.
-  if (done === null && !shown.isRead) context.exitStatus = EXIT_OK;
-  results.end(done?.rows ?? null);
-  await results.drain();
+    });
+    // Who reads the lines went away: that is no interruption.
+    if (done === null && !shown.isRead) context.exitStatus = EXIT_OK;
+    results.end(done?.rows ?? null);
+    await results.drain();
+    return done?.rows ?? null;
+  };
+  const rows = await printAll().finally(() => results.close?.());
   await printer.flush();
   if (style.emptyFields.size > 0) {
     context.warn(
@@ -253,7 +251,7 @@ async function printRead(
     );
   }
   const unused = style.unusedNames();
-  if (unused.length > 0 && (done?.rows ?? 0) > 0) {
+  if (unused.length > 0 && (rows ?? 0) > 0) {
     context.warn(`--as ${unused.join(', ')} matched no cell; name a family, or family:qualifier`);
   }
 }

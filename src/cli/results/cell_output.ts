@@ -140,6 +140,8 @@ export interface CellPrinter {
   end(rows: number | null): void;
   /** Prints the rows that are ready. Call it after `print` and `end`. Returns as `Printer#flushIfFull`. */
   drain(): Promise<boolean>;
+  /** Releases the printer's temporary file. Call it however the read ends. */
+  close?(): Promise<void>;
 }
 
 /** Returns a printer of one cell a line: HBase's shell format, or JSON with --json. */

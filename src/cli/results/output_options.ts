@@ -7,6 +7,7 @@ import type { CellPrinter, CellStyle, Format } from './cell_output.ts';
 import { UsageError, type CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import type { ScanFlags } from '../options/read_options.ts';
+import type { TempEnv } from './held_rows.ts';
 import { rowPrinter, typedPrinter } from './row_output.ts';
 import { parseTypes } from '../options/value_types.ts';
 
@@ -43,6 +44,7 @@ export function resultPrinter(
   read: 'get' | 'scan',
   style: CellStyle,
   flags: OutputFlags & ScanFlags,
+  env: TempEnv,
 ): CellPrinter {
   const { typed = false, raw, versions = 1, columns = [] } = flags;
   const format =
@@ -60,9 +62,9 @@ export function resultPrinter(
   if (typed && (format === 'csv' || format === 'jsonl')) {
     const isWhole =
       columns.length === 0 && (flags.filter ?? flags.ts ?? flags.timeRange) === undefined;
-    return typedPrinter(printer, format, style, isWhole ? null : columns);
+    return typedPrinter(printer, format, style, isWhole ? null : columns, env);
   }
   const named = columns.filter((name) => name.includes(':'));
   const names = named.map((name) => reversibleText(fromStringBinary(name)));
-  return rowPrinter(printer, format, style, names);
+  return rowPrinter(printer, format, style, names, env);
 }

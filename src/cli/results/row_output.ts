@@ -1,14 +1,14 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
-import { ROW_LENGTH_SIZE, exactText, sameBytes, u16 } from '../../base/cell/index.ts';
+import { exactText } from '../../base/cell/index.ts';
 import { Result } from '../../base/model/index.ts';
 import type { Cell } from '../../base/model/index.ts';
 import type { CellPrinter, CellStyle } from './cell_output.ts';
+import { HEADER_ROWS, HeldRows, type RowCodec, type TempEnv } from './held_rows.ts';
 import { CsvLines, JsonLines } from './line_formats.ts';
-import { TypedRows, UntypedRows, untypedName, type RowValues } from './row_values.ts';
-import { escapeControls, type Printer } from '../runtime/output.ts';
-
-/** Rows that are held back to find the columns and their widths. */
-const PAGE_ROWS = 1000;
+import { TypedRows, UntypedRows, type RowValues } from './row_values.ts';
+import { TablePrinter } from './table_output.ts';
+import { WholeRows } from './whole_rows.ts';
+import type { Printer } from '../runtime/output.ts';
 
 /** Returns a printer of `format`. `columns` are those that the read names, as `family:qualifier`. */
 export function rowPrinter(
@@ -16,9 +16,10 @@ export function rowPrinter(
   format: 'table' | 'csv' | 'jsonl' | 'value',
   style: CellStyle,
   columns: readonly string[],
+  env: TempEnv,
 ): CellPrinter {
-  if (format === 'table') return tablePrinter(printer, style, columns);
-  if (format !== 'value') return linePrinter(printer, format, new UntypedRows(style, columns));
+  if (format === 'table') return new TablePrinter(printer, style, columns, env);
+  if (format !== 'value') return linePrinter(printer, format, new UntypedRows(style, columns), env);
   const text = (cell: Cell): string =>
     String(style.typed(cell) ?? style.hinted(cell) ?? exactText(cell.value));
   return {
@@ -37,11 +38,13 @@ export function typedPrinter(
   format: 'csv' | 'jsonl',
   style: CellStyle,
   columns: readonly string[] | null,
+  env: TempEnv,
 ): CellPrinter {
   return linePrinter(
     printer,
     format,
     style.typedText && new TypedRows(style.typedText, style.expiry, columns),
+    env,
   );
 }
 
@@ -50,9 +53,20 @@ function linePrinter(
   printer: Printer,
   format: 'csv' | 'jsonl',
   values: RowValues | null,
+  env: TempEnv,
 ): CellPrinter {
   const rows = new WholeRows();
+  const held = new HeldRows(env, PACKED_ROWS);
   let lines: CsvLines | JsonLines | null = format === 'jsonl' ? new JsonLines() : null;
+  const printAll = async (all: readonly Result[]): Promise<boolean> => {
+    for (const row of all) {
+      values!.addTo(lines!, row);
+      printer.line(format === 'csv' ? printer.text(lines!.take()) : lines!.take());
+      // The text of many large rows might not fit the heap.
+      if (printer.isFull && !(await printer.flush())) return false;
+    }
+    return true;
+  };
   return {
     begin: () => undefined,
     print: (result) => rows.add(result),
@@ -60,117 +74,30 @@ function linePrinter(
     async drain() {
       if (values === null) return true;
       if (lines === null) {
-        if (rows.ready.length < PAGE_ROWS && !rows.hasEnded) return true;
-        lines = new CsvLines(values.namesOf(rows.ready.slice(0, PAGE_ROWS)));
+        for (const row of rows.ready.splice(0, HEADER_ROWS - held.count)) {
+          values.noteNames(row);
+          await held.add(row);
+        }
+        if (held.count < HEADER_ROWS && !rows.hasEnded) return true;
+        lines = new CsvLines(values.names());
         printer.line(printer.text(lines.header));
+        for await (const part of held.take()) if (!(await printAll(part))) return false;
+        await held.close();
       }
-      for (const row of rows.ready.splice(0)) {
-        values.addTo(lines, row);
-        printer.line(format === 'csv' ? printer.text(lines.take()) : lines.take());
-        // The text of a whole page of large rows might not fit the heap.
-        if (printer.isFull && !(await printer.flush())) return false;
-      }
-      return printer.flushIfFull();
+      return (await printAll(rows.ready.splice(0))) && printer.flushIfFull();
     },
+    close: () => held.close(),
   };
 }
 
-/** Joins the parts of each row. A row is ready when the next one begins. */
-class WholeRows {
-  readonly ready: Result[] = [];
-  hasEnded = false;
-  #parts: Result[] = [];
-
-  add(result: Result): void {
-    const first = this.#parts[0];
-    if (first !== undefined && isSameRow(first, result)) {
-      this.#parts.push(result);
-      return;
-    }
-    this.#closeRow();
-    this.#parts = [result];
-  }
-
-  end(): void {
-    this.#closeRow();
-    this.hasEnded = true;
-  }
-
-  #closeRow(): void {
-    const parts = this.#parts;
-    if (parts.length === 1) this.ready.push(parts[0]!);
-    if (parts.length <= 1) return;
-    const packed = Buffer.concat(parts.map((part) => part.packed));
-    const size = parts.reduce((sum, part) => sum + part.size, 0);
-    this.ready.push(new Result(packed, 0, packed.length, size, false));
-  }
-}
-
-function isSameRow(a: Result, b: Result): boolean {
-  const aAt = a.valuesFrom - ROW_LENGTH_SIZE;
-  const bAt = b.valuesFrom - ROW_LENGTH_SIZE;
-  const length = u16(a.valuesIn, aAt);
-  return (
-    length === u16(b.valuesIn, bAt) &&
-    sameBytes(a.valuesIn, aAt, b.valuesIn, bAt, ROW_LENGTH_SIZE + length)
-  );
-}
-
-function tablePrinter(printer: Printer, style: CellStyle, named: readonly string[]): CellPrinter {
-  const rows = new WholeRows();
-  return {
-    begin: () => undefined,
-    print(result) {
-      rows.add(result);
-      if (rows.ready.length === PAGE_ROWS) printTable(printer, style, rows.ready.splice(0), named);
-    },
-    end(count) {
-      rows.end();
-      printTable(printer, style, rows.ready, named);
-      if (count !== null) printer.line(`${count} row(s)`);
-    },
-    drain: () => printer.flushIfFull(),
-  };
-}
-
-function printTable(
-  printer: Printer,
-  style: CellStyle,
-  results: readonly Result[],
-  named: readonly string[],
-): void {
-  const rows = results.map(({ row, cells }) => ({
-    key: row,
-    // In reverse, so that the newest version of a column stays.
-    cells: new Map(cells.toReversed().map((one) => [untypedName(one.family, one.qualifier), one])),
-  }));
-  const columns = [
-    ...new Set([...named, ...rows.flatMap(({ cells }) => [...cells.keys()]).sort()]),
-  ];
-  const shown = (bytes: Uint8Array): string => printer.readable(bytes);
-  const value = (cell: Cell | undefined): string => {
-    if (cell === undefined) return '';
-    const typed = style.typed(cell);
-    return typed === null
-      ? (style.hinted(cell) ?? shown(cell.value))
-      : shown(Buffer.from(String(typed)));
-  };
-  const lines = [
-    ['ROW', ...columns.map(escapeControls)],
-    ...rows.map(({ key, cells }) => [
-      style.row(key, shown(key)),
-      ...columns.map((name) => value(cells.get(name))),
-    ]),
-  ];
-  const widths = lines[0]!.map((_, i) => Math.max(...lines.map((line) => widthOf(line[i]!))));
-  for (const line of lines) {
-    const padded = line.map((field, i) => field + ' '.repeat(widths[i]! - widthOf(field)));
-    printer.line(padded.join('  ').trimEnd());
-  }
-}
-
-/** Returns the terminal columns of a text: none for combining marks, two for CJK and emoji. */
-function widthOf(text: string): number {
-  const wide = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}\p{Emoji_Presentation}]/gu;
-  return Array.from(text.replaceAll(/\p{M}/gu, '').replaceAll(wide, '..')).length;
-}
+/** A whole row as its number of cells, a u32, and its packed cells. */
+const PACKED_ROWS: RowCodec<Result> = {
+  sizeOf: ({ byteLength }) => byteLength,
+  encode({ size, packed }) {
+    const bytes = Buffer.allocUnsafe(4 + packed.length);
+    bytes.writeUInt32LE(size);
+    bytes.set(packed, 4);
+    return bytes;
+  },
+  decode: (bytes) => new Result(bytes, 4, bytes.length, bytes.readUInt32LE(), false),
+};

@@ -21,8 +21,10 @@ import { CsvLines, Heading, type LineFormat } from './line_formats.ts';
 import { RowCells } from './row_cells.ts';
 
 export interface RowValues {
-  /** Returns the header of a CSV that begins with these rows. A name may repeat. */
-  namesOf(rows: readonly Result[]): string[];
+  /** Notes the names that a whole row adds to the header of a CSV. */
+  noteNames(row: Result): void;
+  /** Returns the header for the noted rows. A name may repeat. */
+  names(): string[];
   /** Adds the key and the values of a whole row. Throws what `line` and `CellStyle#typed` throw. */
   addTo(line: LineFormat, row: Result): void;
 }
@@ -42,6 +44,7 @@ export class UntypedRows implements RowValues {
   readonly #style: CellStyle;
   readonly #named: readonly string[];
   readonly #key = new Heading('row');
+  readonly #found = new Set<string>();
   readonly #cells: RowCells<UntypedColumn>;
 
   /** `named` are the columns that the read names. */
@@ -56,12 +59,13 @@ export class UntypedRows implements RowValues {
     }));
   }
 
-  namesOf(rows: readonly Result[]): string[] {
-    const found = rows.flatMap((row) => {
-      this.#cells.read(row);
-      return this.#cells.columns.map(({ heading }) => heading.name);
-    });
-    return [this.#key.name, ...this.#named, ...found.sort()];
+  noteNames(row: Result): void {
+    this.#cells.read(row);
+    for (const { heading } of this.#cells.columns) this.#found.add(heading.name);
+  }
+
+  names(): string[] {
+    return [this.#key.name, ...this.#named, ...[...this.#found].sort()];
   }
 
   addTo(line: LineFormat, row: Result): void {
@@ -100,6 +104,7 @@ export class TypedRows implements RowValues {
   readonly #expiry: ExpiryRule | null;
   readonly #selected: readonly string[] | null;
   readonly #key = new Heading(TYPED_KEY);
+  readonly #found = new Set<string>();
   readonly #restHeadings = new Map<string, Heading>();
   readonly #cells: RowCells<ShownColumn & { readonly heading: Heading }>;
 
@@ -114,14 +119,15 @@ export class TypedRows implements RowValues {
     });
   }
 
-  namesOf(rows: readonly Result[]): string[] {
-    const found = new Set<string>();
-    for (const row of rows) {
-      this.#cells.read(row);
-      for (const { kind, name } of this.#cells.columns) if (kind === 'value') found.add(name);
-      if (this.#text.hasRest) for (const [name] of this.#restOf(row)) found.add(name);
-    }
-    return [TYPED_KEY, ...this.#text.namesOf(this.#selected?.map(canonicalName) ?? []), ...found];
+  noteNames(row: Result): void {
+    this.#cells.read(row);
+    for (const { kind, name } of this.#cells.columns) if (kind === 'value') this.#found.add(name);
+    if (this.#text.hasRest) for (const [name] of this.#restOf(row)) this.#found.add(name);
+  }
+
+  names(): string[] {
+    const selected = this.#text.namesOf(this.#selected?.map(canonicalName) ?? []);
+    return [TYPED_KEY, ...selected, ...this.#found];
   }
 
   addTo(line: LineFormat, row: Result): void {

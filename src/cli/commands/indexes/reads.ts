@@ -45,18 +45,22 @@ export function printIndexed(
     const style = new CellStyle(printer, flags.as);
     style.useTypes(types.saved, flags.format, flags.typed ?? false);
     style.expiry = types.expiry;
-    const results = resultPrinter(printer, 'scan', style, flags);
+    const results = resultPrinter(printer, 'scan', style, flags, context.io.env);
     const scanner = await openScan(store, table, types, flags);
     hintAtTyped(context, types.saved, flags);
     let rows = 0;
     results.begin();
-    for await (const result of scanner) {
-      results.print(result);
-      rows++;
-      if (!(await results.drain())) return;
+    try {
+      for await (const result of scanner) {
+        results.print(result);
+        rows++;
+        if (!(await results.drain())) return;
+      }
+      results.end(rows);
+      await results.drain();
+    } finally {
+      await results.close?.();
     }
-    results.end(rows);
-    await results.drain();
   });
 }
 
