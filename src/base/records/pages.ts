@@ -24,13 +24,15 @@ interface Position {
 
 /**
  * Returns the page that the options name. `rowOf` returns the key by which a result is ordered in
- * the range. Throws IllegalArgumentException, and as `scan` does.
+ * the range. The page also ends with the result that reaches `bytesMax`, so `scan` may stop one result
+ * after that. Throws IllegalArgumentException, and as `scan` does.
  */
 export async function readPage<Row>(
   scan: (options: ScanOptions) => Promise<Result[]>,
   options: ScanOptions & Pick<PageOptions, 'cursor'>,
   decode: (result: Result) => Row,
   rowOf: (result: Result) => Uint8Array = (result) => result.row,
+  bytesMax: number = Infinity,
 ): Promise<Page<Row>> {
   const {
     cursor,
@@ -53,12 +55,21 @@ export async function readPage<Row>(
     opposite === null ? [] : scan({ limit: 1, ...rangeFrom(opposite, range) }),
   ]);
   const flags = (at?.flags ?? 0) & BACKWARD;
-  const records = ahead.slice(0, limit).map(decode);
-  const onward = ahead.length > limit ? toCursor({ flags, row: rowOf(ahead[limit - 1]!) }) : null;
+  const count = Math.min(limit, countUpTo(ahead, bytesMax));
+  const records = ahead.slice(0, count).map(decode);
+  const onward = ahead.length > count ? toCursor({ flags, row: rowOf(ahead[count - 1]!) }) : null;
   const back = behind.length > 0 ? toCursor(opposite!) : null;
   return flags === BACKWARD
     ? { records: records.reverse(), next: back, previous: onward }
     : { records, next: onward, previous: back };
+}
+
+/** Returns the number of results up to the one that reaches `bytesMax`, or else of all. */
+export function countUpTo(results: readonly Result[], bytesMax: number): number {
+  let count = 0;
+  for (let bytes = 0; count < results.length && bytes < bytesMax; count++)
+    bytes += results[count]!.byteLength;
+  return count;
 }
 
 /** Returns the part of the range that lies beyond a position. A position can only narrow it. */

@@ -245,12 +245,14 @@ export function readIndexPage<Row>(
   range: ScanOptions & Pick<PageOptions, 'cursor'>,
   plan: RecordRead,
   decode: (record: Result) => Row,
+  bytesMax: number = Infinity,
 ): ReturnType<typeof readPage<Row>> {
   return readPage(
-    (part) => new IndexWalk(reads, entries, normalizeScan(part), plan).toArray(),
+    (part) => new IndexWalk(reads, entries, normalizeScan(part), plan).toArray(bytesMax),
     range,
     decode,
     (record) => entries.rowOfRecord(record)!.subarray(ENTRY_PREFIX_LENGTH),
+    bytesMax,
   );
 }
 

@@ -4,6 +4,7 @@ import { andThen } from '../../../io/index.ts';
 import { justAfter } from '../../model/index.ts';
 import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../model/index.ts';
 import type { SteadyReads } from '../../model/index.ts';
+import { countUpTo } from '../pages.ts';
 import type { ReadPlan } from '../record_reads.ts';
 
 /** What is read of each record, and which rows count as records. */
@@ -14,6 +15,8 @@ export interface RecordRead {
 
 /** Bounds memory, because a step holds all its records at once. */
 const STEP_ROWS_MAX = 256;
+/** A walk with a limit of bytes begins with a short step, which shows the size of its records. */
+const FIRST_STEP_ROWS = 8;
 
 /** Returns reads as of a TSO or a time. Without `asOf`, each read has its own read point. */
 export function steadyReadsOf(
@@ -83,11 +86,11 @@ export class IndexWalk {
     return this.#left <= 0 || compareBytes(this.#from, this.#to) >= 0;
   }
 
-  /** Returns the next records, which may be none. */
-  async next(): Promise<Result[]> {
+  /** Returns the records of the next `rowsMax` entries at most, which may be none. */
+  async next(rowsMax: number = STEP_ROWS_MAX): Promise<Result[]> {
     this.#signal?.throwIfAborted();
     if (this.isDone) return [];
-    const limit = Math.min(Math.max(this.#left, this.#stepRowsMin), STEP_ROWS_MAX);
+    const limit = Math.min(Math.max(this.#left, this.#stepRowsMin), rowsMax, STEP_ROWS_MAX);
     const { columns } = this.#entries.read;
     const [from, to] = [this.#from, this.#to];
     const found = await this.#reads.scan(
@@ -113,10 +116,28 @@ export class IndexWalk {
     return records;
   }
 
-  /** Returns all remaining records. */
-  async toArray(): Promise<Result[]> {
+  /** Returns the remaining records. It may stop once it has a record beyond `bytesMax`. */
+  async toArray(bytesMax: number = Infinity): Promise<Result[]> {
+    if (bytesMax !== Infinity) return this.#readUpTo(bytesMax);
     const all = await this.next();
     while (!this.isDone) all.push(...(await this.next()));
+    return all;
+  }
+
+  async #readUpTo(bytesMax: number): Promise<Result[]> {
+    const all: Result[] = [];
+    let rows = FIRST_STEP_ROWS;
+    let bytes = 0;
+    do {
+      const records = await this.next(rows);
+      all.push(...records);
+      const stepBytes = records.reduce((sum, { byteLength }) => sum + byteLength, 0);
+      bytes += stepBytes;
+      const leftBytes = Math.max(0, bytesMax - bytes);
+      const fitting = stepBytes === 0 ? Infinity : (leftBytes * records.length) / stepBytes;
+      // Steps at most double, since the later records may be larger.
+      rows = Math.min(2 * rows, Math.ceil(fitting) + 1, STEP_ROWS_MAX);
+    } while (!this.isDone && countUpTo(all, bytesMax) === all.length);
     return all;
   }
 }

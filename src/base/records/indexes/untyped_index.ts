@@ -45,12 +45,16 @@ export class UntypedIndex {
     return scanIndex(this.#table, this.#known, this.#name, this.#query(range));
   }
 
-  page(given: UntypedRange & { readonly cursor: string | undefined }): Promise<Page<Result>> {
+  /** Returns a page, which ends at the limit or with the record that reaches `bytesMax`. */
+  page(
+    given: UntypedRange & { readonly cursor: string | undefined },
+    bytesMax: number,
+  ): Promise<Page<Result>> {
     const { plan, range, asOf } = this.#query(given);
     const options = { cursor: given.cursor, ...range };
     return this.#known.use(this.#name, async (entries) => {
       const reads = await openReads(this.#table, asOf);
-      return readIndexPage(reads, entries, options, plan, (row) => row).finally(() =>
+      return readIndexPage(reads, entries, options, plan, (row) => row, bytesMax).finally(() =>
         reads.release(),
       );
     });

@@ -96,14 +96,9 @@ async function readIndexPage(
     : { start: lower, stop: upper };
   const startMs = env.clock.monotonicMs();
   const index = await UntypedIndex.open(connection, tableNameOf(request), name!);
-  const { records, next } = await index.page({
-    ...read,
-    ...range,
-    prefix,
-    cursor,
-    limit: limitOf(query),
-    signal: signalOf(request),
-  });
+  const bounds = { ...range, prefix, cursor, limit: limitOf(query) };
+  const options = { ...read, ...bounds, signal: signalOf(request) };
+  const { records, next } = await index.page(options, PAGE_BYTES);
   const format = formatOf(query);
   const members = {
     rows: listJson(records, rowBytesOf(records), (result) => rowJson(result.row, result, format)),
