@@ -4,6 +4,7 @@
  * ceiling passes. A wait also ends when the older reads stand still, because their clients may have
  * stopped reading.
  */
+import { invariant } from '../../io/index.ts';
 import type { Timer, Timers } from '../../io/index.ts';
 import { Result } from '../../base/model/index.ts';
 import { ReadTurns } from './read_turns.ts';
@@ -169,7 +170,9 @@ export class Claim {
     this.set(0);
     this.#isReleased = true;
     this.#wait?.end(false);
-    if (this.#line.claims.delete(this)) Claim.#advance(this.#line);
+    const line = this.#line;
+    if (line.claims.delete(this)) Claim.#advance(line);
+    invariant(line.claims.size > 0 || line.bytes === 0, 'a line without claims has no bytes');
   };
 
   #join(): void {

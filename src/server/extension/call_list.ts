@@ -8,6 +8,7 @@ import { SMALL_REQUEST_BYTES, rowBytesOf } from '../../protocol/budget/index.ts'
 import type { Pool, RequestMemory } from '../../protocol/budget/index.ts';
 import type { Timers } from '../../io/index.ts';
 import type { CallOutcome } from '../../protocol/wire/extension/index.ts';
+import type { CallMemory } from './call_memory.ts';
 
 /** No further operation begins when the results have this size. */
 const RESPONSE_BYTES = 4 * 1024 * 1024;
@@ -25,11 +26,12 @@ export class CallLists {
 
   /**
    * Begins the calls in their order, the first at once, and returns the outcomes of those that it has
-   * begun. `begin` must not throw or reject.
+   * begun. `begin` must not throw or reject. `memory` counts the rows of large scans already.
    */
   async run<Call>(
     calls: readonly Call[],
     begin: (call: Call) => Promise<CallOutcome>,
+    memory: CallMemory | null,
   ): Promise<CallOutcome[]> {
     const pool = this.#pool;
     const begun: Promise<CallOutcome>[] = [];
@@ -48,8 +50,9 @@ export class CallLists {
       outcomes.push(outcome);
       bytes += rowBytesOf(outcome[1]);
       if (bytes <= SMALL_REQUEST_BYTES) continue;
-      pool.add(bytes - chargedBytes);
-      chargedBytes = bytes;
+      const unclaimedBytes = Math.max(0, bytes - (memory?.claimedBytes ?? 0));
+      pool.add(unclaimedBytes - chargedBytes);
+      chargedBytes = unclaimedBytes;
     }
     // By the next turn, the connection counts the response.
     if (chargedBytes > 0) this.#timers.soon(() => pool.add(-chargedBytes));

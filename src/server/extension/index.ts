@@ -3,7 +3,6 @@
  * the server has users or tokens, they guard the same things as over HTTP: the oracle, settings,
  * backups, vacuum, the change feed and two-phase transactions.
  */
-import type { Claim } from '../../protocol/budget/index.ts';
 import { AuthenticationException } from '../../protocol/client/index.ts';
 import { StoreException, andThen, currentScope, runInScope } from '../../io/index.ts';
 import type { WorkScope } from '../../io/index.ts';
@@ -26,15 +25,17 @@ import type {
   RpcService,
   ServerDependencies,
 } from '../rpc/service.ts';
+import { CallMemory, createCallLine } from './call_memory.ts';
 import { nameCall } from './call_names.ts';
 import { dispatch } from './dispatch.ts';
-import { createGetManyMemory, getMany, hasManyGets, runsInParts } from './get_many.ts';
+import { getMany, hasManyGets, runsInParts } from './get_many.ts';
 import { callTable } from './long_calls.ts';
 import { encodeResult, requestDecoder } from './messages.ts';
 import { methodNames } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
 
 const FOR_ADMINISTRATORS = methodNames('tso knobs setKnob taskOpen vacuum');
+const MAY_READ_MUCH = methodNames('batch reporting transactBegin transactCall transactCalls');
 
 interface Invocation {
   readonly authorization: unknown;
@@ -52,24 +53,23 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
   const authenticator = new Authenticator(auth);
   const sessions = new WeakMap<RpcPeer, ClientSession>();
   const resources = createResources(deps);
-  const { timers } = env;
-  const getManyMemory = createGetManyMemory(deps.memory, env);
+  const { clock, timers } = env;
+  const line = createCallLine(deps.memory, env);
   const sessionOf = ({ peer, signal }: RpcCall): ClientSession => {
     if (!sessions.has(peer)) sessions.set(peer, new ClientSession(deps, signal, resources));
     return sessions.get(peer)!;
   };
-  const run = (call: RpcCall, invocation: Invocation, claim: Claim | null): unknown => {
+  const run = (call: RpcCall, invocation: Invocation, memory: CallMemory | null): unknown => {
     const { table, method, args, number } = invocation;
     const { caller, reads } = sessionOf(call);
-    const { deadlineMs } = call;
     const begin = (signal: AbortSignal): unknown =>
-      claim === null
-        ? route(deps, sessionOf(call), call, invocation)
-        : getMany({ caller, env, claim, deadlineMs }, table as string, args, signal);
+      memory === null || method !== 'getMany'
+        ? route(deps, sessionOf(call), call, invocation, memory)
+        : getMany({ caller, timers, memory }, table as string, args, signal);
     // A short `getMany` is not worth a timer and a signal of its own.
     call.isGet = method === 'get' || (method === 'getMany' && !hasManyGets(args[0]));
     if (call.isGet || !isLongRead(method)) return begin(call.signal);
-    return reads.run(number, deadlineMs, (signal) => {
+    return reads.run(number, call.deadlineMs, (signal) => {
       attachSignal(method, args, signal);
       return begin(signal);
     });
@@ -77,7 +77,7 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
   const invoke = async (call: RpcCall): Promise<RpcAnswer> => {
     let logged: Partial<RpcAnswer> = {};
     const { order, claims } = sessionOf(call);
-    let claim = null as Claim | null;
+    let memory = null as CallMemory | null;
     const decode = requestDecoder(call.param, timers);
     const admit = (values: unknown[]): Invocation | Promise<Invocation> => {
       const invocation = readInvocation(values);
@@ -90,22 +90,24 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
       return invocation;
     };
     const begin = (invocation: Invocation): unknown => {
-      const { kind, method, args, scope } = invocation;
-      if (kind === 'table' && method === 'getMany' && runsInParts(args))
-        claims.add((claim = getManyMemory.claim()));
+      const { scope } = invocation;
+      if (mayReadMuch(invocation)) claims.add((memory = new CallMemory(line, clock, call)));
       return scope.length + currentScope().length === 0
-        ? run(call, invocation, claim)
-        : runInScope(scope, timers, () => run(call, invocation, claim));
+        ? run(call, invocation, memory)
+        : runInScope(scope, timers, () => run(call, invocation, memory));
     };
     const release = (): void => {
-      if (claim !== null && claims.delete(claim)) claim.release();
+      if (memory !== null && claims.delete(memory)) memory.release();
     };
     try {
       const result = await order.run((hasWaited) => andThen(decode(hasWaited), admit), begin);
       const encoded = encodeResult(result, timers);
       const message = encoded instanceof Promise ? await encoded : encoded;
-      if (claim === null) return { message, ...logged };
-      claim.handOver();
+      if (memory === null || memory.claimedBytes === 0 || call.signal.aborted) {
+        release();
+        return { message, ...logged };
+      }
+      memory.handOver();
       return { message, ...logged, sent: release };
     } catch (error) {
       release();
@@ -118,13 +120,19 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
   return { name: EXTENSION_SERVICE, methods: new Map([[EXTENSION_METHOD, invoke]]) };
 }
 
+/** Returns whether the call may return any number of rows, and so needs a `CallMemory`. */
+const mayReadMuch = ({ kind, method, args }: Invocation): boolean =>
+  method === 'getMany' ? kind === 'table' && runsInParts(args) : MAY_READ_MUCH.has(method);
+
 function route(
   deps: ServerDependencies,
   session: ClientSession,
   call: RpcCall,
   invocation: Invocation,
+  memory: CallMemory | null,
 ): unknown {
   const { kind, table, method, args, number } = invocation;
+  session.memory = memory;
   if (kind === 'connection' && method === 'httpUrl') return deps.place.httpUrlFor(call.peer);
   if (kind === 'table') return callTable(session, table as string, method, args);
   session.requestBytes = call.param.length;

@@ -8,6 +8,7 @@ import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
 import { PART_WAIT_MS } from './batch_memory.ts';
 import type { BatchMemory } from './batch_memory.ts';
+import type { CallMemory } from './call_memory.ts';
 import type { CallOrder } from './call_order.ts';
 import { TABLE, callMethod } from './methods.ts';
 
@@ -15,6 +16,8 @@ interface LongCallContext {
   readonly caller: Caller;
   readonly timers: Timers;
   readonly batches: BatchMemory;
+  /** That of the call that is beginning. */
+  readonly memory: CallMemory | null;
   readonly parked: ParkedWrites;
   readonly order: Pick<CallOrder, 'holdLaterCalls'>;
 }
@@ -37,13 +40,14 @@ export function callTable(
 }
 
 async function runBatch(
-  { timers, order, batches, parked }: LongCallContext,
+  { caller, timers, order, batches, memory, parked }: LongCallContext,
   table: ReturnType<Caller['table']>,
   operations: readonly Operation[],
 ): Promise<OperationOutcome[]> {
   const ofAllParts = {};
+  const gets = memory === null ? undefined : caller.meterGets(memory);
   const runAdmitted = (part: readonly Operation[]): Promise<OperationOutcome[]> =>
-    table.batch(part, undefined, ofAllParts).finally(() => batches.release(part.length));
+    table.batch(part, undefined, ofAllParts, gets).finally(() => batches.release(part.length));
   if (operations.length <= ACTIONS_PER_TURN) {
     const turn = batches.admit(operations.length);
     if (turn === null) return runAdmitted(operations);
@@ -58,12 +62,11 @@ async function runBatch(
     for (let at = 0; at < operations.length; at += ACTIONS_PER_TURN) {
       const part = operations.slice(at, at + ACTIONS_PER_TURN);
       if (running.length > 0) {
-        await within(
-          timers,
-          PART_WAIT_MS,
-          parked.unlessParked(running.at(-1)!, parkedBefore),
-          false,
-        );
+        // Gets that wait for memory must not hold up the client's later calls.
+        if (memory?.isWaiting !== true) {
+          const ended = parked.unlessParked(running.at(-1)!, parkedBefore);
+          await within(timers, PART_WAIT_MS, ended, false);
+        }
         await nextTurn(timers);
       }
       const turn = batches.admit(part.length);

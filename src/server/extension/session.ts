@@ -1,6 +1,6 @@
 /** The scanners, pins, feeds, tasks and transactions of one client socket. They end with it. */
 import { LeaseTable } from '../../protocol/budget/index.ts';
-import type { Claim, LeasedResource } from '../../protocol/budget/index.ts';
+import type { LeasedResource } from '../../protocol/budget/index.ts';
 import { toRegionTransact, toScan, toTransact } from '../../base/front/index.ts';
 import type { WatchedRows } from '../../base/records/index.ts';
 import { onAbort } from '../../io/index.ts';
@@ -48,6 +48,7 @@ import type { ServerDependencies } from '../rpc/service.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { BatchMemory } from './batch_memory.ts';
 import { CallLists } from './call_list.ts';
+import type { CallMemory } from './call_memory.ts';
 import { CallOrder } from './call_order.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callTable } from './long_calls.ts';
@@ -119,11 +120,13 @@ export class ClientSession {
   requestBytes = 0;
   /** The number of that call. */
   callNumber: unknown;
+  /** Counts the rows of that call; null if it cannot return many. */
+  memory: CallMemory | null = null;
   caller: Caller;
   readonly reads: RunningReads;
   readonly order: CallOrder = new CallOrder();
-  /** The memory of each `getMany` whose response is not yet sent. */
-  readonly claims: Set<Claim> = new Set();
+  /** The memory of each call whose response is not yet sent. */
+  readonly claims: Set<CallMemory> = new Set();
   readonly timers: Timers;
   readonly batches: BatchMemory;
   readonly parked: ParkedWrites;
@@ -430,7 +433,7 @@ export class ClientSession {
     requireObject(given, 'Options of transact');
     const options = nonce === undefined ? given : { ...given, nonce };
     const id = this.#newId('transaction');
-    const { caller } = this;
+    const { caller, memory } = this;
     const transaction = new DrivenTransaction(id, this.#columnTexts, () => ({
       shapesVersion: `${this.#prefix}-${caller.catalogVersion}`,
       nowMs: caller.nowMs,
@@ -439,12 +442,12 @@ export class ClientSession {
     const step = transaction.begin(async (work) => {
       const request =
         table === null ? toTransact(work, options) : toRegionTransact(table, target, work, options);
-      return caller.transact(request, { id, session: this }, work);
+      return caller.transact(request, { id, session: this, meterOf: transaction.meterOf }, work);
     });
     const withOutcomes = async (): Promise<TransactStep> => {
       // Reads that begin within the call take its time, by which the connection paces its calls.
       if (!transaction.isWorking && (await step).state !== 'work') return step;
-      const outcomes = await this.transactCalls(id, calls!, mayCut);
+      const outcomes = await this.#callAll(id, calls!, mayCut, memory);
       // The client advances the store's time from the response on, and the calls may have taken long.
       return { ...((await step) as WorkStep), outcomes, nowMs: caller.nowMs };
     };
@@ -453,8 +456,17 @@ export class ClientSession {
 
   /** Returns the outcome of each operation or, with `mayCut`, of the first ones. */
   transactCalls(id: string, calls: TransactCall[], mayCut?: boolean): Promise<CallOutcome[]> {
+    return this.#callAll(id, calls, mayCut, this.memory);
+  }
+
+  #callAll(
+    id: string,
+    calls: TransactCall[],
+    mayCut: boolean | undefined,
+    memory: CallMemory | null,
+  ): Promise<CallOutcome[]> {
     const lists = mayCut === true ? this.#lists : null;
-    return this.#find<DrivenTransaction>('transaction', id).callAll(calls, lists);
+    return this.#find<DrivenTransaction>('transaction', id).callAll(calls, lists, memory);
   }
 
   transactCall(
@@ -464,7 +476,10 @@ export class ClientSession {
     method: string,
     args: unknown[],
   ): unknown {
-    return this.#find<DrivenTransaction>('transaction', id).call(writes, table, method, args);
+    return this.#find<DrivenTransaction>('transaction', id).call(
+      [writes, table, method, args],
+      this.memory,
+    );
   }
 
   /** Ends the work of an attempt, and returns as `transactWait` does. */

@@ -8,6 +8,7 @@ import type {
   WideTransaction,
 } from '../../base/model/index.ts';
 import type { RegionBounds } from '../../base/mutation/index.ts';
+import type { ReadMeter } from '../../core/engine/index.ts';
 import type {
   CallOutcome,
   ColumnTexts,
@@ -18,6 +19,7 @@ import type {
   WorkStep,
 } from '../../protocol/wire/extension/index.ts';
 import type { CallLists } from './call_list.ts';
+import type { CallMemory } from './call_memory.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
 import { abandon } from './running_reads.ts';
@@ -39,6 +41,11 @@ interface ClientWork {
   failure: { readonly error: unknown } | null;
 }
 
+interface RunningScan {
+  readonly stop: AbortController;
+  readonly memory: CallMemory | null;
+}
+
 type StoreState = Pick<WorkStep, 'shapesVersion' | 'nowMs'>;
 
 export class DrivenTransaction {
@@ -50,9 +57,9 @@ export class DrivenTransaction {
   readonly #hidden: HiddenReport[] = [];
   #work: ClientWork | null = null;
   #isAbandoned = false;
-  /** Stops the scans of the running attempt, whose end would wait for them. */
-  #scans: AbortController | null = null;
-  #scanCount = 0;
+  /** The running scans, by their signals. They are stopped when the attempt ends, or it would wait. */
+  readonly #scans = new Map<AbortSignal | undefined, RunningScan>();
+  #attempts = 0;
   #resolve!: (step: TransactStep) => void;
   #reject!: (error: unknown) => void;
 
@@ -67,6 +74,16 @@ export class DrivenTransaction {
     return this.#work !== null;
   }
 
+  /**
+   * As `TransactClient#meterOf`. The scans of a retry count, but do not wait. A retry holds a turn
+   * on its rows, and the calls that have the memory may be waiting for that turn to end.
+   */
+  readonly meterOf = (signal: AbortSignal | undefined): ReadMeter | undefined => {
+    const memory = this.#scans.get(signal)?.memory ?? undefined;
+    if (memory === undefined || this.#attempts === 1) return memory;
+    return { add: (bytes) => memory.add(bytes), whenFits: () => null };
+  };
+
   /** Starts the transaction, and resolves when its work is to run. */
   begin(
     run: (
@@ -77,6 +94,7 @@ export class DrivenTransaction {
     const work = (tx: Tx, region: RegionBounds | null): Promise<void> =>
       new Promise((resolve, reject) => {
         if (this.#isAbandoned) return reject(new WorkFailed());
+        this.#attempts++;
         this.#work = { tx, resolve, reject, failure: null };
         this.#resolve({
           state: 'work',
@@ -104,27 +122,28 @@ export class DrivenTransaction {
   }
 
   /** Applies the queued writes, then runs one operation. */
-  call(
-    writes: readonly QueuedWrite[],
-    table: string | null,
-    method: unknown,
-    args: unknown[],
-  ): unknown {
+  call([writes, table, method, args]: TransactCall, memory: CallMemory | null): unknown {
     const work = this.#apply(writes);
     if (work.failure !== null) throw work.failure.error;
-    if (method === 'scan') return this.#scan(work.tx, table, args[0] as ScanOptions);
+    if (method === 'scan') return this.#scan(work.tx, table, args[0] as ScanOptions, memory);
     if ((method === 'get' || method === 'exists') && typeof args[1] === 'string')
       args[1] = this.#texts.optionsOf(args[1]);
     return this.#callOn(work.tx, table, method, args);
   }
 
-  async #scan(tx: Tx, table: string | null, options: ScanOptions): Promise<unknown> {
-    const { signal } = (this.#scans ??= new AbortController());
-    this.#scanCount++;
+  async #scan(
+    tx: Tx,
+    table: string | null,
+    options: ScanOptions,
+    memory: CallMemory | null,
+  ): Promise<unknown> {
+    const stop = new AbortController();
+    const { signal } = stop;
+    this.#scans.set(signal, { stop, memory });
     try {
       return await this.#callOn(tx, table, 'scan', [withOption(options, 'signal', signal)]);
     } finally {
-      this.#scanCount--;
+      this.#scans.delete(signal);
     }
   }
 
@@ -132,19 +151,23 @@ export class DrivenTransaction {
    * Begins the operations in their order, and returns the outcome of each. With `lists`, it may leave
    * out the last ones, which it has not begun.
    */
-  callAll(calls: readonly TransactCall[], lists: CallLists | null): Promise<CallOutcome[]> {
+  callAll(
+    calls: readonly TransactCall[],
+    lists: CallLists | null,
+    memory: CallMemory | null,
+  ): Promise<CallOutcome[]> {
     requireArray(calls, 'The operations of a transaction');
     const work = this.#work;
     const begin = async (call: TransactCall): Promise<CallOutcome> => {
       try {
         // A client that has stopped waiting for this list may be in its next attempt.
         if (this.#work !== work) throw isOver();
-        return [true, await this.call(...call)];
+        return [true, await this.call(call, memory)];
       } catch (error) {
         return [false, error];
       }
     };
-    return lists === null ? Promise.all(calls.map(begin)) : lists.run(calls, begin);
+    return lists === null ? Promise.all(calls.map(begin)) : lists.run(calls, begin, memory);
   }
 
   /** Ends the work with its last writes, or with null if it failed. Returns the next step. */
@@ -183,8 +206,11 @@ export class DrivenTransaction {
   }
 
   #stopScans(): void {
-    if (this.#scans !== null && this.#scanCount > 0) abandon(this.#scans);
-    this.#scans = null;
+    for (const { stop, memory } of this.#scans.values()) {
+      abandon(stop);
+      // The scan may be waiting for memory.
+      memory?.release();
+    }
   }
 
   #callOn(tx: Tx, table: string | null, method: unknown, args: unknown[]): unknown {

@@ -1,10 +1,12 @@
 /** The store as one client of a server sees it: its writes have that client's default durability. */
 import type { ReadRequest, ScanRequest, TransactRequest } from '../../../base/front/index.ts';
-import { joinHalves } from '../../../base/cell/index.ts';
 import { paced, toError } from '../../../io/index.ts';
 import type { ReadSpec, Result, TransactResult } from '../../../base/model/index.ts';
 import type { TableShape } from '../../../base/mutation/index.ts';
 import type { TransactClient } from '../commit/turns.ts';
+import { MeteredGets } from '../read/metered_gets.ts';
+import { pinGets } from '../read/pinned_gets.ts';
+import type { ReadMeter } from '../read/read_meter.ts';
 import type { RegionServer } from '../region_server.ts';
 import { checkUserTable } from '../state/catalog.ts';
 import { transact } from '../transact/transact.ts';
@@ -47,26 +49,19 @@ export class Caller {
   async *getParts(
     name: string,
     parts: Iterable<readonly Uint8Array[]>,
-    { spec, asOf }: ReadRequest,
+    request: ReadRequest,
   ): AsyncGenerator<(Result | null)[]> {
-    const { reads, past } = this.#engine;
-    const moment = await reads.moment(spec, asOf);
-    const table = reads.table(checkUserTable(name), spec);
-    const tso = joinHalves(moment.high, moment.low);
-    const hold = reads.hold(moment);
-    const get = async (row: Uint8Array): Promise<Result | null> => {
-      const seen = past.seenAt(table, table.regionOf(row), tso);
-      return reads.getIn(seen.table, seen.region, row, spec, moment);
-    };
+    const pinned = await pinGets(this.#engine, checkUserTable(name), request);
     try {
-      for (const rows of parts) {
-        this.#engine.checkOpen();
-        past.floors.check(table.id, tso, table.name);
-        yield await Promise.all(rows.map(get));
-      }
+      for (const rows of parts) yield await Promise.all(rows.map(pinned.get));
     } finally {
-      hold.release();
+      pinned.release();
     }
+  }
+
+  /** Returns what `EmbeddedTable#batch` needs to count the rows of its gets, and to delay them. */
+  meterGets(meter: ReadMeter): MeteredGets {
+    return new MeteredGets(this.#engine, meter);
   }
 
   /** Runs a transaction that a remote client drives. Throws as `Connection#transact` does. */

@@ -86,6 +86,7 @@ import { CellEncoder, RowScratch } from '../write/encode_values.ts';
 import { FastIncrement } from '../write/fast_increment.ts';
 import { FastWrites, isPlain, isPlainDelete, isPlainPut } from '../write/fast_writes.ts';
 import { reportHidden } from '../write/hidden_puts.ts';
+import type { MeteredGets } from '../read/metered_gets.ts';
 import type { BatchOrder } from '../write/row_writer.ts';
 import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
@@ -363,21 +364,28 @@ export class EmbeddedTable implements Table, IndexHost {
     });
   }
 
-  /** The calls that share an `order` are the parts of one batch. */
+  /** The calls that share an `order` are the parts of one batch. A server passes `gets`. */
   batch(
     operations: readonly Operation[],
     options?: BatchOptions,
     order?: BatchOrder,
+    gets?: MeteredGets,
   ): Promise<OperationOutcome[]> {
-    if (options === undefined) return this.#batch(operations, order);
-    return batchWith(options, () => this.#batch(operations, order));
+    if (options === undefined) return this.#batch(operations, order, gets);
+    return batchWith(options, () => this.#batch(operations, order, gets));
   }
 
-  #batch(operations: readonly Operation[], order: BatchOrder = {}): Promise<OperationOutcome[]> {
+  #batch(
+    operations: readonly Operation[],
+    order: BatchOrder = {},
+    gets?: MeteredGets,
+  ): Promise<OperationOutcome[]> {
     try {
       this.#engine.checkOpen();
       requireArray(operations, 'operations');
-      const target = (this.#batchTarget ??= this.#newBatchTarget());
+      const target = gets
+        ? this.#newBatchTarget(gets)
+        : (this.#batchTarget ??= this.#newBatchTarget());
       return this.#paced(
         this.#engine.rows.inOrder(this.name, order, () => runBatch(operations, target)),
       );
@@ -386,7 +394,7 @@ export class EmbeddedTable implements Table, IndexHost {
     }
   }
 
-  #newBatchTarget(): BatchTarget {
+  #newBatchTarget(gets?: MeteredGets): BatchTarget {
     const engine = this.#engine;
     return {
       engine,
@@ -399,12 +407,14 @@ export class EmbeddedTable implements Table, IndexHost {
       },
       timing: this.#timing,
       write: (request) => this.#write(request),
-      get: (request, followsWrite) =>
-        followsWrite &&
-        request.spec.asOf === null &&
-        !engine.catalog.get(this.name).settings.readOnly
-          ? this.#byteRows.getAfterWrites(this.name, request.row, request.spec)
-          : engine.reads.get(this.name, request.row, request),
+      get: (request, followsWrite) => {
+        const { name } = this;
+        const { row, spec } = request;
+        if (!followsWrite || spec.asOf !== null || engine.catalog.get(name).settings.readOnly)
+          return gets?.get(name, request) ?? engine.reads.get(name, row, request);
+        const found = this.#byteRows.getAfterWrites(name, row, spec);
+        return gets?.count(found) ?? found;
+      },
     };
   }
 

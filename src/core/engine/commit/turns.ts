@@ -12,6 +12,7 @@
 import { invalidatesItself } from '../../../base/front/index.ts';
 import { currentScope, invariant } from '../../../io/index.ts';
 import type { Env, Timer, WorkScope } from '../../../io/index.ts';
+import type { ReadMeter } from '../read/read_meter.ts';
 import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -28,6 +29,8 @@ export interface TransactClient {
   readonly id: string;
   /** The same for all transactions of the client. */
   readonly session: object;
+  /** Returns the meter of the call whose scan has this signal. */
+  readonly meterOf?: (signal: AbortSignal | undefined) => ReadMeter | undefined;
 }
 
 /** A transaction that has lost a conflict, or has met another's turn. */

@@ -355,6 +355,11 @@ export class Reads {
     return this.#momentReached(spec);
   }
 
+  /** As `moment`, for a read without `asOf`. */
+  presentMoment(spec: ReadSpec): ReadMoment {
+    return this.#momentReached(spec);
+  }
+
   /**
    * Waits until every commit at or below this TSO is visible. The TSO must already be allocated.
    */

@@ -18,6 +18,7 @@ import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
 import { NATIVE_TIMING } from '../commit/row_times.ts';
 import { ConflictTest } from '../read/conflict_test.ts';
+import type { TransactClient } from '../commit/turns.ts';
 import type { RegionServer } from '../region_server.ts';
 import type { PastHold } from '../state/pins.ts';
 import type { TableRows } from '../state/row_set.ts';
@@ -68,7 +69,10 @@ export class Attempt {
   constructor(
     engine: RegionServer,
     request: TransactRequest,
-    caller: { readonly durability: number } & Pick<Snapshot, 'check'>,
+    caller: { readonly durability: number; readonly client?: TransactClient | null } & Pick<
+      Snapshot,
+      'check'
+    >,
   ) {
     this.#engine = engine;
     this.#request = request;
@@ -80,6 +84,7 @@ export class Attempt {
       moment,
       memory: new TransactMemory(engine),
       check: caller.check,
+      meterOf: caller.client?.meterOf,
       queue: null,
     };
     this.#hold = engine.pins.hold(tso, 'a transaction');

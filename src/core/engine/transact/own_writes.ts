@@ -46,6 +46,7 @@ import type {
   Region,
 } from '../../../storage/region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
+import type { TransactClient } from '../commit/turns.ts';
 import type { RegionServer } from '../region_server.ts';
 import { RowSet } from '../state/row_set.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
@@ -67,6 +68,7 @@ export interface Snapshot {
   readonly memory: TransactMemory;
   /** `TransactCaller#check`. */
   readonly check?: ((read: ReadSpec) => void) | undefined;
+  readonly meterOf?: TransactClient['meterOf'];
   /** Set if a read may wait for the commits of its row. The snapshot may move meanwhile. */
   queue?: { beforeRead(table: TableState, row: Uint8Array): Promise<void> | null } | null;
 }

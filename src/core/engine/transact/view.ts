@@ -208,11 +208,15 @@ export class TransactView implements TransactionBackend {
   /** Appends the scanner's results, charges them to the transaction, and returns the row count. */
   async #collect(scanner: RegionRows, results: Result[], spec: ScanSpec): Promise<number> {
     const { memory, engine } = this.#snapshot;
+    const meter = this.#snapshot.meterOf?.(spec.signal);
     const batch = new CellBatch();
     batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
     for (let examined = 0, rows = 0; ;) {
+      const wait = meter?.whenFits();
+      if (wait) await wait;
       spec.signal?.throwIfAborted();
       const state = scanner.next(batch, COUNT_STEP);
+      meter?.add(batch.bytes);
       memory.take(batch.bytes + batch.size * READ_OVERHEAD_BYTES);
       for (let i = 0; i < batch.size; i++) {
         const result = batch.result(i);

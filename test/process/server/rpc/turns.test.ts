@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { connect } from '../../../../src/protocol/client/index.ts';
 import { EmbeddedTable } from '../../../../src/core/engine/api/table.ts';
-import { GETS_PER_PART } from '../../../../src/server/extension/get_many.ts';
+import { GETS_AT_ONCE_MAX } from '../../../../src/core/engine/index.ts';
 import { VALUES_PER_TURN } from '../../../../src/server/extension/messages.ts';
 import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
 import { ValueReader } from '../../../../src/protocol/wire/extension/index.ts';
@@ -68,10 +68,10 @@ test('a getMany of connect() runs in parts and keeps the order of its rows', asy
   await using server = await served();
   await using db = await connect(`hbase+rpc://${server.address}`);
   await db.table('t').batch(putsOf(10));
-  const rows = Array.from({ length: GETS_PER_PART + 3 }, (_, i) => `r${i % 11}`);
+  const rows = Array.from({ length: GETS_AT_ONCE_MAX + 3 }, (_, i) => `r${i % 11}`);
   using parts = countByTurn(server.store.service.reads, 'getIn');
   const results = await db.table('t').getMany(rows);
-  expect(parts.counts).toEqual([GETS_PER_PART, 3]);
+  expect(parts.counts).toEqual([GETS_AT_ONCE_MAX, 3]);
   expect(results.map((result) => result?.rowText ?? 'r10')).toEqual(rows);
 });
 
