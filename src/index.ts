@@ -236,6 +236,7 @@ export type {
   TransactionFilter,
   TransactionIsolation,
   TransactionName,
+  TransactionOf,
   TransactionOptions,
   TransactionPhase,
   TransactionStatus,

@@ -34,6 +34,8 @@ export * from './records/index_types.ts';
 export * from './records/ordered_key.ts';
 export * from './records/query_types.ts';
 export * from './records/typed_api.ts';
+export * from './records/typed_requests.ts';
+export * from './records/typed_transaction.ts';
 export * from './maintenance.ts';
 export * from './progress.ts';
 export * from './vacuum.ts';

@@ -1,7 +1,7 @@
 /** The result of a typed table's `scan`. */
 import { toError } from '../../../io/index.ts';
 import type { Result } from '../result.ts';
-import type { TypedScan } from './typed_api.ts';
+import type { TypedScan } from './typed_requests.ts';
 
 /** The iterator of a scanner that fetches pages. */
 export interface BufferedIterator extends AsyncIterator<Result> {
