@@ -43,6 +43,12 @@ export class Backups {
    * manifest. Its `warnings` are logged too. Throws TableNotFoundException for an unknown table,
    * IoException if `out` holds a finished export or other files, and IllegalArgumentException for a
    * bad option.
+   *
+   * @example
+   * ```js
+   * const { tables } = await db.backups.export(['people'], 'people-export', { format: 'jsonl' });
+   * console.log(tables[0]?.rows); // 2
+   * ```
    */
   export(
     tables: readonly string[] | null,
@@ -66,6 +72,13 @@ export class Backups {
    * counts for each table. Throws FileNotFoundException if there is no such folder,
    * CorruptionException if the export is damaged, TableNotFoundException if a table is missing and
    * `create` is not set, and NoSuchColumnFamilyException if a table lacks a family.
+   *
+   * @example
+   * ```js
+   * await db.backups.export(['people'], 'people-export');
+   * await db.backups.import('people-export', { create: true, rename: { people: 'people_copy' } });
+   * console.log(await db.table('people_copy').count()); // 2
+   * ```
    */
   import(dir: string | readonly string[], options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
@@ -84,6 +97,14 @@ export class Backups {
    * Takes a full or incremental backup into the folder `dest`, and returns its summary. Throws
    * BackupException if an incremental one is impossible. Also throws BackupException for a store in
    * memory, and IllegalArgumentException for options that exclude each other.
+   *
+   * @example
+   * ```js
+   * await db.backups.create('backups');
+   * await people.put('cy', { 'd:city': 'Lima' });
+   * const { kind } = await db.backups.create('backups', { incremental: true });
+   * console.log(kind); // incremental
+   * ```
    */
   create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
     const engine = this.#connection.engine;
@@ -94,6 +115,15 @@ export class Backups {
    * Resolves when all earlier commits are restorable from the target of the option `backup`. It
    * starts a backup at once, which concurrent callers share. Throws BackupException if that fails,
    * or if the store has no such option.
+   *
+   * @example
+   * ```js
+   * const shop = await open('shop', { backup: { to: 'shop-backups' } });
+   * await shop.admin.createTable({ name: 'orders', families: ['d'] });
+   * await shop.table('orders').put('1001', { 'd:state': 'paid' });
+   * await shop.backups.sync(); // the order now survives the loss of the folder `shop`
+   * await shop.close();
+   * ```
    */
   sync(): Promise<void> {
     return syncBackups(this.#connection);
@@ -104,6 +134,14 @@ export class Backups {
    * TableExistsException if one of them exists and `overwrite` is not set. Throws BackupException
    * if no backup covers the requested time or the store is in memory, and CorruptionException for a
    * damaged file.
+   *
+   * @example
+   * ```js
+   * await db.backups.create('backups');
+   * await people.delete('ada');
+   * await db.backups.restore('backups', { tables: ['people'], rename: { people: 'people_old' } });
+   * console.log(await db.table('people_old').exists('ada')); // true
+   * ```
    */
   restore(dest: string, options: RestoreOptions = {}): Promise<RestoreReport> {
     const engine = this.#connection.engine;
@@ -115,6 +153,15 @@ export class Backups {
    * Creates a writable copy of the store in `dir`, by hard links where possible, and returns a
    * report. Throws IoException unless `dir` is absent or empty, and BackupException for a store in
    * memory.
+   *
+   * @example
+   * ```js
+   * await db.backups.fork('trial');
+   * const trial = await open('trial');
+   * await trial.table('people').delete('ada');
+   * await trial.close();
+   * console.log(await people.exists('ada')); // true
+   * ```
    */
   fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
     const engine = this.#connection.engine;

@@ -132,6 +132,16 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
    * Runs `work` over any rows and tables and commits its writes atomically. `work` runs again after
    * a conflict. Throws what `work` throws, the error of an operation that it did not handle,
    * RowLockedByTransaction, or TransactionConflictException after `attemptsMax` conflicts.
+   *
+   * @example
+   * ```js
+   * const { value } = await db.transact(async (tx) => {
+   *   if (!(await tx.table('people').exists('bo'))) throw new Error('no such person');
+   *   await tx.table('wallets').increment('ada/cash', { 'd:euros': -20 });
+   *   return tx.table('wallets').increment('bo/cash', { 'd:euros': 20 });
+   * });
+   * console.log(value['d:euros']); // 20n
+   * ```
    */
   transact<T>(
     work: (tx: WideTransaction) => Promise<T>,

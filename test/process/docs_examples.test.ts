@@ -1,11 +1,13 @@
-/** Runs the shell and JavaScript blocks of each page, as a reader would, in an empty folder. */
+/** Runs the code of each page and of the docstrings, as a reader would, in an empty folder. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import ts from 'typescript';
 import { expect, onTestFinished, test } from 'vitest';
+import { programOf, readMethods } from '../support/docstring_examples.ts';
 import { PAGES, ROOT, blocksOf, type Block } from '../support/pages.ts';
 
 /** Ports that the pages name. Each run replaces them by free ones. */
@@ -55,11 +57,16 @@ function shellOf(code: string, blockIndex: number): string {
   return checked.join('\n');
 }
 
+/** Returns a block as JavaScript. It keeps the imports that only later blocks use. */
+const withoutTypes = (code: string): string =>
+  ts.transpile(code, { target: ts.ScriptTarget.ESNext, verbatimModuleSyntax: true });
+
 /** Returns the page's script and, by file name, its files, programs and expected outputs. */
-function planOf(blocks: readonly Block[]) {
+function planOf(blocks: readonly Pick<Block, 'language' | 'code' | 'file'>[]) {
   const files = new Map<string, string>();
   const outputs = new Map<string, string>();
   const programs: string[] = [];
+  const current = { js: '', ts: '' };
   let script = '';
   for (const [index, { language, code, file }] of blocks.entries()) {
     if (language === 'js' && file !== undefined) {
@@ -75,12 +82,14 @@ function planOf(blocks: readonly Block[]) {
       script += hasOutput ? `{\n${commands}} >.stdout-${index}\n` : commands;
     }
     if (language === 'console') script += `${code.match(/(?<=^\$ ).*/gm)!.join('\n')}\n`;
-    if (language !== 'js') continue;
+    if (language !== 'js' && language !== 'ts') continue;
     if (code.startsWith('import ')) {
-      programs.push(`example-${index}.mjs`);
+      current[language] = `example-${index}.mjs`;
+      programs.push(current[language]);
       script += `node ${programs.at(-1)} >${programs.at(-1)}.out\n`;
     }
-    files.set(programs.at(-1)!, (files.get(programs.at(-1)!) ?? '') + code);
+    const name = current[language];
+    files.set(name, (files.get(name) ?? '') + (language === 'ts' ? withoutTypes(code) : code));
   }
   return { script, files, programs, outputs };
 }
@@ -117,6 +126,10 @@ const runnable = PAGES.map((page) => {
   const blocks = blocksOf(page).filter((block) => block.runBy === undefined && !block.isNotRun);
   return { page, ...planOf(blocks) };
 }).filter(({ script }) => script !== '');
+runnable.push({
+  page: 'the docstrings',
+  ...planOf([{ language: 'js', code: programOf(readMethods()), file: undefined }]),
+});
 
 test.skipIf(process.platform === 'win32').each(runnable)(
   '$page',

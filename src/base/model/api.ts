@@ -132,31 +132,130 @@ export interface PortableTable {
  * versions of columns, families and rows. It cannot validate a range of rows, so there is no `scan`.
  */
 export interface PortableTransaction {
-  /** Adds a put to the transaction. It is written at the commit. */
+  /**
+   * Adds a put to the transaction. It is written at the commit.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'bo/' }, async (tx) => {
+   *   tx.put('bo/cash', { 'd:euros': 10n });
+   *   tx.put('bo/savings', { 'd:euros': 0n });
+   * });
+   * ```
+   */
   put(row: Bytes, values: Values, options?: MutationOptions): void;
-  /** Makes `values` the only cells of the row at the commit. See {@link Table.replace}. */
+  /**
+   * Makes `values` the only cells of the row at the commit. See {@link Table.replace}.
+   *
+   * @example
+   * ```js
+   * await people.transact('ada', async (tx) => {
+   *   tx.replace('ada', { 'd:city': 'Bergen' });
+   * });
+   * console.log(await people.exists('ada', { columns: ['d:visits'] })); // false
+   * ```
+   */
   replace(row: Bytes, values: Values, options?: ReplaceOptions): void;
-  /** Adds a delete of the row, or of the parts that `spec` names, to the transaction. */
+  /**
+   * Adds a delete of the row, or of the parts that `spec` names, to the transaction.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   tx.delete('ada/cash');
+   *   tx.delete('ada/savings');
+   * });
+   * ```
+   */
   delete(row: Bytes, spec?: DeleteSpec): void;
-  /** Adds to 8-byte counters and returns the sums by column. */
+  /**
+   * Adds to 8-byte counters and returns the sums by column.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   const sums = await tx.increment('ada/cash', { 'd:euros': -20 });
+   *   if ((sums['d:euros'] ?? 0n) < 0n) throw new Error('not enough cash'); // writes nothing
+   *   await tx.increment('ada/savings', { 'd:euros': 20 });
+   * });
+   * ```
+   */
   increment(
     row: Bytes,
     amounts: Readonly<Record<string, bigint | number>>,
   ): Promise<Readonly<Record<string, bigint>>>;
-  /** Adds to 8-byte counters and returns the sums in the order of the list. */
+  /**
+   * Adds to 8-byte counters and returns the sums in the order of the list.
+   *
+   * @example
+   * ```js
+   * const { value } = await people.transact('ada', (tx) =>
+   *   tx.increment('ada', [{ family: 'd', qualifier: 'visits', amount: 1 }]),
+   * );
+   * console.log(value); // [ 4n ]
+   * ```
+   */
   increment(row: Bytes, amounts: readonly AmountInput[]): Promise<bigint[]>;
-  /** Appends bytes to values and returns the new values by column. */
+  /**
+   * Appends bytes to values and returns the new values by column.
+   *
+   * @example
+   * ```js
+   * await people.transact('ada', async (tx) => {
+   *   if (await tx.exists('ada')) await tx.append('ada', { 'd:city': ', Norway' });
+   * });
+   * console.log((await people.get('ada'))?.text('d:city')); // Oslo, Norway
+   * ```
+   */
   append(
     row: Bytes,
     values: Readonly<Record<string, Value>>,
   ): Promise<Readonly<Record<string, Uint8Array>>>;
-  /** Appends bytes to values and returns the new values in the order of the list. */
+  /**
+   * Appends bytes to values and returns the new values in the order of the list.
+   *
+   * @example
+   * ```js
+   * const { value } = await people.transact('ada', (tx) =>
+   *   tx.append('ada', [{ family: 'd', qualifier: 'city', value: ', Norway' }]),
+   * );
+   * console.log(new TextDecoder().decode(value[0])); // Oslo, Norway
+   * ```
+   */
   append(row: Bytes, values: readonly CellInput[]): Promise<Uint8Array[]>;
-  /** Returns the row with the transaction's own writes applied, or null if it has no cells. */
+  /**
+   * Returns the row with the transaction's own writes applied, or null if it has no cells.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   const cash = await tx.get('ada/cash');
+   *   if (cash?.int64('d:euros') === 0n) tx.delete('ada/cash');
+   * });
+   * ```
+   */
   get(row: Bytes, options?: Pick<ReadOptions, 'columns' | 'families'>): Promise<Result | null>;
-  /** Returns whether `get` with these options would return a result. */
+  /**
+   * Returns whether `get` with these options would return a result.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   if (!(await tx.exists('ada/travel'))) tx.put('ada/travel', { 'd:euros': 0n });
+   * });
+   * ```
+   */
   exists(row: Bytes, options?: Pick<ReadOptions, 'columns' | 'families'>): Promise<boolean>;
-  /** Returns whether the condition holds. The commit is validated against this read. */
+  /**
+   * Returns whether the condition holds. The commit is validated against this read.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   if (await tx.check('ada/cash', { column: 'd:euros', value: 0n })) tx.delete('ada/cash');
+   * });
+   * ```
+   */
   check(row: Bytes, condition: Omit<ColumnCondition, 'timeRange'>): Promise<boolean>;
 }
 
@@ -246,6 +345,12 @@ export interface Table extends PortableTable {
   /**
    * Writes cells of one row atomically and returns the commit's TSO. Throws
    * NoSuchColumnFamilyException, or RegionTooBusyException if memory stays full.
+   *
+   * @example
+   * ```js
+   * const tso = await people.put('cy', { 'd:city': 'Lima', 'd:visits': 1n });
+   * console.log((await people.get('cy', { asOf: tso }))?.text('d:city')); // Lima
+   * ```
    */
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint>;
   /**
@@ -253,71 +358,177 @@ export interface Table extends PortableTable {
    * commit's TSO. A later write wins, also within the same millisecond. Throws as `put` does, and
    * DoNotRetryIOException, with nothing written, if a cell to replace or a marker that would hide
    * the values is more than a second ahead of the clock.
+   *
+   * @example
+   * ```js
+   * await people.replace('ada', { 'd:city': 'Bergen' });
+   * console.log(await people.exists('ada', { columns: ['d:visits'] })); // false
+   * ```
    */
   replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<bigint>;
-  /** Returns the row's visible cells, or null if it has none. */
+  /**
+   * Returns the row's visible cells, or null if it has none.
+   *
+   * @example
+   * ```js
+   * const ada = await people.get('ada');
+   * console.log(ada?.text('d:city'), ada?.int64('d:visits')); // Oslo 3n
+   * ```
+   */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   /**
    * Returns the same as `get`, without a promise. If the row is not in memory it blocks the thread
    * while it reads the disk or, if the store's `blockingReads` is off, throws NotInMemoryException.
+   *
+   * @example
+   * ```js
+   * console.log(people.getSync('ada')?.text('d:city')); // Oslo
+   * ```
    */
   getSync(row: Bytes, options?: ReadOptions): Result | null;
   /**
    * Returns a result for each row, in the order of `rows`, with null for a row without visible
    * cells.
+   *
+   * @example
+   * ```js
+   * const rows = await people.getMany(['ada', 'nobody']);
+   * console.log(rows.map((row) => row?.text('d:city'))); // [ 'Oslo', undefined ]
+   * ```
    */
   getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]>;
-  /** Returns whether `get` with these options would return a result. */
+  /**
+   * Returns whether `get` with these options would return a result.
+   *
+   * @example
+   * ```js
+   * console.log(await people.exists('ada', { columns: ['d:email'] })); // false
+   * ```
+   */
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
   /**
    * Deletes the row, or the families, columns or versions that `spec` names, and returns the
    * commit's TSO. The row need not exist. As in HBase, the delete marker also hides later puts
    * whose timestamps it covers.
+   *
+   * @example
+   * ```js
+   * await people.delete('ada', { columns: ['d:city'] }); // one column
+   * await people.delete('bo'); // the whole row
+   * console.log(await people.get('bo')); // null
+   * ```
    */
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint>;
   /**
    * Deletes the rows of a prefix or range, in bounded memory, and returns their number. It scans
    * their keys and deletes up to 1,000 rows of a region in one commit, so repeat it after a failure.
    * Throws IllegalArgumentException for an empty prefix or a missing bound, unless `all` is true.
+   *
+   * @example
+   * ```js
+   * console.log(await wallets.deleteRange({ prefix: 'ada/' })); // 2
+   * ```
    */
   deleteRange(range: DeleteRangeOptions): Promise<number>;
   /**
    * Returns a scanner over the rows in key order. It sees the table as it was at its first fetch.
    * Leaving a `for await` loop closes it.
+   *
+   * @example
+   * ```js
+   * for await (const row of people.scan({ prefix: 'a', limit: 10 })) {
+   *   console.log(row.rowText, row.text('d:city')); // ada Oslo
+   * }
+   * ```
    */
   scan(options?: ScanOptions): Scanner;
-  /** Returns the number of rows that this scan would return. */
+  /**
+   * Returns the number of rows that this scan would return.
+   *
+   * @example
+   * ```js
+   * console.log(await wallets.count({ prefix: 'ada/' })); // 2
+   * ```
+   */
   count(options?: ScanOptions): Promise<number>;
   /**
    * Runs a read and returns its cost instead of its rows: the regions, files, blocks and cells that
    * it read or skipped, and why.
+   *
+   * @example
+   * ```js
+   * const { totals } = await people.explain({ scan: { prefix: 'a' } });
+   * console.log(totals.regionsRead, totals.rowsReturned); // 1 1
+   * ```
    */
   explain(target: ExplainTarget): Promise<ReadExplanation>;
   /**
    * Runs operations independently, in order for each row, and returns an outcome for each. A failed
    * operation throws only with `throwOnError`.
+   *
+   * @example
+   * ```js
+   * const outcomes = await people.batch([
+   *   { put: 'cy', values: { 'd:city': 'Lima' } },
+   *   { put: 'di', values: { 'unknown:city': 'Kyiv' } },
+   *   { delete: 'bo' },
+   * ]);
+   * console.log(outcomes.map(({ ok }) => ok)); // [ true, false, true ]
+   * ```
    */
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]>;
   /**
    * Applies mutations of one row atomically. Returns the TSO and the cells of increments and
    * appends.
+   *
+   * @example
+   * ```js
+   * const { result } = await people.mutateRow('ada', [
+   *   { put: 'ada', values: { 'd:city': 'Bergen' } },
+   *   { increment: 'ada', amounts: { 'd:visits': 1 } },
+   * ]);
+   * console.log(result?.int64('d:visits')); // 4n
+   * ```
    */
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult>;
   /**
    * Applies mutations to rows of one region atomically, and returns the TSO. Throws
    * WrongRegionException for rows of several regions, and IllegalArgumentException if a column that
    * is incremented or appended to is written twice.
+   *
+   * @example
+   * ```js
+   * await wallets.mutateRows([
+   *   { increment: 'ada/cash', amounts: { 'd:euros': -20 } },
+   *   { increment: 'ada/savings', amounts: { 'd:euros': 20 } },
+   * ]);
+   * ```
    */
   mutateRows(mutations: readonly Mutation[]): Promise<bigint>;
   /**
    * Applies the mutations only if all conditions hold, and returns whether they did. Throws
    * UnsupportedOperationException, before any write, if the server cannot check conditions.
+   *
+   * @example
+   * ```js
+   * const { processed } = await wallets.mutateRows(
+   *   [{ delete: 'ada/cash' }, { increment: 'ada/savings', amounts: { 'd:euros': 50 } }],
+   *   { conditions: [{ row: 'ada/cash', column: 'd:euros', value: 50n }] },
+   * );
+   * console.log(processed); // true
+   * ```
    */
   mutateRows(mutations: readonly Mutation[], options: MutateRowsOptions): Promise<MutateRowsResult>;
   /**
    * Adds to 8-byte big-endian counters and returns the new cells. An absent cell counts as 0. If a
    * list names a column twice, both amounts see the old value and the last one wins, as in HBase.
    * Throws DoNotRetryIOException if a stored value does not have 8 bytes.
+   *
+   * @example
+   * ```js
+   * const { result } = await people.increment('ada', { 'd:visits': 1 });
+   * console.log(result?.int64('d:visits')); // 4n
+   * ```
    */
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult>;
   /**
@@ -325,17 +536,45 @@ export interface Table extends PortableTable {
    * sees its own writes, and runs again after a conflict. Throws what `work` throws (then nothing is
    * written), WrongRegionException for any other row, and TransactionConflictException after
    * `attemptsMax` conflicts.
+   *
+   * @example
+   * ```js
+   * const { value } = await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   const cash = (await tx.get('ada/cash'))?.int64('d:euros') ?? 0n;
+   *   tx.delete('ada/cash');
+   *   return tx.increment('ada/savings', { 'd:euros': cash });
+   * });
+   * console.log(value['d:euros']); // 250n
+   * ```
    */
   transact<T>(
     target: TransactTarget,
     work: (tx: GroupTransaction) => Promise<T>,
     options?: TransactOptions,
   ): Promise<TransactResult<T>>;
-  /** Appends bytes to values and returns the new cells. An absent cell counts as empty. */
+  /**
+   * Appends bytes to values and returns the new cells. An absent cell counts as empty.
+   *
+   * @example
+   * ```js
+   * const { result } = await people.append('ada', { 'd:city': ', Norway' });
+   * console.log(result?.text('d:city')); // Oslo, Norway
+   * ```
+   */
   append(row: Bytes, values: Values, options?: IncrementOptions): Promise<MutationResult>;
   /**
    * Applies the mutations atomically if the condition holds. The result's `processed` says whether
    * it did.
+   *
+   * @example
+   * ```js
+   * const { processed } = await people.checkAndMutate(
+   *   'ada',
+   *   { column: 'd:city', value: 'Oslo' },
+   *   { put: 'ada', values: { 'd:city': 'Bergen' } },
+   * );
+   * console.log(processed); // true
+   * ```
    */
   checkAndMutate(
     row: Bytes,
@@ -345,6 +584,18 @@ export interface Table extends PortableTable {
   /**
    * Runs conditional mutations independently, in order for each row, and returns an outcome for
    * each. One failure does not throw.
+   *
+   * @example
+   * ```js
+   * const outcomes = await people.checkAndMutateAll(
+   *   ['ada', 'cy'].map((row) => ({
+   *     checkAndMutate: row,
+   *     condition: { column: 'd:city', value: null }, // only if the column is absent
+   *     action: { put: row, values: { 'd:city': 'Lima' } },
+   *   })),
+   * );
+   * console.log(outcomes.map((one) => one.ok && one.processed)); // [ false, true ]
+   * ```
    */
   checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]>;
 }
@@ -378,47 +629,151 @@ export interface TransactResult<T> {
  * `isolation`. Among its writes that name no timestamp, the later one wins.
  */
 export interface GroupTransaction {
-  /** Returns the row with the transaction's own writes applied, or null if it has no cells. */
+  /**
+   * Returns the row with the transaction's own writes applied, or null if it has no cells.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   const cash = await tx.get('ada/cash');
+   *   if (cash?.int64('d:euros') === 0n) tx.delete('ada/cash');
+   * });
+   * ```
+   */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
-  /** Returns whether `get` with these options would return a result. */
+  /**
+   * Returns whether `get` with these options would return a result.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   if (!(await tx.exists('ada/travel'))) tx.put('ada/travel', { 'd:euros': 0n });
+   * });
+   * ```
+   */
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
   /**
    * Returns all matching rows. In `table.transact` it reads only the transaction's region, and
    * throws WrongRegionException if that would leave out a part of the prefix.
+   *
+   * @example
+   * ```js
+   * const { value: total } = await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   const rows = await tx.scan();
+   *   return rows.reduce((sum, row) => sum + (row.int64('d:euros') ?? 0n), 0n);
+   * });
+   * console.log(total); // 250n
+   * ```
    */
   scan(options?: ScanOptions): Promise<Result[]>;
-  /** Returns whether the condition holds. A serializable commit is validated against this read. */
+  /**
+   * Returns whether the condition holds. A serializable commit is validated against this read.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   if (await tx.check('ada/cash', { column: 'd:euros', value: 0n })) tx.delete('ada/cash');
+   * });
+   * ```
+   */
   check(row: Bytes, condition: Condition): Promise<boolean>;
   /**
    * Adds a put to the transaction. It is written at the commit, but a bad argument throws at once.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'bo/' }, async (tx) => {
+   *   tx.put('bo/cash', { 'd:euros': 10n });
+   *   tx.put('bo/savings', { 'd:euros': 0n });
+   * });
+   * ```
    */
   put(row: Bytes, values: Values, options?: PutOptions): void;
   /**
    * Replaces the row as {@link Table.replace} does, including the transaction's earlier writes. It
    * counts as a read of the row. If the row cannot be replaced, the transaction fails.
+   *
+   * @example
+   * ```js
+   * await people.transact('ada', async (tx) => {
+   *   tx.replace('ada', { 'd:city': 'Bergen' });
+   * });
+   * console.log(await people.exists('ada', { columns: ['d:visits'] })); // false
+   * ```
    */
   replace(row: Bytes, values: Values, options?: ReplaceOptions): void;
-  /** Adds a delete of the row, or of the parts that `spec` names, to the transaction. */
+  /**
+   * Adds a delete of the row, or of the parts that `spec` names, to the transaction.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   tx.delete('ada/cash');
+   *   tx.delete('ada/savings');
+   * });
+   * ```
+   */
   delete(row: Bytes, spec?: DeleteSpec): void;
-  /** Adds to 8-byte counters and returns the sums by column. */
+  /**
+   * Adds to 8-byte counters and returns the sums by column.
+   *
+   * @example
+   * ```js
+   * await wallets.transact({ prefix: 'ada/' }, async (tx) => {
+   *   const sums = await tx.increment('ada/cash', { 'd:euros': -20 });
+   *   if ((sums['d:euros'] ?? 0n) < 0n) throw new Error('not enough cash'); // writes nothing
+   *   await tx.increment('ada/savings', { 'd:euros': 20 });
+   * });
+   * ```
+   */
   increment(
     row: Bytes,
     amounts: Readonly<Record<string, bigint | number>>,
     options?: IncrementOptions,
   ): Promise<Readonly<Record<string, bigint>>>;
-  /** Adds to 8-byte counters and returns the sums in the order of the list. */
+  /**
+   * Adds to 8-byte counters and returns the sums in the order of the list.
+   *
+   * @example
+   * ```js
+   * const { value } = await people.transact('ada', (tx) =>
+   *   tx.increment('ada', [{ family: 'd', qualifier: 'visits', amount: 1 }]),
+   * );
+   * console.log(value); // [ 4n ]
+   * ```
+   */
   increment(
     row: Bytes,
     amounts: readonly AmountInput[],
     options?: IncrementOptions,
   ): Promise<bigint[]>;
-  /** Appends bytes to values and returns the new values by column. */
+  /**
+   * Appends bytes to values and returns the new values by column.
+   *
+   * @example
+   * ```js
+   * await people.transact('ada', async (tx) => {
+   *   if (await tx.exists('ada')) await tx.append('ada', { 'd:city': ', Norway' });
+   * });
+   * console.log((await people.get('ada'))?.text('d:city')); // Oslo, Norway
+   * ```
+   */
   append(
     row: Bytes,
     values: Readonly<Record<string, Value>>,
     options?: IncrementOptions,
   ): Promise<Readonly<Record<string, Uint8Array>>>;
-  /** Appends bytes to values and returns the new values in the order of the list. */
+  /**
+   * Appends bytes to values and returns the new values in the order of the list.
+   *
+   * @example
+   * ```js
+   * const { value } = await people.transact('ada', (tx) =>
+   *   tx.append('ada', [{ family: 'd', qualifier: 'city', value: ', Norway' }]),
+   * );
+   * console.log(new TextDecoder().decode(value[0])); // Oslo, Norway
+   * ```
+   */
   append(
     row: Bytes,
     values: readonly CellInput[],

@@ -347,7 +347,17 @@ export interface TransactTable extends GroupTransaction {
 
 /** The reads and writes of `connection.transact`, valid while its `work` runs. */
 export interface WideTransaction {
-  /** Returns a handle whose reads and writes belong to this transaction. */
+  /**
+   * Returns a handle whose reads and writes belong to this transaction.
+   *
+   * @example
+   * ```js
+   * await db.transact(async (tx) => {
+   *   tx.table('people').put('cy', { 'd:city': 'Lima' });
+   *   tx.table('wallets').put('cy/cash', { 'd:euros': 0n });
+   * });
+   * ```
+   */
   table(name: string): TransactTable;
 }
 
@@ -363,6 +373,16 @@ export interface TransactionalConnection {
    * Runs `work` over any rows and tables, commits its writes atomically, and returns its value with
    * the commit's TSO. `work` runs again after a conflict. Throws what `work` throws, or
    * TransactionConflictException after `attemptsMax` conflicts.
+   *
+   * @example
+   * ```js
+   * const { value } = await db.transact(async (tx) => {
+   *   if (!(await tx.table('people').exists('bo'))) throw new Error('no such person');
+   *   await tx.table('wallets').increment('ada/cash', { 'd:euros': -20 });
+   *   return tx.table('wallets').increment('bo/cash', { 'd:euros': 20 });
+   * });
+   * console.log(value['d:euros']); // 20n
+   * ```
    */
   transact<T>(
     work: (tx: WideTransaction) => Promise<T>,

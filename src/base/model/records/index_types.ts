@@ -10,7 +10,10 @@ type IndexableName<C> = Exclude<keyof C, NamesOf<C, Exclude<FieldRule, RequiredF
 
 /** One index of a declaration. */
 export interface IndexDeclaration<C> {
-  /** The fields by which it sorts. Add ` desc` to a name for the descending order. */
+  /**
+   * The fields by which it sorts. Maps and fields with a default are not allowed. Add ` desc` to a
+   * name for the descending order.
+   */
   readonly on: readonly (IndexableName<C> | `${IndexableName<C>} desc`)[];
   /** No two records may have the same values in these fields. Default false. */
   readonly unique?: boolean;
@@ -25,7 +28,10 @@ type PartValue<C, P> = EntryOf<
 >;
 
 /** The values of the parts `On`. */
-export type IndexValues<C, On> = { readonly [N in keyof On]: PartValue<C, On[N]> };
+type IndexValues<C, On> = { readonly [N in keyof On]: PartValue<C, On[N]> };
+
+/** The values of the fields of the declared index `X`. */
+export type IndexKey<C, X> = X extends { readonly on: infer On } ? IndexValues<C, On> : never;
 
 /** The options of every read through an index. */
 export interface IndexReadOptions<C> extends WhereOption<C> {

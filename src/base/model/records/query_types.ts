@@ -33,7 +33,10 @@ export type Comparisons<T> = {
 /** A value that stands for its own `eq`. A plain object always holds comparisons instead. */
 type Bare<T> = T extends readonly unknown[] | Date | Uint8Array ? T : T extends object ? never : T;
 
-/** The condition on one field, or on one key of a map. */
+/**
+ * The condition on one field, or on one key of a map. A value stands for its own `eq`, but a plain
+ * object always holds comparisons.
+ */
 export type FieldCondition<T> = Bare<T> | Comparisons<T>;
 
 /** Conditions by field, which must all hold. A map has conditions by key. */
@@ -46,7 +49,7 @@ export type Where<C> = {
 /** One key of a map, as `map:key`. */
 type MapEntryName<C> = `${NamesOf<C, MapField<unknown>> & string}:${string}`;
 
-/** The name of a field, or of one key of a map. */
+/** The name of a field, or of one key of a map as `map:key`. */
 export type FieldName<C> = (keyof C & string) | MapEntryName<C>;
 
 /** The name of a single value: a field that is no map, or one key of a map. */
@@ -66,10 +69,14 @@ export type Selected<Row, S> = S extends readonly (infer N)[]
   ? Pick<Row, FieldOfName<Row, N> & keyof Row>
   : Row;
 
-/** The options that choose what a typed read returns of each record. Give at most one. */
-export interface Projection<S, Q> {
+/** The option that chooses the fields that a typed read returns. */
+export interface SelectOption<S> {
   /** The fields to return. A record that has none of them is returned too. */
   readonly select?: S;
+}
+
+/** The options that choose what a typed read returns of each record. Give at most one. */
+export interface Projection<S, Q> extends SelectOption<S> {
   /** The columns to return, without defaults. A row that has none of them counts as absent. */
   readonly columns?: Q;
 }

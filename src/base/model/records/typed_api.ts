@@ -16,9 +16,9 @@ import type {
 } from '../api.ts';
 import type { TypesAdmin } from '../column_types/save.ts';
 import type { Bytes, DeleteRangeOptions, PutOptions, ReadOptions } from '../requests.ts';
-import type { IndexReadOptions, IndexScanOptions, IndexValues } from './index_types.ts';
+import type { IndexKey, IndexReadOptions, IndexScanOptions } from './index_types.ts';
 import type { KeyPrefix } from './ordered_key.ts';
-import type { FieldVersion, HistoryOptions, NamedValue, Projection } from './query_types.ts';
+import type { FieldVersion, HistoryOptions, NamedValue, SelectOption } from './query_types.ts';
 import type { Selection, ValueName, WatchEvent, WhereOption } from './query_types.ts';
 import type { AmountsOf, Columns, CounterOptions, InParts, Page } from './typed_requests.ts';
 import type { PageOptions, Projected, PutValues, Read, RecordCondition } from './typed_requests.ts';
@@ -39,41 +39,104 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
   /**
    * Returns the record, or null if there is none. A row is a record if it has all required fields
    * or, in a table without any, one of the declared columns.
+   *
+   * @example
+   * ```js
+   * console.log(await tasks.get(['web', 1])); // { title: 'Fix login', owner: 'ada', votes: 2n }
+   * console.log(await tasks.get(['web', 1], { select: ['owner'] })); // { owner: 'ada' }
+   * ```
    */
   get<S extends Selection<C> = undefined, Q extends Columns = undefined>(
     row: K,
     options?: Projected<ReadOptions, S, Q>,
   ): Promise<Read<C, R, S, Q> | null>;
-  /** Returns the record or null for each row, in the order of `rows`. */
+  /**
+   * Returns the record or null for each row, in the order of `rows`.
+   *
+   * @example
+   * ```js
+   * const found = await tasks.getMany([['web', 2], ['web', 9]]);
+   * console.log(found); // [ { title: 'Add search' }, null ]
+   * ```
+   */
   getMany<S extends Selection<C> = undefined, Q extends Columns = undefined>(
     rows: readonly K[],
     options?: Projected<ReadOptions, S, Q>,
   ): Promise<(Read<C, R, S, Q> | null)[]>;
-  /** Returns whether `get` with these options would return a record. */
+  /**
+   * Returns whether `get` with these options would return a record.
+   *
+   * @example
+   * ```js
+   * console.log(await tasks.exists(['web', 9])); // false
+   * ```
+   */
   exists(row: K, options?: ReadOptions): Promise<boolean>;
   /**
    * Returns when the record expires, in Unix milliseconds: Infinity if never, and null if there is no
    * such record. Throws IllegalArgumentException unless the table has `expiry: 'record'`.
+   *
+   * @example
+   * ```js
+   * const fields = { user: required(codecs.text) };
+   * const sessions = await declareTable(db, { name: 'sessions', expiry: 'record', fields });
+   * await sessions.put('s1', { user: 'ada' }, { ttl: '1h' });
+   * const deadline = (await sessions.deadline('s1')) ?? 0;
+   * console.log(Math.round((deadline - Date.now()) / 3_600_000)); // 1
+   * ```
    */
   deadline(row: K): Promise<number | null>;
-  /** Returns the stored versions of a field, or of one key of a map, newest first. */
+  /**
+   * Returns the stored versions of a field, or of one key of a map, newest first.
+   *
+   * @example
+   * ```js
+   * await tasks.update(['web', 1], { owner: 'bo' });
+   * const versions = await tasks.history(['web', 1], 'owner');
+   * console.log(versions.map(({ value }) => value)); // [ 'bo', 'ada' ]
+   * ```
+   */
   history<N extends ValueName<C>>(
     row: K,
     name: N,
     options?: HistoryOptions,
   ): Promise<FieldVersion<NamedValue<C, N>>[]>;
-  /** Returns a scan that yields the records of a range. */
+  /**
+   * Returns a scan that yields the records of a range. With `columns`, the option `batch` splits a
+   * record into results of at most that many cells.
+   *
+   * @example
+   * ```js
+   * for await (const { row, values } of tasks.scan({ prefix: ['web'], where: { owner: 'ada' } })) {
+   *   console.log(row, values.title); // [ 'web', 1 ] Fix login
+   * }
+   * ```
+   */
   scan<S extends Selection<C> = undefined, Q extends Columns = undefined>(
     options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C> & InParts<Q>,
   ): TypedScan<TypedRow<C, K, Read<C, R, S, Q>>>;
   /**
    * Returns one page of a scan. No cursor leads outside the range that the options name. Throws
    * IllegalArgumentException for a malformed cursor.
+   *
+   * @example
+   * ```js
+   * const first = await tasks.page({ prefix: ['web'], limit: 1 });
+   * const second = await tasks.page({ prefix: ['web'], limit: 1, cursor: first.next });
+   * console.log(second.records[0]?.values.title, second.next); // Add search null
+   * ```
    */
   page<S extends Selection<C> = undefined, Q extends Columns = undefined>(
     options?: Projected<PageOptions<K>, S, Q> & WhereOption<C>,
   ): Promise<Page<TypedRow<C, K, Read<C, R, S, Q>>>>;
-  /** Returns the number of records that this scan would yield. */
+  /**
+   * Returns the number of records that this scan would yield.
+   *
+   * @example
+   * ```js
+   * console.log(await tasks.count({ prefix: ['web'], where: { votes: { gte: 1n } } })); // 1
+   * ```
+   */
   count(options?: TypedScanOptions<K> & WhereOption<C>): Promise<number>;
 }
 
@@ -99,11 +162,22 @@ export interface TypedTable<
   /**
    * Writes the values that are not undefined, which must include the required fields, and returns
    * the commit's TSO. Other fields, and other keys of maps, stay as they are.
+   *
+   * @example
+   * ```js
+   * await tasks.put(['web', 3], { title: 'Write docs', owner: 'bo' });
+   * ```
    */
   put(row: K, values: PutValues<C, R>, options?: PutOptions): Committed<T>;
   /**
    * Writes some fields of a record, and removes those of `options.remove`, atomically. Returns the
    * commit's TSO. Throws RecordNotFoundException if there is no such record.
+   *
+   * @example
+   * ```js
+   * await tasks.update(['web', 1], { votes: 0n }, { remove: ['owner'] });
+   * console.log(await tasks.get(['web', 1])); // { title: 'Fix login', votes: 0n }
+   * ```
    */
   update(
     row: K,
@@ -113,16 +187,35 @@ export interface TypedTable<
   /**
    * Makes `values`, which must include the required fields, the whole record, and returns the
    * commit's TSO. Undeclared columns stay as they are. Throws as {@link Table.replace} does.
+   *
+   * @example
+   * ```js
+   * await tasks.replace(['web', 1], { title: 'Fix logout' });
+   * console.log(await tasks.get(['web', 1])); // { title: 'Fix logout' }
+   * ```
    */
   replace(row: K, values: PutValues<C, R>, options?: TypedReplaceOptions): Committed<T>;
   /**
    * Deletes the whole row, with its undeclared columns, or only what `spec` names. Returns the
    * commit's TSO. `spec.columns` takes fields that are not required, and keys of maps as `map:key`.
+   *
+   * @example
+   * ```js
+   * await tasks.delete(['web', 1], { columns: ['owner'] }); // one field
+   * await tasks.delete(['web', 2]); // the whole record
+   * console.log(await tasks.count()); // 1
+   * ```
    */
   delete(row: K, spec?: TypedDeleteSpec<C, R>): Committed<T>;
   /**
-   * Adds to columns of `codecs.long` and returns their sums. An absent column counts as 0. In a table
-   * with required fields, it throws RecordNotFoundException if there is no such record.
+   * Adds to fields of `codecs.long`, or to keys of a map as in `{ map: { key: 1 } }`, and returns
+   * their sums. An absent value counts as 0. In a table with required fields, it throws
+   * RecordNotFoundException if there is no such record.
+   *
+   * @example
+   * ```js
+   * console.log(await tasks.increment(['web', 1], { votes: 1 })); // { votes: 3n }
+   * ```
    */
   increment<N extends keyof C>(
     row: K,
@@ -132,11 +225,25 @@ export interface TypedTable<
   /**
    * Deletes whole rows, whichever columns they have, and returns their number. See
    * {@link Table.deleteRange}.
+   *
+   * @example
+   * ```js
+   * console.log(await tasks.deleteRange({ prefix: ['web'] })); // 2
+   * ```
    */
   deleteRange(range: WithKeyBounds<DeleteRangeOptions, K>): Promise<number>;
   /**
    * Runs operations as {@link Table.batch} does, and returns an outcome for each. An operation that
    * cannot be encoded or decoded fails alone.
+   *
+   * @example
+   * ```js
+   * const outcomes = await tasks.batch([
+   *   { put: ['web', 3], values: { title: 'Write docs' } },
+   *   { update: ['web', 9], values: { owner: 'bo' } }, // there is no such record
+   * ]);
+   * console.log(outcomes.map(({ ok }) => ok)); // [ true, false ]
+   * ```
    */
   batch(
     operations: readonly TypedOperation<C, K, R>[],
@@ -147,6 +254,14 @@ export interface TypedTable<
    * RecordNotFoundException as `update` and `increment` do, and WrongRegionException. Throws
    * IllegalArgumentException if a record is written twice, if the table has `expiry: 'record'`, or
    * if it has indexes and is on Apache HBase.
+   *
+   * @example
+   * ```js
+   * await tasks.mutateRows([
+   *   { delete: ['web', 1] },
+   *   { increment: ['web', 2], amounts: { votes: 2 } },
+   * ]);
+   * ```
    */
   mutateRows(operations: readonly TypedMutation<C, K, R>[]): Committed<T>;
   /**
@@ -154,37 +269,82 @@ export interface TypedTable<
    * whether it did. Also throws IllegalArgumentException for a comparison with an object of several
    * properties or an `exists: false` that the table cannot test, and UnsupportedOperationException if
    * the server cannot check conditions.
+   *
+   * @example
+   * ```js
+   * const { processed } = await tasks.mutateRows(
+   *   [{ update: ['web', 2], values: { owner: 'bo' } }],
+   *   { conditions: [{ row: ['web', 2], where: { owner: { exists: false } } }] },
+   * );
+   * console.log(processed); // true
+   * ```
    */
   mutateRows(
     operations: readonly TypedMutation<C, K, R>[],
     options: { readonly conditions: readonly RecordCondition<C, K>[] },
   ): Promise<MutateRowsResult>;
   /**
-   * Runs `work` as a transaction on the records of a prefix, which is a key or its first parts.
-   * Returns the value of `work` with the commit's TSO. It retries and throws as
+   * Runs `work` as a transaction on the records of `target`, usually `{ prefix }` with the first
+   * parts of a key. Returns the value of `work` with the commit's TSO. It retries and throws as
    * {@link Table.transact} does.
+   *
+   * @example
+   * ```js
+   * const { value: number } = await tasks.transact({ prefix: ['web'] }, async (tx) => {
+   *   const [last] = await tx.scan({ reversed: true, limit: 1 });
+   *   const next = (last?.row[1] ?? 0) + 1;
+   *   tx.put(['web', next], { title: 'Write docs' });
+   *   return next;
+   * });
+   * console.log(number); // 3
+   * ```
    */
   transact<V>(
     target: { readonly prefix: KeyPrefix<K> } | KeyPrefix<K> | { readonly region: string },
     work: (tx: TypedTransaction<C, K, RawTransaction<T>, R>) => Promise<V>,
     options?: TransactOptions,
   ): Promise<TransactResult<V>>;
-  /** Returns this table as a `db.transact`, a pin or another connection sees it. */
+  /**
+   * Returns this table as `scope` sees it: a TypedTransaction for the `tx` of a `db.transact`, a
+   * TypedReader for a pin, and a TypedTable for another connection.
+   *
+   * @example
+   * ```js
+   * await db.transact(async (tx) => {
+   *   tx.table('people').put('cy', { 'd:city': 'Lima' });
+   *   await tasks.within(tx).update(['web', 2], { owner: 'cy' });
+   * });
+   * ```
+   */
   within<S extends TypedSource>(scope: { table(name: string): S }): TypedView<C, K, S, R>;
   /**
    * Returns this table as another handle of it sees it, such as the `tx` of `table.transact`.
    * Throws IllegalArgumentException for a handle of another table.
+   *
+   * @example
+   * ```js
+   * const pin = await db.snapshot();
+   * await tasks.delete(['web', 2]);
+   * console.log(await tasks.within(pin.table('tasks')).exists(['web', 2])); // true
+   * await pin.release();
+   * ```
    */
   within<S extends TypedSource>(table: S): TypedView<C, K, S, R>;
   /**
    * Records the codecs and key in the table, for the console and the command line. It alters the
    * table only if a type differs. Throws NoSuchColumnFamilyException and what `alterTable` throws.
+   *
+   * @example
+   * ```js
+   * const typed = typedTable(people, { 'd:city': codecs.text, 'd:visits': codecs.long });
+   * await typed.saveTypes(db.admin); // declareTable does this itself
+   * ```
    */
   saveTypes(admin: TypesAdmin): Promise<void>;
 }
 
 /** Options that may have a `select`. */
-type Selecting<Options, S> = Options & Pick<Projection<S, undefined>, 'select'>;
+type Selecting<Options, S> = Options & SelectOption<S>;
 
 /**
  * The reads through an index whose fields have the values `V`. They yield records in the order of
@@ -192,37 +352,75 @@ type Selecting<Options, S> = Options & Pick<Projection<S, undefined>, 'select'>;
  * They throw IndexNotReadyException, and as the reads of the table do.
  */
 export interface TableIndex<C, K, V, R = true> {
-  /** Returns the first record that has these values, with its key; null if there is none. */
+  /**
+   * Returns the first record that has these values, with its key; null if there is none.
+   *
+   * @example
+   * ```js
+   * console.log((await tasks.index('byOwner').get(['ada']))?.row); // [ 'web', 1 ]
+   * ```
+   */
   get<S extends Selection<C> = undefined>(
     values: V,
     options?: Selecting<IndexReadOptions<C>, S>,
   ): Promise<TypedRow<C, K, Read<C, R, S>> | null>;
-  /** Returns a scan that yields the records of a range of the index. */
+  /**
+   * Returns a scan that yields the records of a range of the index.
+   *
+   * @example
+   * ```js
+   * for await (const { row, values } of tasks.index('byOwner').scan({ prefix: ['ada'] })) {
+   *   console.log(row, values.title); // [ 'web', 1 ] Fix login
+   * }
+   * ```
+   */
   scan<S extends Selection<C> = undefined>(
     options?: Selecting<IndexScanOptions<C, V>, S>,
   ): TypedScan<TypedRow<C, K, Read<C, R, S>>>;
-  /** Returns one page of a scan, as {@link TypedReader.page} does. */
+  /**
+   * Returns one page of a scan, as {@link DeclaredTable.page} does.
+   *
+   * @example
+   * ```js
+   * const { records, next } = await tasks.index('byOwner').page({ prefix: ['ada'], limit: 20 });
+   * console.log(records.length, next); // 1 null
+   * ```
+   */
   page<S extends Selection<C> = undefined>(
     options?: Selecting<IndexScanOptions<C, V>, S> & Pick<PageOptions, 'cursor'>,
   ): Promise<Page<TypedRow<C, K, Read<C, R, S>>>>;
-  /** Returns the number of records that this scan would yield. */
+  /**
+   * Returns the number of records that this scan would yield.
+   *
+   * @example
+   * ```js
+   * console.log(await tasks.index('byOwner').count({ prefix: ['ada'] })); // 1
+   * ```
+   */
   count(options?: IndexScanOptions<C, V>): Promise<number>;
 }
 
 /** A view of a table that has the indexes `I`. */
 export interface IndexedView<C, K, R, I> {
-  /** Returns the reads through a declared index. Throws IllegalArgumentException for another name. */
-  index<N extends keyof I & string>(
-    name: N,
-  ): TableIndex<C, K, I[N] extends { readonly on: infer On } ? IndexValues<C, On> : never, R>;
+  /**
+   * Returns the reads through a declared index. Throws IllegalArgumentException for another name.
+   *
+   * @example
+   * ```js
+   * const found = await tasks.index('byOwner').scan({ prefix: ['ada'] }).toArray();
+   * console.log(found.map(({ values }) => values.title)); // [ 'Fix login' ]
+   * ```
+   */
+  index<N extends keyof I & string>(name: N): TableIndex<C, K, IndexKey<C, I[N]>, R>;
 }
 
 /**
  * A table of records, as {@link declareTable} returns it. Where a write returns its commit's TSO, it
  * returns null on Apache HBase.
  *
- * A read with `select` returns only those fields, and its type has no others. A scan, page or count
- * with `where` takes only the records that match.
+ * A read with `select` returns only those fields, and also returns a record that has none of them.
+ * With `columns` instead, it applies no defaults, and a row that has none of them counts as absent.
+ * A read with `where` takes only the records that match.
  *
  * Besides the errors of {@link Table}, a write throws IllegalArgumentException if a value or key
  * does not fit its type, and a read throws RangeError for a row that cannot be decoded.
@@ -235,21 +433,55 @@ export interface DeclaredTable<
   I = Record<never, never>,
 >
   extends TypedTable<C, K, T, R>, IndexedView<C, K, R, I> {
-  /** Returns this table as a `db.transact`, a pin or another connection sees it. */
+  /**
+   * Returns this table as `scope` sees it: a TypedTransaction for the `tx` of a `db.transact`, a
+   * TypedReader for a pin, and a TypedTable for another connection.
+   *
+   * @example
+   * ```js
+   * await db.transact(async (tx) => {
+   *   tx.table('people').put('cy', { 'd:city': 'Lima' });
+   *   await tasks.within(tx).update(['web', 2], { owner: 'cy' });
+   * });
+   * ```
+   */
   within<S extends TypedSource>(scope: {
     table(name: string): S;
   }): TypedView<C, K, S, R> & IndexedView<C, K, R, I>;
   /**
    * Returns this table as another handle of it sees it, such as the `tx` of an untyped
    * `table.transact`. Throws IllegalArgumentException for a handle of another table.
+   *
+   * @example
+   * ```js
+   * const pin = await db.snapshot();
+   * await tasks.delete(['web', 2]);
+   * console.log(await tasks.within(pin.table('tasks')).exists(['web', 2])); // true
+   * await pin.release();
+   * ```
    */
   within<S extends TypedSource>(table: S): TypedView<C, K, S, R> & IndexedView<C, K, R, I>;
-  /** Drops a saved index, declared here or not, with its entries. Returns false if there is none. */
+  /**
+   * Drops a saved index, declared here or not, with its entries. Returns false if there is none.
+   *
+   * @example
+   * ```js
+   * console.log(await tasks.dropIndex('byOwner')); // true
+   * ```
+   */
   dropIndex(name: string): Promise<boolean>;
   /**
    * Yields the current records of a key or a range, then `ready`, then their changes. Expiry yields
    * no event. Throws UnsupportedOperationException on Apache HBase, StoreClosedException once the
    * connection is closed, and what a scan throws.
+   *
+   * @example
+   * ```js
+   * for await (const event of tasks.watch({ prefix: ['web'], where: { owner: 'ada' } })) {
+   *   if (event.kind === 'put') console.log(event.values.title); // Fix login
+   *   if (event.kind === 'ready') break; // stay in the loop to get the changes too
+   * }
+   * ```
    */
   watch<S extends Selection<C> = undefined>(
     options?: WatchOptions<C, K, S>,
@@ -260,9 +492,10 @@ export interface DeclaredTable<
  * The type of `tx` in the `transact` of a typed table, as in `TransactionOf<typeof tasks>`. It also
  * accepts the result of `tasks.within(tx)` in a `db.transact`.
  */
-export type TransactionOf<D extends { transact(target: never, work: never): unknown }> = Parameters<
-  D['transact']
->[1] extends (tx: infer Tx) => unknown
+export type TransactionOf<D extends Record<'transact', unknown>> = D['transact'] extends (
+  target: never,
+  work: (tx: infer Tx) => never,
+) => unknown
   ? Tx
   : never;
 

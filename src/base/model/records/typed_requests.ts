@@ -14,7 +14,8 @@ import type {
 import type { Codec } from './codecs.ts';
 import type { MapField, NamesOf, RecordOf, RequiredField, ValueOfField } from './fields.ts';
 import type { KeyPrefix } from './ordered_key.ts';
-import type { FieldName, Projection, Selected, Selection, WhereOption } from './query_types.ts';
+import type { FieldName, Projection, SelectOption, Selected } from './query_types.ts';
+import type { Selection, WhereOption } from './query_types.ts';
 
 /** Codecs by `family:qualifier`. */
 export type ColumnCodecs = Readonly<Record<`${string}:${string}`, Codec<unknown>>>;
@@ -68,7 +69,10 @@ type Bound = 'prefix' | 'start' | 'stop';
 export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
   readonly [B in Bound]?: KeyPrefix<K>;
 };
-/** The options of a typed scan, whose bounds are keys or their first parts. */
+/**
+ * The options of a typed scan, whose bounds are keys or their first parts. A bound of fewer parts
+ * than the key includes or excludes all rows that begin with them.
+ */
 export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch' | 'raw'>, K>;
 
 /** The options of a page: those of a scan, and a position in its range. */
@@ -90,11 +94,11 @@ export interface InParts<Q> {
 
 /** The options of {@link DeclaredTable.watch}. Without `row` and bounds, it watches the whole table. */
 export type WatchOptions<C, K = Bytes, S = Selection<C>> = WithKeyBounds<
-  Pick<ScanOptions, Bound | 'startInclusive' | 'stopInclusive'>,
+  Pick<ScanOptions, 'startInclusive' | 'stopInclusive'>,
   K
 > &
   WhereOption<C> &
-  Pick<Projection<S, undefined>, 'select'> & {
+  SelectOption<S> & {
     /** The one record to watch, instead of a range. */
     readonly row?: K;
     /** Ends the watch, without an error. */

@@ -81,7 +81,7 @@ export interface ExportOptions extends WorkOptions, Omit<MomentOptions, 'startTi
    * It excludes `startTime` and `versions`, and needs the earlier export's rows and columns.
    */
   readonly since?: string;
-  /** The format of the data files. Default `sequencefile`. */
+  /** The format of the data files. Default `sequencefile`, that of HBase's Export tool. */
   readonly format?: ExportFormat;
   /** The maximum number of versions of each column. Default 1, or all with `raw`. */
   readonly versions?: number;
