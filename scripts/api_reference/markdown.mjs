@@ -1,7 +1,7 @@
-// Formats TypeDoc's model as one Markdown page for each topic. Signatures are quoted from the source:
-// TypeDoc's themes expand the generic types of records into lines of several hundred characters.
+// Formats TypeDoc's model as one Markdown page for each topic.
 import { ReflectionKind } from 'typedoc';
 import ts from 'typescript';
+import { isComputedType, oneLine, withoutComments } from './signatures.mjs';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').Reflection} Reflection */
@@ -9,29 +9,41 @@ import ts from 'typescript';
 
 const NOTICE = '<!-- Generated from the docstrings in src by `npm run docs`. Do not edit. -->';
 
+/** The type that most programs use. It describes the members that it inherits, and its bases link there. */
+const MAIN_TYPE = 'DeclaredTable';
+
 /** The pages of the reference. */
 export class Pages {
   #topics;
   #nodes;
+  #code;
+  /** @type {Declaration} */
+  #mainType;
   /** @type {Map<Reflection, Topic>} */
   #topicOf;
   /** @type {Topic | undefined} The topic that is being formatted. */
   #current;
   /** @type {Set<Reflection>} The entries that a link leads to. */
   #linked = new Set();
+  /** @type {Set<string>} The types that a signature names and no page has. */
+  #missing = new Set();
 
   /**
    * @param {Topic[]} topics
    * @param {Map<Reflection, ts.Node>} nodes the source of each declaration and signature
+   * @param {import('./signatures.mjs').Signatures} code
    */
-  constructor(topics, nodes) {
+  constructor(topics, nodes, code) {
+    this.#code = code;
     this.#topics = topics;
     this.#nodes = nodes;
     this.#topicOf = new Map(topics.flatMap((topic) => topic.entries.map((one) => [one, topic])));
+    this.#mainType = [...this.#topicOf.keys()].find(({ name }) => name === MAIN_TYPE);
   }
 
   /**
-   * Returns each page's text by its file name. `home` is the introduction of the index.
+   * Returns each page's text by its file name. `home` is the introduction of the index. Throws if a
+   * signature names a type that no page has.
    *
    * @type {(home: import('typedoc').CommentDisplayPart[]) => Map<string, string>}
    */
@@ -56,11 +68,13 @@ export class Pages {
         ),
       );
     }
+    if (this.#missing.size > 0)
+      throw new Error(`the reference lacks these types: ${[...this.#missing].join(', ')}`);
     // A helper type that no listed signature names is of no use to a reader.
     const isNeeded = (entry) => isExported(entry) || this.#linked.has(entry);
     if ([...this.#topicOf.keys()].every(isNeeded)) return pages;
     const needed = this.#topics.map((one) => ({ ...one, entries: one.entries.filter(isNeeded) }));
-    return new Pages(needed, this.#nodes).format(home);
+    return new Pages(needed, this.#nodes, this.#code).format(home);
   }
 
   /** @type {(entry: Declaration) => string[]} */
@@ -68,12 +82,14 @@ export class Pages {
     const heading = `## ${this.#title(entry)}`;
     if (entry.signatures) return [heading, ...this.#signatures(entry)];
     const about = [this.#comment(entry), isExported(entry) ? '' : 'This type is not exported.'];
+    const parameters = entry.typeParameters?.map(({ name }) => name).join(', ');
+    const generic = parameters && fence(`${entry.name}<${parameters}>`);
     if (entry.kindOf(ReflectionKind.ClassOrInterface))
-      return [heading, ...about, ...this.#members(entry)];
+      return [heading, generic, ...about, ...this.#members(entry)];
     const node = this.#nodes.get(entry);
-    if (entry.typeParameters && isComputedType(node)) return [heading, ...about];
-    const code = quote(node);
-    return [heading, fence(code), ...about, this.#types(code, entry)];
+    if (generic && isComputedType(node)) return [heading, generic, ...about];
+    const code = this.#code.quote(node);
+    return [heading, fence(code), ...about, this.#types(code, node, entry)];
   }
 
   /** @type {(entry: Declaration) => string[]} */
@@ -86,7 +102,7 @@ export class Pages {
       const names = members
         .filter((member) => this.#ownerOf(member) === base)
         .map((member) => (member.signatures ? this.#link(member) : `\`${member.name}\``));
-      return `From ${this.#link(base)}: ${names.join(', ')}.`;
+      return `As in ${this.#link(base)}: ${names.join(', ')}.`;
     });
     const fields = [...own.filter((one) => !one.signatures), ...(entry.indexSignatures ?? [])];
     const methods = own.filter((one) => one.signatures);
@@ -105,15 +121,20 @@ export class Pages {
 
   /** @type {(field: Declaration) => string} */
   #field(field) {
-    const { type, initializer } = this.#nodes.get(field) ?? {};
+    const node = this.#nodes.get(field);
+    const { type, initializer } = node ?? {};
     // An error's `code` and `retryable` are constants of its class.
-    if (initializer && isError(field.parent)) return `- \`${field.name}: ${quote(initializer)}\``;
-    const text = type ? oneLine(quote(type)) : String(field.type);
+    if (initializer && isError(field.parent))
+      return `- \`${field.name}: ${initializer.getText()}\``;
+    const text = type ? oneLine(this.#code.quote(type)) : String(field.type);
     const name = field.isSignature() ? '[name: string]' : field.name;
     const code = field.flags.isOptional
       ? `${name}?: ${text.replace(/ \| undefined$/, '')}`
       : `${name}: ${text}`;
-    const about = [this.#comment(field.getSignature ?? field), this.#types(text, field.parent)];
+    const about = [
+      this.#comment(field.getSignature ?? field),
+      this.#types(text, node, field.parent),
+    ];
     const span = code.includes('`') ? `\`\` ${code} \`\`` : `\`${code}\``;
     const description = about
       .join(' ')
@@ -125,43 +146,63 @@ export class Pages {
   /** @type {(declaration: Declaration) => string[]} */
   #signatures(declaration) {
     return declaration.signatures.flatMap((signature) => {
-      const code = quote(this.#nodes.get(signature) ?? this.#nodes.get(declaration));
+      const node = this.#nodes.get(signature) ?? this.#nodes.get(declaration);
+      const code = this.#code.quote(node);
       const comment = this.#comment(signature) || this.#comment(declaration);
-      return [fence(code), comment, this.#types(code, declaration.parent)];
+      return [fence(code), comment, this.#types(code, node, declaration.parent)];
     });
   }
 
   /**
-   * Returns the entry under which a member is described: the one that has its docstring, if that is
-   * listed.
+   * Returns the entry under which a member is described: `MAIN_TYPE` if that has the member, or else
+   * the entry that has its docstring, if that is exported.
    *
    * @type {(member: Reflection) => Reflection}
    */
   #ownerOf(member) {
+    const node = this.#nodes.get(member);
+    if (this.#mainType.children.some((one) => this.#nodes.get(one) === node)) return this.#mainType;
     const implemented = member.implementationOf?.reflection;
-    const hasDocstring = ts.getJSDocCommentsAndTags(this.#nodes.get(member) ?? {}).length > 0;
+    const hasDocstring = ts.getJSDocCommentsAndTags(node ?? {}).length > 0;
     if (implemented?.name === member.name && !hasDocstring) return this.#ownerOf(implemented);
     const inherited = member.inheritedFrom?.reflection;
-    if (inherited?.name === member.name && this.#topicOf.has(inherited.parent))
+    if (
+      inherited?.name === member.name &&
+      this.#topicOf.has(inherited.parent) &&
+      isExported(inherited.parent)
+    )
       return this.#ownerOf(inherited);
-    const declaring = this.#nodes.get(member)?.parent;
-    return (
-      [...this.#topicOf.keys()].find((one) => this.#nodes.get(one) === declaring) ?? member.parent
+    const declaring = [...this.#topicOf.keys()].find(
+      (one) => this.#nodes.get(one) === node?.parent,
     );
+    return declaring !== undefined && isExported(declaring) ? declaring : member.parent;
   }
 
   /**
-   * Returns links to the types that `code` names, since Markdown has no links inside code.
+   * Returns links to the types that `code` names, since Markdown has no links inside code. Adds those
+   * that the reference lacks to `#missing`.
    *
-   * @type {(code: string, except: Reflection) => string}
+   * @type {(code: string, node: ts.Node, entry: Reflection) => string}
    */
-  #types(code, except) {
+  #types(code, node, entry) {
+    const parameters = [
+      ...(entry.typeParameters ?? []).map(({ name }) => name),
+      ...parametersIn(node),
+    ];
+    const names = withoutComments(code)
+      .replaceAll(/'[^']*'/g, '')
+      .match(/(?<![\w.])[A-Z]\w*\b(?!\??:)/g);
     // Of several types with one name, prefer the one on this page, and then the exported one.
     const all = [...this.#topicOf.keys()];
     const entries = [...this.#current.entries, ...all.filter(isExported), ...all];
-    const types = [...new Set(withoutComments(code).match(/\b[A-Z]\w+/g))]
-      .flatMap((name) => entries.find((one) => one.name === name) ?? [])
-      .filter((one) => one !== except);
+    const types = [...new Set(names)]
+      .filter((name) => !parameters.includes(name))
+      .flatMap((name) => {
+        const type = entries.find((one) => one.name === name);
+        if (type === undefined && !this.#code.isForeign(name, node))
+          this.#missing.add(`${name} in ${entry.name}`);
+        return type === undefined || type === entry ? [] : [type];
+      });
     return types.length === 0 ? '' : `See ${this.#links(types)}.`;
   }
 
@@ -226,55 +267,32 @@ export const isError = ({ extendedTypes = [] }) =>
   extendedTypes.some(({ name }) => /(Error|Exception)$/.test(name));
 
 /** @type {(entry: Declaration) => boolean} */
-const isExported = (entry) => entry.parent.parent.isProject();
+export const isExported = (entry) => entry.parent.parent.isProject();
 
 /** @type {(entry: Declaration) => boolean} */
 const isCallable = (entry) =>
   !isError(entry) && [entry, ...(entry.children ?? [])].some((one) => one.signatures);
 
 /**
- * Returns an entry's rank on its page: functions, then types with methods, then the other exports.
+ * Returns an entry's rank on its page: functions, `MAIN_TYPE`, the other types with methods, the
+ * other exports, and the rest.
  *
  * @type {(entry: Declaration) => number}
  */
 function rankOf(entry) {
   if (entry.signatures) return 0;
-  if (!isExported(entry)) return 3;
-  return isCallable(entry) ? 1 : 2;
+  if (entry.name === MAIN_TYPE) return 1;
+  if (!isExported(entry)) return 4;
+  return isCallable(entry) ? 2 : 3;
 }
 
 /**
- * Returns whether a type is computed from others, so that its docstring says more than its code.
+ * Returns the names of the type parameters that are declared within `node`.
  *
- * @type {(node: ts.Node) => boolean}
+ * @type {(node: ts.Node) => string[]}
  */
-const isComputedType = (node) =>
-  ts.isTypeAliasDeclaration(node) &&
-  [ts.isConditionalTypeNode, ts.isMappedTypeNode, ts.isIndexedAccessTypeNode].some((is) =>
-    is(node.type),
-  );
-
-/**
- * Returns the source of a declaration, without its body and the modifiers that callers can ignore.
- *
- * @type {(node: ts.Node) => string}
- */
-function quote(node) {
-  const end =
-    (node.body || node.initializer ? node.type?.end : undefined) ?? node.body?.pos ?? node.end;
-  const name = ts.isArrowFunction(node) ? `function ${node.parent.name.getText()}` : '';
-  const isMember = ts.isClassElement(node) || ts.isTypeElement(node);
-  return (name + node.getSourceFile().text.slice(node.getStart(), end))
-    .replaceAll(isMember ? /\r?\n {2}/g : /\r?\n/g, '\n')
-    .replaceAll(/\b(?:export|async|override|readonly) (?=\w+\??[:(<]|function |type |async )/g, '')
-    .replace(/;$/, '');
-}
-
-/** @type {(code: string) => string} */
-const withoutComments = (code) => code.replaceAll(/\/\*[^]*?\*\//g, '');
-
-/** @type {(code: string) => string} */
-const oneLine = (code) => code.replaceAll(/\s+/g, ' ').replace(/^\| /, '');
+const parametersIn = (node) =>
+  ts.isTypeParameterDeclaration(node) ? [node.name.text] : node.getChildren().flatMap(parametersIn);
 
 /** @type {(code: string) => string} */
 const fence = (code) => `\`\`\`ts\n${code}\n\`\`\``;

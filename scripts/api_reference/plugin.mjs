@@ -3,7 +3,8 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Application, Converter, ParameterType, ReflectionKind } from 'typedoc';
-import { Pages, isError } from './markdown.mjs';
+import { Pages, isError, isExported } from './markdown.mjs';
+import { Signatures } from './signatures.mjs';
 import { sortIntoTopics } from './topics.mjs';
 
 const SRC = path.resolve(import.meta.dirname, '../../src');
@@ -18,7 +19,9 @@ const OPTIONS_TYPE = /(Options?|Limits|Knobs)$/;
 export function load(app) {
   const { converter, serializer, options, outputs } = app;
   const nodes = new Map();
+  let checker;
   converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
+    checker ??= context.checker;
     nodes.set(reflection, context.getSymbolFromReflection(reflection)?.declarations?.[0]);
   });
   converter.on(Converter.EVENT_CREATE_SIGNATURE, (_, signature, node) =>
@@ -45,7 +48,10 @@ export function load(app) {
   outputs.addOutput('reference', async (dir, project) => {
     const fileOf = (entry) =>
       path.relative(SRC, nodes.get(entry).getSourceFile().fileName).replaceAll('\\', '/');
-    const pages = new Pages(sortIntoTopics(project, fileOf), nodes).format(project.readme);
+    const topics = sortIntoTopics(project, fileOf);
+    const exported = topics.flatMap(({ entries }) => entries.filter(isExported));
+    const code = new Signatures(checker, new Set(exported.map((entry) => nodes.get(entry))));
+    const pages = new Pages(topics, nodes, code).format(project.readme);
     if (options.getValue('check')) checkPages(dir, pages);
     else writePages(dir, pages);
   });

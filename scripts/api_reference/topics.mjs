@@ -1,6 +1,7 @@
 // The pages of the reference, and which declarations each one has.
 import { ReflectionKind } from 'typedoc';
-import { isError } from './markdown.mjs';
+import { isError, isExported } from './markdown.mjs';
+import { isHelper } from './signatures.mjs';
 
 /**
  * Each topic's file, title, guide in the manual, and pattern. A declaration belongs to the first topic
@@ -49,6 +50,9 @@ export function sortIntoTopics(project, fileOf) {
     .getReflectionsByKind(ReflectionKind.Module)
     .flatMap((module) => module.children)
     .filter((entry) => !entry.kindOf([ReflectionKind.Module, ReflectionKind.Reference]))
+    .filter(
+      (entry) => isExported(entry) || !isHelper(entry.name, entry.kindOf(ReflectionKind.TypeAlias)),
+    )
     .sort((a, b) => a.name.localeCompare(b.name, 'en'));
   const topicOf = (entry) => {
     const key = isError(entry) ? 'errors' : `${fileOf(entry)}#${entry.name}`;
