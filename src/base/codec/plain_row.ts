@@ -165,6 +165,31 @@ export class PlainRow {
     return true;
   }
 
+  /** The block that holds the row. */
+  get bytes(): Uint8Array {
+    return this.#bytes;
+  }
+
+  get words(): DataView {
+    return this.#words;
+  }
+
+  /** The offset in `bytes` that the spans count from. */
+  get entryAt(): number {
+    return this.#from;
+  }
+
+  /** The spans of the row key and of each value. They are valid until the next `read`. */
+  get spans(): Int32Array {
+    return SPANS;
+  }
+
+  /** Returns the two halves of each cell's timestamp. They are valid until the next `read`. */
+  timestamps(): Int32Array {
+    this.#decodeTimes();
+    return TIMES;
+  }
+
   /** Returns whether the test holds for a cell's value. */
   testValue(
     cell: number,

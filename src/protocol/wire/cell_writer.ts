@@ -14,15 +14,15 @@ import { putVarint } from '../../base/codec/index.ts';
 import { PACKED_CELL_HEADER } from '../../base/model/index.ts';
 import type { ProtoWriter } from './proto_writer.ts';
 
-const RESULT_CELL = 0x0a;
-const CELL_ROW = 0x0a;
-const CELL_FAMILY = 0x12;
-const CELL_QUALIFIER = 0x1a;
-const CELL_TIMESTAMP = 0x20;
-const CELL_TYPE = 0x28;
-const CELL_VALUE = 0x32;
+export const RESULT_CELL = 0x0a;
+export const CELL_ROW = 0x0a;
+export const CELL_FAMILY = 0x12;
+export const CELL_QUALIFIER = 0x1a;
+export const CELL_TIMESTAMP = 0x20;
+export const CELL_TYPE = 0x28;
+export const CELL_VALUE = 0x32;
 const CELL_TAGS = 0x3a;
-const SEVEN_BITS = 128;
+export const SEVEN_BITS = 128;
 /** The least length that `copyWords` takes. */
 const WORD_COPY_MIN = 16;
 
@@ -36,7 +36,7 @@ function varint64Size(high: number, low: number): number {
 }
 
 /** As `putVarint`, for a 64-bit number. */
-function putVarint64(buf: Uint8Array, from: number, high: number, low: number): number {
+export function putVarint64(buf: Uint8Array, from: number, high: number, low: number): number {
   let at = from;
   let lower = low;
   for (let upper = high; upper !== 0; upper >>>= 7) {
@@ -47,7 +47,7 @@ function putVarint64(buf: Uint8Array, from: number, high: number, low: number): 
 }
 
 /** The most by which a delimited Cell message exceeds its KeyValue. */
-const GROWTH_MAX = 20;
+export const GROWTH_MAX = 20;
 
 export class CellWriter {
   readonly #writer: ProtoWriter;
@@ -138,4 +138,4 @@ export class CellWriter {
   }
 }
 
-const fieldSize = (length: number): number => 1 + varintSize(length) + length;
+export const fieldSize = (length: number): number => 1 + varintSize(length) + length;

@@ -8,6 +8,7 @@ export { cellCodecOf } from './cell_codec.ts';
 export type { CellCodec } from './cell_codec.ts';
 export { readCell } from './cell_message.ts';
 export { CellWriter, varintSize } from './cell_writer.ts';
+export { PlainCellWriter } from './plain_cell_writer.ts';
 export { compressorOf } from './compressor.ts';
 export type { Compressor } from './compressor.ts';
 export { compareOperatorOf, readComparator } from './comparator_message.ts';

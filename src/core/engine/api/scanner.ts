@@ -10,7 +10,7 @@ import type { ReadableTable } from '../state/past_tables.ts';
 import type { PastHold } from '../state/pins.ts';
 import type { CallTimer } from '../state/slow_calls.ts';
 import { prepareScan } from '../read/read_filter.ts';
-import type { ReadMoment, ResultForm } from '../../../storage/region/index.ts';
+import type { ReadMoment, ResultForm, RowSink } from '../../../storage/region/index.ts';
 import type { RegionServer } from '../region_server.ts';
 import { RegionWalk } from '../read/region_walk.ts';
 import { pauseScan } from '../read/row_search.ts';
@@ -59,6 +59,12 @@ export class EmbeddedScanner implements PageSource {
   /** Sets the form of the results, which is `packed` otherwise. Returns the scanner. */
   withResults(form: ResultForm): this {
     this.#batch.form = form;
+    return this;
+  }
+
+  /** Passes the rows to `sink`, so that each page is empty. Returns the scanner. */
+  into(sink: RowSink): this {
+    this.#batch.passTo(sink);
     return this;
   }
 
@@ -179,6 +185,21 @@ export function openScan(
   const request = toScan(options);
   const pages = new EmbeddedScanner(engine, table, request, check, outlastsClose);
   return new PagedScanner(pages.withResults(form), request.spec);
+}
+
+/**
+ * Returns the pages of a scan whose `fetch` passes the rows to `sink`, and returns none. A
+ * `PagedScanner` must not wrap it: that fetches until it has a result, so the sink would get the
+ * whole table at once.
+ */
+export function scanInto(
+  engine: RegionServer,
+  table: string,
+  options: Omit<ScanOptions, 'limit'>,
+  sink: RowSink,
+  check: () => void,
+): PageSource {
+  return new EmbeddedScanner(engine, table, toScan(options), check).into(sink);
 }
 
 /** Returns a scanner for work that the store's `close` waits for, and so must not refuse. */

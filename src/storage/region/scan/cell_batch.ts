@@ -6,7 +6,7 @@
  * The last row may be *open*: its cells are still being collected. `clear` drops the finished
  * results and keeps the open row.
  */
-import { sharedBytes } from '../../../io/index.ts';
+import { CHECKED, sharedBytes } from '../../../io/index.ts';
 import {
   CellFields,
   KEY_AT,
@@ -25,6 +25,7 @@ import type { BlockCursor } from '../../hfile/index.ts';
 import { PACKED_CELL_HEADER, Result, RowTooBigException } from '../../../base/model/index.ts';
 import type { RowShape } from '../../../base/model/index.ts';
 import type { Lender } from '../../../base/model/result.ts';
+import type { RowSink } from './row_sink.ts';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
@@ -110,6 +111,10 @@ export class CellBatch implements RowRoom {
   #openLender: Lender | null = null;
   /** Takes the place of `#spans` after `collectResults`. */
   #results: Result[] | null = null;
+  /** Takes the place of both after `passTo`. */
+  #sink: RowSink | null = null;
+  /** For the sink: the encoded open row. No other row may be read before this one is closed. */
+  #openPlain: PlainRow | null = null;
   #holdsCuts = false;
   /** At most `#examinedMax`. */
   #pauseAt = NO_LIMIT;
@@ -150,6 +155,12 @@ export class CellBatch implements RowRoom {
   collectResults(): this {
     this.#results = [];
     return this;
+  }
+
+  /** Passes each finished result to `sink`. The batch then only counts it towards its limits. */
+  passTo(sink: RowSink): void {
+    this.#sink = sink;
+    this.form = 'encoded';
   }
 
   /** Returns the finished results, and forgets them. */
@@ -321,12 +332,17 @@ export class CellBatch implements RowRoom {
    * row's, if that never changes.
    */
   setOpenRowEncoded(row: PlainRow, shape: RowShape, block: Lender | null): void {
-    const lender = this.form === 'borrowed' ? block : null;
-    const size = row.copySize(lender !== null);
-    if (this.#at + size > this.#chunkSize) this.#grow(size);
-    row.copyTo(this.#chunk.bytes, this.#chunk.words, this.#at, lender !== null);
-    this.#openLender = lender;
-    this.#at += size;
+    let size = 0;
+    if (this.#sink !== null) this.#openPlain = row;
+    // A sink reads the row in its block. Only the check of fast reads needs a copy then.
+    if (this.#sink === null || CHECKED) {
+      const lender = this.form === 'borrowed' ? block : null;
+      size = row.copySize(lender !== null);
+      if (this.#at + size > this.#chunkSize) this.#grow(size);
+      row.copyTo(this.#chunk.bytes, this.#chunk.words, this.#at, lender !== null);
+      this.#openLender = lender;
+      this.#at += size;
+    }
     this.openCells = row.cells;
     this.openShape = shape;
     this.#openSavedBytes = row.keyValueBytes + row.cells * PACKED_CELL_HEADER - size;
@@ -385,7 +401,8 @@ export class CellBatch implements RowRoom {
   closeRow(partial: boolean): void {
     const { openBytes } = this;
     if (openBytes > this.rowBytesMax) this.#checkOpenRow();
-    if (this.#results === null) this.#addSpan(partial);
+    if (this.#sink !== null) this.#pass(this.#sink, partial);
+    else if (this.#results === null) this.#addSpan(partial);
     else this.#results.push(this.openResult(partial));
     this.size++;
     if (!partial) this.rows++;
@@ -394,6 +411,11 @@ export class CellBatch implements RowRoom {
     this.chargedBytes += this.#openCharge();
     this.#openFrom = this.#at;
     this.dropRow();
+  }
+
+  #pass(sink: RowSink, partial: boolean): void {
+    if (this.openShape === null) sink.addResult(this.openResult(partial));
+    else sink.addPlain(this.#openPlain!, this.openShape);
   }
 
   #addSpan(partial: boolean): void {

@@ -6,13 +6,14 @@
  * merged cursors (`CellSource#openRow`). A get (point_reader.ts) hashes its row once and looks it
  * up in each memstore and file (row_runs.ts). After loading a block, it resumes at that file and
  * keeps the runs of newer sources. It falls back to cursors if the row spans blocks, or if a ROWCOL
- * Bloom filter may save the load. Both copy the visible cells into a `CellBatch`.
+ * Bloom filter may save the load. Both copy the visible cells into a `CellBatch`, which may pass
+ * each finished row on to a `RowSink`.
  *
  * A *run* is the cells that one memstore or file has of a row, if they lie in one block. Each row
  * of each family is read in the first of four ways that serves it:
  *
  * 1. plain_rows.ts copies a row that one source has, if there is no filter and none of its cells is
- *    a marker, has a tag or is hidden.
+ *    a marker, has a tag or is hidden. It also serves raw scans.
  * 2. run_merge.ts copies the newest versions from the runs, if there is no filter, time range,
  *    marker or tag.
  * 3. run_source.ts passes the runs of any other row to store_matcher.ts, which has HBase's rules.
@@ -29,6 +30,7 @@ export { MergeSource, mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
 export { compareCellToKey } from './keys.ts';
 export type { BatchLimits, CellLayout, ResultForm } from './cell_batch.ts';
+export type { RowSink } from './row_sink.ts';
 export { RegionScanner, checkBatch } from './region_scanner.ts';
 export type { RegionRows, RegionScanOptions, ScanStore } from './region_scanner.ts';
 export { RowCursorPool } from './rows/row_cursor_pool.ts';

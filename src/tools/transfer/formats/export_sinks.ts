@@ -1,6 +1,6 @@
 /** Writes the rows of one part of a table, in order. There is a class for each format. */
 import zlib from 'node:zlib';
-import { TYPE_PUT, compareRanges, putU64, u32 } from '../../../base/cell/index.ts';
+import { compareRanges, putU64, u32 } from '../../../base/cell/index.ts';
 import { HFileWriter, hbaseFileOptions } from '../../../storage/hfile/index.ts';
 import { compressionNamed } from '../../../base/codec/index.ts';
 import { PACKED_CELL_HEADER, familySettings } from '../../../base/model/index.ts';
@@ -9,9 +9,10 @@ import { PackedCell } from '../../../storage/region/index.ts';
 import { CheckedWriter, pieceSize, readEntry } from '../../backup/common/checked_file.ts';
 import { exchangeName } from '../../../storage/manifest/index.ts';
 import type { ExportedFile, ExportFormat } from './export_manifest.ts';
-import { ResultWriter } from './result_message.ts';
-import { SequenceFileWriter, sequenceCodec } from './sequence_file.ts';
+import { ResultRecords } from './result_records.ts';
+import { SYNC_SIZE, sequenceCodec } from './sequence_file.ts';
 import type { SequenceCodec, SequenceCompression } from './sequence_file.ts';
+import { SequenceFileWriter } from './sequence_writer.ts';
 import { LineWriter } from './line_writer.ts';
 import type { Work } from '../../work/index.ts';
 import { FileSink, SYNC_OFTEN } from '../../backup/common/file_sink.ts';
@@ -19,7 +20,7 @@ import { drainerOf, firstOfKeys } from '../../backup/common/cell_files.ts';
 
 type Counts = Pick<ExportedFile, 'rows' | 'cells'>;
 
-interface ExportSink {
+export interface ExportSink {
   /** Adds a row, or a part of one. Returns a promise to await, or null. */
   add(result: Result): Promise<void> | null;
   /** Returns the files, in the order of their names. `added` counts what the sink was given. */
@@ -61,42 +62,46 @@ export async function openSink(options: SinkOptions): Promise<ExportSink> {
   return new TextSink(await create(path), path, new LineWriter(format), options);
 }
 
-class SequenceSink implements ExportSink {
+export class SequenceSink implements ExportSink {
+  /** Takes rows without waiting, in place of `add`. Its caller awaits `writeIfDue` between pages. */
+  readonly records: ResultRecords;
   readonly #writer: CheckedWriter;
   readonly #file: SequenceFileWriter;
   readonly #path: string;
-  readonly #results = new ResultWriter();
   /** The write of the previous chunk, which runs while this one fills. */
   #behind: Promise<readonly [PromiseSettledResult<void>]> | null = null;
-  readonly #handed: Uint8Array[] = [];
 
   constructor(writer: CheckedWriter, path: string, codec: SequenceCodec | null, work: Work) {
     this.#writer = writer;
     this.#path = path;
-    const out = { add: (bytes: Uint8Array): boolean => this.#handed.push(bytes) > 0 };
-    this.#file = new SequenceFileWriter(out, codec, work.env.random.bytes(16));
+    this.#file = new SequenceFileWriter(codec, work.env.random.bytes(SYNC_SIZE));
+    this.records = new ResultRecords(this.#file);
   }
 
   add(result: Result): Promise<void> | null {
-    const isFull = this.#file.append(result.row, this.#results.delimited(result));
-    return isFull ? this.#writeBehind() : null;
+    this.records.addResult(result);
+    return this.writeIfDue();
+  }
+
+  /** Starts the write of a full chunk. Returns a promise to await before the next row, or null. */
+  writeIfDue(): Promise<void> | null {
+    return this.#file.isDue ? this.#writeBehind() : null;
   }
 
   async #writeBehind(): Promise<void> {
-    await this.#catchUp();
+    await this.#queue(this.#file.take());
     this.#behind = Promise.allSettled([this.#writer.drain()]);
   }
 
-  /** Waits for the running write, rethrows its error, and passes the newer bytes to the writer. */
-  async #catchUp(): Promise<void> {
+  /** Waits for the running write, rethrows its error, and passes the next bytes to the writer. */
+  async #queue(pieces: readonly Uint8Array[]): Promise<void> {
     const outcome = (await this.#behind)?.[0];
     if (outcome?.status === 'rejected') throw outcome.reason;
-    for (const bytes of this.#handed.splice(0)) this.#writer.add(bytes);
+    for (const bytes of pieces) this.#writer.add(bytes);
   }
 
   async finish({ rows, cells }: Counts): Promise<ExportedFile[]> {
-    this.#file.finish();
-    await this.#catchUp();
+    await this.#queue(this.#file.finish());
     return [{ ...(await this.#writer.finish(this.#path)), rows, cells }];
   }
 
@@ -283,15 +288,4 @@ class FamilyFile {
   abort(): Promise<void> {
     return this.#writer.abort();
   }
-}
-
-/** Returns the number of puts among the cells of a result. */
-export function countPuts(result: Result): number {
-  const { packed } = result;
-  let puts = 0;
-  for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
-    const cellAt = at + PACKED_CELL_HEADER;
-    if (packed[cellAt + 7 + u32(packed, cellAt)] === TYPE_PUT) puts++;
-  }
-  return puts;
 }

@@ -5,44 +5,13 @@
  *     Result: 1 cell (repeated)  2 associated_cell_count  3 exists  4 stale  5 partial
  *     Cell:   1 row  2 family  3 qualifier  4 timestamp  5 cell_type  6 value  7 tags
  */
-import type { Result } from '../../../base/model/index.ts';
 import { LATEST_HIGH, joinHalves, keyValueSize, writeKeyValue } from '../../../base/cell/index.ts';
 import { TIMESTAMP_SIZE, copyBytes, putU32 } from '../../../base/cell/index.ts';
 import type { KeyValueParts } from '../../../base/cell/index.ts';
-import {
-  CellWriter,
-  MalformedMessageException,
-  ProtoReader,
-  ProtoWriter,
-  readCell,
-  varintSize,
-} from '../../../protocol/wire/index.ts';
+import { MalformedMessageException, ProtoReader, readCell } from '../../../protocol/wire/index.ts';
 import { BlockBuilder, CELL_OVERHEAD } from './cell_block.ts';
 
 const FIELD_CELL = 1;
-const FIELD_STALE = 4;
-const FIELD_PARTIAL = 5;
-/** The space before a message for its length. */
-const LENGTH_SIZE_MAX = 5;
-
-/** Writes results into one buffer that grows. */
-export class ResultWriter {
-  readonly #writer = new ProtoWriter(64 * 1024);
-  readonly #cells = new CellWriter(this.#writer, true);
-
-  /** Returns the result's message with its length before it: a view, valid until the next call. */
-  delimited(result: Result): Uint8Array {
-    const writer = this.#writer;
-    writer.at = LENGTH_SIZE_MAX;
-    this.#cells.writePacked(result.packed);
-    writer.bool(FIELD_STALE, false);
-    writer.bool(FIELD_PARTIAL, result.partial);
-    const length = writer.at - LENGTH_SIZE_MAX;
-    const from = (writer.at = LENGTH_SIZE_MAX - varintSize(length));
-    writer.uint32Bare(length);
-    return writer.buf.subarray(from, LENGTH_SIZE_MAX + length);
-  }
-}
 
 /** The message is not a valid Result. The file's reader adds the path and offset. */
 export class MessageFault extends Error {

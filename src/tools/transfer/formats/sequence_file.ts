@@ -11,30 +11,24 @@
  *                  key lengths (vints), keys, value lengths (vints), values
  *
  * A key is a row: u32 length · bytes (ImmutableBytesWritable). A value is a delimited Result (result_message.ts).
+ * This file reads the format, and sequence_writer.ts writes it.
  */
-import { NO_BYTES, putU32, u32 } from '../../../base/cell/index.ts';
+import { u32 } from '../../../base/cell/index.ts';
 import {
   hadoopClassOf,
   hadoopStreamOf,
   loadHadoopCodec,
-  putVlong,
   vlongLow,
 } from '../../../base/codec/index.ts';
 import type { StreamCodec } from '../../../base/codec/index.ts';
 import { CorruptionException } from '../../../io/index.ts';
 import type { Env, FileHandle } from '../../../io/index.ts';
 
-const KEY_CLASS = 'org.apache.hadoop.hbase.io.ImmutableBytesWritable';
-const VALUE_CLASS = 'org.apache.hadoop.hbase.client.Result';
-const MAGIC: Uint8Array = Buffer.from('SEQ\x06', 'latin1');
-const SYNC_SIZE = 16;
-/** Records are handed on in pieces of about this size. */
-const CHUNK_BYTES: number = 1024 * 1024;
-const SYNC_ESCAPE = 0xffffffff;
-/** Hadoop 3: SequenceFile.SYNC_INTERVAL. */
-const SYNC_INTERVAL: number = 5 * 1024 * (4 + SYNC_SIZE);
-/** Hadoop: io.seqfile.compress.blocksize. */
-const BLOCK_BYTES = 1_000_000;
+export const KEY_CLASS = 'org.apache.hadoop.hbase.io.ImmutableBytesWritable';
+export const VALUE_CLASS = 'org.apache.hadoop.hbase.client.Result';
+export const MAGIC: Uint8Array = Buffer.from('SEQ\x06', 'latin1');
+export const SYNC_SIZE = 16;
+export const SYNC_ESCAPE = 0xffffffff;
 /** A record beyond this is damage, not data. */
 const RECORD_BYTES_MAX = 0x3fffffff;
 
@@ -56,128 +50,6 @@ export async function sequenceCodec(name: SequenceCompression): Promise<Sequence
 async function codecOfClass(className: string): Promise<SequenceCodec | null> {
   const stream = hadoopStreamOf(className);
   return stream === null ? null : { className, ...(await loadHadoopCodec(stream)) };
-}
-
-function putVint(value: number): Uint8Array {
-  const bytes = Buffer.allocUnsafe(5);
-  return bytes.subarray(0, putVlong(bytes, 0, 0, value));
-}
-
-const textOf = (text: string): Uint8Array => {
-  const bytes = Buffer.from(text, 'utf8');
-  return Buffer.concat([putVint(bytes.length), bytes]);
-};
-
-/** Where bytes go. */
-interface ByteSink {
-  /** Takes the bytes without a copy. They stay valid until the second `add` after this one. */
-  add(bytes: Uint8Array): boolean;
-}
-
-/** Encodes one file into a `ByteSink`. */
-export class SequenceFileWriter {
-  readonly #out: ByteSink;
-  readonly #codec: SequenceCodec | null;
-  readonly #sync: Uint8Array;
-  #sinceSync = 0;
-  /** Records gather in one chunk, while the sink may still use the two before it (`#others`). */
-  #chunk: Uint8Array = NO_BYTES;
-  readonly #others: Uint8Array[] = [NO_BYTES, NO_BYTES];
-  #at = 0;
-  #keys: Uint8Array[] = [];
-  #values: Uint8Array[] = [];
-  #blockBytes = 0;
-
-  /** `sync` are 16 random bytes; without a codec records are not compressed. */
-  constructor(out: ByteSink, codec: SequenceCodec | null, sync: Uint8Array) {
-    this.#out = out;
-    this.#codec = codec;
-    this.#sync = sync;
-    const isPacked = codec !== null;
-    out.add(
-      Buffer.concat([
-        MAGIC,
-        textOf(KEY_CLASS),
-        textOf(VALUE_CLASS),
-        Uint8Array.of(isPacked ? 1 : 0, isPacked ? 1 : 0),
-        ...(codec === null ? [] : [textOf(codec.className)]),
-        new Uint8Array(4),
-        sync,
-      ]),
-    );
-  }
-
-  /** Adds a record; the bytes are copied. True: the sink is to be drained before the next one. */
-  append(row: Uint8Array, value: Uint8Array): boolean {
-    return this.#codec === null ? this.#plain(row, value) : this.#toBlock(row, value);
-  }
-
-  #plain(row: Uint8Array, value: Uint8Array): boolean {
-    const syncSize = this.#sinceSync >= SYNC_INTERVAL ? 4 + SYNC_SIZE : 0;
-    const size = syncSize + 12 + row.length + value.length;
-    const isHanded = size > this.#chunk.length - this.#at && this.#hand(size);
-    const buf = this.#chunk;
-    let at = this.#at;
-    if (syncSize > 0) {
-      putU32(buf, at, SYNC_ESCAPE);
-      buf.set(this.#sync, at + 4);
-      at += syncSize;
-      this.#sinceSync = 0;
-    }
-    putU32(buf, at, 4 + row.length + value.length);
-    putU32(buf, at + 4, 4 + row.length);
-    putU32(buf, at + 8, row.length);
-    buf.set(row, at + 12);
-    buf.set(value, at + 12 + row.length);
-    this.#at += size;
-    this.#sinceSync += size;
-    return isHanded;
-  }
-
-  /**
-   * Passes the chunk to the sink and reuses the oldest, with room for `size` bytes. Returns false
-   * if the chunk was empty.
-   */
-  #hand(size: number): boolean {
-    const given = this.#at > 0;
-    if (given) this.#out.add(this.#chunk.subarray(0, this.#at));
-    const next = this.#others.shift()!;
-    this.#others.push(this.#chunk);
-    this.#chunk = next.length >= size ? next : new Uint8Array(Math.max(size, CHUNK_BYTES));
-    this.#at = 0;
-    return given;
-  }
-
-  #toBlock(row: Uint8Array, value: Uint8Array): boolean {
-    const key = Buffer.allocUnsafe(4 + row.length);
-    putU32(key, 0, row.length);
-    key.set(row, 4);
-    this.#keys.push(key);
-    this.#values.push(Uint8Array.from(value));
-    this.#blockBytes += key.length + value.length;
-    return this.#blockBytes >= BLOCK_BYTES && this.#endBlock();
-  }
-
-  #endBlock(): boolean {
-    const count = this.#keys.length;
-    const codec = this.#codec;
-    if (count === 0 || codec === null) return false;
-    const parts = [this.#keys, this.#values]
-      .flatMap((pieces) => [pieces.map(({ length }) => putVint(length)), pieces])
-      .map((pieces) => codec.compress(Buffer.concat(pieces)))
-      .flatMap((packed) => [putVint(packed.length), packed]);
-    const escape = new Uint8Array(4).fill(0xff);
-    this.#keys = [];
-    this.#values = [];
-    this.#blockBytes = 0;
-    return this.#out.add(Buffer.concat([escape, this.#sync, putVint(count), ...parts]));
-  }
-
-  /** Writes what was gathered. */
-  finish(): void {
-    this.#endBlock();
-    if (this.#at > 0) this.#hand(0);
-  }
 }
 
 /** A record of a file. */

@@ -9,16 +9,14 @@ import {
   toBytes,
   toStringBinary,
 } from '../../../base/cell/index.ts';
-import { scanWithRecordTtls, type RemoteConnection } from '../../../protocol/client/index.ts';
+import type { RemoteConnection } from '../../../protocol/client/index.ts';
 import { compressionNamed } from '../../../base/codec/index.ts';
-import { nextTurn, parentOf } from '../../../io/index.ts';
+import { parentOf } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
   familySettings,
-  isOnHBase,
-  scanOfRecords,
   requireText,
 } from '../../../base/model/index.ts';
 import type {
@@ -42,11 +40,12 @@ import type {
   ExportFormat,
   ExportManifest,
 } from '../formats/export_manifest.ts';
-import { countPuts, openSink } from '../formats/export_sinks.ts';
-import { ChangedCells } from './changed_cells.ts';
+import { openSink } from '../formats/export_sinks.ts';
 import { writeOut } from './export_folder.ts';
 import { holdMoment } from './export_moment.ts';
 import type { ExportMoment, MomentOptions } from './export_moment.ts';
+import { copyRows } from './export_rows.ts';
+import type { PartCounts } from './export_rows.ts';
 import { surveyExport } from './export_survey.ts';
 import type { HeldSurvey } from './export_survey.ts';
 import { planScans } from './increment.ts';
@@ -57,7 +56,7 @@ import type { PlannedExport } from './next_export.ts';
 import { without } from './skip_damage.ts';
 import type { SkippedRange, SkippedRows } from './skip_damage.ts';
 import { SEQUENCE_COMPRESSIONS } from '../formats/sequence_file.ts';
-import { scanFor, sideBySide, Work } from '../../work/index.ts';
+import { sideBySide, Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
 /** The options of {@link Backups.export}. */
@@ -110,7 +109,6 @@ export interface ExportOptions extends WorkOptions, Omit<MomentOptions, 'startTi
 type TimedOptions = ExportOptions & MomentOptions;
 
 const VERSIONS_ALL = 0x7fffffff;
-const BATCH_ROWS = 500;
 /**
  * Cells of a row that are held at once. Not applied with a filter, which may need the whole row.
  */
@@ -405,7 +403,7 @@ function skipNote({ table, from, to, path }: SkippedRows): string {
 }
 
 /** The rows of one region. */
-interface Part {
+interface Part extends PartCounts {
   readonly table: TableDescription;
   readonly source: TableScan;
   /** The table's folder in the export. */
@@ -415,9 +413,6 @@ interface Part {
   readonly from: Uint8Array;
   /** Exclusive; empty: no end. */
   readonly to: Uint8Array;
-  rows: number;
-  cells: number;
-  puts: number;
   files: readonly ExportedFile[];
 }
 
@@ -440,7 +435,7 @@ function partsOf(table: TableDescription, source: TableScan, id: string, dir: st
 }
 
 async function exportPart(run: ExportContext, part: Part): Promise<void> {
-  const { work, out, plan, moment } = run;
+  const { store, work, out, plan, moment } = run;
   const holes = run.skipped.filter(({ table }) => table === part.table.name);
   const scans = without(part, holes).flatMap(
     (range) => cutScan(part.source.scan, plan.keys, range) ?? [],
@@ -461,40 +456,12 @@ async function exportPart(run: ExportContext, part: Part): Promise<void> {
     momentMs: moment.ms,
   });
   try {
-    for (const scan of scans) await copyRows(run, part, scan, sink);
+    const copy = { store, work, table, changes: part.source.changes, counts: part };
+    for (const scan of scans) await copyRows({ ...copy, scan }, sink);
     part.files = await sink.finish(part);
   } catch (error) {
     await sink.abort();
     throw error;
-  }
-}
-
-async function copyRows(
-  { store, work, plan }: ExportContext,
-  part: Part,
-  scan: ScanOptions,
-  sink: Awaited<ReturnType<typeof openSink>>,
-): Promise<void> {
-  const changes = part.source.changes && new ChangedCells(part.source.changes);
-  const wanted = scanOfRecords(part.table, scan);
-  const table = store.table(part.table.name);
-  await using scanner = isOnHBase(store)
-    ? scanWithRecordTtls(table, part.table, wanted)
-    : scanFor(work, table, wanted);
-  for (;;) {
-    const results = await scanner.nextBatch(BATCH_ROWS);
-    // The request for the next page leaves, and its response arrives, only between turns.
-    if ('kind' in store) await nextTurn(work.env.timers);
-    for (const result of changes?.select(results) ?? results) {
-      const full = sink.add(result);
-      if (full !== null) await full;
-      part.puts += plan.raw ? countPuts(result) : result.size;
-      part.cells += result.size;
-      if (!result.partial) part.rows++;
-    }
-    if (results.length === 0) break;
-    work.rows += results.length;
-    work.check();
   }
 }
 

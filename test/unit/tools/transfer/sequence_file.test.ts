@@ -2,16 +2,11 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import {
-  ResultWriter,
-  keyValueOf,
-  ResultReader,
-} from '../../../../src/tools/transfer/formats/result_message.ts';
+import { keyValueOf, ResultReader } from '../../../../src/tools/transfer/formats/result_message.ts';
 import { cellsIn } from '../../../../src/tools/transfer/formats/cell_block.ts';
-import {
-  SequenceFileWriter,
-  readSequenceFile,
-} from '../../../../src/tools/transfer/formats/sequence_file.ts';
+import { readSequenceFile } from '../../../../src/tools/transfer/formats/sequence_file.ts';
+import { ResultRecords } from '../../../../src/tools/transfer/formats/result_records.ts';
+import { SequenceFileWriter } from '../../../../src/tools/transfer/formats/sequence_writer.ts';
 import { highOf, lowOf, toStringBinary, u64 } from '../../../../src/base/cell/index.ts';
 import { StoreException, memoryEnv } from '../../../../src/io/index.ts';
 import type { Env } from '../../../../src/io/index.ts';
@@ -82,13 +77,15 @@ describe('files of Hadoop', () => {
     const env = memoryEnv();
     const golden = bytesOf('export-none.seq');
     await put(env, golden);
-    const chunks: Uint8Array[] = [];
-    const sink = { add: (bytes: Uint8Array): boolean => chunks.push(Uint8Array.from(bytes)) < 0 };
-    const sync = golden.subarray(0x62, 0x72);
-    const writer = new SequenceFileWriter(sink, null, sync);
-    for (const { row, value } of await recordsOf(env)) writer.append(row, value);
-    writer.finish();
-    expect(Buffer.concat(chunks).toString('hex')).toBe(golden.toString('hex'));
+    const writer = new SequenceFileWriter(null, golden.subarray(0x62, 0x72));
+    for (const { row, value } of await recordsOf(env)) {
+      writer.beginRecord(row, null, 0, row.length);
+      writer.records.reserve(value.length);
+      writer.records.buf.set(value, writer.records.at);
+      writer.records.at += value.length;
+      writer.endRecord();
+    }
+    expect(Buffer.concat(writer.finish()).toString('hex')).toBe(golden.toString('hex'));
   });
 
   test.each(FILES)('%s cut anywhere: fewer records or an error of ours', async (name) => {
@@ -110,7 +107,8 @@ describe('files of Hadoop', () => {
 test('a Result comes back from its message, at every length where a varint or a copy changes', () => {
   const lengths = [0, 1, 15, 16, 17, 127, 128, 383, 384, 16_383, 16_384, 32_767];
   const filled = (length: number): Uint8Array => Buffer.alloc(length, `of ${length}`);
-  const writer = new ResultWriter();
+  const file = new SequenceFileWriter(null, new Uint8Array(16));
+  const records = new ResultRecords(file);
   const view = new PackedCell();
   for (const timestamp of [0n, 127n, 2n ** 31n, 2n ** 32n, 2n ** 63n - 1n]) {
     for (const length of lengths) {
@@ -133,7 +131,12 @@ test('a Result comes back from its message, at every length where a varint or a 
           batch.append(view);
         }
         const read: Uint8Array[] = [];
-        readResult(writer.delimited(batch.takeRow()), (cell) => read.push(cell));
+        file.take();
+        records.addResult(batch.takeRow());
+        const record = Buffer.concat(file.take());
+        const keyLengthAt = record.readInt32BE() === -1 ? 24 : 4;
+        const message = record.subarray(keyLengthAt + 4 + record.readInt32BE(keyLengthAt));
+        readResult(message, (cell) => read.push(cell));
         expect(Buffer.concat(read).equals(Buffer.concat(some)), `${timestamp} ${length}`).toBe(
           true,
         );

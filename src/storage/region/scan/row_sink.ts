@@ -1,0 +1,13 @@
+import type { PlainRow } from '../../../base/codec/index.ts';
+import type { Result, RowShape } from '../../../base/model/index.ts';
+
+/**
+ * Receives the rows of a scan in order, where they lie. Arguments are valid only during the call.
+ * A sink must not read from a store, because all instances of `PlainRow` share their state.
+ */
+export interface RowSink {
+  /** Adds a whole row that is still in its block. */
+  addPlain(row: PlainRow, shape: RowShape): void;
+  /** Adds any other row, or a part of one. */
+  addResult(result: Result): void;
+}
