@@ -1,7 +1,7 @@
 /** Clients, servers and holders of earlier releases, built from git, work with those of this tree. */
 import { execSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { createHash, randomBytes } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -11,6 +11,7 @@ import { COMMITS } from '../../release/fixture.ts';
 import { launch, whenHeldBy } from '../../support/beside.ts';
 import { EAGER } from '../../support/local_reads.ts';
 import { scratchFolder } from '../../support/processes.ts';
+import { SELECTIONS, newClock, randomRounds, syncMarkOf } from '../../support/random_exports.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 /** 0.1.0 has no client, and 0.1.0-2 has no shared folders. */
@@ -362,6 +363,61 @@ test('a server of 0.4.0 is not given an index', async () => {
   const { current } = builds;
   const db = closing(await current.connect((await serve('0.4.0')).url));
   await expect(current.declareTable(db, users(current, 'one'))).rejects.toThrow('earlier release');
+});
+
+describe('exports of random tables', () => {
+  const OPTIONS = [
+    ...SELECTIONS,
+    { compress: 'gz' },
+    { columns: ['f:a', 'f:ab'] },
+    { raw: true, startTime: 128, prefix: '1' },
+    { filter: "SingleColumnValueFilter('f', 'a', >, 'binary:@')" },
+    { incremental: 'or-full' },
+  ];
+
+  /** Returns the hash of a SequenceFile whose sync marks are zeroed. */
+  function hashWithoutSync(file: Buffer): string {
+    const sync = Buffer.from(syncMarkOf(file));
+    for (let at = file.indexOf(sync); at >= 0; at = file.indexOf(sync, at + sync.length))
+      file.fill(0, at, at + sync.length);
+    return createHash('sha256').update(file).digest('hex');
+  }
+
+  /** Runs the seed's history. Returns the counts and files of each export after each round. */
+  async function exportsOf(library, seed: number) {
+    const [folder, clock] = [scratchFolder(), newClock()];
+    const env = { ...library.realEnv(), clock };
+    // Without a logger, Node would print the warnings of the increments.
+    const logger = { debug() {}, info() {}, warn() {}, error() {} };
+    const options = { env, logger, autoCompact: false, durability: 'ASYNC_WAL' };
+    await using db = await library.open(`${folder}/db`, options);
+    const seen = [];
+    for await (const names of randomRounds(library, db, clock, seed)) {
+      for (const given of OPTIONS) {
+        const isNightly = 'incremental' in given;
+        const out = `${folder}/${isNightly ? 'nightly' : seen.length}`;
+        const { tables, dir = out } = await db.backups.export(
+          'columns' in given || 'filter' in given ? ['t'] : names,
+          out,
+          given,
+        );
+        for (const { name, rows, cells, puts, isIncremental, files } of tables) {
+          const hashes = files.map((one) => hashWithoutSync(readFileSync(`${dir}/${one.path}`)));
+          seen.push({ given, name, rows, cells, puts, isIncremental, hashes });
+        }
+      }
+    }
+    return seen;
+  }
+
+  test.each(Array.from({ length: 12 }, (_, i) => i + 1))(
+    'of seed %i have the bytes of 0.8.0',
+    async (seed) => {
+      const found = await exportsOf(builds.current, seed);
+      expect(found).toEqual(await exportsOf(builds['0.8.0'], seed));
+      expect(found.some(({ isIncremental, cells }) => isIncremental && cells > 0)).toBe(true);
+    },
+  );
 });
 
 describe('commands of a release and of this tree', () => {
