@@ -11,6 +11,7 @@ export {
   type RecordCommit,
 } from './expiry/record_commits.ts';
 export { findRecord, isOfRecord, needsRewrite, toChange } from './expiry/rewrite.ts';
+export { sealRecord } from './expiry/seal.ts';
 export { checkFollowed, maintaining } from './indexes/hbase_indexes.ts';
 export * from './indexes/index_admin.ts';
 export * from './indexes/index_verify.ts';

@@ -10,17 +10,9 @@ import {
   TYPE_DELETE_FAMILY,
   equalBytes,
   timestampAt,
-  toUtf8,
   u32,
 } from '../../cell/index.ts';
-import {
-  EXPIRY_QUALIFIER,
-  IllegalArgumentException,
-  READ_DEFAULT,
-  columnName,
-  deadlineText,
-  parseDeadline,
-} from '../../model/index.ts';
+import { IllegalArgumentException, READ_DEFAULT, columnName } from '../../model/index.ts';
 import type { Cell, Result } from '../../model/index.ts';
 import {
   MUTATE_DELETE,
@@ -33,8 +25,8 @@ import { selects, toReplacement, ttlOfTags, withoutCells } from '../../mutation/
 import type { CallerMutation, CellKey } from '../../mutation/index.ts';
 import type { TransactionBackend } from '../../front/transaction_backend.ts';
 import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
-
-const QUALIFIER = toUtf8(EXPIRY_QUALIFIER);
+import { DEADLINE_QUALIFIER, checkTtl, isDeadlineCell } from './seal.ts';
+import { parseDeadlineCell, sealRecord } from './seal.ts';
 
 type Value = Pick<Cell, 'family' | 'qualifier' | 'value'>;
 
@@ -104,13 +96,6 @@ export function toChange(
   return { row: mutations[0]!.row, mutations, ttlMs, isRecord };
 }
 
-function checkTtl({ ttlMsMax }: ExpiryRule, ttlMs: number): void {
-  if (ttlMs <= ttlMsMax) return;
-  throw new IllegalArgumentException(
-    `Cannot give a record a ttl of ${ttlMs} ms: the TTL of its column families would end it after ${ttlMsMax} ms. To raise that limit, declare the table once with a longer ttl`,
-  );
-}
-
 /**
  * Adds a change to a transaction. A change that has a deadline cell, as the line of a dump does, sets
  * that deadline. Returns null if it has passed, or if the change needs an existing record and there
@@ -150,22 +135,13 @@ export async function rewrite(
     isAlone = false;
     backend.write(withoutCells(mutation, ({ family }) => isOfRecord(rule, family)));
   }
-  const givenMs = parseCell(values.get(columnKey(rule.family, QUALIFIER))).deadlineMs;
-  values.delete(columnKey(rule.family, QUALIFIER));
-  let leftMs = ttlMs ?? (isNew ? rule.ttlMs : deadlineMs - nowMs);
-  if (givenMs !== null) checkTtl(rule, (leftMs = givenMs - nowMs));
-  if (givenMs !== null && leftMs < 0) {
-    if (mutations.flatMap(cellKeysOf).length > 1) return null;
-    // A file with a cell a line has written a part of the record before its deadline.
-    values.clear();
-  }
-  const cells = [...values.values()];
-  const maps = new Set(cells.map(({ family }) => family).filter((one) => one !== rule.family));
-  const text = deadlineText(nowMs + leftMs, maps);
-  if (cells.length > 0)
-    cells.push({ family: rule.family, qualifier: QUALIFIER, value: toUtf8(text) });
+  const lifeMs = ttlMs ?? (isNew ? rule.ttlMs : deadlineMs - nowMs);
+  const sealed = sealRecord(rule, [...values.values()], nowMs, lifeMs);
+  const { cells, maps, leftMs, ttl } = sealed;
+  // A file with a cell a line has written a part of the record before its deadline, which must go.
+  if (sealed.hasPassed && mutations.flatMap(cellKeysOf).length > 1) return null;
   const columns = [...new Set([rule.family, ...families, ...maps])];
-  const options = leftMs === Infinity ? { columns } : { columns, ttl: Math.max(1, leftMs) };
+  const options = ttl === undefined ? { columns } : { columns, ttl };
   const { durability = 0, nonce = null } = mutations[0] ?? {};
   const outlasts = isAlone && !isNew && overwrites(rule, found!, nowMs, leftMs);
   const replacement = { ...toReplacement(row, cells, options), durability, nonce, outlasts };
@@ -188,28 +164,22 @@ function overwrites(rule: ExpiryRule, found: Result, nowMs: number, leftMs: numb
   return isWhole && Number(last.ts) + ttlMs <= nowMs + leftMs;
 }
 
-const isDeadlineCell = (rule: ExpiryRule, { family, qualifier }: Cell): boolean =>
-  family === rule.family && equalBytes(qualifier, QUALIFIER);
-
 /** Returns the cells of a whole row that belong to its record, and the record's deadline. */
 export function findRecord(
   rule: ExpiryRule,
   row: readonly Cell[],
 ): { cells: Cell[]; deadlineMs: number } {
-  const { deadlineMs, maps } = parseCell(row.find((one) => isDeadlineCell(rule, one)));
+  const { deadlineMs, maps } = parseDeadlineCell(row.find((one) => isDeadlineCell(rule, one)));
   const cells = row.filter(({ family }) => isOfRecord(rule, family) || maps.includes(family));
   return { cells, deadlineMs: deadlineMs ?? deadlineOfValues(rule, cells) };
 }
-
-const parseCell = (cell: Value | undefined): ReturnType<typeof parseDeadline> =>
-  parseDeadline(cell === undefined ? '' : Buffer.from(cell.value).toString());
 
 function readRecord(rule: ExpiryRule, found: Result | null, nowMs: number): StoredRecord {
   const { cells, deadlineMs } = findRecord(rule, found?.cells ?? []);
   const values = new Map<string, Value>();
   for (const { family, qualifier, value } of deadlineMs < nowMs ? [] : cells)
     values.set(columnKey(family, qualifier), { family, qualifier, value });
-  values.delete(columnKey(rule.family, QUALIFIER));
+  values.delete(columnKey(rule.family, DEADLINE_QUALIFIER));
   return { values, deadlineMs, families: new Set(cells.map(({ family }) => family)) };
 }
 
