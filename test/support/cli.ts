@@ -15,6 +15,8 @@ export interface Ran {
 
 export interface RunOptions {
   readonly stdin?: Uint8Array | string;
+  /** The size of its pieces. They are small by default, so that lines and characters are cut anywhere. */
+  readonly stdinChunkBytes?: number;
   readonly variables?: Record<string, string>;
   /** Writes to standard output until its reader goes away; default: it stays. */
   readonly writesTaken?: number;
@@ -51,7 +53,7 @@ export class CliHarness {
       env: this.env,
       stdout: output('stdout'),
       stderr: output(options.isMerged === true ? 'stdout' : 'stderr'),
-      stdin: chunksOf(options.stdin ?? ''),
+      stdin: chunksOf(options.stdin ?? '', options.stdinChunkBytes ?? 7),
       terminal: null,
       progressStream: null,
       variables: options.variables ?? { CELLAR_DATA: 'store' },
@@ -74,10 +76,9 @@ export class CliHarness {
   }
 }
 
-async function* chunksOf(content: Uint8Array | string): AsyncGenerator<Uint8Array> {
+async function* chunksOf(content: Uint8Array | string, size: number): AsyncGenerator<Uint8Array> {
   const bytes = Buffer.from(content as Uint8Array);
-  // In small pieces, so that lines and characters are cut anywhere.
-  for (let at = 0; at < bytes.length; at += 7) yield bytes.subarray(at, at + 7);
+  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
 /** Splits a command as a POSIX shell does, single and double quotes only. */

@@ -4,8 +4,8 @@ import { open } from '../../src/index.ts';
 import { CliHarness } from './cli.ts';
 
 export class ToolCli extends CliHarness {
-  constructor() {
-    super((dir, options) => openStore(dir, options, 'tool'));
+  constructor(settings = {}) {
+    super((dir, options) => openStore(dir, { ...options, ...settings }, 'tool'));
   }
 
   async withStore(work, dir = 'store') {

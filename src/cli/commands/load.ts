@@ -53,7 +53,7 @@ Bad lines are reported on standard error and left out, unless --strict is given.
 
 Exit status 0: loaded, but for the lines reported; 1: the file was refused, no line could be loaded,
 there were more bad lines than --max-errors, or the load failed; 130: Ctrl-C, after the current batch.
-A large file for an empty table is one batch that Ctrl-C cancels, unless --batch is given.`;
+A file for an empty table is one batch that Ctrl-C cancels, unless --batch is given.`;
 
 /** The family of a table that is created for a file whose header names none. */
 const DEFAULT_FAMILY = 'f';

@@ -1,7 +1,7 @@
 /**
- * Loads a large file straight into store files. One pass checks and stages the lines, and they are
- * committed together. A file that is refused, or that repeats a key or a unique value, is left to the
- * check and the batches, so errors have one source.
+ * Loads a file into an empty table in one pass, which checks and stages the lines. They are written
+ * only after that. A file that is refused, that repeats a key or a unique value, or whose sorting the
+ * disk has no space for, is left to the check and the batches, so errors have one source.
  */
 import type { PortableConnection, TableSchema } from '../../base/model/index.ts';
 import { openToolTable, readExpiryRule } from '../../base/records/index.ts';
@@ -51,7 +51,7 @@ class Stopped extends Error {}
 
 /**
  * Returns null, with nothing written or reported, if the file has to be loaded in batches. Ctrl-C
- * loads nothing. Throws the store's errors, such as that of a full disk.
+ * loads nothing, or comes too late. Throws as `StagedRows#commit` does.
  */
 export async function loadDirectly(job: LoadJob): Promise<Loaded | null> {
   const loaded = await tryStaging(job);
@@ -89,17 +89,17 @@ async function stageAndCommit(job: LoadJob, staged: StagedRows): Promise<Loaded 
     const figures = await loadLines(writer, settledLines(job, plan), job.options, {
       badLine: reporter.badLine,
       isStopped: () => reporter.isStopped,
-      // A small file starts again, and would draw a second bar.
+      // A small file that is refused would draw a bar before its error.
       progress: (current) => (staged.isLarge ? reporter.progress(input, current) : undefined),
     });
     requireRunning(reporter);
-    if (!staged.isLarge) return null;
     // Notes the formerly required fields that these records may lack.
     await openToolTable(store, schema.name, schema, 'records');
-    const outcome = await staged.commit(() => {
+    const onStep = (): void => {
       requireRunning(reporter);
       reporter.progress(input, figures);
-    });
+    };
+    const outcome = await staged.commit({ onStep });
     return outcome === 'committed' ? { plan, figures } : null;
   } catch (error) {
     if (error instanceof Stopped) return { plan, figures: NOTHING_LOADED };

@@ -1,19 +1,18 @@
-/** Hands the puts of a large load to `StagedRows`, with the cells that a batch would have stored. */
+/** Hands the puts of a load to `StagedRows`, with the cells that a batch would have stored. */
 import { compareBytes, equalBytes, toBytes } from '../../base/cell/index.ts';
-import { EXPIRY_QUALIFIER, codecs, deadlineText } from '../../base/model/index.ts';
+import { IllegalArgumentException, codecs } from '../../base/model/index.ts';
 import type { CellInput } from '../../base/model/index.ts';
 import { RankedRecord, type RankedColumn } from '../../base/model/records/record_encoder.ts';
-import { isOfRecord, type ExpiryRule } from '../../base/records/index.ts';
+import { toByteMutation } from '../../base/mutation/index.ts';
+import { isOfRecord, sealRecord, toChange, type ExpiryRule } from '../../base/records/index.ts';
 import type { StagedRows } from '../../core/engine/index.ts';
-import { findDeadlineMs } from './deadlines.ts';
 import { listCells, namesFinder, valuesMaker, type LinePut, type LineValue } from './line_put.ts';
 import type { LineOutcome, LineWriter } from './loader.ts';
 
 const STAGED: LineOutcome = { ok: true };
 const EXPIRED: LineOutcome = { ok: true, processed: false };
-const DEADLINE = toBytes(EXPIRY_QUALIFIER);
 
-/** The file has a line that only an ordinary write can store, or refuse with its reason. */
+/** The disk is short, or a line needs an ordinary write to be stored, or refused with its reason. */
 export class NeedsBatches extends Error {}
 
 /** The columns of a put in HBase's order, with the position of each in the put. */
@@ -44,8 +43,9 @@ export class StagedWriter implements LineWriter {
     this.#last = put;
   }
 
+  /** Throws NeedsBatches. */
   async write(): Promise<readonly LineOutcome[]> {
-    if (this.#staged.isFull) await this.#staged.spill();
+    if (this.#staged.isFull && !(await this.#staged.spill())) throw new NeedsBatches();
     return this.#outcomes.splice(0);
   }
 
@@ -79,31 +79,31 @@ export class StagedWriter implements LineWriter {
 
   /** Stages what `rewrite` stores for a new record: its cells and its deadline, with one TTL. */
   #stageExpiring(put: LinePut, rule: ExpiryRule): LineOutcome | null {
-    const { nowMs } = this.#staged;
     const all = listCells(put);
-    const own = all.filter(
-      ({ family, qualifier }) =>
-        isOfRecord(rule, family) &&
-        !(family === rule.family && equalBytes(toBytes(qualifier), DEADLINE)),
-    );
+    const own = all.filter(({ family }) => isOfRecord(rule, family));
     const others = all.filter(({ family }) => !isOfRecord(rule, family));
-    const { ts, ttl = rule.ttlMs } = put.options ?? {};
-    const leftMs = (findDeadlineMs(put, rule.family) ?? nowMs + ttl) - nowMs;
-    const isRefused = ts !== undefined || ttl <= 0 || Math.max(ttl, leftMs) > rule.ttlMsMax;
-    if (own.length === 0 || isRefused) return null;
-    if (leftMs < 0) return others.length === 0 ? EXPIRED : null;
-    const maps = new Set(own.map(({ family }) => family).filter((one) => one !== rule.family));
-    own.push({
-      family: rule.family,
-      qualifier: DEADLINE,
-      value: deadlineText(nowMs + leftMs, maps),
-    });
-    const cells = [...withTtl(own, Math.max(1, leftMs)), ...withTtl(others, put.options?.ttl)];
-    return this.#staged.put(put.row, cells) ? STAGED : null;
+    try {
+      const lifeMs = findLifeMs(put, all, rule);
+      const { cells, ttl, hasPassed } = sealRecord(rule, own, this.#staged.nowMs, lifeMs);
+      if (hasPassed && all.length > 1 && others.length === 0) return EXPIRED;
+      if (cells.length === 0) return null;
+      const stored = [...withTtl(cells, ttl), ...withTtl(others, put.options?.ttl)];
+      return this.#staged.put(put.row, stored) ? STAGED : null;
+    } catch (error) {
+      if (error instanceof IllegalArgumentException) return null;
+      throw error;
+    }
   }
 }
 
-const withTtl = (cells: CellInput[], ttl: number = Infinity): CellInput[] =>
-  ttl === Infinity
+/** Returns the life of a put's new record. Throws IllegalArgumentException as the put would. */
+function findLifeMs({ row, options }: LinePut, values: CellInput[], rule: ExpiryRule): number {
+  if (options === undefined) return rule.ttlMs;
+  const mutation = toByteMutation({ put: row, values, options });
+  return toChange(rule, [mutation], false, null).ttlMs ?? rule.ttlMs;
+}
+
+const withTtl = (cells: CellInput[], ttl: number | undefined): CellInput[] =>
+  ttl === undefined
     ? cells
     : cells.map(({ family, qualifier, value }) => ({ family, qualifier, value, ttl }));

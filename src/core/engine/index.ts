@@ -91,7 +91,7 @@ export { NATIVE_TIMING, ROW_LEAD_MS_MAX, lastRowMs } from './commit/row_times.ts
 export { asAutomatic } from './install/installer.ts';
 export type { WriteFence } from './commit/admission.ts';
 export { StagedRows } from './runs/staged_rows.ts';
-export { allowsRuns, largeBytesOf } from './runs/rule.ts';
+export { allowsRuns } from './runs/rule.ts';
 export { OFFER_VERSION, type Offer } from './install/head.ts';
 export { Secondary, SecondaryCache } from './open/secondary.ts';
 export { ReadPointReads } from './api/index_host.ts';

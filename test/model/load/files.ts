@@ -16,7 +16,14 @@ const TEXTS = [
 const KINDS = ['typed', 'indexed', 'expiring', 'created', 'columns'];
 const FLAWS = [null, 'badLine', 'key', null, 'unique', 'time', null];
 
-function recordOf(random, i, hasMap) {
+/** By the limits of `ToolCli`. A `spilled` file is above a mebibyte. */
+const SIZES = {
+  small: { linesMin: 2, moreLines: 50, domainParts: 8 },
+  large: { linesMin: 700, moreLines: 500, domainParts: 8 },
+  spilled: { linesMin: 700, moreLines: 200, domainParts: 400 },
+};
+
+function recordOf(random, i, hasMap, domainParts) {
   const pick = (list) => list[random.int(list.length)];
   const optional = {
     city: pick(TEXTS),
@@ -31,7 +38,7 @@ function recordOf(random, i, hasMap) {
     ...(hasMap && { cart: { [pick(TEXTS)]: i, tea: 2 } }),
   };
   const kept = Object.entries(optional).filter(() => random.chance(0.7));
-  return { email: `${i}@${'example.'.repeat(8)}org`, ...Object.fromEntries(kept) };
+  return { email: `${i}@${'example.'.repeat(domainParts)}org`, ...Object.fromEntries(kept) };
 }
 
 function textOf(value, { dates, separator }) {
@@ -81,7 +88,8 @@ function declarationOf(kind, random, { hasMap, hasParts }) {
 }
 
 /** Returns a file and its flags. `lines` is the truth only if `flaw` is null. */
-export function randomFile(seed, nowMs) {
+export function randomFile(seed, nowMs, size) {
+  const { linesMin, moreLines, domainParts } = SIZES[size];
   const random = seeded(seed);
   const pick = (list) => list[random.int(list.length)];
   const [kind, flaw] = [KINDS[seed % KINDS.length], FLAWS[seed % FLAWS.length]];
@@ -90,8 +98,8 @@ export function randomFile(seed, nowMs) {
     (share) => isTyped && random.chance(share),
   );
   const hasTs = kind !== 'expiring' && (flaw === 'time' || random.chance(0.2));
-  const lines = Array.from({ length: 700 + random.int(500) }, (_, i) => {
-    const record = recordOf(random, i, hasMap);
+  const lines = Array.from({ length: linesMin + random.int(moreLines) }, (_, i) => {
+    const record = recordOf(random, i, hasMap, domainParts);
     const hours = kind === 'expiring' ? pick([null, null, -1, 2, 50]) : null;
     const deadline = hours === null ? undefined : new Date(nowMs + hours * HOUR).toISOString();
     const id = `k${isSorted ? 1000 + i : Math.imul(i, 2654435761) >>> 0}`;
@@ -105,7 +113,8 @@ export function randomFile(seed, nowMs) {
       hours,
     };
   });
-  const [line, other] = [pick(lines.slice(500)), pick(lines.slice(0, 500))];
+  const early = Math.min(500, lines.length >> 1);
+  const [line, other] = [pick(lines.slice(early)), pick(lines.slice(0, early))];
   if (flaw === 'badLine')
     Object.assign(line, isTyped ? pick([{ age: 2 ** 31 }, { email: undefined }]) : { id: '' });
   if (flaw === 'key') Object.assign(line, { id: other.id, part: other.part });
@@ -124,7 +133,11 @@ export function randomFile(seed, nowMs) {
   if (random.chance(0.6)) flags.push('--max-errors', '1');
   if (random.chance(0.3)) flags.push('--json');
   const separator = kind === 'columns' ? ',' : pick([',', ';', '\t', null]);
-  const style = { separator, dates: pick(['iso', 'us', 'uk']), lineEnd: pick(['\n', '\r\n']) };
+  const style = {
+    separator,
+    dates: pick(size === 'small' ? ['iso'] : ['iso', 'us', 'uk']),
+    lineEnd: pick(['\n', '\r\n']),
+  };
   const text = contentOf([...key, ...fields, ...times], lines, style);
   const content = random.chance(0.2) ? gzipSync(text) : text;
   return { content, flags, flaw, lines, hasTs, declaration: isTyped ? declaration : null };

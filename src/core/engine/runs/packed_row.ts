@@ -49,6 +49,10 @@ export const editEnd = (words: DataView, at: number): number =>
 export const keyLengthAt = (buf: Uint8Array, at: number): number =>
   u16(buf, at + PACKED_KEY_LENGTH_AT);
 
+/** Returns a view of a row's key. */
+export const keyOf = ({ buf, at }: PackedRow): Uint8Array =>
+  buf.subarray(at + PACKED_KEY_AT, at + PACKED_KEY_AT + keyLengthAt(buf, at));
+
 /** Orders two packed rows by their keys, whose first `depth` bytes are known to be equal. */
 export const compareRows = (
   a: Uint8Array,

@@ -1,4 +1,4 @@
-/** The rule for when a load or an import may write store files directly, past the WAL. */
+/** The rule for when a load or an import may stage its rows, and write a large load past the WAL. */
 import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 

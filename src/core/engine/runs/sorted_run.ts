@@ -4,6 +4,7 @@
  * so no compaction has to write them again.
  */
 import { compareBytes, compareRanges, copyBytes } from '../../../base/cell/index.ts';
+import { invariant } from '../../../io/index.ts';
 import { HFileWriter, familyFileOptions, loadChecksums } from '../../../storage/hfile/index.ts';
 import type { WrittenFile } from '../admin/bulk_load.ts';
 import type { RegionServer } from '../region_server.ts';
@@ -11,13 +12,16 @@ import { noteRunFile, removeRunFiles } from '../state/run_files.ts';
 import type { TableState } from '../state/table_state.ts';
 import { EditAppender } from './edit_appender.ts';
 import { PACKED_KEY_AT, ROW_HEADER_SIZE, editEnd, editFamily, keyLengthAt } from './packed_row.ts';
-import type { PackedRow } from './packed_row.ts';
+import { keyOf, type PackedRow } from './packed_row.ts';
 import type { RowMerge } from './row_merge.ts';
 
 /** No WAL sync waits behind these files, so their syncs may be longer than a flush's. */
 const SYNC_STEP_BYTES: number = 2 * 1024 * 1024;
 
 export class SortedRun {
+  /** The number of rows that were written, and their size as packed rows. */
+  rowCount = 0;
+  packedBytes = 0;
   readonly #engine: RegionServer;
   readonly #table: TableState;
   readonly #taggedFamilies: ReadonlySet<number>;
@@ -33,7 +37,6 @@ export class SortedRun {
   #splitRow: (row: Uint8Array) => Uint8Array = (row) => row;
   readonly #lastKey: Uint8Array = Buffer.allocUnsafeSlow(1 << 16);
   #lastKeyLength = 0;
-  #packedBytes = 0;
 
   /** Only the families with the indexes in `taggedFamilies` may have cells with tags. */
   constructor(engine: RegionServer, table: TableState, taggedFamilies: ReadonlySet<number>) {
@@ -46,16 +49,16 @@ export class SortedRun {
   }
 
   /**
-   * Writes the rows, whose edits are in the order of their families, and reports their bytes so far
-   * now and then. Returns false at a row key that comes twice. Throws IoException.
+   * Writes the rows, whose edits are in the order of their families, and awaits `onStep` after each
+   * write. Returns false at a row key that comes twice. Throws IoException, and what `onStep` throws.
    */
-  async write(rows: RowMerge, onStep: (packedBytes: number) => void): Promise<boolean> {
+  async write(rows: RowMerge, onStep: () => Promise<void>): Promise<boolean> {
     for (let row; (row = rows.row) !== undefined;) {
       if (this.#isRepeated(row)) return false;
       await this.#prepare(row);
       this.#appendWhileReady(rows);
       for (const writer of this.#writers) await writer?.drain();
-      onStep(this.#packedBytes);
+      await onStep();
     }
     await this.#finishFiles();
     return true;
@@ -69,7 +72,8 @@ export class SortedRun {
   /** Deletes the files, unless they are committed. Throws as `removeRunFiles` does. */
   async close(): Promise<void> {
     const { env, layout, manifest } = this.#engine;
-    for (const writer of this.#writers) await writer?.abort();
+    // `removeRunFiles` also deletes a file whose close fails, as it may on a full network disk.
+    for (const writer of this.#writers) await writer?.abort().catch(() => undefined);
     await removeRunFiles({ fs: env.fs, layout, manifest }, this.#paths);
   }
 
@@ -103,12 +107,15 @@ export class SortedRun {
     }
     this.#lastKeyLength = keyLengthAt(buf, at);
     copyBytes(buf, at + PACKED_KEY_AT, this.#lastKey, 0, this.#lastKeyLength);
-    this.#packedBytes += end - at;
+    this.packedBytes += end - at;
+    this.rowCount++;
     return isDue;
   }
 
   #isRepeated(row: PackedRow): boolean {
-    return compareKey(row, this.#lastKey, this.#lastKeyLength) === 0;
+    const order = compareKey(row, this.#lastKey, this.#lastKeyLength);
+    invariant(order >= 0, 'merged rows are in the order of their keys');
+    return order === 0;
   }
 
   #leavesRegion(row: PackedRow): boolean {
@@ -181,5 +188,4 @@ export class SortedRun {
 const compareKey = ({ buf, at }: PackedRow, key: Uint8Array, length: number): number =>
   compareRanges(buf, at + PACKED_KEY_AT, keyLengthAt(buf, at), key, 0, length);
 
-const copyKey = ({ buf, at }: PackedRow): Uint8Array =>
-  Buffer.from(buf.subarray(at + PACKED_KEY_AT, at + PACKED_KEY_AT + keyLengthAt(buf, at)));
+const copyKey = (row: PackedRow): Uint8Array => Buffer.from(keyOf(row));

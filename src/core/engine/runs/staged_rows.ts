@@ -1,19 +1,23 @@
 /**
- * The rows of a large load or import. They come in any order, are sorted in bounded memory together
- * with their index entries, and become store files in one commit. They pass neither the WAL nor a
- * memstore. Whatever is unusual is left to the caller's ordinary writes, which have the messages.
+ * The rows of a load or an import into an empty table, with their index entries. They come in any
+ * order. Those of a large load are sorted in bounded memory, and become store files in one commit,
+ * past the WAL and the memstores. Those of a small one go through the WAL as they were encoded.
+ * Whatever is unusual is left to the caller's ordinary writes, which have the messages.
  */
 import { laterCellsAt } from '../../../base/cell/index.ts';
 import { toRow } from '../../../base/model/index.ts';
-import type { PutOptions, Values } from '../../../base/model/index.ts';
+import type { Durability, PutOptions, Values } from '../../../base/model/index.ts';
 import { RankedRecord } from '../../../base/model/records/record_encoder.ts';
-import { StoreException } from '../../../io/index.ts';
+import { toDurability } from '../../../base/mutation/index.ts';
+import { DiskFullException, StoreException, invariant } from '../../../io/index.ts';
 import { MutationBuffer } from '../../../storage/region/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import { EmbeddedConnection } from '../api/connection.ts';
 import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 import { CellEncoder } from '../write/encode_values.ts';
+import { DiskMargin } from './disk_margin.ts';
+import { fitsMemstores, logRows } from './logged_rows.ts';
 import { NewEntries } from './new_entries.ts';
 import { RowSorter } from './row_sorter.ts';
 import { allowsRuns, largeBytesOf } from './rule.ts';
@@ -24,8 +28,21 @@ const PIECE_BYTES: number = 48 * 1024 * 1024;
 /** A row is in memory as a whole, and in several copies. */
 const ROW_BYTES_MAX: number = 4 * 1024 * 1024;
 
-/** `small`: the rows belong in the WAL. `repeated`: a row key or a unique value came twice. */
-type RunOutcome = 'committed' | 'small' | 'repeated';
+/** About what a store file grows by between two steps of its run. */
+const STEP_BYTES: number = 1024 * 1024;
+
+/**
+ * `repeated`: a row key or a unique value came twice. `no space`: the disk is too short for a sorted
+ * run. `no memory`: the settings of memory do not let a small load go through the WAL as it is.
+ */
+type CommitOutcome = 'committed' | 'repeated' | 'no space' | 'no memory';
+
+interface CommitOptions {
+  /** Called now and then while store files are written. It may throw to cancel. */
+  readonly onStep?: () => void;
+  /** That of a small load. Default: that of the family, table or store. */
+  readonly durability?: Durability | undefined;
+}
 
 /** @internal Its methods must not overlap, and nothing else may write the table meanwhile. */
 export class StagedRows {
@@ -38,13 +55,16 @@ export class StagedRows {
   sizeBytes = 0;
   readonly #engine: RegionServer;
   readonly #sorter: RowSorter;
+  readonly #margin: DiskMargin;
   readonly #encoder = new CellEncoder();
   readonly #row = new MutationBuffer();
   readonly #entries = new MutationBuffer();
   readonly #newEntries: NewEntries | null;
   readonly #taggedFamilies = new Set<number>();
+  /** The size of the largest row with its entries, as KeyValues. */
+  #recordBytesMax = 0;
 
-  /** Returns null unless this connection may write the table's files directly. Throws TableNotFoundException. */
+  /** Returns null unless this connection may stage rows for the table. Throws TableNotFoundException. */
   static async begin(store: object, tableName: string): Promise<StagedRows | null> {
     if (!(store instanceof EmbeddedConnection)) return null;
     const { engine } = store;
@@ -63,7 +83,10 @@ export class StagedRows {
     this.nowMs = nowMs;
     this.largeBytes = largeBytesOf(engine);
     this.#engine = engine;
-    this.#sorter = new RowSorter(env.fs, spillPath, Math.min(PIECE_BYTES, settings.memstoreBytes));
+    // A small load has to stay in memory, where its rows take less than twice their edits.
+    const wantedBytes = Math.max(settings.memstoreBytes, 2 * this.largeBytes);
+    this.#sorter = new RowSorter(env.fs, spillPath, Math.min(PIECE_BYTES, wantedBytes));
+    this.#margin = new DiskMargin(engine);
     this.#newEntries = indexes && new NewEntries(indexes, nowMs);
   }
 
@@ -112,6 +135,7 @@ export class StagedRows {
     }
     edits.settle(true);
     this.#stage(edits, 0, edits.count);
+    this.#recordBytesMax = Math.max(this.#recordBytesMax, edits.size + this.#entries.size);
     return true;
   }
 
@@ -126,27 +150,65 @@ export class StagedRows {
     this.#sorter.add(edits, from, to);
   }
 
-  /** Moves the rows from memory to a temporary file. Throws IoException. */
-  spill(): Promise<void> {
-    return this.#sorter.spill();
+  /**
+   * Moves the rows from memory to a temporary file. Returns false if the disk is too short for that;
+   * the caller must then `discard` them. Throws IoException.
+   */
+  async spill(): Promise<boolean> {
+    try {
+      await this.#sorter.spill((bytes) => this.#margin.require(bytes));
+      return true;
+    } catch (error) {
+      if (error instanceof DiskFullException) return false;
+      throw error;
+    }
   }
 
   /**
-   * Writes and commits the staged rows: all of them, or with another outcome or an error none. Only a
-   * table without indexes takes further rows afterwards. `onStep` gets the share that is written, and
-   * may throw to cancel. Throws IoException, and what a commit throws.
+   * Commits all staged rows or, with another outcome, none. Only a large load into a table without
+   * indexes takes further rows afterwards. Throws IoException, and what a commit throws. A large load
+   * has then committed nothing, and a small one may have committed its first rows.
    */
-  async commit(onStep?: (share: number) => void): Promise<RunOutcome> {
-    if (!this.isLarge) return 'small';
+  async commit({ onStep, durability }: CommitOptions = {}): Promise<CommitOutcome> {
+    try {
+      return await (this.isLarge ? this.#commitRun(onStep) : this.#commitLogged(durability));
+    } finally {
+      await this.discard();
+    }
+  }
+
+  async #commitLogged(durability: Durability | undefined): Promise<CommitOutcome> {
+    const [engine, sorter] = [this.#engine, this.#sorter];
+    if (sorter.hasSpilled || !fitsMemstores(engine, this.#recordBytesMax)) return 'no memory';
+    const rows = sorter.listDistinct();
+    if (rows === null) return 'repeated';
+    const count = await logRows(engine, this.table, rows, toDurability(durability));
+    invariant(count === sorter.rowCount, 'all staged rows are logged', count, sorter.rowCount);
+    return 'committed';
+  }
+
+  async #commitRun(onStep: CommitOptions['onStep']): Promise<CommitOutcome> {
     const sorter = this.#sorter;
     const run = new SortedRun(this.#engine, this.table, this.#taggedFamilies);
+    const step = async (): Promise<void> => {
+      onStep?.();
+      // Without a spill file, batches would need more space than the run does.
+      if (sorter.hasSpilled) await this.#margin.require(STEP_BYTES);
+    };
     try {
-      const report = (bytes: number): void => onStep?.(bytes / sorter.sizeBytes);
-      if (!(await run.write(sorter.merge(), report))) return 'repeated';
+      if (!(await run.write(sorter.merge(), step))) return 'repeated';
+      const { rowCount, sizeBytes } = sorter;
+      invariant(run.rowCount === rowCount, 'all staged rows are merged', run.rowCount, rowCount);
+      invariant(run.packedBytes === sizeBytes, 'rows are merged whole', run.packedBytes, sizeBytes);
       await sorter.clear();
       await run.commit();
       return 'committed';
+    } catch (error) {
+      // A commit that may have reached the disk fails with another error.
+      if (error instanceof DiskFullException) return 'no space';
+      throw error;
     } finally {
+      // The spill file goes first, because closing the run writes to the manifest.
       await this.discard();
       await run.close().catch((error: unknown) => this.#warnOfLeftovers(error));
     }

@@ -92,6 +92,8 @@ export interface WritePlan<T> extends Omit<AdmitOptions, 'control'> {
   readonly ownsIntents: boolean;
   /** The caller may have read the rows with these writes applied. */
   readonly readsOwnWrites?: boolean;
+  /** The parts bring the entries of their indexes, which the caller has checked. */
+  readonly hasEntries?: boolean;
   /** These records get their entries in an index that is being built. */
   readonly fill?: Fill | undefined;
   /** Runs under the row locks. Returns the cells by region, or no parts if nothing is written. */
@@ -147,7 +149,7 @@ export async function lockedCommit<T>(
       let parts = await prepareParts(deps, plan, rows);
       backfilled = parts?.find(precedesHorizon)?.table;
       if (backfilled !== undefined) continue;
-      if (parts !== null && (plan.fill !== undefined || parts.some(changesIndex))) {
+      if (parts !== null && needsEntries(plan, parts)) {
         indexing = {
           writer: new IndexWriter(deps.indexing, plan.timing ?? NATIVE_TIMING),
           rows: [],
@@ -196,6 +198,9 @@ export const precedesHorizon = ({ table, mutation }: CommitPart): boolean =>
 /** Returns whether the part must go through `IndexWriter`. */
 export const changesIndex = ({ table, mutation }: CommitPart): boolean =>
   table.current.indexes?.isTouchedBy(mutation) === true;
+
+const needsEntries = (plan: WritePlan<unknown>, parts: readonly CommitPart[]): boolean =>
+  plan.hasEntries !== true && (plan.fill !== undefined || parts.some(changesIndex));
 
 /** Returns the parts and their entries, or null if a table has changed. Throws as `IndexWriter` does. */
 async function addEntries(

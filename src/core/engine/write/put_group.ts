@@ -13,7 +13,7 @@ import type { WriteDependencies } from './dependencies.ts';
 import type { TableState } from '../state/table_state.ts';
 
 /** A commit that has reached one of these takes no further put. */
-const GROUP_BYTES = 64 * 1024;
+export const GROUP_BYTES: number = 64 * 1024;
 const GROUP_CELLS = 512;
 
 /** A group must be used synchronously, from its creation to the call of `end`. */

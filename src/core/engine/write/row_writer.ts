@@ -378,7 +378,7 @@ export class RowWriter {
     return this.#commitAfter(keys, makePlan, onClockWait);
   }
 
-  /** Runs a two-phase commit as `lockedCommit` does, after the writes that its rows have queued. */
+  /** Runs a plan as `lockedCommit` does, after the writes that its rows have queued. */
   async commitAfterQueued<T>(makePlan: () => WritePlan<T>): Promise<T> {
     const plans = [makePlan()];
     const busy = plans[0]!.rows.filter(({ table, row }) => !this.#queues.isFree(table.name, row));

@@ -1,7 +1,8 @@
 /**
- * Imports a large table through `StagedRows`, as far as that goes. Ordinary writes take over from
+ * Imports a table through `StagedRows`, as far as that goes. Ordinary writes take over from
  * the first row that is not committed, so it is they that report a bad cell, file or duplicate.
  */
+import type { Durability } from '../../../base/model/index.ts';
 import type { StagedRows } from '../../../core/engine/index.ts';
 import { StoreException } from '../../../io/index.ts';
 import { MalformedMessageException } from '../../../protocol/wire/index.ts';
@@ -31,12 +32,19 @@ interface StagedPart {
   readonly bytes: number;
 }
 
+interface Saving {
+  readonly durability: Durability | undefined;
+  /** Called after each commit. */
+  readonly save: (progress: ImportProgress) => Promise<void>;
+}
+
 const NOTHING: StagedPart = { end: { file: 0, cells: 0 }, cells: 0, deletes: 0, bytes: 0 };
 
 export class StagedImport {
   readonly #staged: StagedRows;
   readonly #work: Work;
   readonly #from: SourceTable;
+  readonly #durability: Durability | undefined;
   readonly #save: (progress: ImportProgress) => Promise<void>;
   readonly #cells: StagedCells;
   #file = 0;
@@ -46,15 +54,11 @@ export class StagedImport {
   #committedBytes = 0;
   #reported = NOTHING;
 
-  constructor(
-    staged: StagedRows,
-    work: Work,
-    from: SourceTable,
-    save: (progress: ImportProgress) => Promise<void>,
-  ) {
+  constructor(staged: StagedRows, work: Work, from: SourceTable, { durability, save }: Saving) {
     this.#staged = staged;
     this.#work = work;
     this.#from = from;
+    this.#durability = durability;
     this.#save = save;
     this.#cells = new StagedCells(staged);
   }
@@ -77,15 +81,15 @@ export class StagedImport {
     }
   }
 
-  /** Returns false if a commit on the way has dropped its rows. */
+  /** Returns false if the rows since the last commit cannot be committed. */
   async #stageFiles(): Promise<boolean> {
     const staged = this.#staged;
     for (const file of this.#from.files) {
       for await (const isTaken of this.#read(file)) {
         if (!isTaken) return true;
         if (this.#isCommitDue() && !(await this.#commit())) return false;
-        if (staged.isFull) await staged.spill();
-        if (staged.isLarge) await this.#work.step(this.#report(this.#part()));
+        if (staged.isFull && !(await staged.spill())) return false;
+        await this.#work.step(this.#report(this.#part()));
       }
       if (!this.#cells.endRow()) return true;
       this.#file++;
@@ -121,7 +125,8 @@ export class StagedImport {
   }
 
   async #commit(): Promise<boolean> {
-    if ((await this.#staged.commit(() => this.#work.tell())) !== 'committed') return false;
+    const options = { onStep: () => this.#work.tell(), durability: this.#durability };
+    if ((await this.#staged.commit(options)) !== 'committed') return false;
     this.#committed = this.#part();
     this.#committedBytes = this.#staged.sizeBytes;
     await this.#save(this.#committed.end);

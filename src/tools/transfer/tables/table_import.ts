@@ -14,12 +14,7 @@ import { inspect } from 'node:util';
 import { NO_BYTES, TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../../base/cell/index.ts';
 import { KnownIndexes } from '../../../base/records/index.ts';
 import type { RemoteConnection } from '../../../protocol/client/index.ts';
-import {
-  EmbeddedConnection,
-  StagedRows,
-  allowsRuns,
-  largeBytesOf,
-} from '../../../core/engine/index.ts';
+import { EmbeddedConnection, StagedRows, allowsRuns } from '../../../core/engine/index.ts';
 import { filterMaker, isIncluded } from '../../../base/filter/index.ts';
 import type { CellFilter } from '../../../base/filter/index.ts';
 import {
@@ -34,7 +29,6 @@ import type {
   Durability,
   FilterInput,
   TableDescription,
-  TableSchema,
 } from '../../../base/model/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
 import { SKIP_WAL } from '../../../base/mutation/index.ts';
@@ -287,18 +281,13 @@ export class TableImport {
     }
   }
 
-  /** Writes store files directly, if the store allows it. Returns where ordinary writes go on. */
+  /** Stages and commits the rows, if the store allows it. Returns where ordinary writes go on. */
   async #writeStaged(): Promise<ImportProgress> {
     const [store, target] = [this.#store, this.#target];
     const isSteered = this.#options.batch !== undefined || this.#work.isPaced;
     if (isSteered || !this.#takesCellsAsTheyAre() || !(store instanceof EmbeddedConnection))
       return START;
-    const table = store.engine.catalog.get(target);
-    if (
-      !allowsRuns(store.engine, table) ||
-      this.#editBytesMax(table.schema) < largeBytesOf(store.engine)
-    )
-      return START;
+    if (!allowsRuns(store.engine, store.engine.catalog.get(target))) return START;
     const sources = this.#allChosen.flatMap((one) => (one.target === target ? one.source : []));
     // Tables of one export that are renamed to the same target write it side by side.
     if (sources.filter((source) => source === this.#source).length > 1) return START;
@@ -315,18 +304,11 @@ export class TableImport {
     const staged = await StagedRows.begin(this.#store, this.#target);
     if (staged === null) return START;
     const save = ({ file, cells }: ImportProgress): Promise<void> => this.#note(file, cells, true);
-    const part = await new StagedImport(staged, this.#work, this.#from, save).run();
+    const saving = { durability: this.#options.durability, save };
+    const part = await new StagedImport(staged, this.#work, this.#from, saving).run();
     this.#writer.puts += part.cells - part.deletes;
     this.#writer.deletes += part.deletes;
     return part.end;
-  }
-
-  /** Spares a small export the second reading. Uncompressed files are larger than their row edits. */
-  #editBytesMax(target: TableSchema): number {
-    const files = this.#exported?.files;
-    if (files === undefined || this.#source.manifest?.compress !== 'none') return Infinity;
-    const bytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    return bytes * (1 + readIndexes(target).length);
   }
 
   #takesCellsAsTheyAre(): boolean {

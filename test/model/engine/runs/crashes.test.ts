@@ -3,7 +3,14 @@ import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { type FsOp, type SimEnv, simEnv } from '../../../../src/io/index.ts';
 import { sampled } from '../../../support/rounds.ts';
-import { command, declarePeople, exportPeople, feedKinds } from '../../../support/runs.ts';
+import {
+  command,
+  declarePeople,
+  exportPeople,
+  feedKinds,
+  hasRunFiles,
+} from '../../../support/runs.ts';
+import { fillAtStep } from '../../../support/short_disks.ts';
 import { repair } from '../../../support/sim_check.ts';
 
 const RECORDS = 30;
@@ -82,6 +89,51 @@ describe.each([true, false])('indexed: %s', { timeout: 120_000 }, (isIndexed) =>
     for (const killed of sampled(kills)) {
       await repair(killed);
       await recover(killed, before);
+    }
+  });
+
+  test('so does a crash of a small import', async () => {
+    const { env } = await setUp();
+    const crashes: SimEnv[] = [];
+    const importSmall = (db: StoreConnection) => {
+      env.fs.failWhen = (op) => {
+        if (isChange(op)) crashes.push(env.kill(), env.crash({ keepUnsynced: 0.5 }));
+        return null;
+      };
+      return db.backups.import('/export');
+    };
+    await command(env, importSmall, { logSegmentBytes: 4 << 20 });
+    const counts = new Set<number>();
+    for (const crashed of crashes)
+      await command(crashed, async (db) => {
+        counts.add(await countWhole(db));
+        await db.backups.import('/export');
+        expect(await countWhole(db)).toBe(RECORDS);
+      });
+    expect(counts.size).toBeGreaterThan(2);
+  });
+
+  test('an import goes on in batches if the disk fills at a step of its run', async () => {
+    const { env: start } = await setUp();
+    // The first commit of a table without indexes comes after its first spill.
+    const options = { ...OPTIONS, logSegmentBytes: 128 << 10 };
+    const importFilling = (step: number) => {
+      const env = start.kill();
+      const work = async (db: StoreConnection) => {
+        const steps = fillAtStep(env.fs, step);
+        const reports = await db.backups.import('/export');
+        expect(env.fs.paths().filter((path) => path.includes('tmp/bulk/'))).toEqual([]);
+        expect(await countWhole(db)).toBe(RECORDS);
+        return { steps, reports, isDirect: hasRunFiles(db) };
+      };
+      return command(env, work, options);
+    };
+    const { steps, reports } = await importFilling(-1);
+    expect([...new Set(steps)]).toEqual(['spill', 'note', 'file', 'commit']);
+    for (const [step, kind] of steps.entries()) {
+      const filled = await importFilling(step);
+      expect(filled.reports).toEqual(reports);
+      if (step === steps.lastIndexOf(kind)) expect(filled.isDirect, kind).toBe(false);
     }
   });
 

@@ -1,9 +1,9 @@
-/** Random exports give the same table, whether they are written directly or in batches. */
+/** Random exports give the same table, whether their rows are staged or written in batches. */
 import { expect, test } from 'vitest';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { SeededRandom, type SimEnv, simEnv } from '../../../../src/io/index.ts';
 import { seeds } from '../../../support/rounds.ts';
-import { command, declarePeople, hasRunFiles } from '../../../support/runs.ts';
+import { command, declarePeople, feedKinds, hasRunFiles } from '../../../support/runs.ts';
 import { findings } from '../../../support/sim_check.ts';
 
 const HOUR = 3_600_000;
@@ -104,20 +104,32 @@ async function cellsOf(db: StoreConnection) {
 }
 
 /** Imports /export, and returns all that a user can see then and later. */
-async function importAndObserve(env: SimEnv, scenario: Scenario, options: { batch?: number }) {
+async function importAndObserve(
+  env: SimEnv,
+  scenario: Scenario,
+  options: { batch?: number },
+  isSmall: boolean,
+) {
+  const settings = isSmall ? { logSegmentBytes: 4 << 20 } : {};
   const look = async (db: StoreConnection) => [await cellsOf(db), await scenario.observe?.(db)];
   const exists = await command(env, async (db) => {
     await scenario.prepare(db);
     if (!(await db.admin.tableExists('t'))) return false;
     return Boolean(await db.backups.export(['t'], '/before', { raw: true }));
   });
-  const now = await command(env, async (db) => {
-    const asOf = await db.tso();
-    const report = await db.backups.import('/export', { create: true, ...options }).catch(String);
-    expect(hasRunFiles(db)).toBe(options.batch === undefined && scenario.hasDuplicate !== true);
-    if (exists) expect(await db.table('t').scan({ asOf }).toArray()).toEqual([]);
-    return { report, seen: await look(db) };
-  });
+  const now = await command(
+    env,
+    async (db) => {
+      const asOf = await db.tso();
+      const report = await db.backups.import('/export', { create: true, ...options }).catch(String);
+      const isStaged = options.batch === undefined && scenario.hasDuplicate !== true;
+      expect(hasRunFiles(db)).toBe(isStaged && !isSmall);
+      if (isSmall) expect(await feedKinds(db, asOf)).toContain('commit');
+      if (exists) expect(await db.table('t').scan({ asOf }).toArray()).toEqual([]);
+      return { report, seen: await look(db) };
+    },
+    settings,
+  );
   expect(await findings(env)).toEqual([]);
   const { warnings } = await command(env, async (db) => {
     await db.backups.create('/backups');
@@ -152,6 +164,7 @@ test.each(seeds(20))('seed %i', { timeout: 60_000 }, async (seed) => {
     await db.backups.export(['t'], '/export', options);
   };
   await command(env, fill, { logSegmentBytes: 1 << 20 }, '/source');
-  const direct = await importAndObserve(env.kill(), scenario, {});
-  expect(direct).toEqual(await importAndObserve(env.kill(), scenario, { batch: 2000 }));
+  const batched = await importAndObserve(env.kill(), scenario, { batch: 2000 }, false);
+  for (const isSmall of [false, true])
+    expect(await importAndObserve(env.kill(), scenario, {}, isSmall)).toEqual(batched);
 });

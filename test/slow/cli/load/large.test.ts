@@ -80,6 +80,27 @@ test('a direct load shows its progress', async () => {
   expect(await cli.hasDirectFiles()).toBe(true);
 });
 
+test.each(['', 'CHANGE_BEFORE=true'])(
+  'a small load gives the change events of batches: %j',
+  async (attribute) => {
+    const eventsOf = async (flags) => {
+      const indexes = { byV: { on: ['v'], unique: true } };
+      const { cli, load } = await prepared('id,v\nb,x\na,y\nc,z\n', { indexes });
+      if (attribute !== '') expect((await cli.run(words(`alter t ${attribute}`))).stderr).toBe('');
+      await load(flags);
+      const { stdout } = await cli.run(words('changes --table t --format debezium'));
+      const events = stdout
+        .trim()
+        .split('\n')
+        .map((line) => JSON.parse(line));
+      return events.filter(({ op }) => op).map(({ op, before, after }) => ({ op, before, after }));
+    };
+    const events = await eventsOf('');
+    expect(events).toHaveLength(3);
+    expect(events).toEqual(await eventsOf('--batch 1000'));
+  },
+);
+
 test('a file that is cut off loads nothing', async () => {
   const ran = await (await prepared(gzipSync(LARGE).subarray(0, -9))).load();
   expect(ran).toMatchObject({ status: 1, count: 0 });

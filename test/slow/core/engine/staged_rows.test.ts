@@ -56,11 +56,11 @@ describe('rows in any order', () => {
     }));
 
   test.each([
-    ['small', keysOf(10)],
-    ['repeated', [...keysOf(3000), '0000']],
-  ])('are left to the caller if %s', (outcome, keys) =>
+    ['few', [...keysOf(10), '0000']],
+    ['many', [...keysOf(3000), '0000']],
+  ])('are left to the caller if a key of %s is repeated', (_, keys) =>
     withTable(async (db) => {
-      expect(await load(db, keys)).toBe(outcome);
+      expect(await load(db, keys)).toBe('repeated');
       expect(await db.table('t').count()).toBe(0);
     }),
   );
@@ -92,6 +92,43 @@ describe('rows in any order', () => {
         SPLIT_POLICY: 'KeyPrefixRegionSplitPolicy',
         METADATA: { 'KeyPrefixRegionSplitPolicy.prefix_length': '2' },
       },
+    ));
+});
+
+describe('the rows of a small load', () => {
+  const SETTINGS = { memstoreBytes: 1 << 20, logSegmentBytes: 4 << 20 };
+
+  test('reach the feed in their order, across regions and flushes', () =>
+    command(
+      simEnv({ seed: 1 }),
+      async (db) => {
+        await db.admin.createTable({ ...TABLE, splits: ['1', '2'] });
+        const [from, keys] = [await db.tso(), keysOf(3000)];
+        expect(await load(db, keys)).toBe('committed');
+        expect([hasRunFiles(db), await db.table('t').count()]).toEqual([false, 3000]);
+        let done = 0;
+        for await (const change of db.changes({ from, table: 't', follow: false })) {
+          if (change.kind === 'watermark') continue;
+          const rows = new Set(change.cells.map(({ row }) => Buffer.from(row).toString()));
+          expect(rows).toEqual(new Set(keys.slice(done, (done += rows.size))));
+          expect(change.cells).toHaveLength(3 * rows.size);
+        }
+        expect(done).toBe(3000);
+      },
+      SETTINGS,
+    ));
+
+  test('are left to the caller if one exceeds the memstores', () =>
+    command(
+      simEnv({ seed: 1 }),
+      async (db) => {
+        await db.admin.createTable(TABLE);
+        const staged = (await StagedRows.begin(db, 't'))!;
+        staged.put(Buffer.from('a'), { 'f:v': VALUE.repeat(100) });
+        staged.put(Buffer.from('b'), { 'f:v': VALUE.repeat(2000) });
+        expect([await staged.commit(), await db.table('t').count()]).toEqual(['no memory', 0]);
+      },
+      SETTINGS,
     ));
 });
 
