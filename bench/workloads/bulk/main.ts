@@ -2,9 +2,10 @@
  * Whole tables in and out: a typed load, its dumps and an import, beside the program sqlite3.
  *
  *     npm run bench -- bulk [--records 200000] [--turns 5] [--save]
+ *     npm run bench -- bulk --sizes [--records 1024000] [--turns 5]
  */
 import assert from 'node:assert/strict';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -13,32 +14,23 @@ import { formatRatio, spreadOf } from '../../harness/common/stats.ts';
 import { formatFigure } from '../../harness/report/figures.ts';
 import { beginRun, record } from '../../harness/report/record.ts';
 import { markdown } from '../../harness/report/tables.ts';
-import { product } from '../txn/product.ts';
+import { declare, writeCsv } from './inputs.ts';
 import { SHAPES, type Shape } from './shapes.ts';
+import { compareSizes } from './sizes.ts';
 
 const { values: flags } = parseArgs({
   options: {
-    records: { type: 'string', default: '200000' },
+    records: { type: 'string' },
+    sizes: { type: 'boolean', default: false },
     turns: { type: 'string', default: '5' },
     save: { type: 'boolean', default: false },
   },
 });
-const RECORDS = Number(flags.records);
+const RECORDS = Number(flags.records ?? (flags.sizes ? 1_024_000 : 200_000));
 const WORKS = ['CSV load', 'CSV load with two indexes', 'dump as CSV', 'dump as JSON', 'import'];
 
 const top = mkdtempSync(path.join(tmpdir(), 'cellar-bench-bulk-'));
 const [csv, dump] = [`${top}/in.csv`, `${top}/dump`];
-
-function writeCsv(shape: Shape): void {
-  const names = Object.keys({ ...shape.key, ...shape.fields });
-  const field = (text = ''): string =>
-    /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-  const lines = Array.from({ length: RECORDS }, (_, i) => {
-    const values = shape.record(i);
-    return names.map((name) => field(values[name])).join(',');
-  });
-  writeFileSync(csv, `${[names.join(','), ...lines].join('\n')}\n`);
-}
 
 const dumpedLines = (): string[] => readFileSync(dump, 'utf8').trimEnd().split('\n');
 
@@ -49,23 +41,6 @@ function timeDump(write: (fd: number) => unknown, headerLines = 0): number {
   closeSync(fd);
   assert.equal(dumpedLines().length, RECORDS + headerLines);
   return ms;
-}
-
-async function declare(folder: string, shape: Shape, isIndexed: boolean): Promise<void> {
-  const { open, declareTable, codecs, orderedKey } = await product();
-  const [first, second] = Object.values(shape.key);
-  const db = await open(folder);
-  await declareTable(db, {
-    name: 't',
-    fields: Object.fromEntries(
-      Object.entries(shape.fields).map(([name, type]) => [name, codecs[type]]),
-    ),
-    ...(second && { key: orderedKey(first!, second) }),
-    indexes: isIndexed
-      ? { byEmail: { on: ['email'], unique: true }, byCity: { on: ['city', 'visits'] } }
-      : {},
-  } as Parameters<typeof declareTable>[1]);
-  await db.close();
 }
 
 /** Returns the times of `WORKS`. With `isChecked`, it throws unless each store has the records. */
@@ -129,7 +104,7 @@ function timeSqlite3(dir: string, { key, fields }: Shape): number[] {
 
 /** Returns the table's rows for one shape. */
 async function measure(shape: Shape): Promise<string[][]> {
-  writeCsv(shape);
+  writeCsv(csv, shape, RECORDS);
   const turns: { ours: number[]; theirs: number[] }[] = [];
   for (let turn = 0; turn < Number(flags.turns); turn++) {
     const dir = mkdtempSync(`${top}/turn-`);
@@ -150,12 +125,16 @@ async function measure(shape: Shape): Promise<string[][]> {
   ]);
 }
 
-try {
+async function compareWithSqlite3(): Promise<void> {
   const run = beginRun({ sqlite3: sqlite3Version() });
   const rows: string[][] = [];
   for (const shape of SHAPES) rows.push(...(await measure(shape)));
   const title = `${RECORDS.toLocaleString('en')} records, medians of ${flags.turns} turns (ms)`;
   record('bulk', run, markdown([title, 'Cellar', '`sqlite3`', 'ratio'], rows), flags.save);
+}
+
+try {
+  await (flags.sizes ? compareSizes(top, RECORDS, Number(flags.turns)) : compareWithSqlite3());
 } finally {
   rmSync(top, { recursive: true, force: true });
 }
