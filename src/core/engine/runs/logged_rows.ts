@@ -4,13 +4,13 @@
  */
 import { copyRange, laterCellEnd, laterCellsAt, sharedSizeOf } from '../../../base/cell/index.ts';
 import { invariant } from '../../../io/index.ts';
-import { MutationBuffer } from '../../../storage/region/index.ts';
+import type { MutationBuffer } from '../../../storage/region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
 import { NATIVE_TIMING } from '../commit/row_times.ts';
 import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
-import { seeTable, type WritePlan } from '../write/locked_commit.ts';
+import { seeTable } from '../write/locked_commit.ts';
 import { GROUP_BYTES } from '../write/put_group.ts';
 import { EDIT_HEADER_SIZE, ROW_HEADER_SIZE, editCells, editEnd, editFamily } from './packed_row.ts';
 import { keyOf, type PackedRow } from './packed_row.ts';
@@ -32,26 +32,30 @@ export async function logRows(
   durability: number,
 ): Promise<number> {
   let count = 0;
-  for (let group; (group = takeGroup(table, rows)).length > 0; count += group.length) {
-    const taken = group;
-    await engine.rows.commitAfterQueued(() => planCommit(engine, table, taken, durability));
-  }
+  for (let group; (group = takeGroup(table, rows)).length > 0; count += group.length)
+    await commitGroup(engine, table, group, durability);
   await engine.rows.acknowledged(engine.readPoint.appliedTso);
   return count;
 }
 
 /** Returns the rows of the next commit; none at the end. */
-function takeGroup({ families }: TableState, rows: Piece): PackedRow[] {
+function takeGroup(table: TableState, rows: Piece): PackedRow[] {
   const group: PackedRow[] = [];
   let isEntry = false;
   for (let bytes = 0; (bytes < GROUP_BYTES || isEntry) && rows.next();) {
     const { buf, words, at } = rows;
     group.push({ buf, words, at });
     bytes += measureCells(rows);
-    isEntry = families[editFamily(words, at + ROW_HEADER_SIZE)]!.settings.index !== undefined;
+    isEntry = findIndexFamily(table, rows) >= 0;
   }
   invariant(!isEntry, 'an index entry is followed by its record');
   return group;
+}
+
+/** Returns the position of the family if the row is an index entry, and -1 for a record. */
+function findIndexFamily({ families }: TableState, { words, at }: PackedRow): number {
+  const family = editFamily(words, at + ROW_HEADER_SIZE);
+  return families[family]!.settings.index === undefined ? -1 : family;
 }
 
 /** Returns the size of a row's cells as KeyValues, by which the limits of a commit count. */
@@ -64,32 +68,53 @@ function measureCells({ buf, words, at }: PackedRow): number {
 }
 
 /** Locks no row: nothing else writes the table, and a new row has no old values to read. */
-function planCommit(
+async function commitGroup(
   engine: RegionServer,
   table: TableState,
   group: readonly PackedRow[],
   requested: number,
-): WritePlan<void> {
-  const prepare = (): CommitPart[] => {
-    const parts: CommitPart[] = [];
-    const needsLog = table.current.indexes !== null;
-    for (const row of group) {
-      const region = table.regionOf(keyOf(row));
-      let part = parts.findLast((one) => one.region === region);
-      if (part === undefined)
-        parts.push((part = { table, region, mutation: new MutationBuffer(), needsLog }));
-      unpackRow(row, part.mutation);
-    }
-    return parts;
-  };
+): Promise<void> {
+  const { queue, rows } = engine;
+  const buffers: MutationBuffer[] = [];
+  const take = (): MutationBuffer => buffers[buffers.push(rows.take()) - 1]!;
   const commit = (parts: readonly CommitPart[]): void => {
     const durability = Math.max(
       ...parts.map((one) => chooseDurability(table, one.mutation, 0, requested, engine.durability)),
     );
-    engine.queue.commitParts(parts, engine.rows.sharedOptions.of(durability, NATIVE_TIMING));
+    queue.commitParts(parts, rows.sharedOptions.of(durability, NATIVE_TIMING));
   };
-  const tables = [seeTable(table)];
-  return { tables, rows: [], ownsIntents: false, hasEntries: true, prepare, commit };
+  try {
+    await rows.commitAfterQueued(() => ({
+      tables: [seeTable(table)],
+      rows: [],
+      ownsIntents: false,
+      hasEntries: true,
+      prepare: () => buildParts(table, group, take),
+      commit,
+    }));
+  } finally {
+    for (const buffer of buffers) rows.release(buffer);
+  }
+}
+
+/** Each index gets parts of its own, which spares the commit a sort by family. */
+function buildParts(
+  table: TableState,
+  group: readonly PackedRow[],
+  take: () => MutationBuffer,
+): CommitPart[] {
+  const parts: (CommitPart & { readonly indexFamily: number })[] = [];
+  for (const row of group) {
+    const region = table.regions.length === 1 ? table.regions[0]! : table.regionOf(keyOf(row));
+    const indexFamily = findIndexFamily(table, row);
+    let part = parts.find((one) => one.region === region && one.indexFamily === indexFamily);
+    if (part === undefined) {
+      part = { table, region, mutation: take(), indexFamily, needsLog: indexFamily >= 0 };
+      parts.push(part);
+    }
+    unpackRow(row, part.mutation);
+  }
+  return parts;
 }
 
 function unpackRow({ buf, words, at }: PackedRow, edits: MutationBuffer): void {

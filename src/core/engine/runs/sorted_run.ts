@@ -15,8 +15,8 @@ import { PACKED_KEY_AT, ROW_HEADER_SIZE, editEnd, editFamily, keyLengthAt } from
 import { keyOf, type PackedRow } from './packed_row.ts';
 import type { RowMerge } from './row_merge.ts';
 
-/** No WAL sync waits behind these files, so their syncs may be longer than a flush's. */
-const SYNC_STEP_BYTES: number = 2 * 1024 * 1024;
+/** The size of a write and its sync. No WAL sync waits behind it, so it may exceed a flush's. */
+export const WRITE_STEP_BYTES: number = 2 * 1024 * 1024;
 
 export class SortedRun {
   /** The number of rows that were written, and their size as packed rows. */
@@ -49,7 +49,7 @@ export class SortedRun {
   }
 
   /**
-   * Writes the rows, whose edits are in the order of their families, and awaits `onStep` after each
+   * Writes the rows, whose edits are in the order of their families, and awaits `onStep` before each
    * write. Returns false at a row key that comes twice. Throws IoException, and what `onStep` throws.
    */
   async write(rows: RowMerge, onStep: () => Promise<void>): Promise<boolean> {
@@ -57,8 +57,8 @@ export class SortedRun {
       if (this.#isRepeated(row)) return false;
       await this.#prepare(row);
       this.#appendWhileReady(rows);
-      for (const writer of this.#writers) await writer?.drain();
       await onStep();
+      for (const writer of this.#writers) await writer?.drain();
     }
     await this.#finishFiles();
     return true;
@@ -169,7 +169,7 @@ export class SortedRun {
       ...familyFileOptions(family.settings),
       hasTags: this.#taggedFamilies.has(familyIndex),
       hasWriteNumbers: false,
-      syncStepBytes: SYNC_STEP_BYTES,
+      syncStepBytes: WRITE_STEP_BYTES,
       ...(files.nativeChecksums && { checksums: await loadChecksums() }),
     });
   }

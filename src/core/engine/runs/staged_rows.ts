@@ -21,15 +21,12 @@ import { fitsMemstores, logRows } from './logged_rows.ts';
 import { NewEntries } from './new_entries.ts';
 import { RowSorter } from './row_sorter.ts';
 import { allowsRuns, largeBytesOf } from './rule.ts';
-import { SortedRun } from './sorted_run.ts';
+import { SortedRun, WRITE_STEP_BYTES } from './sorted_run.ts';
 
 /** The memory for sorting, unless the store's memstores, whose place it takes, may have less. */
 const PIECE_BYTES: number = 48 * 1024 * 1024;
 /** A row is in memory as a whole, and in several copies. */
 const ROW_BYTES_MAX: number = 4 * 1024 * 1024;
-
-/** About what a store file grows by between two steps of its run. */
-const STEP_BYTES: number = 1024 * 1024;
 
 /**
  * `repeated`: a row key or a unique value came twice. `no space`: the disk is too short for a sorted
@@ -193,7 +190,7 @@ export class StagedRows {
     const step = async (): Promise<void> => {
       onStep?.();
       // Without a spill file, batches would need more space than the run does.
-      if (sorter.hasSpilled) await this.#margin.require(STEP_BYTES);
+      if (sorter.hasSpilled) await this.#margin.require(WRITE_STEP_BYTES);
     };
     try {
       if (!(await run.write(sorter.merge(), step))) return 'repeated';
