@@ -16,6 +16,7 @@ export class CallMemory implements ReadMeter {
   readonly #clock: Clock;
   #waitsUntilMs: number;
   #wait: Promise<void> | null = null;
+  readonly #listeners: (() => void)[] = [];
   #bytes = 0;
 
   /** The caller must call `release`. */
@@ -31,8 +32,10 @@ export class CallMemory implements ReadMeter {
     return this.#bytes > BYTES_AT_ONCE ? this.#bytes : 0;
   }
 
-  get isWaiting(): boolean {
-    return this.#wait !== null;
+  /** Calls `listener` once, as soon as the call waits. */
+  onWait(listener: () => void): void {
+    if (this.#wait === null) this.#listeners.push(listener);
+    else listener();
   }
 
   add(bytes: number): void {
@@ -44,12 +47,14 @@ export class CallMemory implements ReadMeter {
     const leftMs = this.#waitsUntilMs - this.#clock.monotonicMs();
     const turn = leftMs <= 0 || this.#claim.reserve(this.#bytes, leftMs);
     if (turn === true) return null;
-    return (this.#wait = turn.then((fits) => {
+    this.#wait = turn.then((fits) => {
       this.#wait = null;
       if (!fits) this.#waitsUntilMs = -Infinity;
       // The claim now has the size that it waited for, and running reads may have added to it.
       this.#claim.set(this.#bytes);
-    }));
+    });
+    for (const listener of this.#listeners.splice(0)) listener();
+    return this.#wait;
   }
 
   /** Keeps the place in line, but leaves it to the connection to count the response. */

@@ -46,8 +46,18 @@ async function runBatch(
 ): Promise<OperationOutcome[]> {
   const ofAllParts = {};
   const gets = memory === null ? undefined : caller.meterGets(memory);
-  const runAdmitted = (part: readonly Operation[]): Promise<OperationOutcome[]> =>
-    table.batch(part, undefined, ofAllParts, gets).finally(() => batches.release(part.length));
+  const runAdmitted = (part: readonly Operation[]): Promise<OperationOutcome[]> => {
+    let count = part.length;
+    const release = (): void => {
+      const admitted = count;
+      count = 0;
+      batches.release(admitted);
+    };
+    const outcomes = table.batch(part, undefined, ofAllParts, gets).finally(release);
+    // Otherwise every other batch would wait for this one, which waits for the reads ahead of it.
+    memory?.onWait(release);
+    return outcomes;
+  };
   if (operations.length <= ACTIONS_PER_TURN) {
     const turn = batches.admit(operations.length);
     if (turn === null) return runAdmitted(operations);
@@ -62,11 +72,12 @@ async function runBatch(
     for (let at = 0; at < operations.length; at += ACTIONS_PER_TURN) {
       const part = operations.slice(at, at + ACTIONS_PER_TURN);
       if (running.length > 0) {
-        // Gets that wait for memory must not hold up the client's later calls.
-        if (memory?.isWaiting !== true) {
-          const ended = parked.unlessParked(running.at(-1)!, parkedBefore);
-          await within(timers, PART_WAIT_MS, ended, false);
-        }
+        await within(
+          timers,
+          PART_WAIT_MS,
+          parked.unlessParked(running.at(-1)!, parkedBefore),
+          false,
+        );
         await nextTurn(timers);
       }
       const turn = batches.admit(part.length);

@@ -3,7 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, open } from '../../../src/index.ts';
 import type { Operation, OperationOutcome, Result, Table } from '../../../src/index.ts';
+import { Claim } from '../../../src/protocol/budget/read_memory.ts';
 import { Pool, RequestMemory } from '../../../src/protocol/budget/request_memory.ts';
+import { BatchMemory } from '../../../src/server/extension/batch_memory.ts';
 import { CallMemory } from '../../../src/server/extension/call_memory.ts';
 import { startServerWithin } from '../../../src/server/index.ts';
 import { scratchFolder } from '../../support/processes.ts';
@@ -36,7 +38,6 @@ function withholdMemory(): () => void {
   let end!: () => void;
   let wait: Promise<void> | null = new Promise((resolve) => (end = resolve));
   vi.spyOn(CallMemory.prototype, 'whenFits').mockImplementation(() => wait);
-  vi.spyOn(CallMemory.prototype, 'isWaiting', 'get').mockImplementation(() => wait !== null);
   return () => {
     wait = null;
     end();
@@ -80,6 +81,20 @@ test.each(Object.keys(READS))(
     await until(() => expect(memory.bytes).toBe(0));
   },
 );
+
+test('a batch that waits for the memory of its gets delays no batch of writes', async () => {
+  const { table } = await served(MIB);
+  let endWait!: (fits: boolean) => void;
+  const reserve = vi.spyOn(Claim.prototype, 'reserve');
+  reserve.mockReturnValueOnce(new Promise((resolve) => (endWait = resolve)));
+  const reading = READS['batch']!(table);
+  await until(() => expect(reserve).toHaveBeenCalled());
+  const admit = vi.spyOn(BatchMemory.prototype, 'admit');
+  await table.batch(KEYS.map((key) => ({ put: `new ${key}`, values: { 'f:q': 'v' } })));
+  expect(admit.mock.results.map(({ value }) => value)).toEqual([null]);
+  endWait(true);
+  expect(await reading).not.toContain(null);
+});
 
 const shown = (outcomes: OperationOutcome[]): unknown[] =>
   outcomes.map((one) => (one.ok ? (one.result?.text('f:q') ?? null) : one.error.name));
