@@ -34,6 +34,7 @@ export * from './records/index_types.ts';
 export * from './records/ordered_key.ts';
 export * from './records/query_types.ts';
 export * from './records/typed_api.ts';
+export * from './records/typed_reader.ts';
 export * from './records/typed_requests.ts';
 export * from './records/typed_transaction.ts';
 export * from './maintenance.ts';

@@ -6,7 +6,7 @@ import type { GroupTransaction } from '../api.ts';
 import type { Bytes, PutOptions, ReadOptions } from '../requests.ts';
 import type { FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
 import type { Selection, ValueName, WhereOption } from './query_types.ts';
-import type { TypedReader } from './typed_api.ts';
+import type { TypedReader } from './typed_reader.ts';
 import type { AmountsOf, Columns, CounterOptions, InParts, Page } from './typed_requests.ts';
 import type { PageOptions, Projected, PutValues, Read, RemovableName } from './typed_requests.ts';
 import type { SumsOf, TypedDeleteSpec, TypedReplaceOptions, TypedRow } from './typed_requests.ts';
