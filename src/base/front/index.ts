@@ -12,6 +12,7 @@ export * from './delete_range.ts';
 export * from './loads.ts';
 export * from './operation_list.ts';
 export type { PrefixScope } from './prefix_scan.ts';
+export * from './read_meter.ts';
 export * from './reads.ts';
 export * from './record_operations.ts';
 export * from './row_keys.ts';

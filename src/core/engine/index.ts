@@ -79,8 +79,6 @@ export { ConflictTest } from './read/conflict_test.ts';
 export { type TableRows, rowSetOf } from './state/row_set.ts';
 export { transact } from './transact/transact.ts';
 export { Caller } from './api/caller.ts';
-export { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from './read/read_meter.ts';
-export type { ReadMeter } from './read/read_meter.ts';
 export { checkUserTable, hiddenName } from './state/catalog.ts';
 export { TransactView } from './transact/view.ts';
 export { readerStampOf } from './state/file_stamp.ts';

@@ -1,6 +1,6 @@
 /** The request memory of the rows that one call of `connect()` returns. */
-import { BYTES_AT_ONCE } from '../../core/engine/index.ts';
-import type { ReadMeter } from '../../core/engine/index.ts';
+import { BYTES_AT_ONCE } from '../../base/front/index.ts';
+import type { ReadMeter } from '../../base/front/index.ts';
 import type { Clock, Env } from '../../io/index.ts';
 import { ReadMemory } from '../../protocol/budget/index.ts';
 import type { Claim, RequestMemory } from '../../protocol/budget/index.ts';

@@ -1,6 +1,7 @@
 /** Runs a `getMany` in parts at one read point. Between them it yields, and waits for memory. */
-import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from '../../core/engine/index.ts';
-import type { Caller, ReadMeter } from '../../core/engine/index.ts';
+import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from '../../base/front/index.ts';
+import type { ReadMeter } from '../../base/front/index.ts';
+import type { Caller } from '../../core/engine/index.ts';
 import { toRead, toRows } from '../../base/front/index.ts';
 import { nextTurn } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';

@@ -8,7 +8,7 @@ import type {
   WideTransaction,
 } from '../../base/model/index.ts';
 import type { RegionBounds } from '../../base/mutation/index.ts';
-import type { ReadMeter } from '../../core/engine/index.ts';
+import type { ReadMeter } from '../../base/front/index.ts';
 import type {
   CallOutcome,
   ColumnTexts,

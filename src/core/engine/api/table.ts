@@ -86,7 +86,7 @@ import { CellEncoder, RowScratch } from '../write/encode_values.ts';
 import { FastIncrement } from '../write/fast_increment.ts';
 import { FastWrites, isPlain, isPlainDelete, isPlainPut } from '../write/fast_writes.ts';
 import { reportHidden } from '../write/hidden_puts.ts';
-import type { MeteredGets } from '../read/metered_gets.ts';
+import type { MeteredGets } from './metered_gets.ts';
 import type { BatchOrder } from '../write/row_writer.ts';
 import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';

@@ -12,7 +12,7 @@
 import { invalidatesItself } from '../../../base/front/index.ts';
 import { currentScope, invariant } from '../../../io/index.ts';
 import type { Env, Timer, WorkScope } from '../../../io/index.ts';
-import type { ReadMeter } from '../read/read_meter.ts';
+import type { ReadMeter } from '../../../base/front/index.ts';
 import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { connect } from '../../../../src/protocol/client/index.ts';
 import { EmbeddedTable } from '../../../../src/core/engine/api/table.ts';
-import { GETS_AT_ONCE_MAX } from '../../../../src/core/engine/index.ts';
+import { GETS_AT_ONCE_MAX } from '../../../../src/base/front/index.ts';
 import { VALUES_PER_TURN } from '../../../../src/server/extension/messages.ts';
 import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
 import { ValueReader } from '../../../../src/protocol/wire/extension/index.ts';

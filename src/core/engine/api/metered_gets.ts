@@ -3,12 +3,12 @@
  * A get that has to wait keeps its read point. So the batch's writes and the client's later calls go
  * on meanwhile, and the get returns the row that it would have returned at once.
  */
-import type { GetRequest } from '../../../base/front/index.ts';
+import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from '../../../base/front/index.ts';
+import type { GetRequest, ReadMeter } from '../../../base/front/index.ts';
 import type { Result } from '../../../base/model/index.ts';
 import { toError } from '../../../io/index.ts';
 import type { RegionServer } from '../region_server.ts';
 import { pinGets } from './pinned_gets.ts';
-import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX, type ReadMeter } from './read_meter.ts';
 
 /** After a large row, the expected size of a row falls by this factor with each smaller one. */
 const SIZE_DECAY = 7 / 8;
