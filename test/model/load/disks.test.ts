@@ -37,8 +37,8 @@ test.each(seeds(5))('the disk fills at each step: seed %i', { timeout: 300_000 }
 });
 
 /** Loads 12 MB that take 3 MB in their table, from a file or from standard input. */
-async function loadLogs(freeBytes, path) {
-  const cli = new ToolCli({ memstoreBytes: MIB });
+async function loadLogs(freeBytes, path, settings = {}) {
+  const cli = new ToolCli({ memstoreBytes: MIB, ...settings });
   const noise = () => Buffer.from(cli.env.random.bytes(1500)).toString('hex');
   const lines = Array.from({ length: 1000 }, (_, i) => `k${i},${noise()}${'x'.repeat(9000)}\n`);
   const content = `id,v\n${lines.join('')}`;
@@ -61,6 +61,12 @@ test.each([
   const ran = await loadLogs(mib * MIB, path);
   expect(ran).toMatchObject({ status: 0, stderr: '', count: 1000, isDirect });
   expect(ran.leastFreeBytes).toBeGreaterThan(0.09 * mib * MIB);
+});
+
+test('a spill file that is smaller than the WAL of batches leaves no margin', async () => {
+  const settings = { memstoreBytes: 10 * MIB, logSegmentBytes: 4 * MIB };
+  const ran = await loadLogs(16 * MIB, 'in.csv', settings);
+  expect(ran).toMatchObject({ status: 0, stderr: '', count: 1000, isDirect: true });
 });
 
 test('a disk on which batches do not fit either is reported as full', async () => {

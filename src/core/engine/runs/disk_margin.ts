@@ -15,14 +15,16 @@ export class DiskMargin {
 
   /**
    * Throws DiskFullException unless so many further bytes leave a tenth of the space that the first
-   * call found, and at least a WAL segment.
+   * call found, and at least a WAL segment. A spill file of `spillBytes` that is no larger than the WAL
+   * of batches may take that margin, because batches would take it too.
    */
-  async require(bytes: number): Promise<void> {
+  async require(bytes: number, spillBytes: number): Promise<void> {
     const { layout, settings } = this.#engine;
     const freeBytes = await measureFreeBytes(this.#engine);
     if (freeBytes === Infinity) return;
     this.#spareBytes ??= Math.max(SPARE_SHARE * freeBytes, settings.logSegmentBytes);
-    if (freeBytes - bytes < this.#spareBytes)
+    const walBytes = settings.memstoreBytes + settings.logSegmentBytes;
+    if (freeBytes - bytes < (spillBytes > walBytes ? this.#spareBytes : 0))
       throw new DiskFullException('stopped sorting rows before the disk was full', layout.dir);
   }
 }

@@ -41,14 +41,14 @@ export class RowSorter {
 
   /** The size of all packed rows. */
   get sizeBytes(): number {
-    return this.#spilledBytes + this.#piece.at;
+    return this.spilledBytes + this.#piece.at;
   }
 
   get hasSpilled(): boolean {
     return this.#spilled.length > 0;
   }
 
-  get #spilledBytes(): number {
+  get spilledBytes(): number {
     return this.#spilled.at(-1)?.to ?? 0;
   }
 
@@ -77,7 +77,7 @@ export class RowSorter {
       await this.#fs.ensureFolder(parentOf(this.#path));
       this.#file = await this.#fs.open(this.#path, 'create');
     }
-    const range = { from: this.#spilledBytes, to: this.#spilledBytes };
+    const range = { from: this.spilledBytes, to: this.spilledBytes };
     for (const chunk of gather(this.#piece.buf, this.#sort())) {
       await requireSpace(this.sizeBytes - range.to);
       await this.#file.write(chunk, range.to);

@@ -153,7 +153,7 @@ export class StagedRows {
    */
   async spill(): Promise<boolean> {
     try {
-      await this.#sorter.spill((bytes) => this.#margin.require(bytes));
+      await this.#sorter.spill((bytes) => this.#margin.require(bytes, this.#sorter.sizeBytes));
       return true;
     } catch (error) {
       if (error instanceof DiskFullException) return false;
@@ -190,7 +190,7 @@ export class StagedRows {
     const step = async (): Promise<void> => {
       onStep?.();
       // Without a spill file, batches would need more space than the run does.
-      if (sorter.hasSpilled) await this.#margin.require(WRITE_STEP_BYTES);
+      if (sorter.hasSpilled) await this.#margin.require(WRITE_STEP_BYTES, sorter.spilledBytes);
     };
     try {
       if (!(await run.write(sorter.merge(), step))) return 'repeated';
