@@ -74,3 +74,13 @@ test('a disk on which batches do not fit either is reported as full', async () =
   expect(status).toBe(1);
   expect(stderr).toMatch(/DiskFullException.*no space left/);
 });
+
+test.each([
+  ['in batches', {}],
+  ['that is small', { memstoreBytes: 64 * MIB, logSegmentBytes: 16 * MIB }],
+])('a load %s says that the table keeps a part when the disk fills', async (_, settings) => {
+  const { status, stderr, count } = await loadLogs(3 * MIB, 'in.csv', settings);
+  expect(status).toBe(1);
+  expect(count).toBeGreaterThan(0);
+  expect(stderr).toMatch(/in.csv: the load failed, and table t may have a part of the file/);
+});
