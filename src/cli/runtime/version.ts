@@ -1,2 +1,2 @@
 /** The version that `--version` prints; a test holds it to package.json. */
-export const VERSION = '0.8.0';
+export const VERSION = '0.9.0';
