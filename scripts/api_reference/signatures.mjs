@@ -5,8 +5,9 @@ import ts from 'typescript';
 const WIDTH = 100;
 
 /**
- * The text that stands for a helper type, given its type arguments. An alias that is not listed is
- * replaced by its definition, so a conditional or mapped type must be listed.
+ * The text that stands for a helper type, given its type arguments, even if the package exports it.
+ * Other aliases that it does not export are replaced by their definitions, so a conditional or mapped
+ * type must be listed.
  *
  * @type {Readonly<Record<string, (...args: string[]) => string>>}
  */
@@ -150,7 +151,8 @@ export class Signatures {
     const name = node.typeName.getText();
     if (args.has(name)) return args.get(name);
     const helper = this.#declarationOf(this.#checker.getSymbolAtLocation(node.typeName));
-    if (helper === undefined || !isOurs(helper) || this.#exported.has(helper)) return undefined;
+    if (helper === undefined || !isOurs(helper)) return undefined;
+    if (this.#exported.has(helper) && !Object.hasOwn(SHOWN_AS, name)) return undefined;
     if (!isHelper(name, ts.isTypeAliasDeclaration(helper))) return undefined;
     const given = (node.typeArguments ?? []).map((type) => oneLine(this.#text(type, args)));
     if (Object.hasOwn(SHOWN_AS, name)) return SHOWN_AS[name](...given);
