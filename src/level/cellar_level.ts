@@ -173,8 +173,12 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   /** The store's folder. */
   readonly location: string;
   readonly #storeOptions: StoreOptions;
-  /** Operations in flight, which `close` waits for, each with whether it may add keys. */
-  readonly #running = new Map<Promise<unknown>, boolean>();
+  /** Operations in flight, which `close` waits for. */
+  readonly #running = new Set<Promise<unknown>>();
+  /** Those that may add keys, and that `#earlierWrites` does not wait for yet. */
+  readonly #newWrites = new Set<Promise<unknown>>();
+  /** Waits for the writes before the last `clear`, so that many clears wait for each write once. */
+  #earlierWrites: Promise<void> = Promise.resolve();
   #opened: Opened | null = null;
   readonly #clears = clearsOf(this);
 
@@ -258,7 +262,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
 
   /** @internal */
   async _close(): Promise<void> {
-    await Promise.allSettled(this.#running.keys());
+    await Promise.allSettled(this.#running);
     await this.connection.close().catch(throwLevelError);
     this.#opened = null;
   }
@@ -368,7 +372,10 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
     // An earlier put may still wait for its commit. But a limit counts the keys at the call, which
     // later writes would change during this wait.
     if (options.limit < 0 && !options.snapshot) {
-      await Promise.allSettled([...this.#running.keys()].filter((one) => this.#running.get(one)));
+      const writes = [this.#earlierWrites, ...this.#newWrites];
+      this.#newWrites.clear();
+      this.#earlierWrites = Promise.allSettled(writes).then(() => undefined);
+      await this.#earlierWrites;
     }
     const pin = pinFor(connection, options);
     try {
@@ -379,13 +386,15 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   }
 
   async #track<T>(operation: Promise<T>, addsKeys = false): Promise<T> {
-    this.#running.set(operation, addsKeys);
+    this.#running.add(operation);
+    if (addsKeys) this.#newWrites.add(operation);
     try {
       return await operation;
     } catch (error) {
       return throwLevelError(error);
     } finally {
       this.#running.delete(operation);
+      if (addsKeys) this.#newWrites.delete(operation);
     }
   }
 

@@ -9,14 +9,23 @@ import { wrapMethod } from './methods.ts';
 import { durabilityOf } from './writer.ts';
 import type { SyncOption, Write } from './writer.ts';
 
-/** The keys that were put after one `clear` was called, each with whether any of its puts succeeded. */
-export type LaterPuts = Map<string, Promise<boolean>>;
+/** Returns null if a row was not put after one `clear` was called, or whether such a put succeeded. */
+export type LaterPuts = (row: Uint8Array) => Promise<boolean> | null;
 
 /** A call's position among the clears. It keeps that position while it waits for an open. */
 interface Position {
-  readonly follows: readonly LaterPuts[];
+  /** The number of the last clear that was called before it. Clears count from 1. */
+  readonly follows: number;
   /** Null unless the call is a `clear`. */
   readonly own: LaterPuts | null;
+}
+
+/** The puts of one row. */
+interface RowPuts {
+  /** The last clear that any of them follows. */
+  readonly follows: number;
+  /** The last clear that a successful one follows, or 0. */
+  readonly outlasts: Promise<number>;
 }
 
 /**
@@ -24,20 +33,25 @@ interface Position {
  * of its own until it has opened, so calls do not always arrive in the order in which they were made.
  */
 class Clears {
-  readonly #unfinished = new Set<LaterPuts>();
+  #called = 0;
+  /** The numbers of the unfinished clears, oldest first. */
+  readonly #unfinished = new Set<number>();
+  /** In the order of their last put. All clears share it, so a put's cost does not grow with them. */
+  readonly #puts = new Map<string, RowPuts>();
   /** The position of the call that is on the stack, if it is a `clear` or was deferred. */
   #position: Position | null = null;
 
   /** Runs a `clear`, or continues the one that is on the stack, and settles as `work` does. */
   async run<T>(work: (later: LaterPuts) => Promise<T>): Promise<T> {
     if (this.#position?.own) return work(this.#position.own);
-    const own: LaterPuts = new Map();
-    const position = { follows: this.#here().follows, own };
-    this.#unfinished.add(own);
+    const { follows } = this.#here();
+    const number = ++this.#called;
+    const own = this.#putsAfter(number);
+    this.#unfinished.add(number);
     try {
-      return await this.#runAt(position, () => work(own));
+      return await this.#runAt({ follows, own }, () => work(own));
     } finally {
-      this.#unfinished.delete(own);
+      this.#finish(number);
     }
   }
 
@@ -50,21 +64,48 @@ class Clears {
   /** Reports writes that have just begun to the clears that were called before them. */
   notify(writes: readonly Write[], written: Promise<void>): void {
     if (this.#unfinished.size === 0) return;
-    const succeeds = written.then(
-      () => true,
-      () => false,
+    const { follows } = this.#here();
+    const outlasts = written.then(
+      () => follows,
+      () => 0,
     );
-    for (const later of this.#here().follows) {
-      for (const { type, key } of writes) {
-        if (type !== 'put') continue;
-        const name = nameOf(toRow(key));
-        later.set(name, later.get(name)?.then((stays) => stays || succeeds) ?? succeeds);
-      }
+    const puts = { follows, outlasts };
+    for (const { type, key } of writes) {
+      if (type !== 'put') continue;
+      const name = nameOf(toRow(key));
+      const earlier = this.#puts.get(name);
+      this.#puts.delete(name);
+      this.#puts.set(name, earlier === undefined ? puts : combine(earlier, puts));
+    }
+  }
+
+  #putsAfter(number: number): LaterPuts {
+    const failed = new Map<string, RowPuts>();
+    return (row) => {
+      if (this.#puts.size === 0) return null;
+      const name = nameOf(row);
+      const puts = this.#puts.get(name);
+      if (puts === undefined || puts.follows < number || failed.get(name) === puts) return null;
+      return puts.outlasts.then((last) => {
+        if (last < number) failed.set(name, puts);
+        return last >= number;
+      });
+    };
+  }
+
+  /** Ends a clear, and forgets the puts that came before every unfinished one. */
+  #finish(number: number): void {
+    this.#unfinished.delete(number);
+    const [oldest = Infinity] = this.#unfinished;
+    if (oldest < number) return;
+    for (const [name, { follows }] of this.#puts) {
+      if (follows >= oldest) break;
+      this.#puts.delete(name);
     }
   }
 
   #here(): Position {
-    return this.#position ?? { follows: [...this.#unfinished], own: null };
+    return this.#position ?? { follows: this.#called, own: null };
   }
 
   #runAt<T>(position: Position, call: () => T): T {
@@ -77,6 +118,11 @@ class Clears {
     }
   }
 }
+
+const combine = (one: RowPuts, other: RowPuts): RowPuts => ({
+  follows: Math.max(one.follows, other.follows),
+  outlasts: Promise.all([one.outlasts, other.outlasts]).then((both) => Math.max(...both)),
+});
 
 /** Kept outside the databases, whose sublevels cannot reach a private field. */
 const clearsByDatabase = new WeakMap<object, Clears>();
@@ -130,19 +176,15 @@ async function deleteUnless(
   page: readonly Mutation[],
   later: LaterPuts,
 ): Promise<void> {
-  if (later.size === 0) return void (await table.mutateRows(page));
   const deletes = page.map((mutation) => {
-    const name = nameOf((mutation as { delete: Uint8Array }).delete);
-    return { mutation, name, put: later.get(name) };
+    return { mutation, put: later((mutation as { delete: Uint8Array }).delete) };
   });
-  const free = deletes.filter(({ put }) => put === undefined);
+  const free = deletes.filter(({ put }) => put === null);
   if (free.length > 0) await table.mutateRows(free.map(({ mutation }) => mutation));
   // A put that has failed must not save the old value.
   const again: Mutation[] = [];
-  for (const { mutation, name, put } of deletes) {
-    if (put === undefined || (await put)) continue;
-    if (later.get(name) === put) later.delete(name);
-    again.push(mutation);
+  for (const { mutation, put } of deletes) {
+    if (put !== null && !(await put)) again.push(mutation);
   }
   if (again.length > 0) await deleteUnless(table, again, later);
 }

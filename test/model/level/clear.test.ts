@@ -105,3 +105,30 @@ test('a clear divides a commit that is too large', async () => {
   await Promise.all([db.clear(), db.put(keys[150]!, 'new')]);
   expect(await db.values().all()).toEqual(['new']);
 });
+
+test('many clears share one record of the later puts', async () => {
+  await using db = create();
+  await db.batch(puts(range(500), 'old'));
+  const keys = range(4000).filter((_, i) => i % 2 === 0);
+  const clears = range(500).map((key) => db.clear({ gte: key, lte: key }));
+  const before = process.memoryUsage().heapUsed;
+  const written = db.batch(puts(keys, 'new'));
+  const grown = process.memoryUsage().heapUsed - before;
+  await Promise.all([...clears, written]);
+  expect(await db.keys().all()).toEqual(keys);
+  // A record for each clear takes about 50 MiB.
+  expect(grown).toBeLessThan(16 * 1024 * 1024);
+});
+
+test('many clears share one wait for the earlier puts', async () => {
+  await using db = create();
+  await db.open();
+  const written = range(2000).map((key) => db.put(key, 'old'));
+  const before = process.memoryUsage().heapUsed;
+  const clears = range(500).map((key) => db.clear({ gte: key, lte: key }));
+  const grown = process.memoryUsage().heapUsed - before;
+  await Promise.all([...written, ...clears]);
+  expect(await db.keys().all()).toEqual(range(2000).slice(500));
+  // A wait for each pair of a clear and a put takes more than 100 MiB.
+  expect(grown).toBeLessThan(32 * 1024 * 1024);
+});
