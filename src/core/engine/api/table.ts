@@ -18,7 +18,7 @@ import {
   withSummary,
   wrapTable,
 } from '../../../base/front/index.ts';
-import type { PageSource, ReadRequest, WriteRequest } from '../../../base/front/index.ts';
+import type { ReadRequest, WriteRequest } from '../../../base/front/index.ts';
 import { paced, toError } from '../../../io/index.ts';
 import { Mistakes, mistakesOf, reportingTo, requireArray } from '../../../base/model/index.ts';
 import { copyArgument } from '../../../base/model/argument_copy.ts';
@@ -75,7 +75,7 @@ import {
   ownRow,
   toDurability,
 } from '../../../base/mutation/index.ts';
-import type { MutationBuffer, ResultForm, RowSink } from '../../../storage/region/index.ts';
+import type { MutationBuffer, ResultForm } from '../../../storage/region/index.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
 import { NATIVE_TIMING } from '../commit/row_times.ts';
 import type { Timing } from '../commit/row_times.ts';
@@ -94,7 +94,7 @@ import type { BatchTarget } from './batch.ts';
 import { explainRead } from './explain.ts';
 import { fillIndex, refreshIndex } from './index_builds.ts';
 import { ReadPointReads } from './index_host.ts';
-import { openScan, scanInto } from './scanner.ts';
+import { openScan } from './scanner.ts';
 
 export class EmbeddedTable implements Table, IndexHost {
   static {
@@ -464,11 +464,6 @@ export class EmbeddedTable implements Table, IndexHost {
   scan(options?: ScanOptions, check?: () => void, form: ResultForm = 'packed'): Scanner {
     // Most long jobs, which pass `check`, copy whole cells.
     return this.#scan(options, check === undefined ? 'encoded' : form, check);
-  }
-
-  /** @internal As `scan`, but each fetch of the returned pages passes its rows to `sink`. */
-  scanInto(sink: RowSink, options: Omit<ScanOptions, 'limit'>, check: () => void): PageSource {
-    return scanInto(this.#engine, this.name, options, sink, check);
   }
 
   #scan(options: ScanOptions | undefined, form: ResultForm, check?: () => void): Scanner {

@@ -3,7 +3,7 @@ import { TIMESTAMP_SIZE, TYPE_PUT, timestampAt, u32 } from '../../../base/cell/i
 import { PACKED_CELL_HEADER, isOnHBase, scanOfRecords } from '../../../base/model/index.ts';
 import type { PortableConnection, Result, ScanOptions } from '../../../base/model/index.ts';
 import type { Scanner, TableDescription } from '../../../base/model/index.ts';
-import { EmbeddedTable } from '../../../core/engine/index.ts';
+import { EmbeddedConnection, scanInto } from '../../../core/engine/index.ts';
 import { nextTurn } from '../../../io/index.ts';
 import { scanWithRecordTtls } from '../../../protocol/client/index.ts';
 import type { RowSink } from '../../../storage/region/index.ts';
@@ -39,11 +39,10 @@ export interface RowCopy {
 export async function copyRows(copy: RowCopy, sink: ExportSink): Promise<void> {
   const { store, work } = copy;
   const scan = scanOfRecords(copy.table, copy.scan);
-  const table = store.table(copy.table.name);
   // Changes are selected by their write numbers, which only results have.
-  if (table instanceof EmbeddedTable && sink instanceof SequenceSink && copy.changes === null) {
-    return copyInPlace(copy, table, scan, sink);
-  }
+  if (store instanceof EmbeddedConnection && sink instanceof SequenceSink && copy.changes === null)
+    return copyInPlace(copy, store, scan, sink);
+  const table = store.table(copy.table.name);
   await using scanner = isOnHBase(store)
     ? scanWithRecordTtls(table, copy.table, scan)
     : scanFor(work, table, scan);
@@ -71,7 +70,7 @@ async function copyResults(copy: RowCopy, scanner: Scanner, sink: ExportSink): P
 /** Lets the engine's scan write each row as a record, from where the row lies. */
 async function copyInPlace(
   copy: RowCopy,
-  table: EmbeddedTable,
+  { engine }: EmbeddedConnection,
   scan: ScanOptions,
   sink: SequenceSink,
 ): Promise<void> {
@@ -92,7 +91,7 @@ async function copyInPlace(
     },
   };
   const options = { ...scan, maxResultSizeBytes: PAGE_BYTES };
-  const pages = table.scanInto(counting, options, () => work.check());
+  const pages = scanInto(engine, copy.table.name, options, counting, () => work.check());
   try {
     while ((await pages.fetch(PAGE_ROWS)) !== null) {
       await sink.writeIfDue();
