@@ -140,5 +140,15 @@ export function randomFile(seed, nowMs, size) {
   };
   const text = contentOf([...key, ...fields, ...times], lines, style);
   const content = random.chance(0.2) ? gzipSync(text) : text;
-  return { content, flags, flaw, lines, hasTs, declaration: isTyped ? declaration : null };
+  // `1,125` may also be a whole number, until another line shows a decimal comma.
+  const hasAmbiguousNumber = separator === ';' && lines.some(({ score }) => score === 1.125);
+  return {
+    content,
+    flags,
+    flaw,
+    lines,
+    hasTs,
+    hasAmbiguousNumber,
+    declaration: isTyped ? declaration : null,
+  };
 }

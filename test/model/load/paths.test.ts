@@ -85,8 +85,9 @@ test.each(CASES)('a %s file: seed %i', async (size, seed) => {
   expect(direct.messages.status, direct.messages.stderr).toBe(0);
   expect(way.isDirect).toBe(size === 'large');
   if (size === 'small') {
-    // The families of a new table take a pass of their own.
-    expect(way.passes).toBe(file.declaration === null && !file.flags.includes('--columns') ? 2 : 1);
+    // The families of a new table take a pass of their own, and a wrong guess of a number takes one.
+    const passes = file.declaration === null && !file.flags.includes('--columns') ? 2 : 1;
+    expect(file.hasAmbiguousNumber ? [passes, 2] : [passes]).toContain(way.passes);
     expect(direct.feed).toHaveLength(direct.loaded.cells.length);
   }
   if (file.declaration === null) return;
