@@ -96,11 +96,19 @@ test('a thousand small reads take one call, also with little request memory', as
 
 test('a client that does not ask for cut lists, as of release 0.7.0, gets all outcomes', async () => {
   const table = await start();
-  const transactCalls = Reflect.get(ClientSession.prototype, 'transactCalls');
-  using calls = vi.spyOn(ClientSession.prototype, 'transactCalls');
-  calls.mockImplementation(function (id, list) {
-    return transactCalls.call(this, id, list);
-  });
+  // Such a client leaves out the last argument of both calls, `mayCut`.
+  const withoutCut = (method, count) => {
+    const original = Reflect.get(ClientSession.prototype, method);
+    return vi.spyOn(ClientSession.prototype, method).mockImplementation(function (...args) {
+      return original.apply(this, args.slice(0, count));
+    });
+  };
+  using begins = withoutCut('transactBegin', 5);
+  using calls = withoutCut('transactCalls', 2);
   expect((await table.transact('r', readAll)).value).toEqual([...KEYS.keys()]);
+  expect(begins).toHaveBeenCalledOnce();
+  expect(calls).not.toHaveBeenCalled();
+  const readLater = (tx) => tx.exists('a').then(() => readAll(tx));
+  expect((await table.transact('r', readLater)).value).toEqual([...KEYS.keys()]);
   expect(calls).toHaveBeenCalledOnce();
 });
