@@ -10,7 +10,13 @@ python=$(python_with happybase==1.3.0 pytest)
 gateway_dirs=$(mktemp -d)
 work=$gateway_dirs
 gateway_pids=
-trap 'kill $gateway_pids 2>/dev/null || :; wait; rm -rf $gateway_dirs' EXIT
+# shellcheck disable=SC2086 # One argument a process or folder.
+clean_up() {
+  kill $gateway_pids 2>/dev/null || :
+  wait
+  rm -rf $gateway_dirs
+}
+trap clean_up EXIT
 trap 'exit 130' INT TERM
 
 # start NAME PATTERN COMMAND…: runs it until the script ends, and waits for a line with the pattern.
@@ -33,6 +39,8 @@ zookeeper=127.0.0.1:$ZOOKEEPER_PORT
 # The peer gets the optimizing compiler, which the tests turn off.
 GATEWAY_JAVA_OPTIONS='-Xmx1g -XX:+UseSerialGC'
 start_gateway org.apache.hadoop.hbase.thrift.ThriftServer 19092 -p 19092 -b 127.0.0.1 start
+# start_gateway's own trap would remove the folders while Cellar is still closing its store.
+trap clean_up EXIT
 # SYNC_WAL is the guarantee that HBase gives by default.
 start cellar ready node "${CELLAR_DIST:-$root/dist}/cli/main.cjs" serve "$work/data" --json --port 0 --durability SYNC_WAL
 start canned . "$python" -B "$bench/canned.py"
