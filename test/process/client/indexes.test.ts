@@ -38,6 +38,8 @@ function mortal(db, random) {
     const dying = {
       name,
       scan: (options) => own.scan(options),
+      // A table without `put` is taken for a pin.
+      put: async (...args) => (live(), own.put(...args)),
       batch: async (...args) => (live(), own.batch(...args)),
       transact: (row, work) => own.transact(row, (tx) => work(tx).then((value) => (live(), value))),
     };
