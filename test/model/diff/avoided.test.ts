@@ -1,7 +1,7 @@
 /** Rounds keep out of what HBase does wrong: rules that README.md states, each as narrow as it says there. */
 import { expect, test } from 'vitest';
 import { seeded } from '../../../src/io/index.ts';
-import { leavesEmptyColumn, showsExpired } from './avoided.ts';
+import { leavesEmptyColumn, showsExpired, stampsTwice } from './avoided.ts';
 import { isRead } from './commands.ts';
 import type { ScanCommand } from './commands.ts';
 import { Generator } from './generate.ts';
@@ -40,4 +40,16 @@ test('raw scans leave no empty column early where cases have one, and do so else
     }
   }
   expect(kinds).toEqual(new Set(['empty all', 'named all', 'named some']));
+});
+
+test("a put that takes the clock meets no delete of its column's latest version, but all other deletes", () => {
+  const put = (ts) => ({ op: 'put', row: 'r', cells: [{ f: 'f', q: 'a', v: 'v', ts }] });
+  const remove = (spec) => ({ op: 'delete', row: 'r', ...spec });
+  const latest = remove({ versions: [['f', 'a']] });
+  expect(stampsTwice([put(), latest])).toBe(true);
+  expect(stampsTwice([latest, put()])).toBe(true);
+  expect(stampsTwice([put(5), latest])).toBe(false);
+  expect(stampsTwice([put(), { ...latest, ts: 5 }])).toBe(false);
+  expect(stampsTwice([put(), remove({ versions: [['f', 'b']] })])).toBe(false);
+  expect(stampsTwice([put(), remove({ columns: [['f', 'a']] })])).toBe(false);
 });

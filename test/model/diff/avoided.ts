@@ -39,7 +39,14 @@ export function forgetsMarker(mutations: readonly MutationCommand[], family: str
   return whole > 1 || (whole > 0 && columns.length > 0) || new Set(columns).size < columns.length;
 }
 
-/** Whether a put without a timestamp and an increment or append meet in a column. */
+/** Returns the columns that a mutation reads before it takes the clock for them. */
+function columnsRead(mutation: MutationCommand): readonly (readonly string[])[] {
+  if (mutation.op === 'increment') return mutation.amounts;
+  if (mutation.op === 'append') return mutation.values;
+  return mutation.op === 'delete' && mutation.ts === undefined ? (mutation.versions ?? []) : [];
+}
+
+/** Whether a put without a timestamp meets an increment, an append or a delete of the latest version in a column. */
 export function stampsTwice(mutations: readonly MutationCommand[]): boolean {
   const put = new Set<string>();
   const read = new Set<string>();
@@ -47,13 +54,7 @@ export function stampsTwice(mutations: readonly MutationCommand[]): boolean {
     if (mutation.op === 'put') {
       for (const { f, q, ts } of mutation.cells) if (ts === undefined) put.add(`${f}:${q}`);
     }
-    const named =
-      mutation.op === 'increment'
-        ? mutation.amounts
-        : mutation.op === 'append'
-          ? mutation.values
-          : [];
-    for (const [f, q] of named) read.add(`${f}:${q}`);
+    for (const [f, q] of columnsRead(mutation)) read.add(`${f}:${q}`);
   }
   return [...put].some((column) => read.has(column));
 }

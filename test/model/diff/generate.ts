@@ -322,7 +322,7 @@ class CaseGenerator {
     }
   }
 
-  /** After a condition HBase asks the clock once for puts, and again for increments and appends. */
+  /** After a condition HBase asks the clock once for puts, and again for the other mutations. */
   #checkedMutations(row: string): MutationCommand[] {
     for (;;) {
       const mutations = this.#mutations(row);
