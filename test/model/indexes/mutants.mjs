@@ -147,13 +147,13 @@ export const INDEX_MUTANTS = [
   {
     name: 'indexes: a field that was required later hides its record',
     file: 'src/base/records/record_schema.ts',
-    from: 'marks.length > 0 ? marks : this.required',
+    from: 'this.alwaysRequired.length > 0 ? this.alwaysRequired : this.required',
     to: 'this.required',
   },
   {
     name: 'indexes: a record is returned without its required field',
     file: 'src/base/records/record_reads.ts',
-    from: 'requireFields(record, late, result);',
+    from: 'requireFields(record, late, table, result);',
     to: ';',
   },
   {

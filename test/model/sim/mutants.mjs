@@ -57,8 +57,8 @@ export const MUTANTS = [
   {
     name: 'nonces are forgotten at replay',
     file: 'src/core/engine/open/replay.ts',
-    from: 'this.#nonces.recovered(nonce, tso);',
-    to: '',
+    from: 'this.#nonces?.recovered(record.nonce!, record.tso);',
+    to: ';',
   },
   {
     name: 'the oracle starts in a millisecond that was used',

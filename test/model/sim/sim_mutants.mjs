@@ -9,20 +9,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { mutated } from '../../support/mutate.mjs';
 import { newFolder, readSource, sources, transpile, writeBuilt } from '../../support/sim_build.mjs';
-import { INDEX_MUTANTS } from '../indexes/mutants.mjs';
-import { OPERATOR_MUTANTS } from '../operator/mutants.mjs';
-import { CONDITION_MUTANTS } from '../region/conditions/mutants.mjs';
-import { TXN_MUTANTS } from '../txn/mutants.mjs';
-import { MUTANTS as ENGINE_MUTANTS } from './mutants.mjs';
+import { MUTANTS } from './all_mutants.mjs';
 import { failedCheck } from './verdict.mjs';
 
-const MUTANTS = [
-  ...ENGINE_MUTANTS,
-  ...OPERATOR_MUTANTS,
-  ...INDEX_MUTANTS,
-  ...CONDITION_MUTANTS,
-  ...TXN_MUTANTS,
-];
 const MAINS = {
   transactions: 'test/model/txn/mutant_main.js',
   indexes: 'test/model/indexes/mutant_main.js',
