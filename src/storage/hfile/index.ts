@@ -44,6 +44,7 @@ export type { HFileProperties } from './properties.ts';
 export { HFileReader } from './reader.ts';
 export type { HFileReaderOptions } from './open_file.ts';
 export { hasIdentity, type HFileIdentity } from './identity.ts';
+export { removeStoreFiles, syncRemovals } from './removal.ts';
 export { BlockCursor } from './rows/block_cursor.ts';
 export { ABSENT, FOUND, NEEDS_BLOCK, RowLookup, SPANS_BLOCKS } from './rows/row_lookup.ts';
 export type { LookupResult } from './rows/row_lookup.ts';

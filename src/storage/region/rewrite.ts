@@ -15,6 +15,7 @@ import {
   familyFileOptions,
   javascriptChecksums,
   loadChecksums,
+  removeStoreFiles,
 } from '../hfile/index.ts';
 import type { Checksums, FileStamp, HFileIdentity, HFileSummary } from '../hfile/index.ts';
 import type { FamilySettings } from '../../base/model/index.ts';
@@ -114,9 +115,9 @@ export async function rewriteEach(
     for (const input of inputs) outputs.push(await rewrite(input, env));
     return outputs;
   } catch (error) {
-    for (const written of outputs.flatMap(({ file, history }) => [file, history])) {
-      if (written !== null) await env.fs.remove(written.path);
-    }
+    const written = outputs.flatMap(({ file, history }) => [file, history]);
+    const paths = written.flatMap((file) => file?.path ?? []);
+    await removeStoreFiles(env.fs, paths);
     throw error;
   }
 }
@@ -326,7 +327,7 @@ class Output {
     if (this.writer === null) return;
     await this.writer.abort();
     // A finished writer keeps its file, and the history file may fail after it.
-    await this.#deps.env.fs.remove(this.#path);
+    await removeStoreFiles(this.#deps.env.fs, [this.#path]);
   }
 }
 

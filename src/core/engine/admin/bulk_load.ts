@@ -10,7 +10,12 @@
  * is out of order spoils every later read.
  */
 import { END, WAIT, greater, lesser, rowOfKey } from '../../../base/cell/index.ts';
-import { BlockCache, HFileReader, copyRows } from '../../../storage/hfile/index.ts';
+import {
+  BlockCache,
+  HFileReader,
+  copyRows,
+  removeStoreFiles,
+} from '../../../storage/hfile/index.ts';
 import type { HFileSummary } from '../../../storage/hfile/index.ts';
 import { inSequenceOrder, readHBaseTable } from '../../../storage/rootdir/index.ts';
 import type { ForeignFile } from '../../../storage/rootdir/index.ts';
@@ -209,7 +214,7 @@ export class BulkLoad {
       return resultOf(tso, imported);
     } finally {
       await release();
-      for (const target of targets) await this.#deps.env.fs.remove(target);
+      await removeStoreFiles(this.#deps.env.fs, targets);
     }
   }
 

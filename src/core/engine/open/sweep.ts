@@ -2,7 +2,7 @@
  * Cleans up an earlier run's unfinished files. Only names that Cellar generates are touched. A
  * complete store file is never deleted merely because the manifest does not name it.
  */
-import { TRAILER_MAGIC, TRAILER_SIZE } from '../../../storage/hfile/index.ts';
+import { TRAILER_MAGIC, TRAILER_SIZE, syncRemovals } from '../../../storage/hfile/index.ts';
 import { IoException, listIfFolder, removeIfEmpty } from '../../../io/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
 import { baseName, lostFiles, setAside, storeFilePaths } from '../../../storage/manifest/index.ts';
@@ -44,14 +44,14 @@ export async function sweepStoreFiles(
   const recorded = recordedNames(manifest);
   // A lost file that has been put back stays in place for the next repair.
   for (const { path } of lostFiles(manifest)) recorded.add(baseName(path));
-  let removed = 0;
+  const removed: string[] = [];
   for await (const path of storeFilePaths(fs, layout)) {
     const name = baseName(path);
     if (recorded.has(name) || (await fs.stat(path))?.isDirectory !== false) continue;
     try {
       if (recordedBefore.has(name) || !(await endsWithTrailer(fs, path))) {
         await fs.remove(path);
-        removed++;
+        removed.push(path);
       } else {
         const to = await setAside(fs, layout, path);
         logger.warn({ path, to }, 'set aside a store file that the manifest does not name');
@@ -62,7 +62,9 @@ export async function sweepStoreFiles(
       logger.warn({ err: error, path }, 'failed to clear away an unnamed store file');
     }
   }
-  if (removed > 0) logger.info({ files: removed }, 'removed files of unfinished work');
+  await syncRemovals(fs, removed);
+  if (removed.length > 0)
+    logger.info({ files: removed.length }, 'removed files of unfinished work');
 }
 
 async function endsWithTrailer(fs: FileSystem, path: string): Promise<boolean> {

@@ -12,6 +12,8 @@ import {
   WarmingBudget,
   javascriptChecksums,
   loadChecksums,
+  removeStoreFiles,
+  syncRemovals,
 } from '../../../storage/hfile/index.ts';
 import { Codecs, compressionNamed } from '../../../base/codec/index.ts';
 import type { HFileSummary } from '../../../storage/hfile/index.ts';
@@ -273,7 +275,13 @@ export class StoreFiles {
     const held = paths.map((path) => this.#layout.resolve(path));
     for (const path of held) this.#ref(path);
     return async () => {
-      for (const path of held) if (this.#unref(path)) await this.#env.fs.remove(path);
+      const removed: string[] = [];
+      for (const path of held) {
+        if (!this.#unref(path)) continue;
+        await this.#env.fs.remove(path);
+        removed.push(path);
+      }
+      await syncRemovals(this.#env.fs, removed);
     };
   }
 
@@ -365,7 +373,7 @@ export class StoreFiles {
 
   /** Deletes output files that will never be installed. */
   async discard(paths: readonly string[]): Promise<void> {
-    for (const path of paths) await this.#env.fs.remove(path);
+    await removeStoreFiles(this.#env.fs, paths);
   }
 
   /** Deletes a file that has left its store and the manifest, once its last reader is done. */

@@ -25,6 +25,7 @@ import {
   HFileReader,
   HFileWriter,
   familyFileOptions,
+  removeStoreFiles,
 } from '../../../storage/hfile/index.ts';
 import type { HFileSummary } from '../../../storage/hfile/index.ts';
 import type { Env, Job } from '../../../io/index.ts';
@@ -299,7 +300,8 @@ class Seal {
 
   async abort(): Promise<void> {
     for (const file of this.#open) await file?.writer.abort();
-    for (const { summary } of this.#files) await this.#env.fs.remove(summary.path);
+    const paths = this.#files.map(({ summary }) => summary.path);
+    await removeStoreFiles(this.#env.fs, paths);
   }
 }
 
