@@ -14,10 +14,10 @@ export function checkedSwitch(name: RegionSwitch): RegionSwitch {
 }
 
 /** Returns a test of whole names; without a pattern every name passes. */
-export function patternOf(pattern: string | undefined): (name: string) => boolean {
+export function patternOf(pattern: string | undefined, flags = ''): (name: string) => boolean {
   if (pattern === undefined) return () => true;
   try {
-    const expression = new RegExp(`^(?:${pattern})$`);
+    const expression = new RegExp(`^(?:${pattern})$`, flags);
     return (name) => expression.test(name);
   } catch (error) {
     throw new IllegalArgumentException(`pattern '${pattern}' is not a regular expression`, {

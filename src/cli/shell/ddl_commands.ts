@@ -1,5 +1,6 @@
 /** The shell's commands on tables and namespaces. */
 import { toStringBinary } from '../../base/cell/index.ts';
+import { patternOf } from '../../base/model/admin_arguments.ts';
 import {
   IllegalArgumentException,
   describeLines,
@@ -142,8 +143,9 @@ async function listNamespaces(
 ): Promise<void> {
   requireArgumentCount(args, 0, 1);
   const pattern = args.length === 0 ? '.*' : textArgument(args, 0, 'pattern');
-  const whole = new RegExp(`^(?:${pattern})$`, 'u');
-  const namespaces = (await store.admin.listNamespaces()).filter((name) => whole.test(name));
+  // Without the flag, a class such as `\p{L}` would match other names.
+  const isListed = patternOf(pattern, 'u');
+  const namespaces = (await store.admin.listNamespaces()).filter(isListed);
   printer.either({ namespaces }, ['NAMESPACE', ...namespaces, `${namespaces.length} row(s)`]);
 }
 
