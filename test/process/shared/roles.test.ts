@@ -147,7 +147,8 @@ describe.each(['usual', 'local'] as const)('when the holder closes, with %s read
     await holder!.close();
     await vi.waitUntil(() => others.some(({ isHolder }) => isHolder), PATIENT);
     for (const db of others) await db.table('t').increment('n', { 'f:n': 1 });
-    expect((await others[0]!.table('t').get('n'))?.int64('f:n')).toBe(3n);
+    // Any of them may win, and only the two that did not can read locally.
+    for (const db of others) expect((await db.table('t').get('n'))?.int64('f:n')).toBe(3n);
     expect(others.filter(({ isHolder }) => isHolder)).toHaveLength(1);
   });
 
