@@ -227,6 +227,18 @@ export class Program {
 
   /** Checks the cells that the store has beyond the model's, after values have expired. */
   async checkExpired(raw = this.db.table(this.name), model = this.model) {
+    await this.#takeUncovered(raw, model);
+    let count = await raw.count();
+    // A flush or compaction that began earlier may have dropped uncovered values since the scan.
+    if (model.hasUncovered && count < model.records(ALL_ROWS).length) {
+      model.coverAgain();
+      await this.#takeUncovered(raw, model);
+      count = await raw.count();
+    }
+    assert.equal(count, model.records(ALL_ROWS).length);
+  }
+
+  async #takeUncovered(raw, model: Model) {
     const { codecs } = this.setting.library;
     const codecOf = (column) =>
       ({ b: codecs.int, c: codecs.double, on: codecs.boolean })[column] ??
@@ -244,7 +256,6 @@ export class Program {
         });
       }
     }
-    assert.equal(await raw.count(), model.records(ALL_ROWS).length);
   }
 
   /** Returns any write that the declaration allows. */
