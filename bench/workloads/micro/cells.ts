@@ -4,7 +4,6 @@ import { cellBuffer, writeRow, shuffled, writeKey } from './rows.ts';
 import { compareRanges, crc32c, rowStart } from '../../../src/base/cell/index.ts';
 import type { SeekKey } from '../../../src/base/cell/index.ts';
 import { compareCellToKey } from '../../../src/storage/hfile/data_block.ts';
-import { loadChecksums } from '../../../src/storage/hfile/index.ts';
 
 const ROW_LENGTH = 16;
 const CELLS = 1024;
@@ -46,16 +45,12 @@ export function addCompares(suite: Benchmark.Suite): void {
     });
 }
 
-export async function addChecksums(suite: Benchmark.Suite): Promise<void> {
-  const native = await loadChecksums();
+export function addChecksums(suite: Benchmark.Suite): void {
   let sum = 0;
   for (const size of SIZES) {
     const buf = Buffer.alloc(size, 0x5a);
-    suite.add(`CRC-32C of ${size} bytes, JavaScript`, () => {
+    suite.add(`CRC-32C of ${size} bytes`, () => {
       sum ^= crc32c(buf, 0, size);
-    });
-    suite.add(`CRC-32C of ${size} bytes, as store files use it (${native.source})`, () => {
-      sum ^= native.crc32c(buf, 0, size);
     });
   }
   suite.on('complete', () => {

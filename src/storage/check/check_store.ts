@@ -7,7 +7,7 @@ import { recoverLog, segmentPath, type SegmentVerdict, verifyLog } from '../wal/
 import { checkFiles, holeError } from './file_check.ts';
 import { checkArchive, checkCells, recoverOptionsOf } from './log_check.ts';
 import { liveRegions, liveTables, regionFault } from './region_check.ts';
-import { type CheckContext, type CheckedPart, type CheckReport } from './report.ts';
+import { type CheckWork, type CheckedPart, type CheckReport } from './report.ts';
 import { type Finding, REPAIR_REMEDY } from './report.ts';
 import { returnedFiles } from './returned_files.ts';
 
@@ -61,8 +61,8 @@ class Report implements CheckReport {
  * Checks the store in a folder that no process has open, and changes nothing. Throws
  * FileNotFoundException if it holds no store, NewerVersionException and IoException.
  */
-export async function checkFolder(context: CheckContext, dir: string): Promise<CheckReport> {
-  const { env } = context.work;
+export async function checkFolder(work: CheckWork, dir: string): Promise<CheckReport> {
+  const { env } = work;
   const layout = new DataLayout(dir);
   const report = new Report();
   const read: ManifestReader[] = [];
@@ -75,14 +75,8 @@ export async function checkFolder(context: CheckContext, dir: string): Promise<C
   if (manifest === undefined) return report;
   // The linked files of a copy are another store's, and say nothing about this one.
   if (!(await ownsLinkedFolders(env, layout, manifest, report))) return report;
-  await checkTables(
-    context,
-    layout,
-    manifest,
-    report,
-    await describeUnnamed(env, layout, manifest),
-  );
-  context.work.begin('log');
+  await checkTables(work, layout, manifest, report, await describeUnnamed(env, layout, manifest));
+  work.begin('log');
   await report.stepAround('log', env, async (around) => {
     const options = { ...recoverOptionsOf(manifest), dryRun: true };
     const log = await recoverLog(around, layout.wal, options, (record) =>
@@ -99,16 +93,15 @@ export async function checkFolder(context: CheckContext, dir: string): Promise<C
 
 /** Checks the files of a running store, whose open manifest is `manifest`. Throws IoException. */
 export async function checkRunning(
-  context: CheckContext,
+  work: CheckWork,
   layout: DataLayout,
   manifest: ManifestReader,
 ): Promise<CheckReport> {
-  const { work } = context;
   const { env } = work;
   const report = new Report();
   await report.step('manifest', async () => summaryOf(await readSteadily(env, layout.dir)));
   await checkUnfinished(env, layout, report);
-  await checkTables(context, layout, manifest, report);
+  await checkTables(work, layout, manifest, report);
   work.begin('log');
   await report.stepAround('log', env, async (around) => {
     const verdicts = await verifyLog(around, layout, (bytes) => work.step(bytes));
@@ -146,7 +139,7 @@ const summaryOf = (manifest: ManifestReader): string =>
   `${liveTables(manifest).length} table(s), ${[...manifest.all('file')].length} file record(s)`;
 
 async function checkTables(
-  context: CheckContext,
+  work: CheckWork,
   layout: DataLayout,
   manifest: ManifestReader,
   report: Report,
@@ -159,10 +152,10 @@ async function checkTables(
     if (fault !== null) report.add('regions', layout.manifest, fault);
   }
   report.checked.push({ part: 'regions', summary: `${regions} region(s)` });
-  const { summary, damaged } = await checkFiles(context, layout, manifest);
+  const { summary, damaged } = await checkFiles(work, layout, manifest);
   report.checked.push({ part: 'store files', summary: summary + filesNote });
   for (const { part, path, problem, remedy } of damaged) report.add(part, path, problem, remedy);
-  for (const returned of await returnedFiles(context, layout, manifest)) {
+  for (const returned of await returnedFiles(work, layout, manifest)) {
     const path = layout.resolve(returned.path);
     const remedy = `${RUN_REPAIR} to take it back, or move it out of the data folder`;
     report.add('store files', path, `${path}, which a repair gave up, is back`, remedy);

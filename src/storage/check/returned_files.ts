@@ -3,11 +3,11 @@ import { CorruptionException } from '../../io/index.ts';
 import { type DataLayout, type FileRecord, type LostFile, lostFiles } from '../manifest/index.ts';
 import type { ManifestReader } from '../manifest/index.ts';
 import { verifyFile } from './file_check.ts';
-import type { CheckContext } from './report.ts';
+import type { CheckWork } from './report.ts';
 
 /** Returns these files, each with the records whose family or snapshot still exists. */
 export async function returnedFiles(
-  context: CheckContext,
+  work: CheckWork,
   layout: DataLayout,
   manifest: ManifestReader,
 ): Promise<LostFile[]> {
@@ -15,10 +15,10 @@ export async function returnedFiles(
   for (const lost of lostFiles(manifest)) {
     const path = layout.resolve(lost.path);
     const records = lost.records.filter((record) => hasOwner(manifest, record));
-    if (records.length === 0 || (await context.work.env.fs.stat(path)) === null) continue;
+    if (records.length === 0 || (await work.env.fs.stat(path)) === null) continue;
     try {
       // Only an intact file is better than what was salvaged of it.
-      if (lost.remainder !== null) await verifyFile(context, { path, records }, 'cells');
+      if (lost.remainder !== null) await verifyFile(work, { path, records }, 'cells');
       returned.push({ ...lost, records });
     } catch (error) {
       if (!(error instanceof CorruptionException)) throw error;

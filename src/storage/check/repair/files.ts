@@ -32,14 +32,14 @@ export async function planFileRepairs(
 
 /** Returns the one path in `candidates` that is this file, intact, under a wrong name. */
 async function findMisplaced(
-  { context }: RepairPlan,
+  { work }: RepairPlan,
   file: DamagedFile,
   candidates: readonly string[],
 ): Promise<string | null> {
   const found: string[] = [];
   for (const path of candidates.filter((other) => other !== file.path)) {
     try {
-      await verifyFile(context, { ...file, path }, 'cells');
+      await verifyFile(work, { ...file, path }, 'cells');
       found.push(path);
     } catch (error) {
       if (!(error instanceof CorruptionException)) throw error;
@@ -65,14 +65,14 @@ async function planCopy(plan: RepairPlan, file: DamagedFile, found: string): Pro
 }
 
 function newPathBeside(plan: RepairPlan, { path }: DamagedFile): string {
-  const name = Buffer.from(plan.context.work.env.random.bytes(16)).toString('hex');
+  const name = Buffer.from(plan.work.env.random.bytes(16)).toString('hex');
   return `${parentOf(path)}/${name}${path.endsWith('.history') ? '.history' : ''}`;
 }
 
 /** Plans the salvage of one file, and records what is lost. */
 async function planSalvage(plan: RepairPlan, file: DamagedFile): Promise<void> {
   const { path, records } = file;
-  const salvaged = await salvageFile(plan.context, file);
+  const salvaged = await salvageFile(plan.work, file);
   const kept: FileRecord[] = [];
   for (const record of records) {
     const isLostHistory = record.kind === 'history' && salvaged.lost.length > 0;
@@ -103,11 +103,11 @@ async function rewrite(
   planned: Salvaged,
   records: readonly FileRecord[],
 ): Promise<string> {
-  const { context, fs } = plan;
+  const { work, fs } = plan;
   const path = newPathBeside(plan, file);
   const summary = await writeBlocks(fs, path, writerOptions(plan, records[0]!), async (onBlock) => {
     // A failing disk may lose more on the second pass than the report says.
-    if (isDeepStrictEqual(await salvageFile(context, file, onBlock), planned)) return;
+    if (isDeepStrictEqual(await salvageFile(work, file, onBlock), planned)) return;
     const message = `cannot salvage ${file.path}: its damage has changed; run the repair again`;
     throw new IoException(message, file.path);
   });
@@ -125,7 +125,7 @@ function remember(plan: RepairPlan, file: DamagedFile, remainder: string | null)
 }
 
 function writerOptions(plan: RepairPlan, record: FileRecord): HFileWriterOptions {
-  const createdMs = plan.context.work.env.clock.nowMs();
+  const createdMs = plan.work.env.clock.nowMs();
   const common = { createdMs, hasTags: record.flags.includes('tags') };
   const family = ownerOf(plan.state, record)?.family;
   if (family === undefined) return common;

@@ -24,7 +24,7 @@ export async function planLogRepair(
   onRecord: (record: LogRecord) => void,
 ): Promise<void> {
   const { layout, fs } = plan;
-  const env = { ...plan.context.work.env, fs };
+  const env = { ...plan.work.env, fs };
   const renamed = { ...env, fs: await planRenames(plan) };
   const options = { ...recoverOptionsOf(plan.state), salvage: true };
   const { without, log } = await survey(renamed, layout.wal, options, onRecord);

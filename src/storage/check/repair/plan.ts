@@ -3,7 +3,7 @@ import { NO_BYTES } from '../../../base/cell/index.ts';
 import { type FileSystem, type Hole, readingAround } from '../../../io/index.ts';
 import type { DataLayout, Edit, IdKind, ManifestState } from '../../manifest/index.ts';
 import { ONLY, put } from '../../manifest/index.ts';
-import type { CheckContext, Loss } from '../report.ts';
+import type { CheckWork, Loss } from '../report.ts';
 
 const NEXT_ID = {
   table: 'nextTableId',
@@ -20,7 +20,7 @@ export function openLoss(loss: Pick<Loss, 'kind' | 'path'> & Partial<Loss>): Los
 
 /** Planning changes `state` in memory, and leaves every write to the steps. */
 export class RepairPlan {
-  readonly context: CheckContext;
+  readonly work: CheckWork;
   readonly layout: DataLayout;
   readonly state: ManifestState;
   /** The unreadable sectors that `fs` has met. */
@@ -40,11 +40,11 @@ export class RepairPlan {
   /** The backup chains end even if nothing is lost. */
   endsBackupChains = false;
 
-  constructor(context: CheckContext, layout: DataLayout, state: ManifestState) {
-    this.context = context;
+  constructor(work: CheckWork, layout: DataLayout, state: ManifestState) {
+    this.work = work;
     this.layout = layout;
     this.state = state;
-    this.fs = readingAround(context.work.env.fs, this.holes);
+    this.fs = readingAround(work.env.fs, this.holes);
   }
 
   apply(...edits: readonly Edit[]): void {

@@ -28,7 +28,7 @@ import { segmentNumbersIn, storeIdOfLog } from '../../wal/index.ts';
 import { requireManifest } from '../check_store.ts';
 import { checkFiles, type DamagedFile } from '../file_check.ts';
 import { liveTables, regionFault } from '../region_check.ts';
-import type { CheckContext, Finding, Loss, RepairReport } from '../report.ts';
+import type { CheckWork, Finding, Loss, RepairReport } from '../report.ts';
 import { installIfCommitted } from './committed.ts';
 import { Decisions } from './decisions.ts';
 import { planFileRepairs } from './files.ts';
@@ -60,11 +60,11 @@ interface FoundManifest extends SalvagedManifest {
  * no store, NewerVersionException and IoException.
  */
 export async function repairFolder(
-  context: CheckContext,
+  work: CheckWork,
   dir: string,
   { dryRun, onReport }: RepairOptions,
 ): Promise<RepairReport> {
-  const { env } = context.work;
+  const { env } = work;
   keepStoreOwner(env.fs, dir);
   const layout = new DataLayout(dir);
   const found = await findManifest(env, layout);
@@ -72,7 +72,7 @@ export async function repairFolder(
   if (dryRun) await FolderClaim.verify(env.fs, layout, readState);
   const claim = dryRun ? null : await FolderClaim.take(env.fs, layout, readState);
   try {
-    const plan = new RepairPlan(context, layout, found.state);
+    const plan = new RepairPlan(work, layout, found.state);
     const remaining = await planRepair(plan, found);
     const acts = claim !== null && plan.actions.length > 0;
     if (acts) await carryOut(plan, found, claim);
@@ -156,7 +156,7 @@ async function findDamagedFiles(
   isManifestCut: boolean,
 ): Promise<DamagedFile[]> {
   const files: DamagedFile[] = [];
-  const found = await checkFiles(plan.context, plan.layout, plan.state);
+  const found = await checkFiles(plan.work, plan.layout, plan.state);
   for (const damaged of finishRollbacks(plan, decisions, found.damaged)) {
     const file = installIfCommitted(plan, decisions, damaged);
     const mayBeDeleted = isManifestCut && (await plan.fs.stat(file.path)) === null;
@@ -218,7 +218,7 @@ function acceptManifestLoss(plan: RepairPlan, orphans: Orphans): void {
   plan.lose({ kind: 'catalog', path: plan.layout.manifest });
   orphans.adopt();
   plan.apply(remove('oracle', ONLY));
-  const nowTso = BigInt(plan.context.work.env.clock.nowMs()) << TSO_LOGICAL_BITS;
+  const nowTso = BigInt(plan.work.env.clock.nowMs()) << TSO_LOGICAL_BITS;
   for (const { id } of [...plan.state.all('table')]) {
     plan.apply(put('setting', { name: floorSetting(id), value: nowTso.toString() }));
   }
@@ -226,7 +226,7 @@ function acceptManifestLoss(plan: RepairPlan, orphans: Orphans): void {
 
 async function carryOut(plan: RepairPlan, old: FoundManifest, claim: FolderClaim): Promise<void> {
   const { layout, fs, state } = plan;
-  const { env } = plan.context.work;
+  const { env } = plan.work;
   let generation = old.nextGeneration;
   const install = (edits: readonly Edit[]): Promise<void> => {
     plan.apply(...edits);

@@ -9,8 +9,8 @@ import type { RepairPlan } from './plan.ts';
 
 /** Restores the records of these files. One that is damaged is then salvaged like any other. */
 export async function takeBackReturned(plan: RepairPlan): Promise<void> {
-  const { context, layout, state } = plan;
-  for (const { path, records, remainder } of await returnedFiles(context, layout, state)) {
+  const { work, layout, state } = plan;
+  for (const { path, records, remainder } of await returnedFiles(work, layout, state)) {
     plan.actions.push(`take back ${layout.resolve(path)}`);
     const owners = new Set(records.map(({ tableId }) => tableId));
     for (const file of [...state.all('file')]) {

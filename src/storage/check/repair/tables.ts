@@ -99,7 +99,7 @@ export function referenceOf(state: ManifestReader, file: FileRecord): FileRefere
 /** Replaces the regions of a table by one that has all their files. */
 export function resetRegions(plan: RepairPlan, table: TableRecord): void {
   const { state } = plan;
-  const regionIdMs = plan.context.work.env.clock.nowMs();
+  const regionIdMs = plan.work.env.clock.nowMs();
   const id = plan.takeId('region');
   for (const file of [...state.all('file')]) {
     if (file.tableId !== table.id || file.regionId === null) continue;

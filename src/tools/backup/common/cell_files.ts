@@ -4,7 +4,7 @@ import type { CellSource, CellView } from '../../../base/cell/index.ts';
 import { readerStampOf } from '../../../core/engine/index.ts';
 import type { BackupHost } from '../../../core/engine/index.ts';
 import { BlockCache, HFileReader } from '../../../storage/hfile/index.ts';
-import type { HFileReaderOptions, HFileWriter, RowRange } from '../../../storage/hfile/index.ts';
+import type { HFileWriter, RowRange } from '../../../storage/hfile/index.ts';
 import type { FileRecord } from '../../../storage/manifest/index.ts';
 import { mergeOf, rowRangeOf } from '../../../storage/region/index.ts';
 import type { Work } from '../../work/index.ts';
@@ -23,7 +23,6 @@ export async function openCells<F extends Pick<FileRecord, 'path' | 'stamp' | 'm
   { env, layout }: BackupHost,
   files: readonly F[],
   rowsOf: (file: F) => RowRange,
-  options: HFileReaderOptions = {},
 ): Promise<OpenedCells> {
   const cache = new BlockCache(CACHE_BYTES);
   const readers: HFileReader[] = [];
@@ -34,7 +33,7 @@ export async function openCells<F extends Pick<FileRecord, 'path' | 'stamp' | 'm
   };
   try {
     for (const file of files) {
-      const stamped = { ...options, stamp: readerStampOf(file) };
+      const stamped = { stamp: readerStampOf(file) };
       const reader = await HFileReader.open(env.fs, layout.resolve(file.path), cache, stamped);
       readers.push(reader);
       const { fromRow, toRow } = rowsOf(file);

@@ -48,3 +48,13 @@ test('by words it is the same, at any alignment and behind any bytes', () => {
     }
   }
 });
+
+test('long ranges agree with the definition before and after native code takes them', () => {
+  const bytes = Uint8Array.from({ length: 4 + 65536 }, (_, i) => i * 151 + (i >> 8));
+  const words = new DataView(bytes.buffer, 1);
+  const [seed, whole] = [slowCrc32c(bytes.subarray(0, 4)), slowCrc32c(bytes)];
+  for (let i = 0; i < 64; i++) {
+    expect(crc32c(bytes, 4, 65536, seed)).toBe(whole);
+    expect(crc32cOfWords(words, 3, 65536, seed)).toBe(whole);
+  }
+});
