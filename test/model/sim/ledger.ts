@@ -56,7 +56,8 @@ export class Ledger {
   readonly snapshots = new Map<string, SnapshotContent>();
   /** Contents of every file there ever was, by path: a snapshot may name one that a compaction has just let go of. */
   readonly #contents = new Map<string, readonly FileCell[]>();
-  readonly #floors = new Map<number | null, bigint>();
+  /** By table; null is the whole store. */
+  readonly floors = new Map<number | null, bigint>();
   /** Changes played, by kind. */
   readonly counts = { flushes: 0, compactions: 0, dropped: 0, merged: 0, loads: 0, forgotten: 0 };
 
@@ -129,7 +130,7 @@ export class Ledger {
 
   /** The greatest floor below which reads of the table may be refused. */
   floorOf(tableId: number | null): bigint {
-    const [all, own] = [this.#floors.get(null) ?? 0n, this.#floors.get(tableId) ?? 0n];
+    const [all, own] = [this.floors.get(null) ?? 0n, this.floors.get(tableId) ?? 0n];
     return all > own ? all : own;
   }
 
@@ -381,12 +382,12 @@ export class Ledger {
   }
 
   #playFloor({ floorMax }: FileEvent, tableId: number | null, tso: bigint): void {
-    const before = this.#floors.get(tableId) ?? 0n;
+    const before = this.floors.get(tableId) ?? 0n;
     if (tso < before) this.fail(`the floor of ${tableId} goes back from ${before} to ${tso}`);
     if (tso > before && floorMax !== null && tso > floorMax) {
       this.fail(`the floor of ${tableId} is raised to ${tso}, and ${floorMax} is readable`);
     }
-    this.#floors.set(tableId, tso);
+    this.floors.set(tableId, tso);
   }
 
   // ---- Snapshots ---------------------------------------------------------------------------------------------------

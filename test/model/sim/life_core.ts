@@ -13,6 +13,7 @@ import {
 } from './history.ts';
 import type { FileWatch } from './file_watch.ts';
 import type { Journal } from './journal.ts';
+import { CRASH_LEAD_MAX_MS, LEAD_MAX_MS } from './kept_lead.ts';
 import type { Model } from './model.ts';
 import { appliedTso, durableTso, observe, readTso, type Entry } from './observe.ts';
 import type { Workload, Write } from './operations.ts';
@@ -56,10 +57,7 @@ export interface LifeParts {
   /** Stamps of other lives, to read as of. */
   readonly moments: readonly bigint[];
 }
-/** The oracle may be this far ahead of the greatest time that the clock has shown. */
-const LEAD_MAX_MS = 100;
-/** A crash adds the oracle's window, until the clock has caught up. */
-const CRASH_LEAD_MAX_MS = 1000 + LEAD_MAX_MS;
+
 /** What the control record of a change of schema begins with. */
 const SCHEMA_CHANGE =
   /^(?:create|alter|enable|disable|truncate|drop) table |^(?:clone|restore) snapshot /;
@@ -87,13 +85,11 @@ export class LifeCore {
   clockMax: number;
   readonly #startMs: number;
 
-  constructor(parts: LifeParts, clockMaxMs: number, lastLeadMs: number) {
+  constructor(parts: LifeParts, clockMaxMs: number, keptLeadMs: number) {
     this.parts = parts;
     this.clockMax = clockMaxMs;
     const nowMs = parts.env.clock.nowMs();
-    // A clock that was set back runs while its greatest time stands. A restart must not gain on it.
-    const keptMs = nowMs < clockMaxMs ? nowMs + lastLeadMs : 0;
-    const limitMs = Math.max(keptMs, Math.max(clockMaxMs, nowMs) + CRASH_LEAD_MAX_MS);
+    const limitMs = Math.max(nowMs + keptLeadMs, Math.max(clockMaxMs, nowMs) + CRASH_LEAD_MAX_MS);
     this.#startMs = Math.min(parts.server.oracle.physicalMs, limitMs);
     this.connection = new EmbeddedConnection(parts.server);
     const { watch } = parts;

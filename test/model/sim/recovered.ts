@@ -1,6 +1,6 @@
 /** What an opening has found, held against what the life before had done. */
 import type { RegionServer } from '../../../src/core/engine/region_server.ts';
-import { flushedRecordsOf } from '../../../src/storage/manifest/index.ts';
+import { flushedRecordsOf, type Manifest } from '../../../src/storage/manifest/index.ts';
 import { verifyLog } from '../../../src/storage/wal/index.ts';
 import { cellsText } from './cells.ts';
 import { floorsPut, type FileEvent } from './file_watch.ts';
@@ -78,8 +78,33 @@ export async function isFlushedDamage(
   return verdict !== undefined && path.endsWith(verdict.path) && verdict.fault !== null;
 }
 
-/** Whether the manifest has made a change that was under way. */
-export function isMade({ manifest }: RegionServer, { edits }: FileEvent): boolean {
+/**
+ * Returns those of the changes under way that the manifest has made. It makes them in their order.
+ * `floorsBefore` has the floors before the first, by table.
+ */
+export function findMade(
+  manifest: Manifest,
+  events: readonly FileEvent[],
+  floorsBefore: ReadonlyMap<number | null, bigint>,
+): FileEvent[] {
+  const floors = new Map(floorsBefore);
+  let count = 0;
+  for (const [i, event] of events.entries()) {
+    // A change may put a floor at the height that it has, and finding that floor proves nothing.
+    const raised = floorsPut(event.edits).filter(
+      ({ tableId, tso }) => tso > (floors.get(tableId) ?? 0n),
+    );
+    for (const { tableId, tso } of raised) floors.set(tableId, tso);
+    if (isMade(manifest, event, raised)) count = i + 1;
+  }
+  return events.slice(0, count);
+}
+
+function isMade(
+  manifest: Manifest,
+  { edits }: FileEvent,
+  raised: ReturnType<typeof floorsPut>,
+): boolean {
   const puts = edits.flatMap((edit) => {
     if (!('record' in edit)) return [];
     if (edit.collection === 'file' || edit.collection === 'region') {
@@ -90,11 +115,10 @@ export function isMade({ manifest }: RegionServer, { edits }: FileEvent): boolea
       : [];
   });
   if (puts.length > 0) return puts.includes(true);
-  const floors = floorsPut(edits);
-  // A floor may have been as high before: files that were to go with it are the surer sign.
+  // An open may raise a floor too, so the files that were to go with it are the surer sign.
   const removesFiles = edits.some((edit) => 'key' in edit && edit.collection === 'file');
-  if (floors.length > 0 && !removesFiles) {
-    return floors.every(
+  if (raised.length > 0 && !removesFiles) {
+    return raised.every(
       ({ name, tso }) => BigInt(manifest.get('setting', name)?.value ?? 0) >= tso,
     );
   }

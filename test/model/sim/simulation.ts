@@ -20,6 +20,7 @@ import { Faults, type FaultKind } from './faults.ts';
 import { FileWatch, type FileEvent } from './file_watch.ts';
 import { SimFailure } from './history.ts';
 import { Journal } from './journal.ts';
+import { KeptLead } from './kept_lead.ts';
 import { Ledger } from './ledger.ts';
 import { factsOf, Life } from './life.ts';
 import { BANK } from './life_bank.ts';
@@ -31,11 +32,11 @@ import { PinBook } from './pins.ts';
 import { profileOf, type Profile } from './profile.ts';
 import {
   checkLog,
+  findMade,
   hasLostSync,
   isDone,
   isFlushedDamage,
   isLogged,
-  isMade,
   vouchedBytes,
 } from './recovered.ts';
 import { applyOutcome, outcomeOf } from './schema.ts';
@@ -114,8 +115,7 @@ export class Simulation {
   #openedFaulty = false;
   #env: SimEnv;
   #clockMaxMs = 0;
-  /** The oracle's lead over the clock at the end of the last life. */
-  #lastLeadMs = 0;
+  readonly #keptLead: KeptLead = new KeptLead();
   #life: Life | null = null;
   #commits = 0;
   #reads = 0;
@@ -252,7 +252,7 @@ export class Simulation {
       maintenanceMs,
       moments: this.#moments,
     };
-    const life = new Life(parts, this.#clockMaxMs, this.#lastLeadMs);
+    const life = new Life(parts, this.#clockMaxMs, this.#keptLead.ms);
     life.isFaulty = this.#openedFaulty;
     this.#life = life;
     life.start();
@@ -334,7 +334,7 @@ export class Simulation {
     const deltaMs = steps[random.int(steps.length)]!;
     this.#clockMaxMs = Math.max(this.#clockMaxMs, this.#env.clock.nowMs());
     this.#env.clock.step(deltaMs);
-    this.#lastLeadMs -= deltaMs;
+    this.#keptLead.stepped(deltaMs);
     this.#clockMaxMs = Math.max(this.#clockMaxMs, this.#env.clock.nowMs());
     this.#life?.sawClock(this.#clockMaxMs);
     this.journal.note(() => `clock ${deltaMs}`);
@@ -422,7 +422,8 @@ export class Simulation {
     this.#commits += entries.length;
     this.#reads += reads.length;
     this.#clockMaxMs = Math.max(this.#clockMaxMs, life.clockMaxMs);
-    this.#lastLeadMs = life.server.oracle.physicalMs - this.#env.clock.nowMs();
+    const nowMs = this.#env.clock.nowMs();
+    this.#keptLead.ended(life.server.oracle.physicalMs - nowMs, nowMs < this.#clockMaxMs);
     this.#life = null;
     this.#skipped = [];
     for (const entry of entries) {
@@ -570,8 +571,7 @@ export class Simulation {
   #decideFiles(server: RegionServer): void {
     const undecided = this.#undecided;
     this.#undecided = [];
-    // They are made in their order.
-    const made = undecided.slice(0, 1 + undecided.findLastIndex((event) => isMade(server, event)));
+    const made = findMade(server.manifest, undecided, this.#ledger.floors);
     for (const event of made) this.#ledger.play(event, ++this.#turn);
     if (undecided.length > 0) {
       this.journal.note(
