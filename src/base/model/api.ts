@@ -320,7 +320,10 @@ export interface Connection extends PortableConnection {
   status(): StoreStatus;
   /** Waits until all earlier commits are on the disk, except those with SKIP_WAL. */
   sync(): Promise<void>;
-  /** Waits for running operations, syncs the WAL and releases the folder. Idempotent. */
+  /**
+   * Waits for running operations, puts every acknowledged write on the disk and releases the folder.
+   * Throws IoException if it cannot flush the writes with SKIP_WAL, which are then lost. Idempotent.
+   */
   close(): Promise<void>;
 }
 

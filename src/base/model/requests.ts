@@ -14,7 +14,7 @@ export { COMPARE_OPERATORS, isCompareOperator } from './primitives.ts';
  * Says when a commit is acknowledged. With FSYNC_WAL, the store's default, it is on the disk. With
  * SYNC_WAL the operating system has it, so it survives a crash of the process but not of the
  * machine. With ASYNC_WAL it is in the WAL's buffer. With SKIP_WAL it is only in memory until the
- * next flush. USE_DEFAULT takes the setting of the family, table or store.
+ * next flush or close. USE_DEFAULT takes the setting of the family, table or store.
  */
 export type Durability = 'USE_DEFAULT' | 'SKIP_WAL' | 'ASYNC_WAL' | 'SYNC_WAL' | 'FSYNC_WAL';
 

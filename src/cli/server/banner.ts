@@ -8,7 +8,7 @@ import { exposureWarnings } from './listener_tls.ts';
 
 /** What an acknowledged commit survives, by durability. */
 const GUARANTEES: Readonly<Record<string, string>> = {
-  SKIP_WAL: 'commits are not logged: they are lost when the process ends',
+  SKIP_WAL: 'commits are not logged: a crash loses those that are not flushed',
   ASYNC_WAL: 'a commit reaches the disk shortly after it is acknowledged',
   SYNC_WAL: 'a commit survives a killed process, not a power cut',
   FSYNC_WAL: 'a commit is on the disk before it is acknowledged',

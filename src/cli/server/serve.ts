@@ -311,8 +311,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       await restartable.stop();
     }
   } finally {
-    await local?.close();
-    await connection.close();
+    await Promise.resolve(local?.close()).finally(() => connection.close());
   }
 }
 

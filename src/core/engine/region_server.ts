@@ -10,7 +10,7 @@ import type { DeleteSpec, Mutation, ScanOptions, Table } from '../../base/model/
 import { toDurability } from '../../base/mutation/index.ts';
 import type { Oracle } from '../../storage/tso/index.ts';
 import type { LogWriter } from '../../storage/wal/index.ts';
-import { buildFlushedEdits } from './background/close_policy.ts';
+import { buildFlushedEdits, findCloseLoss } from './background/close_policy.ts';
 import { Background } from './background/scheduler.ts';
 import { BulkLoad } from './admin/bulk_load.ts';
 import type { Catalog } from './state/catalog.ts';
@@ -141,6 +141,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   afterLastOperation: (() => Promise<void>) | null = null;
   /** Is called as a close begins, before it waits for the running operations. */
   onClosing: (() => void) | null = null;
+  /** The error of a close that has lost acknowledged writes; otherwise null. */
+  closeLoss: StoreException | null = null;
   readonly #lock: FolderLock | null;
   readonly #claim: FolderClaim | null;
   readonly #leaveCachePool: (() => void) | undefined;
@@ -418,7 +420,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     return this.#closing;
   }
 
-  /** Releases every file and the lock whatever fails, and throws the first failure. */
+  /** Releases every file and the lock whatever fails, and throws a loss or the first failure. */
   async #close(): Promise<void> {
     const failures: unknown[] = [];
     const attempt = async (step: () => Promise<unknown> | undefined): Promise<void> => {
@@ -442,11 +444,15 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       await this.splitter.stop();
       await this.schema.settled();
       await this.rows.settled();
+      if (this.mayWrite() && !this.isInMemory) await this.background.flushUnlogged();
       isFlushed = this.mayWrite() && (await this.background.flushForClose());
     });
     await attempt(() => this.maintenance.close());
     await attempt(() => this.background.stop());
     await attempt(() => this.installer.stop());
+    if (!this.isInMemory) {
+      this.closeLoss = findCloseLoss(this, this.fatal ?? failures.at(-1) ?? 'the lock was lost');
+    }
     await attempt(() => this.#endWrites(isFlushed));
     await attempt(() => this.#closeLog());
     await unwatched;
@@ -456,6 +462,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     await attempt(() => this.env.executor.close());
     await attempt(() => this.#claim?.release());
     await attempt(() => this.#lock?.release());
+    if (this.closeLoss !== null) throw this.closeLoss;
     if (failures.length > 0) throw failures[0];
   }
 

@@ -450,7 +450,14 @@ class Server implements KillableServer {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  /** The store closes whatever has failed before, because it may hold writes that are in no WAL. */
+  #close(): Promise<void> {
+    return this.#stopServing().finally(() =>
+      this.#options.connection === undefined ? this.connection.close() : undefined,
+    );
+  }
+
+  async #stopServing(): Promise<void> {
     (this.connection as Partial<StoreConnection>).onReplaced?.delete(this.#renew);
     try {
       if (this.#isAnnounced) await announce(this.connection, null, null);
@@ -461,7 +468,6 @@ class Server implements KillableServer {
       await this.#native?.catch(() => undefined);
       await Promise.all(this.#protocols.map((protocol) => protocol.close()));
       await this.#served?.close();
-      if (this.#options.connection === undefined) await this.connection.close();
     }
   }
 }

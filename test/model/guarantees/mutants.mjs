@@ -9,6 +9,13 @@ export const MUTANTS = [
     to: '',
   },
   {
+    promise: 'A close that succeeds',
+    name: 'a close overlooks the cells that skipped the WAL',
+    file: 'src/core/engine/background/close_policy.ts',
+    from: 'log.unloggedTables.size === 0',
+    to: 'true',
+  },
+  {
     promise: 'A full disk',
     name: 'a flush that fails counts as done',
     file: 'src/core/engine/background/flusher.ts',

@@ -6,6 +6,7 @@ import { Choices } from './choices.ts';
 import { TOMB, bulkRow } from './program.ts';
 import type { Call, CallStep, Event, Flaw, ListsStep, Program, Range } from './program.ts';
 import type { RowOperation, ScanStep, Step, Style, TransactStep, WorkStep } from './program.ts';
+import { weaken } from './weaken.ts';
 
 /**
  * Counts at which the store changes its way: rows indexed at once, running writes, gets of a part,
@@ -18,11 +19,16 @@ const LARGE_COUNTS = [4096, 4096, 8192, 10_000];
 const SIZES = [1024, 4096, 8192, 65_536];
 const COLUMNS = ['f:a', 'f:b', 'g:a'];
 
-export const generate = (seed: number, without: string[] = []): Program => ({
-  // Neighbouring seeds have the same options, so that they can share a store.
-  ...new Choices(Math.floor(seed / 20)).some(4, { fsync: true, cramped: true }),
-  ...new Generator(seed).program(without),
-});
+export const generate = (seed: number, without: string[] = []): Program =>
+  weaken(
+    {
+      // Neighbouring seeds have the same options, so that they can share a store.
+      ...new Choices(Math.floor(seed / 20)).some(4, { fsync: true, cramped: true }),
+      ...new Generator(seed).program(without),
+    },
+    seed,
+    without,
+  );
 
 class Generator extends Choices {
   readonly #has = {

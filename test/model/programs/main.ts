@@ -7,7 +7,8 @@
  *     --model NAME    only calls (model.ts) or map (map/sorted_map.ts)
  *     --clock NAME    only the programs with a running or a frozen clock
  *     --build DIR     a built checkout to test in place of this one
- *     --holder DIR    a built checkout of another release, for the holder of a shared folder
+ *     --holder DIR    a built checkout of another release, for the holder of a shared folder; up to
+ *                     0.9.0 it needs `--without weak`
  *     --shrink N      how many failures of each topic are reduced and printed; default 1
  *     --without A,B   leaves features of the generators out, to look past a known fault
  *     --program JSON  runs a program that a failure has printed

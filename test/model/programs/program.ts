@@ -124,6 +124,8 @@ export interface Program {
   steps: Step[];
   /** FSYNC_WAL in place of SYNC_WAL. */
   fsync?: true;
+  /** In place of either, for a program without crashes. */
+  weak?: 'ASYNC_WAL' | 'SKIP_WAL';
   /** Small memstores and no block cache, so that writes wait for flushes and reads for the disk. */
   cramped?: true;
   splitAt?: string;

@@ -18,6 +18,20 @@ describe.each(WAYS)('on %s', (way) => {
 
   test.each(seeds(40))('program %i does what the model does', (seed) => runner.run(generate(seed)));
 
+  test.each([{ fsync: true }, {}, { weak: 'ASYNC_WAL' }, { weak: 'SKIP_WAL' }])(
+    'a hand-over and a close keep every write: %o',
+    (durability) =>
+      runner.run({
+        ...durability,
+        steps: [
+          { kind: 'put', row: 'a', column: 'f:a', value: 'v' },
+          { kind: 'event', event: { kind: 'handOver' } },
+          { kind: 'put', row: 'b', column: 'f:a', value: 'v' },
+          { kind: 'reopen' },
+        ],
+      }),
+  );
+
   // Few seeds lose the connection while a refused write is under way.
   const refused = { kind: 'delete', row: 's', flaw: { in: 'family', choice: 0 } };
   test.each([

@@ -71,10 +71,10 @@ export class Runner {
   }
 
   async #storeFor(program: Program | MapProgram) {
-    const { fsync, cramped } = program;
+    const { fsync, weak, cramped } = program;
     const isForMap = 'clock' in program;
     const options: SharedOptions = {
-      durability: fsync ? 'FSYNC_WAL' : 'SYNC_WAL',
+      durability: weak ?? (fsync ? 'FSYNC_WAL' : 'SYNC_WAL'),
       logSegmentBytes: 256 * 1024,
       ...(cramped && { memstoreBytes: 1024 * 1024, blockCacheBytes: 0 }),
       ...(isForMap && { transactions: { txn_spill_bytes: SPILL_BYTES } }),

@@ -2,7 +2,7 @@
 import type { RegionServer } from '../../../src/core/engine/region_server.ts';
 import { flushedRecordsOf, type Manifest } from '../../../src/storage/manifest/index.ts';
 import { verifyLog } from '../../../src/storage/wal/index.ts';
-import { cellsText } from './cells.ts';
+import { cellText, cellsText } from './cells.ts';
 import { floorsPut, type FileEvent } from './file_watch.ts';
 import { SimFailure } from './history.ts';
 import type { Life } from './life.ts';
@@ -58,6 +58,17 @@ function checkFamilies(model: Model, entry: Commit, step: number): void {
       step,
       `commit ${entry.tso} logs ${cell.family} as family ${entry.familyIds![i]}, not ${family?.id}`,
     );
+  }
+}
+
+/** Throws unless files have every cell of these commits, in the tables and families that exist. */
+export function checkInFiles(model: Model, commits: ReadonlySet<bigint>, step: number): void {
+  for (const table of model.tables.values()) {
+    if (table.droppedTso !== null) continue;
+    for (const cell of table.current.families.flatMap(({ id }) => [...table.allOf(id)])) {
+      if (commits.has(cell.tso) && cell.isInFile !== true)
+        throw new SimFailure(step, `a clean close has lost ${cellText(cell)} of ${table.name}`);
+    }
   }
 }
 

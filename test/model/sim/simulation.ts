@@ -31,6 +31,7 @@ import { Workload } from './operations.ts';
 import { PinBook } from './pins.ts';
 import { profileOf, type Profile } from './profile.ts';
 import {
+  checkInFiles,
   checkLog,
   findMade,
   hasLostSync,
@@ -107,6 +108,8 @@ export class Simulation {
   readonly #logged = new Map<bigint, Entry>();
   /** Commits of the last life that skipped the log. */
   #skipped: bigint[] = [];
+  /** The last life ended with a close that did not throw, which promises those commits too. */
+  #isSkippedKept = false;
   #promises: Promises = { power: 0n, kill: 0n };
   /** No power cut since the end of the last life. */
   #onlyKilled = false;
@@ -343,6 +346,7 @@ export class Simulation {
   async #finish(life: Life): Promise<Ending> {
     const random = this.#random;
     this.#fail(life);
+    this.#isSkippedKept = false;
     const ending: Ending = random.chance(0.5) ? 'power' : random.chance(0.55) ? 'kill' : 'close';
     if (ending !== 'close') {
       this.#promise(life, life.end().durable);
@@ -366,6 +370,7 @@ export class Simulation {
     }
     await this.#env.timers.runFor(50);
     this.#fail(life);
+    this.#isSkippedKept = isClean;
     isClean &&= life.server.fatal === null;
     const { durable } = life.end();
     const last = life.entries.findLast((entry) => isLogged(entry))?.tso ?? 0n;
@@ -550,6 +555,7 @@ export class Simulation {
 
   #forgetLost(last: bigint): void {
     const skipped = new Set(this.#skipped);
+    if (this.#isSkippedKept) checkInFiles(this.#model, skipped, this.journal.step);
     const lost = new Set(skipped);
     for (const tso of this.#logged.keys()) if (tso > last) lost.add(tso);
     this.#skipped = [];

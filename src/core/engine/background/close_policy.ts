@@ -1,16 +1,21 @@
 /**
- * Decides what a clean close flushes. Replaying the WAL is nearly all the time of an open, so a close
+ * Decides what a clean close flushes. Cells that skipped the WAL have no other copy, so it flushes
+ * their regions, and fails if it cannot.
+ *
+ * Replaying the WAL is nearly all the time of an open, so a close
  * flushes a long WAL and records in the manifest where the next replay starts. The flushed records stay
  * in their segment, for the change feed. A short WAL is left alone: it replays in milliseconds, and a
  * program that opens the store for each write would otherwise leave a store file each time.
  */
 import { joinHalves } from '../../../base/cell/index.ts';
+import { IoException, toError } from '../../../io/index.ts';
 import { flushedRecordsOf, putLogFlushed } from '../../../storage/manifest/index.ts';
-import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
+import type { DataLayout, Edit, Manifest } from '../../../storage/manifest/index.ts';
 import type { LogWriter } from '../../../storage/wal/index.ts';
 import type { Nonces } from '../commit/nonces.ts';
 import type { LateSyncs } from '../install/late_sync.ts';
 import type { Catalog } from '../state/catalog.ts';
+import { hasUnlogged, mayBeUnlogged } from '../state/unlogged.ts';
 import type { RegionPlace } from './flusher.ts';
 
 const REPLAY_BYTES_MAX: number = 256 * 1024;
@@ -19,14 +24,44 @@ const REPLAY_BYTES_PER_REGION: number = 16 * 1024;
 
 interface CloseDependencies {
   readonly log: LogWriter | null;
+  readonly layout: DataLayout;
   readonly catalog: Catalog;
   readonly manifest: Manifest;
   readonly nonces: Nonces;
   readonly lateSyncs: LateSyncs;
 }
 
+/** Returns the regions whose memstores may hold cells that are in no WAL. */
+export const findUnlogged = ({ log, catalog }: CloseDependencies): RegionPlace[] =>
+  log === null || log.unloggedTables.size === 0
+    ? []
+    : findUnflushed(catalog).filter(({ table, region }) => hasUnlogged(log, table, region));
+
 /**
- * Returns the regions to flush, which may be none. Returns null if the next open is to replay the WAL:
+ * Returns the error of a close that leaves cells in neither the WAL nor a synced file, or null if it
+ * leaves none. Call it when commits and flushes have stopped.
+ */
+export function findCloseLoss(deps: CloseDependencies, cause: unknown): IoException | null {
+  const { log, layout, lateSyncs } = deps;
+  const unsynced = lateSyncs
+    .list()
+    .filter(({ place, minWrite }) => mayBeUnlogged(log, place.table, minWrite));
+  const places = [...findUnlogged(deps), ...unsynced.map(({ place }) => place)];
+  const [name, ...others] = new Set(places.map(({ table }) => table.name));
+  if (name === undefined) return null;
+  const tables =
+    others.length === 0
+      ? `table ${name} since its`
+      : `tables ${[name, ...others].join(', ')} since their`;
+  return new IoException(
+    `failed to flush at close: the SKIP_WAL writes to ${tables} last flush are lost: ${toError(cause).message}`,
+    layout.dir,
+    { cause },
+  );
+}
+
+/**
+ * Returns the regions to flush for a shorter replay, which may be none. Returns null if the next open is to replay the WAL:
  * it is short, or this process has not written to it.
  */
 export function planCloseFlush({

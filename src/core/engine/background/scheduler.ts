@@ -12,7 +12,7 @@ import type { Catalog } from '../state/catalog.ts';
 import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
 import { flushSizeOf } from '../commit/memstore_budget.ts';
-import { planCloseFlush } from './close_policy.ts';
+import { findUnlogged, planCloseFlush } from './close_policy.ts';
 import type { RequestCause } from './compaction.ts';
 import { Compactor } from './compactor.ts';
 import { asAutomatic } from '../install/installer.ts';
@@ -328,12 +328,10 @@ export class Background {
     }
   }
 
-  /** Returns the least write number in these tables' memstores, and its region; null if they are empty. */
-  oldestUnflushed(
-    tables: Iterable<TableState> = this.#deps.catalog.tables(),
-  ): { place: RegionPlace; high: number; low: number } | null {
+  /** Returns the least write number in the memstores, and its region; null if they are empty. */
+  oldestUnflushed(): { place: RegionPlace; high: number; low: number } | null {
     let oldest: { place: RegionPlace; high: number; low: number } | null = null;
-    for (const table of tables) {
+    for (const table of this.#deps.catalog.tables()) {
       for (const region of table.regions) {
         for (const store of region.stores) {
           for (const { minWriteHigh: high, minWriteLow: low } of unflushed(store)) {
@@ -421,6 +419,14 @@ export class Background {
     }
     // Wait until the installs are visible, or the caller's next raw scan would see dropped cells.
     await this.#deps.readPoint.whenAllApplied();
+  }
+
+  /** Flushes the cells that are in no WAL, for a close. Throws what failed. */
+  async flushUnlogged(): Promise<void> {
+    const places = findUnlogged(this.#deps);
+    if (places.length === 0) return;
+    this.#isClosing = true;
+    await this.flusher.flushTogether({ kind: 'flushAtClose' }, places);
   }
 
   /**

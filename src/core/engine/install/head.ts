@@ -20,7 +20,7 @@
  * A head that cannot be written is emptied. If that fails too, the read point stays where it is and
  * the store takes no more writes. No id is used twice.
  */
-import { crc32c, highOf, isLess, joinHalves, lowOf, wordsOf } from '../../../base/cell/index.ts';
+import { crc32c, isLess, joinHalves, wordsOf } from '../../../base/cell/index.ts';
 import { HeadWriter, IS_UNDER_TEST, IoException } from '../../../io/index.ts';
 import { supportsHead, systemOffsetMs } from '../../../io/index.ts';
 import type { Env, StoreException, Timer } from '../../../io/index.ts';
@@ -33,7 +33,7 @@ import type { Logger } from '../logger.ts';
 import type { Settings } from '../options.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { ReadPoint } from '../state/read_point.ts';
-import type { TableState } from '../state/table_state.ts';
+import { hasUnlogged } from '../state/unlogged.ts';
 import type { Installer } from './installer.ts';
 
 export const HEAD_ID_AT = 0;
@@ -77,7 +77,7 @@ interface HeadDependencies {
   readonly log: LogWriter | null;
   readonly installer: Installer;
   readonly background: {
-    oldestUnflushed(tables?: Iterable<TableState>): { high: number; low: number } | null;
+    oldestUnflushed(): { high: number; low: number } | null;
   };
   readonly isInMemory: boolean;
   readonly isClosed: boolean;
@@ -140,9 +140,7 @@ export class Head {
     if (deps.isInMemory || deps.isClosed || !deps.mayWrite()) return false;
     if (!deps.installer.isRecorded || !supportsHead(deps.layout.dir)) return false;
     const unlogged = [...log.unloggedTables].flatMap((id) => deps.catalog.byId(id) ?? []);
-    const oldest = deps.background.oldestUnflushed(unlogged);
-    const skipped = log.lastSkippedTso;
-    return oldest === null || isLess(highOf(skipped), lowOf(skipped), oldest.high, oldest.low);
+    return !unlogged.some((table) => table.regions.some((one) => hasUnlogged(log, table, one)));
   }
 
   /** Writes the head, with a new id unless an offer stands. Throws the system's errors. */

@@ -95,6 +95,11 @@ export class LateSyncs {
     void this.#syncs.run(place.table, () => this.#run(pending));
   }
 
+  /** Returns the flushes whose files are not synced, also those whose sync has failed. */
+  list(): { readonly place: FilePlace; readonly minWrite: bigint }[] {
+    return [...this.#pending];
+  }
+
   /** Returns the oldest TSO for which an unsynced file needs the WAL, or null. */
   oldest(): { readonly high: number; readonly low: number } | null {
     let oldest: { high: number; low: number } | null = null;

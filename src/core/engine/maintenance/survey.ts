@@ -13,6 +13,7 @@ import type { Background, BackgroundDependencies } from '../background/scheduler
 import { DUE_FLAG, PART_FLAG } from '../state/store_files.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
+import { mayBeUnlogged } from '../state/unlogged.ts';
 import { HOUR_MS, WEEK_MS } from './plan.ts';
 import type { MemstoreState, PassContext, RetainedState, StoreState } from './plan.ts';
 
@@ -68,7 +69,7 @@ function surveyMemory(
     target: `${table.name}/${region.encodedName}`,
     bytes: region.stores.reduce((sum, store) => sum + store.memstoreCellBytes, 0),
     oldestMs: physicalMsOf(oldest),
-    hasUnlogged: log !== null && log.unloggedTables.has(table.id) && oldest <= log.lastSkippedTso,
+    hasUnlogged: mayBeUnlogged(log, table, oldest),
     intervalMs: configuredNumber(table.current.configured, null, FLUSH_INTERVAL),
   };
 }

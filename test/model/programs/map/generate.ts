@@ -3,6 +3,7 @@ import { Choices } from '../choices.ts';
 import type { RowOperation } from '../program.ts';
 import { SPILL_BYTES } from './program.ts';
 import type { Call, LoadStep, MapProgram, Step } from './program.ts';
+import { weaken } from '../weaken.ts';
 
 type Kind = Exclude<RowOperation['kind'], 'hiddenPut'>;
 
@@ -12,13 +13,18 @@ const ALL: Kind[] = [...IN_TRANSACTION, 'putIfAbsent'];
 const COLUMNS = ['f:a', 'f:b', 'g:a'];
 const COUNTERS = ['f:n', 'g:n'];
 
-export const generateForMap = (seed: number, without: string[] = []): MapProgram => ({
-  clock: seed % 2 === 0 ? 'frozen' : 'running',
-  ...(seed % 2 === 0 && seed % 80 < 40 && { shortWindow: true }),
-  // Neighbouring seeds have the same options, so that they can share a store.
-  ...new Choices(Math.floor(seed / 40)).some(3, { fsync: true, cramped: true }),
-  ...new Generator(seed).program(without),
-});
+export const generateForMap = (seed: number, without: string[] = []): MapProgram =>
+  weaken(
+    {
+      clock: seed % 2 === 0 ? 'frozen' : 'running',
+      ...(seed % 2 === 0 && seed % 80 < 40 && { shortWindow: true }),
+      // Neighbouring seeds have the same options, so that they can share a store.
+      ...new Choices(Math.floor(seed / 40)).some(3, { fsync: true, cramped: true }),
+      ...new Generator(seed).program(without),
+    },
+    seed,
+    without,
+  );
 
 class Generator extends Choices {
   readonly #has = {
