@@ -28,7 +28,6 @@ export function load(app) {
     nodes.set(signature, node),
   );
   const finish = ({ project }) => {
-    removeDeprecated(project);
     const exports = project.getChildByName(['cellardb']).children;
     const errors = new Map(exports.filter(isError).map((error) => [error.name, error]));
     for (const one of project.getReflectionsByKind(ReflectionKind.Constructor)) {
@@ -90,22 +89,6 @@ function checkPages(dir, pages) {
   const stale = [...names].filter((name) => saved.get(name) !== pages.get(name));
   if (stale.length > 0)
     throw new Error(`stale pages: ${stale.join(', ')}. Run "npm run docs", and commit them.`);
-}
-
-/**
- * Removes deprecated names. TypeDoc does not read the tags of the re-exports in src/deprecated.ts.
- *
- * @type {(project: import('typedoc').ProjectReflection) => void}
- */
-function removeDeprecated(project) {
-  for (const reflection of Object.values(project.reflections)) {
-    if (reflection.isDeprecated()) project.removeReflection(reflection);
-  }
-  const text = readFileSync(path.join(SRC, 'deprecated.ts'), 'utf8');
-  for (const [, name] of text.matchAll(/^ +(\w+),$/gm)) {
-    const reflection = project.getChildByName(['cellardb', name]);
-    if (reflection !== undefined) project.removeReflection(reflection);
-  }
 }
 
 /**

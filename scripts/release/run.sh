@@ -59,9 +59,7 @@ done
 echo '-- fixtures'
 node test/release/write_data.mjs . "$work/fixtures/data-$version.json.gz"
 node test/release/write_migrations.mjs . "$work/fixtures/migrations-$version.json.gz"
-node test/release/surface.mjs . >"$work/surface"
 mv "$work"/fixtures/* test/release/
-node test/release/record_surface.mjs "$version" "$work/surface" test/release/surface.txt
 npx vitest run test/release/ test/process/{stored_data,migration/released_states}
 
 (cd "$out" && shasum -a 256 -- *) >"$work/SHA256SUMS"

@@ -17,7 +17,7 @@ const IN_PAGE = String.raw`cellardb-|io\.cellardb:[\w-]+:|${IN_POM}`;
 const PLACES = {
   ...Object.fromEntries(POMS.map((folder) => [`${folder}/pom.xml`, IN_POM])),
   'kits/python/pyproject.toml': '^version = "',
-  'src/cli/runtime/version.ts': "VERSION = '",
+  'src/io/version.ts': "VERSION = '",
   'test/unit/cli/testdata/shell.txt': '^Cellar ',
   'package-lock.json': IN_PACKAGE,
   'package.json': IN_PACKAGE,

@@ -53,7 +53,7 @@ import { addCheckCommand } from './commands/check.ts';
 import { addTxnCommands } from './commands/txn.ts';
 import { addUnlockCommand } from './commands/unlock.ts';
 import { addVerifyCommand } from './commands/verify.ts';
-import { VERSION } from './runtime/version.ts';
+import { VERSION } from '../io/index.ts';
 import { addMaintainCommand } from './commands/space/maintain.ts';
 import { addVacuumCommand } from './commands/space/vacuum.ts';
 import { addWalCommands } from './commands/wal.ts';

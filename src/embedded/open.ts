@@ -181,7 +181,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
    * Leaving the loop closes it. Throws SnapshotTooOld.
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
-    checkChanges(mistakesOf(this), options);
+    checkChanges(options);
     return changesOf(this.engine, options);
   }
 

@@ -23,8 +23,8 @@ export async function askForBackups(
 }
 
 /**
- * Throws IllegalArgumentException if the caller would count on backups in `to` that none takes. A
- * holder of release 0.3.0 does not respond to `askForBackups`.
+ * Throws IllegalArgumentException if the caller would count on backups in `to` that none takes. The
+ * holder may not have responded to `askForBackups`.
  */
 export async function checkHolderBackup(
   connection: SharedConnection,

@@ -113,7 +113,7 @@ export class Secondaries implements LocalSource {
       head = null;
       if (resets !== this.#resets) this.#drop();
     } catch {
-      // The holder is of an earlier release or has gone, or this user may not read its files.
+      // The holder has gone, or this user may not read its files.
     } finally {
       head?.close();
       if (this.#opened === null) this.#wait(false);

@@ -119,7 +119,7 @@ export class RewindableStore extends StoreConnection {
 
   /** A reader that is open during a reset gets a gap, and then the commits that follow the reset. */
   override changes(given: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
-    checkChanges(mistakesOf(this), given);
+    checkChanges(given);
     const options = toChanges(given);
     return interruptible(options.signal, (signal) => this.#follow({ ...options, signal }));
   }

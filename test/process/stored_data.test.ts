@@ -425,7 +425,7 @@ describe.each(RELEASES.slice(6))('formats since 0.6.0, written by %s', (release)
     await using db = await openAt(unpack(release, 'overtaken'));
     expect(await cellsOf(db, 'overtaken')).toEqual(['r f:q@1=x']);
     const key = await readKey(machine(), unpack(release, 'line'));
-    expect(readOvertaken(db.server.manifest, key)).toMatch(/overtaken$/);
+    expect(readOvertaken(db.engine.manifest, key)).toMatch(/overtaken$/);
   });
 });
 
@@ -482,7 +482,7 @@ describe.each(RELEASES.slice(7))('formats since 0.7.0, written by %s', (release)
 
   test('a store knows the folder that has held its backups', async () => {
     await using db = await openAt(unpack(release, 'nightly'));
-    const folders = [...settingsUnder(db.server.manifest, 'backup.folder.')];
+    const folders = [...settingsUnder(db.engine.manifest, 'backup.folder.')];
     expect(folders).toEqual([[expect.stringContaining('chain-nightly'), 'backup']]);
   });
 });

@@ -1,4 +1,4 @@
-/** What each release offered (surface.mjs) and wrote (write_data.mjs), and the cells of that data. */
+/** What each release wrote (write_data.mjs), and the cells of that data. */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -23,17 +23,6 @@ const RECORDED = readdirSync(import.meta.dirname).flatMap(
 /** The published releases, and then any that `npm run release` has prepared. */
 export const RELEASES = [...new Set([...PUBLISHED, ...RECORDED])];
 export type Release = string;
-
-/** Returns the items that a release offered. Throws if surface.txt names an unknown release. */
-export function surfaceOf(release: Release): string[] {
-  const list = readFileSync(path.join(import.meta.dirname, 'surface.txt'), 'utf8');
-  return list.match(/.+/g)!.flatMap((line) => {
-    const blank = line.indexOf(' ');
-    const first = RELEASES.indexOf(line.slice(0, blank));
-    if (first < 0) throw new Error(`surface.txt names an unknown release: ${line}`);
-    return first <= RELEASES.indexOf(release) ? line.slice(blank + 1) : [];
-  });
-}
 
 const archives = new Map<Release, ReturnType<typeof readArchive>>();
 

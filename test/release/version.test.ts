@@ -18,7 +18,7 @@ const PLACES = [
   ['kits/java/hbase1-testing-util/pom.xml', /<version>(.*)</],
   ['kits/java/tests/pom.xml', /<version>(.*)</],
   ['kits/python/pyproject.toml', /^version = "(.*)"/m],
-  ['src/cli/runtime/version.ts', /VERSION = '(.*)'/],
+  ['src/io/version.ts', /VERSION = '(.*)'/],
   ['test/unit/cli/testdata/shell.txt', /^Cellar (\d.*)/m],
 ];
 
@@ -57,19 +57,4 @@ test('a release sets the version everywhere, and takes no number that is used or
   expect(read('README.md')).toBe('Install cellardb-7.10.0.tgz. Release 7.9.0 is older.');
   expect(read('docs/kit.md')).toBe('io.cellardb:kit:7.10.0-2');
   expect(read('CHANGELOG.md')).toMatch(/^## 7\.10\.0 \(\d{4}-\d\d-\d\d\)\n\n## 7\.9\.0\n$/);
-});
-
-test('recording a surface again replaces only the lines of that version', () => {
-  const cwd = mkdtempSync(path.join(tmpdir(), 'cellar-surface-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const earlier = '7.0.0 export a\n7.1.0-1 export b\n';
-  writeFileSync(path.join(cwd, 'list'), earlier);
-  const record = (items) => {
-    writeFileSync(path.join(cwd, 'items'), items);
-    const script = path.resolve('test/release/record_surface.mjs');
-    expect(spawnSync(process.execPath, [script, '7.1.0', 'items', 'list'], { cwd }).status).toBe(0);
-    return readFileSync(path.join(cwd, 'list'), 'utf8');
-  };
-  expect(record('export a\nexport b\nexport c\n')).toBe(`${earlier}7.1.0 export c\n`);
-  expect(record('export d\n')).toBe(`${earlier}7.1.0 export d\n`);
 });

@@ -81,7 +81,7 @@ const stores = {
   // Only Apache HBase takes a peer, so the release's own function writes the record.
   async following(db) {
     await create(db, 'followed', 2);
-    await saveFollowing(db.server, { url, peer: 'cellar_1', tables: ['followed'] });
+    await saveFollowing(db.engine, { url, peer: 'cellar_1', tables: ['followed'] });
   },
 };
 for (const [name, write] of Object.entries(stores)) {

@@ -33,7 +33,7 @@ export function hold<T extends object>(
 }
 
 /** For two seconds no edit gets into the manifest. */
-export function stallManifest({ server: { manifest, env } }: StoreConnection): void {
+export function stallManifest({ engine: { manifest, env } }: StoreConnection): void {
   const commit = manifest.commit.bind(manifest);
   const until = env.timers.sleep(2000);
   manifest.commit = (edits, options) =>
@@ -64,7 +64,7 @@ export async function writeToLoad(env: SimEnv, rows: readonly string[]): Promise
   await writer.finish();
 }
 
-export function truncateFirstRegion({ server }: StoreConnection): Promise<void> {
+export function truncateFirstRegion({ engine: server }: StoreConnection): Promise<void> {
   const table = server.catalog.get('t');
   return server.regionChanges.truncate(table, table.regions[0]!);
 }

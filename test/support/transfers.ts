@@ -124,7 +124,7 @@ export class Transfers {
     sides: readonly { readonly table: string; readonly row: string; readonly key: string }[],
     values: (key: string) => Record<string, string>,
   ): Promise<bigint> {
-    const { server } = this.#store;
+    const { engine: server } = this.#store;
     const work = async (transaction: WideTransaction) => {
       for (const { table, row, key } of sides) {
         const balance = (await transaction.table(table).get(row))?.text('f:n');

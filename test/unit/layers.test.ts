@@ -25,7 +25,7 @@ const LAYERS = [
   ...ENTRIES,
 ];
 /** These files stand above all layers. */
-const TOP_FILES = ['deprecated.ts', 'index.ts'];
+const TOP_FILES = ['index.ts'];
 /** The order inside a layer. A file at the top of such a layer has a place of its own. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   'core/engine': [
@@ -287,14 +287,13 @@ describe('layers', () => {
       .flatMap(([, list]) => list!.match(/\w+/g)!);
     expect(new Set(names)).toEqual(new Set(allowed));
 
-    // A connection has its RegionServer under two names.
     const members = codeOf('core/engine/api/connection.ts').matchAll(
       /^ {2}(?:readonly|get) (\w+)(?:\(\))?: RegionServer\b/gm,
     );
-    expect([...members].map(([, name]) => name)).toEqual(['engine', 'server']);
+    expect([...members].map(([, name]) => name)).toEqual(['engine']);
     const reaches = [
-      /(?:[cC]onnection\)?|[sS]tore)\.(?:engine|server)\b/,
-      /\{[^{}]*\b(?:engine|server)\b[^{}]*\}(?: = [\w.#]*connection;|: \w*Connection\b)/,
+      /(?:[cC]onnection\)?|[sS]tore)\.engine\b/,
+      /\{[^{}]*\bengine\b[^{}]*\}(?: = [\w.#]*connection;|: \w*Connection\b)/,
     ];
     // This file passes the engine on to `exportSnapshot`.
     expect(matching(files, ...reaches)).toEqual(['server/access/cluster_files.ts']);

@@ -1,6 +1,6 @@
 /**
  * The split policies of a connection's tables, for the calls that do not get them from the store:
- * transactions on Apache HBase and on Cellar up to 0.7.0, and a remote declared table's `mutateRows`.
+ * transactions on Apache HBase, and a remote declared table's `mutateRows`.
  * They serve only to find probable mistakes.
  */
 import { splitGroupsOf } from '../model/descriptors/split_policy.ts';

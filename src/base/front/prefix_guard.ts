@@ -145,10 +145,7 @@ export class PrefixGuard implements TransactionBackend {
     const scope = this.#scope;
     if (scope.covers !== 'region') throw this.#refusal('use row', row);
     // The backend refuses a row that a split has already taken away.
-    this.#reportOutside(
-      row,
-      (group) => !startsWith(row, group) && (!scope.bounds || isInRegion(row, scope.bounds)),
-    );
+    this.#reportOutside(row, (group) => !startsWith(row, group) && isInRegion(row, scope.bounds));
   }
 
   /** `isOutside` gets the prefix of the rows that no split separates from the target. */

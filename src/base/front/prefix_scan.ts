@@ -3,7 +3,6 @@
  * if it names a bound beyond that end, or if it would omit rows of the transaction's own prefix.
  */
 import { compareBytes, equalBytes } from '../cell/index.ts';
-import { StoreException } from '../../io/index.ts';
 import { WrongRegionException } from '../model/index.ts';
 import type { Result, ScanSpec } from '../model/index.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
@@ -14,8 +13,7 @@ import type { TransactRegion } from './transact_options.ts';
 
 /** The target of a prefix transaction, and the region in which one attempt runs. */
 export interface PrefixScope extends TransactRegion {
-  /** Null with a server of an earlier release, which does not report them. */
-  readonly bounds: RegionBounds | null;
+  readonly bounds: RegionBounds;
   /** The table, for messages. */
   readonly keyed: KeyedTable;
   /** Returns whether `test` holds for the table's split policy; false if that is unknown. Never rejects. */
@@ -23,7 +21,6 @@ export interface PrefixScope extends TransactRegion {
 }
 
 interface RegionReader {
-  get(row: Uint8Array, spec: ScanSpec): unknown;
   scan(spec: ScanSpec): Promise<Result[]>;
 }
 
@@ -43,7 +40,7 @@ export function scanInTransaction(
   scan: TransactScan,
 ): Promise<Result[]> {
   const { keeps } = scan;
-  const spec = scope?.bounds ? cutToRegion(scope.bounds, scan.spec) : scan.spec;
+  const spec = scope === null ? scan.spec : cutToRegion(scope.bounds, scan.spec);
   const found =
     keeps === null
       ? reader.scan(spec)
@@ -51,13 +48,13 @@ export function scanInTransaction(
           .scan({ ...spec, limit: Infinity })
           .then((all) => all.filter(keeps).slice(0, spec.limit));
   if (scope === null) return found;
-  return found.then(async (results) => {
+  return found.then((results) => {
     const { from, to, limit, reversed } = scan.spec;
     if (limit === 0 || (to.length > 0 && compareBytes(from, to) >= 0)) return results;
     // Reaching the limit excuses only the end towards which the scan runs.
     const isFull = results.length >= limit && results.filter(isRowEnd).length >= limit;
-    if (!isFull || reversed) await checkUpperEnd(reader, scope, scan);
-    if (from.length > 0 && !(isFull && reversed) && !(await holds(reader, scope, from, spec)))
+    if (!isFull || reversed) checkUpperEnd(scope, scan);
+    if (from.length > 0 && !(isFull && reversed) && !isInRegion(from, scope.bounds))
       throw outside(scope, from);
     return results;
   });
@@ -77,68 +74,27 @@ export function cutToRegion({ startKey, endKey }: RegionBounds, spec: ScanSpec):
   return { ...spec, from: startsBefore ? startKey : from, to: endsAfter ? endKey : to };
 }
 
-async function checkUpperEnd(
-  reader: RegionReader,
-  scope: PrefixScope,
-  { spec, hasPrefix }: TransactScan,
-): Promise<void> {
+function checkUpperEnd(scope: PrefixScope, { spec, hasPrefix }: TransactScan): void {
   const { table, target, bounds, keyed } = scope;
+  const { startKey, endKey } = bounds;
   const { from, to } = spec;
   // An empty target names the first region, and is no prefix.
   if (!('region' in target) && target.length > 0) {
-    const endKey = bounds?.endKey ?? Buffer.concat([target, HIGH_BYTES]);
     const next = compareBytes(from, endKey) > 0 ? from : endKey;
     const isWanted = endKey.length > 0 && (to.length === 0 || compareBytes(next, to) < 0);
-    const isOfPrefix = isWanted && equalBytes(next.subarray(0, target.length), target);
-    if (isOfPrefix && !(await holds(reader, scope, next, spec))) {
+    if (isWanted && equalBytes(next.subarray(0, target.length), target)) {
       throw new WrongRegionException(
-        `A transaction cannot scan prefix ${shownPrefix(keyed, target)} of table ${table}: a region ends inside it${bounds === null ? '' : `, at ${shownPrefix(keyed, endKey)}`}. Use db.transact, or merge the regions and set a split policy that keeps each prefix together`,
+        `A transaction cannot scan prefix ${shownPrefix(keyed, target)} of table ${table}: a region ends inside it, at ${shownPrefix(keyed, endKey)}. Use db.transact, or merge the regions and set a split policy that keeps each prefix together`,
       );
     }
   }
   if (to.length === 0 && !hasPrefix) return;
-  if (bounds !== null) {
-    const { startKey, endKey } = bounds;
-    const isBeyond = endKey.length > 0 && (to.length === 0 || compareBytes(to, endKey) > 0);
-    if (isBeyond || (to.length > 0 && compareBytes(to, startKey) < 0))
-      throw outside(scope, to.length > 0 ? to : from);
-    return;
-  }
-  // The bound is exclusive, so it may be the region's end.
-  if (await holds(reader, scope, rowBefore(to), spec)) return;
-  if (to.length === 0 || !(await holds(reader, scope, to, spec))) throw outside(scope, to);
+  const isBeyond = endKey.length > 0 && (to.length === 0 || compareBytes(to, endKey) > 0);
+  if (isBeyond || (to.length > 0 && compareBytes(to, startKey) < 0))
+    throw outside(scope, to.length > 0 ? to : from);
 }
 
-/** Returns whether the region has this row. A server that reports no bounds refuses a get of any other. */
-async function holds(
-  reader: RegionReader,
-  { bounds }: PrefixScope,
-  row: Uint8Array,
-  spec: ScanSpec,
-): Promise<boolean> {
-  if (bounds !== null) return isInRegion(row, bounds);
-  try {
-    await reader.get(row, spec);
-    return true;
-  } catch (error) {
-    if (error instanceof StoreException && error.code === 'WrongRegionException') return false;
-    throw error;
-  }
-}
-
-const HIGH_BYTES = Buffer.alloc(16, 0xff);
-
-/** Returns a row just below `to`, where an empty `to` is the table's end. */
-function rowBefore(to: Uint8Array): Uint8Array {
-  const last = to.at(-1);
-  if (last === undefined) return HIGH_BYTES;
-  if (last === 0) return to.length > 1 ? to.subarray(0, -1) : to;
-  return Buffer.concat([to.subarray(0, -1), Uint8Array.of(last - 1), HIGH_BYTES]);
-}
-
-function outside({ table, bounds, keyed }: PrefixScope, bound: Uint8Array): Error {
-  const range = bounds && ` ${shownRange(keyed, bounds)}`;
-  return new WrongRegionException(
-    `A prefix transaction cannot scan table ${table} beyond its region${range ?? ''}, as the bound ${shownPrefix(keyed, bound)} asks: use db.transact`,
+const outside = ({ table, bounds, keyed }: PrefixScope, bound: Uint8Array): Error =>
+  new WrongRegionException(
+    `A prefix transaction cannot scan table ${table} beyond its region ${shownRange(keyed, bounds)}, as the bound ${shownPrefix(keyed, bound)} asks: use db.transact`,
   );
-}

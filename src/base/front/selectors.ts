@@ -29,7 +29,7 @@ export function checkSelector(
 }
 
 /** Whether a value is a Set or a Map with entries. Code that reads its members sees none of them. */
-export const isFilledCollection = (value: unknown): boolean =>
+const isFilledCollection = (value: unknown): boolean =>
   isObject(value) && Symbol.iterator in value && Number(Reflect.get(value, 'size')) > 0;
 
 /** Also throws IllegalArgumentException for columns in a Set, which would delete the whole row. */

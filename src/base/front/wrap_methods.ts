@@ -4,7 +4,7 @@
  */
 
 export type Method = (this: unknown, ...args: unknown[]) => unknown;
-/** Runs in place of `method`, and calls it with the receiver `self`. It may change `args`. */
+/** Runs in place of `method`, and calls it with the receiver `self`. */
 export type Around = (method: Method, self: unknown, args: unknown[]) => unknown;
 
 /**

@@ -1201,10 +1201,10 @@ export interface StoreStatus {
   /** The size of the WAL. */
   readonly logBytes: number;
   readonly history: HistoryStatus;
-  /** Where the disk space went. A server of release 0.3.0 or earlier does not report it. */
-  readonly disk?: readonly DiskUse[];
-  /** The maintenance that is due, and what it waits for. Absent when `disk` is. */
-  readonly chores?: readonly Chore[];
+  /** Where the disk space went. */
+  readonly disk: readonly DiskUse[];
+  /** The maintenance that is due, and what it waits for. */
+  readonly chores: readonly Chore[];
   /** The undecided two-phase transactions. A store that is open without them has no such member. */
   readonly transactions?: PendingTransactions;
   /** The reason why the store refuses writes until it is reopened; null while it accepts them. */

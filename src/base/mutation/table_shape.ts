@@ -20,11 +20,11 @@ import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import { shownKey, shownRange, type KeyedTable } from '../model/shown_keys.ts';
 import type { ByteMutation } from './mutation.ts';
 
-/** The part of a table's descriptor that decides which cells it takes. Servers up to 0.8.0 send no key. */
+/** The part of a table's descriptor that decides which cells it takes. */
 export interface TableShape extends KeyedTable {
   readonly settings: { readonly maxCellSizeBytes: number };
   readonly families: readonly { readonly settings: { readonly nameBytes: Uint8Array } }[];
-  /** Only in the shapes that a server sends. Releases up to 0.7.0 omit it. */
+  /** Only in the shapes that a server sends. */
   readonly splitGroups?: SplitGroups;
 }
 

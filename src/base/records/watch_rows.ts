@@ -51,8 +51,8 @@ type RowEvent<T> = WatchEvent<unknown, T>;
  * A `delete` names a record that the reader has, within the limit of `KnownKeys`.
  *
  * An abort ends the watch quietly. It throws StoreClosedException once `db` is closed,
- * UnsupportedOperationException on Apache HBase and on a server of 0.4.0 or earlier, and what a scan
- * throws. After its first event it waits for a server that is away, a disabled table and a failing disk.
+ * UnsupportedOperationException on Apache HBase, and what a scan throws. After its first event it
+ * waits for a server that is away, a disabled table and a failing disk.
  */
 export async function* watchRows<T>(
   db: PortableConnection,

@@ -9,7 +9,7 @@ import { exportTables } from '../../tools/transfer/index.ts';
 import { InterruptedIOException } from '../../tools/work/index.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, type CliContext } from '../runtime/context.ts';
 import { errorText } from '../runtime/output.ts';
-import { VERSION } from '../runtime/version.ts';
+import { VERSION } from '../../io/index.ts';
 import { compared, readReports } from './compare.ts';
 import { declareStore } from './declared_store.ts';
 import { Driver } from './driver.ts';

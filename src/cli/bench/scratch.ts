@@ -140,7 +140,7 @@ async function checkServer(
   store: TargetConnection,
 ): Promise<[string, string]> {
   if (isOnHBase(store)) return [`Apache HBase at ${flags.server}`, 'SYNC_WAL'];
-  const { backup, disk = [], durability } = await store.status();
+  const { backup, disk, durability } = await store.status();
   if (flags.acceptBackups !== true) {
     // The status shows backups by hand only once they have archived WAL. Only HTTP can ask earlier.
     const io = Object.create(context.io, { progressStream: { value: null } }) as CliIo;

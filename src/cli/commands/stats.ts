@@ -75,14 +75,8 @@ export function statusLines(status: StoreStatus): string[] {
     ['memstore cells', status.memstoreCells],
     ['memstore bytes', `${status.memstoreHeapBytes} of ${status.memstoreLimitBytes}`],
     ['log bytes on disk', status.logBytes],
-    ...(status.disk ?? []).map((use): [string, unknown] => [
-      `disk: ${use.kind}`,
-      describeDiskUse(use),
-    ]),
-    ...(status.chores ?? []).map((chore): [string, unknown] => [
-      'maintenance due',
-      describeChore(chore),
-    ]),
+    ...status.disk.map((use): [string, unknown] => [`disk: ${use.kind}`, describeDiskUse(use)]),
+    ...status.chores.map((chore): [string, unknown] => ['maintenance due', describeChore(chore)]),
     ...pendingLines(status.transactions),
     ...backupLines(status.backup),
     ...Object.entries(status.counters),

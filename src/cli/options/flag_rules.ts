@@ -11,21 +11,12 @@ export const SELECTING_FLAGS: ReadonlySet<string> = setOf(`
   --since --start --start-time --state --stop --store --table --tables --time-range --to --ts
   --ts-column --ttl --versions`);
 
-/** Flags without a value that prevent or narrow what a command destroys. */
-export const PROTECTING_FLAGS: ReadonlySet<string> = setOf(
-  '--dry-run --no-cutover --one-version --status --strict',
-);
-
-/** Commands that only read rows. A key or a filter may be any text, also that of a flag. */
-const ROW_READERS = setOf('count explain get scan');
-
 /** The arguments that name a folder. For a server, an empty one is resolved to the working directory. */
 const FOLDER_ARGUMENTS = setOf('BACKUPS DIR NEWDIR SRC TABLES_AND_OUT');
 
 /**
  * Makes the program check its flags before a command runs. The check warns of a repeated selecting
- * flag, of an empty folder, and of a flag that has taken another as its value. It throws UsageError
- * if that one selects or protects.
+ * flag and of an empty folder. It throws UsageError for a flag that has taken another as its value.
  */
 export function checkFlags(program: Command, context: CliContext, argv: readonly string[]): void {
   const given = new Map<Option, string[]>();
@@ -41,8 +32,7 @@ export function checkFlags(program: Command, context: CliContext, argv: readonly
   program.hook('preAction', (_, command) => {
     for (const [{ long }, values] of given) {
       // A value after `=` is no word of its own, and so is meant.
-      for (const value of values)
-        if (argv.includes(value)) checkSwallowed(command, long!, value, context);
+      for (const value of values) if (argv.includes(value)) checkSwallowed(command, long!, value);
     }
     for (const [option, values] of given) reportRepeated(command, option, values, context);
     reportEmptyFolders(command, context);
@@ -50,23 +40,12 @@ export function checkFlags(program: Command, context: CliContext, argv: readonly
 }
 
 /** An unset variable without quotes leaves no word, so its flag takes the next flag as its value. */
-function checkSwallowed(
-  command: Command,
-  flag: string,
-  value: string,
-  { mistakes }: CliContext,
-): void {
+function checkSwallowed(command: Command, flag: string, value: string): void {
   const name = value.split('=')[0]!;
-  const isOwn = command.options.some(({ long }) => long === name);
-  const isGuard = isOwn && (PROTECTING_FLAGS.has(name) || SELECTING_FLAGS.has(name));
-  if ((isGuard || value === '--dry-run') && !ROW_READERS.has(command.name())) {
-    throw new UsageError(
-      `${flag} has no value, and would take ${name} for one: is a variable unset? Nothing was done`,
-    );
-  }
-  if (!isOwn) return;
-  const text = `${flag} takes ${name} as its value, perhaps because a variable is unset`;
-  mistakes.report('CELLAR_BAD_OPTION', text, { option: flag });
+  if (value !== '--dry-run' && !command.options.some(({ long }) => long === name)) return;
+  throw new UsageError(
+    `${flag} has no value, and would take ${name} for one: is a variable unset? Nothing was done. If that is its value, write ${flag}=${name}`,
+  );
 }
 
 /** The message quotes no value, because a URL may have a password. */

@@ -17,7 +17,7 @@ import type { Node, ShellValue } from './ruby/index.ts';
 import { integerArgument, requireArgumentCount } from './session.ts';
 import type { ShellArguments, ShellCommand, ShellSession } from './session.ts';
 import { WRITE_COMMANDS } from './write_commands.ts';
-import { VERSION } from '../runtime/version.ts';
+import { VERSION } from '../../io/index.ts';
 import { clusterCounts } from '../targets/hbase.ts';
 
 const GENERAL = 'general';

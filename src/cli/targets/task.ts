@@ -1,10 +1,9 @@
 /** Runs a task on any target: in this process, or on the server through its task route. */
-import { askForSurvey } from '../../tools/transfer/index.ts';
 import { plainOf, richOf } from '../../base/codec/index.ts';
 import { InterruptedIOException } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
 import { SnapshotTooOld } from '../../base/model/index.ts';
-import { ReadOnlyException, onAbort } from '../../io/index.ts';
+import { OWN_PEER, ReadOnlyException, onAbort } from '../../io/index.ts';
 import { TASK_INVOKERS, runServerTask } from '../../protocol/client/index.ts';
 import type { RemoteConnection } from '../../protocol/client/index.ts';
 import { ApiException, NoAnswerException } from '../../protocol/client/txn/index.ts';
@@ -89,9 +88,9 @@ async function runOn(
   if (target.kind === 'http') {
     if (task.task !== 'export' || !isByFolder) return ask(target.api, task, work);
     // The command writes the files, with its own user and umask. The holder does if it alone may,
-    // if it lets no connection through its HTTP port, or if it is too old to help the command.
+    // or if it lets no connection through its HTTP port.
     await using store = await target.connect().catch(() => null);
-    if (store === null || !(await canExport(store, task))) return await ask(target.api, task, work);
+    if (store === null) return await ask(target.api, task, work);
     return await runRemotely(store, task, work, context, turn).catch((error: unknown) => {
       if (!(error instanceof ReadOnlyException)) throw error;
       return ask(target.api, task, work);
@@ -106,13 +105,6 @@ async function runOn(
     return runServerTask(invoker, members, { ...options, ...callbacks }, onItem);
   }
   return ask(await apiOf(target, ...entry.onHBase), task, work);
-}
-
-/** Returns whether the holder provides what the export needs of its engine. */
-async function canExport(store: RemoteConnection, { options }: Task<'export'>): Promise<boolean> {
-  if (options.asOf === undefined && options.skipDamaged !== true) return true;
-  const nothing = { tables: [], tso: 0n, isPast: false, skipsDisabled: false, skipsDamaged: false };
-  return (await askForSurvey(store, nothing)) !== null;
 }
 
 /** Ctrl-C, and the end of the turn, also end a call that is waiting for a server. */
@@ -152,7 +144,7 @@ const hasOutlivedPin = (task: Task, error: unknown): boolean =>
 async function ask(client: ApiClient, task: Task, work: RunningWork): Promise<unknown> {
   const stop = new AbortController();
   // The server has another working directory.
-  const body = plainOf(resolvePaths(task)) as Readonly<Record<string, unknown>>;
+  const body = { ...(plainOf(resolvePaths(task)) as object), client: OWN_PEER };
   for await (const line of client.postLines('/api/admin/tasks', body, stop.signal)) {
     const answer = JSON.parse(line) as Readonly<Record<string, unknown>>;
     if ('progress' in answer) work.onProgress(answer['progress'] as WorkFigures);

@@ -11,7 +11,7 @@ const FRESH_MS = 2000;
 const RENEW_MS = 500;
 
 const MARKS = {
-  /** A server waits for the lock of a shared folder. Releases since 0.3.0 obey this mark. */
+  /** A server waits for the lock of a shared folder. */
   server: 'tmp/holder.wanted',
   /** A program, or a command that writes, waits for the lock that a command holds. */
   program: 'LOCK.wanted',

@@ -20,7 +20,7 @@ export const SOCKET_FILE: RegExp = /^\/tmp\/cellar-[0-9a-f]{32}\.sock$/;
 
 /** The paths for `net.connect` at which a holder listens. */
 export interface HolderSockets {
-  /** Every Node can use it. Releases up to 0.3.0 know no other. */
+  /** Every Node can use it. */
   readonly socket: string;
   readonly secondSocket?: string | undefined;
 }

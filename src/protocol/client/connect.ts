@@ -39,8 +39,8 @@ export function connect(
  *
  * Throws IllegalArgumentException for a bad URL or option, ConnectionException or TimeoutException
  * if no server responds, AuthenticationException if the server refuses the client,
- * UnsupportedOperationException for an option that the server lacks, or the reason of an aborted
- * `signal`.
+ * UnsupportedOperationException for an option that the server lacks or a Cellar server of another
+ * protocol, or the reason of an aborted `signal`.
  */
 export function connect(url: string, options?: ConnectOptions): Promise<RemoteConnection>;
 export async function connect(

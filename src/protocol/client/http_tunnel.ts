@@ -52,7 +52,7 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
       );
     }
     throw new ConnectionException(
-      `${url} does not accept CONNECT: it is a proxy, an older Cellar or another program. Use the server's hbase+rpc URL`,
+      `${url} does not accept CONNECT: it is a proxy or another program. Use the server's hbase+rpc URL`,
     );
   };
   return connect(`hbase+rpc://${address.key}`, { ...options, dial });

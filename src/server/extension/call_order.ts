@@ -39,8 +39,7 @@ export class CallOrder {
 
   /**
    * Throws a CallDroppedException, which the client retries, unless the call that this one follows
-   * was the last to get here. The RPC layer may have refused that one for its size. Clients of
-   * earlier releases send no numbers.
+   * was the last to get here. The RPC layer may have refused that one for its size.
    */
   checkFollows(number: unknown, follows: unknown): void {
     if (follows !== undefined && follows !== 0 && follows !== this.#lastNumber) {

@@ -73,7 +73,7 @@ const PAGE = 'prefix start stop after limit reversed';
 const BLOCK = 'column values encoding server_id';
 const CUT = 'max_cells max_value_bytes';
 const TASK =
-  'task table tables options out dir dest src hfiles keep from to target get scan count action snapshot types';
+  'task table tables options out dir dest src hfiles keep from to target get scan count action snapshot client';
 
 /** The members of parameters that are objects. */
 export const NESTED_MEMBERS: Readonly<Record<string, readonly string[]>> = {

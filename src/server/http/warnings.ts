@@ -1,6 +1,6 @@
 /**
- * Warnings about parameters that a route does not read. They are not refused, so that a newer
- * client works with an older server, but a misspelt `timout` must not pass unnoticed either.
+ * Warnings about parameters that a route does not read. They are not refused, because clients of
+ * the ingestion protocol send further ones, but a misspelt `timout` must not pass unnoticed either.
  *
  * A JSON response gets a `warnings` member. Every response, also a stream of lines or the metrics,
  * gets the same list in the header `x-warnings`.

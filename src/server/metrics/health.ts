@@ -27,7 +27,7 @@ export function judgeHealth(connection: Connection, status: StoreStatus): Health
     isTemporary ? refusal : null,
     logFailure === undefined ? null : `the WAL cannot grow: ${logFailure}`,
     flushFailure === undefined ? null : `flushes fail: ${flushFailure}`,
-    describeShortage(status.chores ?? []),
+    describeShortage(status.chores),
     transactions?.damage,
     ...(store === null ? [] : listStalls(store).map(({ message }) => message)),
     ...damagedFiles.slice(0, DAMAGED_FILES_SHOWN_MAX).map((text) => `damaged store file: ${text}`),

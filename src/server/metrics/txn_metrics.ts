@@ -63,7 +63,7 @@ export function transactionMetrics({ service, transactions }: StoreConnection): 
 const labelled = (label: string, counts: Iterable<readonly [string, number]>): Sample[] =>
   Array.from(counts, ([text, value]) => ({ labels: { [label]: text }, value }));
 
-/** Returns the histogram in seconds, as Prometheus wants it, and under its released name in ms. */
+/** Returns the histogram in seconds, as Prometheus wants it, and in ms. */
 function latency(
   name: string,
   help: string,

@@ -49,9 +49,8 @@ export function parseDiff(given: Members): object {
 export function parseRead(given: Members): object {
   const { get, scan, count, options } = given;
   const table = parseTable(given);
-  const types = given['types'] === true ? { types: true } : {};
-  if (get instanceof Uint8Array) return { table, get, options: options ?? {}, ...types };
-  if (typeof scan === 'object' && scan !== null) return { table, scan, ...types };
+  if (get instanceof Uint8Array) return { table, get, options: options ?? {} };
+  if (typeof scan === 'object' && scan !== null) return { table, scan };
   if (typeof count === 'object' && count !== null) return { table, count };
   throw new IllegalArgumentException('a read is a get of bytes, a scan or a count with options');
 }
@@ -69,12 +68,12 @@ export function parseWith(rules: OptionRules, required?: 'url'): (given: Members
   };
 }
 
-/** Returns the parser of a task that a method of `db.backups` sends. Its caller gets the warnings. */
+/** Returns the parser of a task that a method of `db.backups` sends. */
 export function parseAs(operation: keyof typeof BACKUPS_CHECKS): (given: Members) => object {
   return (given) => {
     const { tables, options } = given;
     const args = [...(operation === 'export' ? [tables] : []), null, options ?? {}];
     BACKUPS_CHECKS[operation]!({ mistakes: Mistakes.IGNORED, operation }, args);
-    return parseCommon({ ...given, options: args.at(-1) });
+    return parseCommon(given);
   };
 }

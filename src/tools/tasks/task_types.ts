@@ -45,7 +45,7 @@ interface Signatures {
     ExportManifest,
   ];
   import: [{ dir: string | readonly string[]; options: ImportOptions }, readonly ImportedTable[]];
-  /** A command that begins again gives the time of its first attempt. Releases up to 0.8.0 ignore it. */
+  /** A command that begins again gives the time of its first attempt. */
   backup: [
     { dest: string; options: BackupOptions; firstAskedMs?: number },
     BackupSummary & Pick<LogKeeping, 'warnings'>,

@@ -9,7 +9,7 @@
 export { exportTables } from './tables/export.ts';
 export type { ExportOptions } from './tables/export.ts';
 export { type LeaseRequest, grantLease } from './tables/export_lease.ts';
-export { askForSurvey, surveyExport } from './tables/export_survey.ts';
+export { surveyExport } from './tables/export_survey.ts';
 export type { Survey, SurveyRequest } from './tables/export_survey.ts';
 export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts';
 export type { ExportedTable, ExportFormat, ExportManifest } from './formats/export_manifest.ts';

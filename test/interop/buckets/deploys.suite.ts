@@ -7,7 +7,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { listBackups, open, realEnv, restoreBackup, verifyBackups } from '../../../src/index.ts';
+import { listBackups, realEnv, verifyBackups } from '../../../src/index.ts';
 import { LeaseNote, handOver } from '../../../src/tools/backup/chain/lease_note.ts';
 import { kill } from '../../support/processes.ts';
 import { BUCKET } from './minio.ts';
@@ -15,12 +15,10 @@ import { startCeph, startGarage, startSeaweed } from './servers.ts';
 
 const TO = `s3://${BUCKET}/shop`;
 const DEPLOYS = Number(process.env['CELLAR_KILLS'] ?? 25) * 2;
-/** A built checkout of release 0.4.0. */
-const RELEASE = process.env['CELLAR_0_4_0'];
 const root = mkdtempSync(`${tmpdir()}/cellar-deploys-`);
 afterAll(() => rmSync(root, { recursive: true }));
 
-/** Prints its rows, and then each new one once that is restorable. 0.4.0 can only poll for that. */
+/** Prints its rows, and then each new one once that is restorable. */
 const WRITER = `
 const [library, dir, backup] = process.argv.slice(1);
 let isStopped = false;
@@ -34,15 +32,14 @@ open(dir, { backup: JSON.parse(backup) }).then(async (db) => {
     const row = dir.slice(-6) + i;
     await db.table('t').put(row, { 'f:q': 'v' });
     if (isStopped) return db.close().then(() => console.log(JSON.stringify(row)));
-    await db.backups.sync?.();
-    while (db.status().backup.lagMs > 0 && !db.backups.sync) await new Promise((r) => setTimeout(r, 20));
+    await db.backups.sync();
     console.log(JSON.stringify(row));
   }
 });`;
 
-function startContainer(backup: object = { lease: '2s' }, checkout = '.') {
+function startContainer(backup: object = { lease: '2s' }) {
   const option = JSON.stringify({ to: TO, restoreIfMissing: true, ...backup });
-  const library = path.resolve(checkout, 'dist/bundle/library.cjs');
+  const library = path.resolve('dist/bundle/library.cjs');
   const child = spawn(process.execPath, ['-e', WRITER, library, mkdtempSync(`${root}/c`), option]);
   onTestFinished(() => kill(child));
   const seen = { isLoaded: false, found: null as string[] | null, acked: [] as string[], log: '' };
@@ -120,26 +117,3 @@ test('Garage takes and restores backups, and has no lease', async () => {
   }
   expect((await verifyBackups(realEnv({ workersMax: 0 }), TO, null)).faults).toEqual([]);
 });
-
-test.runIf(RELEASE)(
-  'after an overlap with 0.4.0, starts go on and its rows stay restorable',
-  async () => {
-    await startSeaweed(`${root}/upgrade`);
-    const old = startContainer({ every: 200 }, RELEASE);
-    await old.serving();
-    const before = [...old.seen.acked];
-    const next = startContainer();
-    await next.serving();
-    expect(await old.stop('SIGTERM')).toBe(0);
-    expect(await next.stop('SIGTERM')).toBe(0);
-    const last = startContainer();
-    await last.serving();
-    expect(last.seen.found).toEqual(expect.arrayContaining([...before, ...next.seen.acked]));
-    await last.until(() => last.seen.log.includes('diverged'));
-    const env = realEnv({ workersMax: 0 });
-    const { id } = (await listBackups(env, TO)).backups.findLast(({ version }) => version < 7)!;
-    await restoreBackup(env, TO, `${root}/old`, { id });
-    await using db = await open(`${root}/old`, { env });
-    expect(await db.table('t').count()).toBe(old.seen.acked.length);
-  },
-);

@@ -206,7 +206,7 @@ try {
   await store.admin.compact('t', { major: true });
   for (const { kind, family, path: file } of await store.files('t')) {
     const copy = path.join(work, 'own', family, path.basename(file));
-    if (kind === 'store') cpSync(path.resolve(store.server.layout.dir, file), copy);
+    if (kind === 'store') cpSync(path.resolve(store.engine.layout.dir, file), copy);
   }
   await hbase.run('create', 'own', 'f', 'g');
   await hbase.run('bulkload', 'own', url('own'));

@@ -55,7 +55,7 @@ test.each(['the saved state', 'a commit'])(
     } else {
       // As a read of 0.1.0 left it.
       const cleanCursor = composeTso(env.clock.nowMs() + YEAR_MS, 0);
-      await session(env, ({ server: { manifest } }) =>
+      await session(env, ({ engine: { manifest } }) =>
         manifest.commit([put('oracle', { ...manifest.oracle!, cleanCursor })]),
       );
     }

@@ -97,7 +97,7 @@ export const MUTANTS = [
     promise: 'A scan in a prefix',
     name: 'a scan omits the rows after its region',
     file: 'src/base/front/prefix_scan.ts',
-    from: 'await checkUpperEnd(reader, scope, scan);',
+    from: 'checkUpperEnd(scope, scan);',
     to: ';',
   },
   {
@@ -271,11 +271,10 @@ export const MUTANTS = [
   },
   {
     promise: 'Programs keep working',
-    name: 'a flag is renamed',
-    file: 'src/cli/commands/load.ts',
-    from: "'--skip-header'",
-    to: "'--omit-header'",
-    needsBuild: true,
+    name: 'an export is renamed',
+    file: 'src/index.ts',
+    from: 'export { realEnv }',
+    to: 'export { realEnv as nodeEnv }',
   },
   {
     promise: 'Stored data opens',

@@ -32,7 +32,7 @@ function pruning(world: World, dest: string, rule: PruneRule, dir?: string): Com
         ? {}
         : {
             owner: await world.machine.inspect(async (process) =>
-              describeOwner((await process.open(dir)).server, dest),
+              describeOwner((await process.open(dir)).engine, dest),
             ),
           };
     const give =

@@ -206,7 +206,7 @@ export const cancel: Draw = (world) => {
 };
 
 /** Whether a pull has saved a position after some rows, so that its repeat will skip them. */
-const hasPulledRows = ({ server }: StoreConnection) =>
+const hasPulledRows = ({ engine: server }: StoreConnection) =>
   [...server.manifest.all('setting')].some(
     ({ name, value }) =>
       name.startsWith(PULL_POSITION_PREFIX) && /"start"|"passes":\[\]/.test(value),

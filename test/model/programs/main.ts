@@ -7,8 +7,6 @@
  *     --model NAME    only calls (model.ts) or map (map/sorted_map.ts)
  *     --clock NAME    only the programs with a running or a frozen clock
  *     --build DIR     a built checkout to test in place of this one
- *     --holder DIR    a built checkout of another release, for the holder of a shared folder; up to
- *                     0.9.0 it needs `--without weak`
  *     --shrink N      how many failures of each topic are reduced and printed; default 1
  *     --without A,B   leaves features of the generators out, to look past a known fault
  *     --program JSON  runs a program that a failure has printed
@@ -54,7 +52,6 @@ const { values } = parseArgs({
     clock: text,
     model: text,
     build: text,
-    holder: text,
     shrink: text,
     program: text,
     without: text,
@@ -76,10 +73,6 @@ if (models.length === 0) throw new Error('--model takes calls or map');
 
 const bundle = pathToFileURL(path.join(values.build ?? '.', 'dist/bundle/'));
 const libraryUrl = new URL('library.js', bundle).href;
-const holderUrl =
-  values.holder === undefined
-    ? libraryUrl
-    : pathToFileURL(path.join(values.holder, 'dist/bundle/library.js')).href;
 const library = {
   ...(await import(libraryUrl)),
   ...(await import(new URL('testing.js', bundle).href)),
@@ -153,7 +146,7 @@ async function runSeeds(runner: Runner, chosen: Case[]) {
 }
 
 console.log(`up to ${count} seeds from ${first} on ${ways.join(', ')}`);
-const holders = ways.map(() => holderProcess(holderUrl));
+const holders = ways.map(() => holderProcess(libraryUrl));
 const runners = ways.map((way, i) => new Runner(way, library, holders[i]!));
 let ran = 0;
 // In rounds, so that each model and each clock has its share when the time is up.
@@ -180,7 +173,6 @@ for (const runs of failures.values())
 for (const holder of holders) await holder.kill();
 for (const runner of runners) {
   if (runner.way === 'localReads') console.log(`${runner.localReadCount} reads were local`);
-  // A holder of an earlier release offers none.
-  if (values.holder === undefined) checkLocalReads(runner, 1);
+  checkLocalReads(runner, 1);
 }
 process.exit(failed === 0 ? 0 : 1);

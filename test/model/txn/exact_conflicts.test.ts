@@ -55,7 +55,7 @@ test.each(seeds(10))('seed %i', async (seed) => {
 
 test('a write that is flushed while the test reads files is found, with no further read', async () => {
   await onStore(1, async (db, env) => {
-    const { server } = db;
+    const { engine: server } = db;
     const state = server.catalog.get('t');
     const tested = new Map();
     rowSetOf(tested, state).add(Buffer.from('b'));

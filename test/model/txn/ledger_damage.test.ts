@@ -48,7 +48,7 @@ async function closedStore(seed: number): Promise<Damaged> {
       await connection.transactions.commit({ label: 'done' });
       await prepare(connection, 'small', 2);
       await prepare(connection, 'large', 20);
-      const { server } = connection;
+      const { engine: server } = connection;
       const ledger = server.catalog.find(hiddenName(LEDGER_TABLE))!;
       await server.background.flushTable(ledger);
       const files = [...server.manifest.all('file')];

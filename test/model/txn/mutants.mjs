@@ -15,7 +15,7 @@ export const TXN_MUTANTS = [
   {
     name: 'transactions: a scan omits the rows after its region',
     file: 'src/base/front/prefix_scan.ts',
-    from: 'await checkUpperEnd(reader, scope, scan);',
+    from: 'checkUpperEnd(scope, scan);',
     to: ';',
   },
   {

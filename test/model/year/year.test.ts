@@ -128,7 +128,7 @@ class Year {
       this.isWarned = false;
     }
     await this.exportRaw();
-    const short = this.db.status().chores!.filter(({ waitsFor }) => waitsFor?.includes('space'));
+    const short = this.db.status().chores.filter(({ waitsFor }) => waitsFor?.includes('space'));
     if (short.length > 0) this.problems.push(`${short[0]!.kind} waits for disk space`);
   }
 

@@ -1,7 +1,6 @@
 /** `backup prune` and `backup merge` on the real disk, where copies of a folder differ by inode. */
 import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { ApiClient, ApiException } from '../../../src/protocol/client/txn/index.ts';
+import { expect, onTestFinished, test } from 'vitest';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 
@@ -62,26 +61,13 @@ test('a prune of the wrong folder or store says so', async () => {
   expect((await run(PRUNE)).trim()).toBe('Nothing to delete');
 });
 
-test('a prune through a server of an earlier release names the way out', async () => {
-  const { dir, run } = await site();
-  const connection = await openEmbedded(`${dir}/served`);
-  onTestFinished(() => connection.close());
-  await serverWithTable({ connection, port: 0 });
-  using _old = vi.spyOn(ApiClient.prototype, 'postLines').mockImplementation(() => {
-    throw new ApiException('IllegalArgumentException', 'task is one of export', 400, false);
-  });
-  const prune = 'backup prune ~/b --keep 1 --data ~/served --dry-run';
-  expect(await run(prune, 2)).toContain('give --all-stores');
-  expect(await run(`${prune} --all-stores`)).toContain('Would delete');
-});
-
 test('a prune by age prints its cut-off, and warns of minutes', async () => {
   const { run, ids } = await site();
   const weeks = await run('backup prune ~/b --keep 4w');
   const cutOffMs = Date.parse(/since (\S+)/.exec(weeks)![1]!);
   expect(Math.round((Date.now() - cutOffMs) / 3_600_000)).toBe(28 * 24);
   expect(weeks).not.toContain('warning');
-  // A script of 0.7.0 gets a record only for a backup.
+  // A script gets a record only for a backup.
   expect(await run('backup prune ~/b --keep 4w --json')).toBe('');
   expect(await run('backup prune ~/b --keep 6m')).toContain(
     'warning: --keep 6m is less than an hour',

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command, Option } from 'commander';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { PROTECTING_FLAGS, SELECTING_FLAGS } from '../../../src/cli/options/flag_rules.ts';
+import { SELECTING_FLAGS } from '../../../src/cli/options/flag_rules.ts';
 import { programOf } from '../../../src/cli/run.ts';
 import { CliContext, type CliIo } from '../../../src/cli/runtime/context.ts';
 import { processHost } from '../../../src/cli/server/serve.ts';
@@ -83,14 +83,6 @@ const TUNING =
   --kerberos-host, --cluster-user, --durability, --bandwidth, --parallel, --batch, --format,
   --compress, --header-line, --separator, --encoding, --row-separator, --max-errors, --tso-floor`);
 
-/** The flags without a value that a command does not need in order to spare data. */
-const SWITCHES = list(`--tls, --kerberos, --clear, --force, --verify, --rebuild, --drop,
-  --stop-on-error, --create, --typed, --decimal-comma, --ragged, --duplicates, --header,
-  --skip-header, --quotes, --no-quotes, --trim, --no-trim, --skip-empty, --all, --raw,
-  --skip-damaged, --skip-verify, --move, --replace, --cancel, --unfollow, --repair, --major, --on,
-  --off, --incremental, --incremental-or-full, --link, --standalone, --promote, --cascade,
-  --all-stores, --overwrite, --restamp, --without-transactions, --tombstone, --keep`);
-
 function allCommands(): Map<string, Command> {
   const serveHost = processHost(memoryEnv(), () => Promise.reject(new Error('nothing is served')));
   const output = {
@@ -122,9 +114,7 @@ test('every command is classed, and every flag of one that changes data has a ru
   const classed = [...HARMLESS, ...Object.keys(SERVERS), ...Object.keys(CHANGING)];
   expect([...COMMANDS.keys()].sort()).toEqual(classed.sort());
   const hasRule = ({ long, required, variadic }: Option): boolean =>
-    required
-      ? variadic || [...SELECTING_FLAGS, ...ADDING, ...TUNING].includes(long!)
-      : [...PROTECTING_FLAGS, ...SWITCHES].includes(long!);
+    !required || variadic || [...SELECTING_FLAGS, ...ADDING, ...TUNING].includes(long!);
   const withoutRule = Object.keys(CHANGING).flatMap((name) =>
     COMMANDS.get(name)!
       .options.filter((one) => !hasRule(one))
@@ -342,7 +332,7 @@ test('the tables of a backup add up, and otherwise the last flag wins', async ()
     expect(await run(`count a ${flags}`)).toEqual({ status: 0, stdout: '1 row(s)\n', stderr: '' });
 });
 
-test('a flag does not swallow one that spares data', async () => {
+test('a flag does not swallow another', async () => {
   const run = await withTables();
   for (const command of [
     'truncate a --token --json --dry-run',
@@ -355,11 +345,12 @@ test('a flag does not swallow one that spares data', async () => {
       stderr: expect.stringContaining('--token has no value'),
     });
   }
-  expect((await run('export a /out --prefix --incremental-or-full')).stderr).toMatch(
-    /^warning: --prefix takes --incremental-or-full as its value.*\(CELLAR_BAD_OPTION\)$/m,
-  );
+  expect(await run('export a /out --prefix --incremental-or-full')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('write --prefix=--incremental-or-full'),
+  });
   expect((await run('put a -- --dry-run f:q v')).status).toBe(0);
-  expect((await run('count a --prefix --dry-run')).stdout).toBe('1 row(s)\n');
+  expect((await run('count a --prefix=--dry-run')).stdout).toBe('1 row(s)\n');
   expect((await run('flush --token=--dry-run')).status).toBe(0);
   expect((await run('count a')).stdout).toBe('3 row(s)\n');
 });

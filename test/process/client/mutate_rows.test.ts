@@ -1,5 +1,5 @@
 /** `mutateRows` with conditions, increments and appends, on every backend. HBase is the reference. */
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { codecs, declareTable } from '../../../src/index.ts';
 import type { PortableConnection, PortableTable } from '../../../src/index.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
@@ -54,17 +54,6 @@ describe.each(BACKENDS)('$name', (backend) => {
     expect(await table.mutateRows([add('b1', 1)], { conditions: [] })).toMatchObject({
       processed: true,
     });
-  });
-
-  test('without conditions it ignores other options, as release 0.6.0 does', async () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const tso = backend.isNative ? null : expect.any(BigInt);
-    const others = [{ durability: 'SYNC_WAL', [prefix]: 1 }, { condition: undefined }, [], 'x'];
-    for (const [i, options] of others.entries())
-      expect(await table.mutateRows([put(`f${i}`, 'x')], options)).toEqual(tso);
-    expect(await table.count({ prefix: 'f' })).toBe(others.length);
-    const warnings = warn.mock.calls.map(([text]) => text);
-    expect(warnings).toContain(`mutateRows ignores the unknown option '${prefix}'`);
   });
 
   test('all conditions must hold, also those on rows that are not written', async () => {

@@ -109,7 +109,9 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
       await table.mutateRow(row, [{ delete: row }, { put: row, values: A }]);
       expect(await read(row)).toEqual({});
     }
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('replace('), 'CellarWarning']]);
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('replace('), { type: 'CellarWarning', code: 'CELLAR_HIDDEN_PUT' }],
+    ]);
   });
 
   describe.each(Object.entries(REPLACES))('replace: %s', (_, replace) => {

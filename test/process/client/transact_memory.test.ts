@@ -3,7 +3,6 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open, startServer } from '../../../src/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { Operation } from '../../../src/protocol/client/rpc/session.ts';
-import { ClientSession } from '../../../src/server/extension/session.ts';
 import { FrameOutput } from '../../../src/server/rpc/frame_output.ts';
 
 const MIB = 1024 * 1024;
@@ -92,23 +91,4 @@ test('a thousand small reads take one call, also with little request memory', as
     await Promise.all(Array.from({ length: 1000 }, () => tx.get('a')));
   });
   expect(calls).toHaveBeenCalledTimes(3);
-});
-
-test('a client that does not ask for cut lists, as of release 0.7.0, gets all outcomes', async () => {
-  const table = await start();
-  // Such a client leaves out the last argument of both calls, `mayCut`.
-  const withoutCut = (method, count) => {
-    const original = Reflect.get(ClientSession.prototype, method);
-    return vi.spyOn(ClientSession.prototype, method).mockImplementation(function (...args) {
-      return original.apply(this, args.slice(0, count));
-    });
-  };
-  using begins = withoutCut('transactBegin', 5);
-  using calls = withoutCut('transactCalls', 2);
-  expect((await table.transact('r', readAll)).value).toEqual([...KEYS.keys()]);
-  expect(begins).toHaveBeenCalledOnce();
-  expect(calls).not.toHaveBeenCalled();
-  const readLater = (tx) => tx.exists('a').then(() => readAll(tx));
-  expect((await table.transact('r', readLater)).value).toEqual([...KEYS.keys()]);
-  expect(calls).toHaveBeenCalledOnce();
 });

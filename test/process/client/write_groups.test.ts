@@ -1,7 +1,7 @@
 /** Writes of records with `expiry: 'record'` share syncs, and still behave as if each ran alone. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, open, required, startServer } from '../../../src/index.ts';
-import { IllegalArgumentException, SnapshotTooOld } from '../../../src/base/model/index.ts';
+import { SnapshotTooOld } from '../../../src/base/model/index.ts';
 import { EmbeddedTable } from '../../../src/core/engine/api/table.ts';
 import { TransactMemory } from '../../../src/core/engine/transact/memory.ts';
 import { seeded } from '../../../src/io/index.ts';
@@ -261,32 +261,5 @@ describe('over a socket', () => {
     });
     proxy.loseNextResponse();
     expect(await outcomesOf(table)).toEqual([...EXPECTED.slice(0, 2), 3, 3, 3]);
-  });
-
-  /** Makes servers refuse lists, as those up to release 0.7.0 do. */
-  function refuseLists() {
-    return vi.spyOn(ClientSession.prototype, 'commitRecords').mockImplementation(() => {
-      throw new IllegalArgumentException("the method 'commitRecords' is unknown");
-    });
-  }
-
-  test('a server of an earlier release gets the writes one by one, and one list a socket', async () => {
-    const { proxy, table } = await startProxied();
-    using refusal = refuseLists();
-    expect(await outcomesOf(table)).toEqual(EXPECTED);
-    expect(await Promise.all(times(2, () => hit(table)))).toEqual([4, 5]);
-    expect(refusal).toHaveBeenCalledTimes(1);
-    proxy.cut();
-    await table.get('hot');
-    expect(await Promise.all(times(2, () => hit(table)))).toEqual([6, 7]);
-    expect(refusal).toHaveBeenCalledTimes(2);
-  });
-
-  test('a list commits once although an earlier release gets its repeat', async () => {
-    const { proxy, table } = await startProxied({ retryWrites: true });
-    onTestFinished(() => void vi.restoreAllMocks());
-    proxy.loseNextResponse(() => (refuseLists(), proxy.cut()));
-    expect(await outcomesOf(table)).toEqual(EXPECTED);
-    expect(await table.get('hot')).toEqual({ user: 'u', hits: 3n });
   });
 });

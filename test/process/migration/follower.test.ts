@@ -36,7 +36,7 @@ describe('a follower', TIMEOUT, () => {
   test('skips exactly the edits that its copy has, and writes to no other table', async () => {
     await using s = await sides();
     await using f = await follower(s);
-    const { admin, server } = s.store;
+    const { admin, engine: server } = s.store;
     await admin.createTable({ name: 't', families: ['f'] });
     const tableId = server.catalog.get('t').id;
     await saveFollowedCopy(server, 't', { tableId, clusterMs: 100, readPoints: { r: 7 } });
@@ -59,7 +59,7 @@ describe('a follower', TIMEOUT, () => {
   test('reports a stall until the refused edit is applied', async () => {
     await using s = await sides();
     await using f = await follower(s);
-    const { admin, server } = s.store;
+    const { admin, engine: server } = s.store;
     await admin.createTable({ name: 't', families: ['f'] });
     using warnings = vi.spyOn(server.logger, 'warn');
     const edit = { family: 'g', writeMs: Date.now() - 3_600_000 };

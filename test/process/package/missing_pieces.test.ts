@@ -44,9 +44,6 @@ function run(folder: string, body: string, { before = '', from = folder } = {}) 
   return { result: JSON.parse(stdout), warnings: stderr.match(/CellarWarning.*/g) ?? [] };
 }
 
-const OLD_WORKER = `import { parentPort } from 'node:worker_threads';
-  parentPort.on('message', ({ id }) => parentPort.postMessage({ id, error: {} }));`;
-
 test.each([
   { name: 'the package was removed', after: `fs.rmSync('dist', { recursive: true })` },
   { name: 'the entry was not deployed', before: `require('fs').rmSync('dist/io/worker_main.js')` },
@@ -59,10 +56,6 @@ test.each([
     after: `const file = 'dist/bundle/jobs.cjs';
       const code = fs.readFileSync(file, 'utf8');
       fs.writeFileSync(file, ' ' + code.replaceAll(/BUILD_ID = "(.+)"/.exec(code)[1], 'other'))`,
-  },
-  {
-    name: 'an earlier release was installed',
-    after: `fs.writeFileSync('dist/io/worker_main.js', ${JSON.stringify(OLD_WORKER)})`,
   },
 ])('flushes go on, with one warning, if $name', ({ before = '', after = '' }) => {
   expect(run(deploy(), `${after}; await fill('NONE'); return count('NONE')`, { before })).toEqual({

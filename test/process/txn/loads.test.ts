@@ -33,6 +33,8 @@ const VALID = [
 ];
 const INVALID = [
   null,
+  { delete: 'r', id: 7 },
+  { put: 'r', values, options: { ts: '5' } },
   { delete: 'r', columns: ['f:a'] },
   { delete: 'r', column: 'f:a' },
   { delete: 'r', options: { ts: 1 } },
@@ -95,9 +97,9 @@ describe.each(['embedded', 'connect', 'http'])('%s', (way) => {
     expect(await load({ replace: 'r', values })).toBe('UNSUPPORTED_IN_TRANSACTION');
     expect(await load({ delete: 'r', spec: { families: ['f:a'] } })).not.toBe('done');
     expect(await transactions.status(name)).toMatchObject({ state: 'OPEN', rows: 0 });
-    expect(await load({ delete: 'r', id: 7, ts: undefined }, prepared)).toBe('done');
+    expect(await load({ delete: 'r', ts: undefined }, prepared)).toBe('done');
     await transactions.prepare(prepared);
-    for (const one of [name, prepared]) await load(INVALID[1], one, true);
+    for (const one of [name, prepared]) await load(INVALID[3], one, true);
     expect((await transactions.status(name)).state).toBe('ABORTED');
     expect((await transactions.status(prepared)).state).toBe('PREPARED');
   });
@@ -139,7 +141,7 @@ test('XA refuses a misplaced option', async () => {
   const xid = { format: 1, gtrid: '01', bqual: '02' };
   await remote.xa.start(xid);
   for (const { xa } of [server.connection, remote]) {
-    await expect(xa.load(xid, 0, [INVALID[1]], { table: 'http' })).rejects.toMatchObject({
+    await expect(xa.load(xid, 0, [INVALID[3]], { table: 'http' })).rejects.toMatchObject({
       code: 'XAER_INVAL',
       message: expect.stringContaining("'columns'"),
     });
@@ -148,16 +150,16 @@ test('XA refuses a misplaced option', async () => {
 
 test.each([
   [
-    { put: 'r', values: { 'f:': 'a' }, options: { ts: '5', ttl: 9 } },
+    { put: 'r', values: { 'f:': 'a' }, options: { ts: 5, ttl: 9 } },
     { put: { 'f:': 'YQ==' }, ts: '5', ttl: 9 },
   ],
-  [{ put: 'r', values: { 'f:a': '' }, options: null }, { put: { 'f:a': '' } }],
+  [{ put: 'r', values: { 'f:a': '' } }, { put: { 'f:a': '' } }],
   [
     { delete: 'r', spec: { families: ['g'], columns: [['f', Buffer.from('é')]] } },
     { delete: ['g:', 'f:é'] },
   ],
   [{ delete: 'r' }, { delete: true }],
-])('%j keeps the line that released servers read', (operation, line) => {
+])('%j has the short line', (operation, line) => {
   expect(JSON.parse(encodeLine(operation as never))).toEqual({ row: 'cg==', ...line });
 });
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { VERSION } from '../../../src/cli/runtime/version.ts';
+import { VERSION } from '../../../src/io/version.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 const COMMANDS: readonly string[] = [

@@ -24,6 +24,8 @@ export const STATUS: StoreStatus = {
     oldestReader: null,
     tables: [],
   },
+  disk: [],
+  chores: [],
   fatal: null,
   counters: { rowsRead: 7, commits: 3 },
 };

@@ -45,7 +45,7 @@ async function failure(call: Promise<unknown>): Promise<string> {
 }
 
 const isEnabled = (): boolean =>
-  (server.connection as StoreConnection).server.catalog.find('t')!.enabled;
+  (server.connection as StoreConnection).engine.catalog.find('t')!.enabled;
 
 describe('HbckService', () => {
   const setState = async (enabled: boolean): Promise<number> => {

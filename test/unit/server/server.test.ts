@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import { realEnv } from '../../../src/io/index.ts';
+import { VERSION, realEnv } from '../../../src/io/index.ts';
 import { BindException, startServer } from '../../../src/server/index.ts';
 import type { RunningServer, ServerOptions } from '../../../src/server/index.ts';
 import { FakeConnection, STATUS } from './fake_connection.ts';
@@ -29,6 +29,8 @@ test('health and metrics report the status of the store', async () => {
   expect(health.status).toBe(200);
   expect(await health.json()).toEqual({
     status: 'ok',
+    protocol: 1,
+    release: VERSION,
     reason: null,
     data: STATUS.data,
     durability: 'FSYNC_WAL',

@@ -13,7 +13,8 @@ import {
   test,
   vi,
 } from 'vitest';
-import { codecs, connect, declareTable, open, realEnv, serverFixture } from '../../../src/index.ts';
+import { codecs, connect, declareTable, open, realEnv } from '../../../src/index.ts';
+import { serverFixture } from '../../../src/testing/index.ts';
 import { TestClock, TestMachine, openTestStore, storeFixture } from '../../../src/testing/index.ts';
 import { manualHooks } from '../../support/hooks.ts';
 import { expectMistakes } from '../../support/mistakes.ts';

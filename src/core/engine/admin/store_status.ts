@@ -94,7 +94,7 @@ function collectCounters(sources: StatusSources): StoreStatus['counters'] {
     transact_conflicts: sources.transactConflicts,
     ...sources.watches.counters(),
     block_cache_bytes: files.cache.sizeBytes,
-    // These count the files' row indexes. The names are kept for compatibility.
+    // These count the files' row indexes.
     row_cache_hits: files.cache.indexes.hits,
     row_cache_bytes: files.cache.indexes.sizeBytes,
     block_cache_hits: cache.hits,

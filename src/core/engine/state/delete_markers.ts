@@ -65,7 +65,7 @@ export interface DeleteHistory {
   readonly purgedTso: bigint;
   /** The receipt of this export, if the store has saved it. */
   readonly receipt?: number | undefined;
-  /** The receipts of the store's latest exports. Releases up to 0.7.0 give none. */
+  /** The receipts of the store's latest exports. */
   readonly receipts?: readonly number[] | undefined;
 }
 

@@ -211,7 +211,7 @@ export class Attempt {
       table: table.name,
       target: region.target,
       covers: region.covers,
-      bounds,
+      bounds: bounds!,
       keyed: table,
       testPolicy: (test) => test(table.current.splitGroups),
     };

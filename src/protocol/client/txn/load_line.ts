@@ -1,7 +1,6 @@
 /**
- * Writes the lines of a load over HTTP (server/http/api/load_lines.ts). A line has the short form,
- * which servers of all releases read, wherever that says exactly what the operation does. Servers
- * up to release 0.3.0 refuse the long form.
+ * Writes the lines of a load over HTTP (server/http/api/load_lines.ts). A line has the short form
+ * wherever that says exactly what the operation does.
  */
 import { isUtf8 } from 'node:buffer';
 import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../../base/cell/index.ts';

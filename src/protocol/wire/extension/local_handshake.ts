@@ -22,7 +22,7 @@ export const CHALLENGE_SIZE = 16;
 export const PROOF_SIZE = 32;
 /**
  * By their byte. `handOver` asks the holder to give the folder up to a server. `commandRpc` is `rpc`
- * for a command, which must not keep the holder from exiting. Releases up to 0.8.0 refuse it.
+ * for a command, which must not keep the holder from exiting.
  */
 export const LOCAL_PURPOSES = ['rpc', 'http', 'handOver', 'backUp', 'commandRpc'] as const;
 

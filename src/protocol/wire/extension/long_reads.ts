@@ -1,6 +1,6 @@
 /**
  * The calls that may read for long. A client that gives one up sends the session's `cancel` with the
- * call's number. Servers of 0.5.0 and earlier refuse that method, which the client ignores.
+ * call's number.
  */
 
 /** The path to the options of a scan in the arguments, by method. */

@@ -66,7 +66,7 @@ function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Call
     regions: connection.service.catalog.userTables().flatMap(({ regions }) => regions).length,
     log_bytes: status.logBytes,
     history_bytes: status.history.bytes,
-    disk: (status.disk ?? []).map(({ kind, bytes, heldBy, freedMs }) => ({
+    disk: status.disk.map(({ kind, bytes, heldBy, freedMs }) => ({
       kind,
       bytes,
       held_by: heldBy,

@@ -10,6 +10,7 @@
 import { PassThrough } from 'node:stream';
 import { plainOf, richOf } from '../../../base/codec/index.ts';
 import { rowBytesOf } from '../../../protocol/budget/index.ts';
+import { checkProtocol } from '../../../protocol/client/index.ts';
 import { runForCommand, taskOf } from '../../../tools/tasks/index.ts';
 import type { WorkFigures } from '../../../tools/work/index.ts';
 import type { Task, TaskWork } from '../../../tools/tasks/index.ts';
@@ -28,7 +29,9 @@ const WHOLE_ITEM_BYTES_MAX = 2 * 1024 * 1024;
 
 export function addTaskRoute(router: Router, deps: ApiDependencies): void {
   router.add('POST /api/admin/tasks', async (request, reply) => {
-    const task = taskOf(richOf(await jsonBody(request)));
+    const { client = { protocol: 1 }, ...members } = await jsonBody(request);
+    checkProtocol({ ...(client as object) }, 'the command', 'the server');
+    const task = taskOf(richOf(members));
     await deps.paths.checkTask(task);
     const lines = new PassThrough();
     whenClosed(reply, () => lines.destroy());

@@ -89,6 +89,7 @@ function rowSchemas(): Record<string, Schema> {
 function taskSchemas(): Record<string, Schema> {
   return {
     action: object('What a snapshot task does.'),
+    client: object('The `protocol` and `release` of a command. Default: protocol 1.'),
     count: object('The scan options of a read that counts.'),
     dest: text('Backup folder on the server.'),
     dir: text('Folder on the server to import, or to fork into.'),
@@ -106,7 +107,6 @@ function taskSchemas(): Record<string, Schema> {
     target: object('The get or scan to explain.'),
     task: text('For example backup, restore, export, import, fork, diff, check or read.'),
     to: { description: 'The later time of a diff.' },
-    types: flag("A read first sends the table's column types."),
   };
 }
 

@@ -50,6 +50,8 @@ function serverSchemas(): Members {
         durability: text,
         tables: number,
         readPoint: decimal,
+        protocol: number,
+        release: text,
       },
       {
         serverId: text,

@@ -15,7 +15,7 @@ export interface LogKeeping {
   readonly archived: SegmentSum;
   /** The holders of the WAL, each with the TSO above which it needs the records. */
   readonly needs: readonly LogNeed[];
-  /** Names the chains that keep much of it. A server of release 0.6.0 or earlier sends none. */
+  /** Names the chains that keep much of it. */
   readonly warnings?: readonly string[];
 }
 

@@ -36,7 +36,7 @@ export function grantLease({ engine }: EmbeddedConnection, request: LeaseRequest
 
 /**
  * Takes a lease, and renews it until the returned function is called. Returns null for a store in
- * this process, and if the server grants none, like releases up to 0.8.0.
+ * this process, and if the server grants none.
  */
 export async function keepLease(
   store: object,

@@ -59,7 +59,7 @@ export function checkNextOptions(dir: string, given: object): void {
       `incremental must be 'or-full', not ${shown(options['incremental'])}; since names an earlier export`,
     );
   }
-  // `requestExport` sends the folder itself as `since`.
+  // A client of protocol 1 may send the folder itself as `since`.
   const name = EXCLUDED.find((one) => ![undefined, false, dir].includes(options[one] as string));
   if (name === undefined) return;
   throw new IllegalArgumentException(`an incremental-or-full export excludes the option ${name}`);
@@ -162,7 +162,7 @@ function findLoss(ends: readonly ChainExport[], { source }: PlannedExport): Brea
 
 const hasTables = (manifest: ExportManifest): boolean => tablesKnownTo(manifest).length > 0;
 
-/** Releases up to 0.8.0 give a store's id only with its tables, so this may be another store. */
+/** A store without tables, after an export that had some, is probably the wrong one. */
 function findNoTables(last: ChainExport, { tables, disabled }: PlannedExport): Break | null {
   if (tables.length + disabled.length > 0 || !hasTables(last.manifest)) return null;
   return { why: 'the store has no tables', remedy: RIGHT_STORE };

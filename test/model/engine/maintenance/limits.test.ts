@@ -38,7 +38,7 @@ const compactionsOf = (db: StoreConnection) => db.status().counters['compactions
 const waitsOf = (db: StoreConnection) =>
   db
     .status()
-    .chores!.map(({ waitsFor }) => waitsFor)
+    .chores.map(({ waitsFor }) => waitsFor)
     .join();
 const healthOf = (db: StoreConnection) => judgeHealth(db, db.status()).status;
 
@@ -92,7 +92,7 @@ describe('time', () => {
     await db.close();
     machine.clock.advance(3 * HOUR);
     const again = await reopen({ compactionBytesPerSecond: 100 });
-    expect(again.status().chores!.map(({ kind }) => kind)).toEqual(['merge', 'compact']);
+    expect(again.status().chores.map(({ kind }) => kind)).toEqual(['merge', 'compact']);
     await again.close();
     expect(warnings).toEqual([expect.stringMatching(`^${bytes} bytes of store files`)]);
   });
@@ -252,7 +252,7 @@ describe('space', () => {
     await pin.release();
     await machine.elapse(2 * HOUR);
     expect([await table.count(), healthOf(db)]).toEqual([1, 'ok']);
-    expect(db.status().disk![0]!.bytes).toBeLessThan(20_000);
+    expect(db.status().disk[0]!.bytes).toBeLessThan(20_000);
   });
 
   test('a compaction whose survivors do not fit never fills the disk', async () => {
@@ -318,10 +318,10 @@ describe('delete markers', () => {
       await machine.elapse(HOUR);
       for (const file of 'xyz') await addFile(served, 1, prefix + file);
       await served.close();
-      expect(served.server.background.compactor.compactions).toBeGreaterThan(0);
+      expect(served.engine.background.compactor.compactions).toBeGreaterThan(0);
     }
     const tool = await reopen({}, 'tool');
-    expect([tool.server.settings.autoCompact, await isHidden(tool)]).toEqual([false, true]);
+    expect([tool.engine.settings.autoCompact, await isHidden(tool)]).toEqual([false, true]);
   });
 
   test('serve replaces its own record', async () => {
@@ -329,7 +329,7 @@ describe('delete markers', () => {
     await db.close();
     await (await reopen({ autoCompact: false }, 'server')).close();
     await (await reopen({}, 'server')).close();
-    expect((await reopen({}, 'tool')).server.settings.autoCompact).toBe(true);
+    expect((await reopen({}, 'tool')).engine.settings.autoCompact).toBe(true);
   });
 });
 
@@ -340,7 +340,7 @@ test("compaction_switch stops automatic compactions and those of HBase's clients
   for (const prefix of 'abcd') await addFile(db, 1, prefix);
   await background.compactTable(catalog.get('t'), true, 'client');
   await machine.elapse(10 * DAY);
-  expect([compactionsOf(db), db.status().disk![0]!.heldBy]).toEqual([0, ['compaction_switch']]);
+  expect([compactionsOf(db), db.status().disk[0]!.heldBy]).toEqual([0, ['compaction_switch']]);
   expect(background.turnCompactions(true)).toBe(false);
   await db.engine.background.compactor.settled();
   expect(await db.files('t')).toHaveLength(1);

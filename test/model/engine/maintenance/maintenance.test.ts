@@ -48,11 +48,11 @@ async function fill(db: StoreConnection, spec: object = {}) {
 const cellsOf = async (db: StoreConnection) =>
   (await db.files('t')).reduce((sum, { cells }) => sum + cells, 0);
 const diskOf = (db: StoreConnection, kind: string) =>
-  db.status().disk!.find((use) => use.kind === kind)!;
+  db.status().disk.find((use) => use.kind === kind)!;
 const waitsOf = (db: StoreConnection) =>
   db
     .status()
-    .chores!.map(({ waitsFor }) => waitsFor)
+    .chores.map(({ waitsFor }) => waitsFor)
     .join();
 
 describe('dead data', () => {
@@ -325,7 +325,7 @@ describe('a clock that is briefly 30 days ahead', () => {
     await db.close();
     const reader = await reopen();
     const history = async () => (await reader.files('t')).filter(({ kind }) => kind === 'history');
-    await machine.elapse(reader.server.settings.historyRetentionMs - 120_000);
+    await machine.elapse(reader.engine.settings.historyRetentionMs - 120_000);
     error.aheadMs = days * DAY;
     for (let i = 0; i < 3; i++) await machine.elapse(120_000);
     expect(await history()).not.toEqual([]);
@@ -392,7 +392,7 @@ test.each(['closes', 'is killed', 'stays for minutes'])(
     const again = await reopen();
     await again.table('t').put('new', VALUE);
     expect(await again.table('t').count()).toBe(3);
-    expect(reader.server.background.compactor.compactions).toBe(1);
+    expect(reader.engine.background.compactor.compactions).toBe(1);
   },
 );
 
@@ -445,7 +445,7 @@ test.each<StoreOptions>([
       await tool.table('t').put('r0', VALUE);
       if (options.autoCompact !== false) await tool.admin.maintain();
       await tool.close();
-      compactions += tool.server.background.compactor.compactions;
+      compactions += tool.engine.background.compactor.compactions;
     }
     return compactions;
   };

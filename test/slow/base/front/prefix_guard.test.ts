@@ -2,7 +2,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, declareTable, open, orderedKey, required } from '../../../../src/index.ts';
 import { Operation } from '../../../../src/protocol/client/rpc/session.ts';
-import { ClientSession } from '../../../../src/server/extension/session.ts';
 import { WAYS, reach } from '../../../support/ways.ts';
 
 const REFUSED = 'WrongRegionException';
@@ -39,19 +38,6 @@ async function tableOf(db, name: string, policy: object, rows: (string | Buffer)
   await db.admin.createTable({ name, families: ['f'], ...policy });
   for (const row of rows) await db.table(name).put(row, VALUES);
   return db.table(name);
-}
-
-/** Makes servers answer as those up to 0.7.0, whose shapes have no split policy. */
-function withoutPoliciesInShapes() {
-  const tableShapes = Reflect.get(ClientSession.prototype, 'tableShapes');
-  const spy = vi.spyOn(ClientSession.prototype, 'tableShapes');
-  spy.mockImplementation(function (this: ClientSession) {
-    const shapes = [...tableShapes.call(this)];
-    return new Map(
-      shapes.map(([name, one]) => [name, { ...one, splitGroups: undefined }]),
-    ) as never;
-  });
-  onTestFinished(() => spy.mockRestore());
 }
 
 const SCANS = [
@@ -174,15 +160,9 @@ describe.each(WAYS)('on %s', (way) => {
   });
 });
 
-describe.each([...WAYS, 'native', 'an earlier server'] as const)('mistakes on %s', (way) => {
-  function reached(options: object) {
-    if (way !== 'an earlier server') return reach(way, options);
-    withoutPoliciesInShapes();
-    return reach('connect', options);
-  }
-
+describe.each([...WAYS, 'native'] as const)('mistakes on %s', (way) => {
   test('strict refuses what depends on the splits, before any write', async () => {
-    const db = await reached(STRICT);
+    const db = await reach(way, STRICT);
     const tables = {
       none: await tableOf(db, 'none', {}),
       slash: await tableOf(db, 'slash', BY_SLASH),
@@ -222,7 +202,7 @@ describe.each([...WAYS, 'native', 'an earlier server'] as const)('mistakes on %s
 
   test('a bare prefix still writes another row, and no check costs a further call', async () => {
     const codes = warnings();
-    const table = await tableOf(await reached({}), 'u', BY_SLASH);
+    const table = await tableOf(await reach(way, {}), 'u', BY_SLASH);
     const callsOf = async (target, row) => {
       const run = () => tryCall(table, target, UNTYPED_CALLS.increment, row);
       expect([await run(), await run()]).toEqual(['done', 'done']);
@@ -328,11 +308,11 @@ test('a wrong target is refused before the work runs', async () => {
       await expect(table.transact(target, work)).rejects.toThrow(text);
   }
   expect(work).not.toHaveBeenCalled();
-  // Releases took this for the region.
   const [{ encodedName: region }] = await db.regions('t');
-  const both = { prefix: 'a', region };
-  expect(await tryCall(db.table('t'), both, UNTYPED_CALLS.put, 'b')).toBe('done');
-  expect(codes).toEqual(['CELLAR_BAD_OPTION']);
+  await expect(db.table('t').transact({ prefix: 'a', region }, work)).rejects.toThrow(
+    "option 'prefix'",
+  );
+  expect(codes).toEqual([]);
 });
 
 describe.each([...WAYS, 'native'] as const)('the present split policy on %s', (way) => {

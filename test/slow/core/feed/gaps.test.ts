@@ -54,7 +54,7 @@ test.each<[string, string[], Step]>([
   [
     'an alter that replaces a family',
     ['a'],
-    ({ server }) =>
+    ({ engine: server }) =>
       server.schema.redescribe('a', (old) => ({
         ...old,
         families: old.families.map((family, i) => (i === 0 ? { ...family, name: 'e' } : family)),

@@ -1,5 +1,5 @@
 /** The feed of one table and prefix, and that of a store in memory. */
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { selectRows } from '../../../../src/base/front/index.ts';
 import { connect, open, startServer } from '../../../../src/index.ts';
 import { TestClock, storeFixture } from '../../../../src/testing/index.ts';
@@ -28,10 +28,8 @@ test.each(['embedded', 'connected'])('%s: a table and a prefix select the rows',
   await db.table('u').put('a/0', values);
   await db.table('t').put('b/1', values);
   await db.table('t').mutateRows(['a', 'a/1', 'b/1'].map((put) => ({ put, values })));
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const commits = await commitsOf(db.changes({ table: 't', prefix: 'a/', [way]: true }));
+  const commits = await commitsOf(db.changes({ table: 't', prefix: 'a/' }));
   expect(commits.map(({ cells, before }) => [rowsOf(cells), before])).toEqual([[['a/1'], []]]);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining(`'${way}'`), 'CellarWarning']]);
   expect(() => db.changes({ prefix: ['a'] })).toThrow('prefix');
   expect(await commitsOf(db.changes({ table: null, prefix: null }))).toHaveLength(3);
   expect(store.status().data).toBe(null);

@@ -85,7 +85,7 @@ describe('a data folder that was put back from a copy', () => {
         await copyTree(site.env, '/db', '/copy');
         const undone = await site.backUp('/db', 'x', options);
         await site.putBack('/copy', '/db');
-        await site.with('/db', ({ server }) => reconcile(server, '/b'));
+        await site.with('/db', ({ engine: server }) => reconcile(server, '/b'));
         const before = await treeOf(site.env, '/b');
         await expect(site.backUp('/db', 'b', INCREMENTAL)).rejects.toThrow(FULL_WANTED);
         expect(await treeOf(site.env, '/b')).toEqual(before);
@@ -120,7 +120,7 @@ describe('a data folder that was put back from a copy', () => {
       const undone = await site.backUp('/db', 'x', INCREMENTAL);
       await site.putBack('/copy', '/db');
       await site.forgetPaths();
-      await site.with('/db', ({ server: { manifest } }) => {
+      await site.with('/db', ({ engine: { manifest } }) => {
         const { location, detail } = manifest.get('backup', full.id)!;
         return manifest.commit([put('backup', recordOf(undone, location, detail))]);
       });
@@ -141,7 +141,7 @@ test(
       }),
     ];
     await site.forgetPaths();
-    await site.with('/db', ({ server }) =>
+    await site.with('/db', ({ engine: server }) =>
       server.manifest.commit(unrecorded.map(({ id }) => remove('backup', id))),
     );
     await site.env.fs.rename('/db', '/moved');
@@ -158,7 +158,9 @@ describe('an incremental backup that names no tables', () => {
     onSite(async (site) => {
       const { id } = await site.backUp('/db', 'a');
       // A repair ends the chains in this way.
-      await site.with('/db', ({ server }) => server.manifest.commit([remove('backup', id)]));
+      await site.with('/db', ({ engine: server }) =>
+        server.manifest.commit([remove('backup', id)]),
+      );
       await site.backUp('/db', 'b', SOME);
       const before = await treeOf(site.env, '/b');
       await expect(site.backUp('/db', 'c', INCREMENTAL)).rejects.toThrow(FULL_WANTED);
@@ -296,7 +298,9 @@ describe('a restore', () => {
       await copyTree(site.env, '/db', '/copy');
       await site.backUp('/db', 'b', INCREMENTAL);
       await site.backUp('/copy', 'x', { tables: ['t'] });
-      await site.with('/copy', ({ server }) => server.manifest.commit([remove('backup', id)]));
+      await site.with('/copy', ({ engine: server }) =>
+        server.manifest.commit([remove('backup', id)]),
+      );
       await expect(site.restored(OVERWRITE, '/copy')).rejects.toThrow('would leave out u');
     }),
   );
@@ -311,7 +315,9 @@ test(
     await site.backUp('/db', 'a', INCREMENTAL);
     await fs.remove('/b');
     await site.backUp('/db', 'b', { standalone: true });
-    await site.with('/db', async ({ server }) => expect(server.archive.needs()).toEqual([]));
+    await site.with('/db', async ({ engine: server }) =>
+      expect(server.archive.needs()).toEqual([]),
+    );
   }),
 );
 
@@ -429,7 +435,7 @@ test.each(['truncated', 'dropped', 'disabled'])(
   'a table is restored enabled before it was %s',
   (how) =>
     onSite((site) =>
-      site.with('/db', async ({ admin, backups, server }) => {
+      site.with('/db', async ({ admin, backups, engine: server }) => {
         await backups.create('/b');
         const before = await server.tso();
         await admin.disableTable('t');

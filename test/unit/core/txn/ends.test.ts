@@ -86,7 +86,7 @@ describe.each([
     async (first) => {
       let code = '';
       const states = await statesOf(23, options, async (connection) => {
-        const { transactions, server } = connection;
+        const { transactions, engine: server } = connection;
         // It is due; nobody has looked yet.
         const txn = transactions.registry.active('default', NAME.label)!;
         txn.expiresMs = server.env.clock.nowMs();

@@ -259,7 +259,7 @@ const EFFECTS: Readonly<Record<string, Effect>> = {
   txn_intent_wait_ms: {
     value: 0,
     seen: async (connection, label) => {
-      const { transactions, server } = connection;
+      const { transactions, engine: server } = connection;
       await transactions.begin({ label, isolation: 'snapshot' });
       await transactions.load({ label }, 0, [{ put: 'r', values: { 'f:q': '1' } }], { table: 't' });
       await transactions.prepare({ label });

@@ -43,7 +43,7 @@ async function holdSteps(store: StoreConnection): Promise<() => void> {
   return ledger.closeGate();
 }
 
-async function holdRow({ server }: StoreConnection, name: string): Promise<() => void> {
+async function holdRow({ engine: server }: StoreConnection, name: string): Promise<() => void> {
   const row = Buffer.from(name);
   const { locks } = server.catalog.get('t').regionOf(row);
   await locks.acquire(row);

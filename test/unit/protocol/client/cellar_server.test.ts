@@ -100,7 +100,6 @@ test('every method of an embedded store but getSync is there', async () => {
     'backupSchedule',
     'commitOf',
     'followRows',
-    'server',
     'recovery',
     'setAddress',
   ]);

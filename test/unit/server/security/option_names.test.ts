@@ -1,23 +1,22 @@
-/** A misspelt option of `startServer` is refused; a program's own keys are ignored. */
+/** An unknown option of `startServer` is refused, because it could leave a guard off. */
 import { expect, test } from 'vitest';
 import { startServer } from '../../../../src/server/index.ts';
-import { expectMistakes } from '../../../support/mistakes.ts';
 
 test.each([
   ['tsl', 'tls'],
   ['TLS', 'tls'],
-  ['ssl', 'tls'],
   ['auht', 'auth'],
   ['allowPaths', 'allowedPaths'],
-  ['allowPath', 'allowedPaths'],
   ['allowed_paths', 'allowedPaths'],
-])('%s is refused', async (key, meant) => {
+])('%s is refused with a hint', async (key, meant) => {
   await expect(startServer({ [key]: {} })).rejects.toThrow(`did you mean '${meant}'?`);
 });
 
-test('other keys are ignored', async () => {
-  expectMistakes('CELLAR_BAD_OPTION');
-  const options = { port: 0, path: 'a', ttl: 1, root: 'b', test: true, name: 'c', tsl: undefined };
-  await using server = await startServer(options);
+test.each(['ssl', 'allowPath', 'dir', 'HOME', 'PORT'])('%s is refused', async (key) => {
+  await expect(startServer({ port: 0, [key]: 1 })).rejects.toThrow(`Unknown option '${key}'`);
+});
+
+test('a key that is undefined counts as absent', async () => {
+  await using server = await startServer({ port: 0, tsl: undefined });
   expect(server.addresses.rpc).toMatch(/^127/);
 });

@@ -30,18 +30,15 @@ test.each(FIELDS)('the field %j is written %j', (field, written) => {
   expect(Buffer.from(fromStringBinary(written)).toString()).toBe(field);
 });
 
-test.each([
-  ['f', 1],
-  ['=f', 3],
-])('CSV of family %s has version %i and no formula, and imports whole', async (family, version) => {
+test.each(['f', '=f'])('CSV of family %s has no formula, and imports whole', async (family) => {
   await using db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: [family] });
   for (const text of [...FIELDS.map(([field]) => field).filter(Boolean), '\\x3D']) {
     await db.table('t').put(text, { [`${family}:${text}`]: text });
   }
-  const out = `${dir}/${version}`;
+  const out = `${dir}/${family}`;
   const manifest = await db.backups.export(['t'], out, { format: 'csv' });
-  expect(manifest.version).toBe(version);
+  expect(manifest.version).toBe(3);
   const csv = readFileSync(`${out}/${manifest.tables[0]!.files[0]!.path}`, 'utf8');
   const signed = csv.split(/[,;\n]/).filter((field) => /^[ "]*[=+\-@]/.test(field));
   expect(new Set(signed)).toEqual(

@@ -4,7 +4,7 @@ import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { verifyLog } from '../../../../src/storage/wal/index.ts';
 import { onStore } from '../../../support/transactions.ts';
 
-async function faultsOf({ server }: StoreConnection): Promise<string[]> {
+async function faultsOf({ engine: server }: StoreConnection): Promise<string[]> {
   return (await verifyLog(server.env, server.layout)).flatMap(({ fault }) => fault ?? []);
 }
 

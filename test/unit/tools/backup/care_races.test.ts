@@ -172,7 +172,7 @@ describe('a folder of backups', () => {
     }));
 
   test('takes its first two backups side by side', () =>
-    onStore(1, async ({ server }) => {
+    onStore(1, async ({ engine: server }) => {
       const both = [createBackup(server, '/backups'), createBackup(server, '/backups')];
       const outcomes = await Promise.allSettled(both);
       expect(outcomes.filter(({ status }) => status === 'rejected')).toEqual([]);
@@ -191,7 +191,7 @@ describe('a folder of backups', () => {
     }));
 
   test('keeps the record of a backup that ends while the folder is looked over', () =>
-    onStore(1, async ({ server }, env) => {
+    onStore(1, async ({ engine: server }, env) => {
       const { reached, go } = hold(env.fs, 'rename', (path) =>
         /\.partial-[^/]+$/.test(String(path)),
       );

@@ -180,7 +180,7 @@ test('a merge keeps its sources if one of them, or its earlier result, is damage
 
 test("a prune of a copied folder leaves the store's records of the original", () =>
   onStore(1, async (store, env) => {
-    const { server } = store;
+    const { engine: server } = store;
     const pruneOwn = async (dest: string) => {
       const owner = await describeOwner(server, dest);
       const plan = await pruneBackups(env, dest, { chains: 1 }, { owner });

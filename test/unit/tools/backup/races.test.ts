@@ -19,7 +19,7 @@ import {
   writeToLoad,
 } from '../../../support/races.ts';
 
-async function feedOf({ server }: StoreConnection, from: bigint): Promise<Change[]> {
+async function feedOf({ engine: server }: StoreConnection, from: bigint): Promise<Change[]> {
   const changes: Change[] = [];
   for await (const change of changesOf(server, { from })) changes.push(change);
   return changes.filter(({ kind }) => kind !== 'watermark');
@@ -296,7 +296,7 @@ describe('transact', () => {
 });
 
 test('a gate stays closed until the last who closed it opens', () =>
-  onStore(1, async ({ server }) => {
+  onStore(1, async ({ engine: server }) => {
     const table = server.catalog.get('t');
     const [first, second] = [table.closeGate(), table.closeGate()];
     second();

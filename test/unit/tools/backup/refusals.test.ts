@@ -41,7 +41,7 @@ async function failEach(
   }
 }
 
-const needsOf = ({ server }: StoreConnection) => server.archive.needs();
+const needsOf = ({ engine: server }: StoreConnection) => server.archive.needs();
 
 test('a refused backup creates no folder, and forgets no chain', () =>
   onStore(1, async (store, env) => {

@@ -5,7 +5,6 @@ import { codecs, declareTable, open } from '../../../../src/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
-import { requestExport } from '../../../../src/protocol/client/older_servers.ts';
 import { exportTables, importTables, verifyExport } from '../../../../src/tools/transfer/index.ts';
 import { openReadOnly } from '../../../../src/tools/transfer/index.ts';
 import type { ExportOptions } from '../../../../src/tools/transfer/index.ts';
@@ -243,17 +242,6 @@ describe('the next export', () => {
       const lock = await scene.env.fs.lockFolder('/out', { address: null });
       await expect(scene.night()).rejects.toMatchObject({ code: 'FolderLockedException' });
       await lock.release();
-    }));
-
-  test('is refused by a server that would ignore the option', () =>
-    onStore(async ({ db, env }) => {
-      const asBefore = ({ since }: ExportOptions) =>
-        exportTables(db, env, null, '/out', since === undefined ? {} : { since });
-      const ask = () => requestExport<ExportOptions, unknown>('/out', NIGHTLY, asBefore);
-      await expect(ask()).rejects.toThrow(/held by release 0.7.0 or earlier/);
-      await env.fs.ensureFolder('/out');
-      await expect(ask()).rejects.toThrow(/held by release 0.7.0 or earlier/);
-      expect(await env.fs.list('/out')).toEqual([]);
     }));
 });
 

@@ -45,7 +45,7 @@ const WORKS: Record<string, (store: StoreConnection) => Promise<void>> = {
 describe.each(Object.keys(WORKS))('%s', (work) => {
   test.each([true, false])('over a split; the old files are held: %s', async (isHeld) => {
     await onStore(1, async (store, env) => {
-      const { admin, server } = store;
+      const { admin, engine: server } = store;
       await admin.createTable({
         name: 'u',
         families: ['f', 'g'],

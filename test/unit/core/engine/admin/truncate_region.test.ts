@@ -5,7 +5,7 @@ import { simEnv } from '../../../../../src/io/index.ts';
 import { SnapshotTooOld } from '../../../../../src/base/model/index.ts';
 import { contentOf, crashesOf, start } from '../../../../support/store.ts';
 
-async function truncateFirst({ server }: EmbeddedConnection): Promise<void> {
+async function truncateFirst({ engine: server }: EmbeddedConnection): Promise<void> {
   const table = server.catalog.get('t');
   await server.regionChanges.truncate(table, table.regions[0]!);
 }

@@ -73,7 +73,7 @@ describe('versions', () => {
 
 describe('install', () => {
   test('a stale or throwing plan changes nothing and opens the barrier', () =>
-    onStore(1, async ({ server: { catalog, installer } }) => {
+    onStore(1, async ({ engine: { catalog, installer } }) => {
       const table = catalog.get('t');
       const before = table.current;
       const change = { tables: [table], changes: 'table' } as const;

@@ -60,15 +60,6 @@ final class Starts {
                 e,
                 "If both jobs are meant to run, give each its own sink.label-prefix, and do not"
                     + " start one from a savepoint of the other.");
-        case "NotFound" ->
-            throw new CellarException(
-                "SERVER_TOO_OLD",
-                false,
-                "Cannot start an exactly-once sink on "
-                    + server.address()
-                    + ": the server is older than this connector. Upgrade it to Cellar 0.2.0 or"
-                    + " later, or keep connector 0.1.0 until then.",
-                e);
         default -> throw e;
       }
     }

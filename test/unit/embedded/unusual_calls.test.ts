@@ -1,4 +1,4 @@
-/** Unusual calls that 0.2.0 accepted without losing data. The results are those of that release. */
+/** Unusual calls and values that lose no data, and so are accepted. */
 import { writeFileSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
@@ -8,10 +8,10 @@ import {
   open,
   restoreBackup,
   typedTable,
-} from '../../src/index.ts';
-import { TestMachine } from '../../src/testing/index.ts';
-import { scratchFolder } from '../support/processes.ts';
-import { WAYS, reach } from '../support/ways.ts';
+} from '../../../src/index.ts';
+import { TestMachine } from '../../../src/testing/index.ts';
+import { scratchFolder } from '../../support/processes.ts';
+import { WAYS, reach } from '../../support/ways.ts';
 
 class Tagged {
   a = 1;
