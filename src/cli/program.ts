@@ -63,6 +63,10 @@ function processIo(env: Env, stdout: Output, json: boolean): CliIo {
     get stdin() {
       return process.stdin as AsyncIterable<Uint8Array>;
     },
+    get isStdinFile() {
+      // Node reads a file by a ReadStream of `fs`, and a pipe or a terminal by a socket.
+      return !('setNoDelay' in process.stdin);
+    },
     get terminal() {
       const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
       return isTerminal ? { input: process.stdin, output: process.stdout } : null;

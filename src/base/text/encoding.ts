@@ -1,6 +1,28 @@
-/** Recognizes the encoding of a text file, and converts it to UTF-8. */
-import { isAscii, isUtf8 } from 'node:buffer';
+/**
+ * Turns a user's bytes into lines of UTF-8. Text is UTF-8, unless a byte order mark or the user
+ * names another encoding. Anything else is refused, because no test of bytes tells code pages apart.
+ */
+import { isUtf8 } from 'node:buffer';
 import { UnreadableFileException } from './errors.ts';
+
+export interface TextOptions {
+  /** Names the input in errors. */
+  readonly name: string;
+  /**
+   * The encoding of a text without a byte order mark. `auto` (the default) is UTF-8 without zero
+   * bytes. `bytes` leaves the input as it is.
+   */
+  readonly encoding?: string;
+  /** Ends a refusal. Default: "save it as UTF-8". */
+  readonly remedy?: string;
+}
+
+const LF = 0x0a;
+const CR = 0x0d;
+const EMPTY: Buffer = Buffer.alloc(0);
+const HEAD_LENGTH = 8;
+/** Below the longest string of V8. */
+const LINE_LENGTH_MAX = 256 * 1024 * 1024;
 
 /** Leading bytes, as Latin-1. UTF-32LE stands before UTF-16LE, whose mark it begins with. */
 const BYTE_ORDER_MARKS = [
@@ -15,84 +37,144 @@ const BINARY_FORMATS = [
   ['PK\x03\x04', 'a ZIP archive or a spreadsheet (.xlsx, .ods): unpack it, or save it as CSV'],
   ['\xd0\xcf\x11\xe0', 'an Excel workbook (.xls): save it as CSV'],
   ['PAR1\x15', 'a Parquet file: convert it to CSV or JSON lines'],
+  ['\x1f\x8b\x08', 'compressed with gzip: unpack it, or send it with Content-Encoding: gzip'],
   ['\x28\xb5\x2f\xfd', 'compressed with zstd: unpack it'],
   ['\xfd7zXZ\0', 'compressed with xz: unpack it'],
   ['BZh91AY', 'compressed with bzip2: unpack it'],
 ] as const;
 
-/**
- * Returns the Unicode encoding that the first bytes of a file show, and the length of its byte
- * order mark; null if they show none. Throws UnreadableFileException for a known binary format.
- */
-export function sniffEncoding(
-  head: Buffer,
-  name: string,
-): { encoding: string; markLength: number } | null {
-  const start = head.toString('latin1', 0, 64);
-  const binary = BINARY_FORMATS.find(([magic]) => start.startsWith(magic));
-  if (binary !== undefined) throw new UnreadableFileException(`${name} is ${binary[1]}`);
-  const marked = BYTE_ORDER_MARKS.find(([mark]) => start.startsWith(mark));
-  if (marked !== undefined) return { encoding: marked[1], markLength: marked[0].length };
-  // Without a mark, UTF-16 shows by the zero beside each ASCII character.
-  const pairs = start.match(/[^]{2}/g) ?? [];
-  const isMostly = (pattern: RegExp): boolean =>
-    pairs.length >= 4 && pairs.filter((pair) => pattern.test(pair)).length > pairs.length * 0.7;
-  if (isMostly(/[\t\n\r -~]\0/)) return { encoding: 'UTF-16LE', markLength: 0 };
-  return isMostly(/\0[\t\n\r -~]/) ? { encoding: 'UTF-16BE', markLength: 0 } : null;
+/** Raw bytes may be zeros, but do not begin with three characters that each have one. */
+const UNMARKED_UTF16 = /^(?:[\t-~]\0){3}|^(?:\0[\t-~]){3}/;
+const HAS_ZEROS = 'has zero bytes, like UTF-16 without a byte order mark';
+
+/** Converts the chunks of a stream to UTF-8. */
+type Converter = (chunk: Buffer, isLast: boolean) => Buffer;
+
+/** Decodes one stream, whose chunks may end anywhere. */
+export class LineDecoder {
+  /** Known after the first line. */
+  encoding = 'UTF-8';
+  /** False while the bytes are left as they are, so that none can be refused. */
+  isChecked = false;
+  readonly #options: TextOptions;
+  #convert: Converter | null = null;
+  #head = EMPTY;
+  #pending: Buffer[] = [];
+  #pendingLength = 0;
+  #lineCount = 0;
+
+  constructor(options: TextOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns the lines that this chunk completes, without a byte order mark; they may share its
+   * memory. Throws UnreadableFileException. Await each call before the next.
+   */
+  async push(chunk: Uint8Array, isLast: boolean): Promise<Buffer> {
+    let bytes: Buffer = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    if (this.#convert === null) {
+      if (this.#head.length > 0) bytes = Buffer.concat([this.#head, bytes]);
+      // The writer of a pipe may wait for the response to a short line.
+      const isShort = bytes.length < HEAD_LENGTH && !isLast && bytes.at(-1) !== LF;
+      this.#head = isShort ? bytes : EMPTY;
+      if (isShort) return EMPTY;
+      bytes = bytes.subarray(this.#readHead(bytes.toString('latin1', 0, HEAD_LENGTH)));
+      this.#convert = await openConverter(this.encoding, this.#options.name);
+    }
+    const lines = this.#cut(this.#convert(bytes, isLast), isLast);
+    if (this.isChecked) this.#check(lines);
+    if (!isLast && this.isChecked) this.#lineCount += countLines(lines);
+    return lines;
+  }
+
+  /** Settles the encoding, and returns the length of the byte order mark. */
+  #readHead(head: string): number {
+    const { name, encoding = 'auto' } = this.#options;
+    const binary = BINARY_FORMATS.find(([magic]) => head.startsWith(magic));
+    if (binary !== undefined) throw new UnreadableFileException(`${name} is ${binary[1]}`);
+    if (encoding === 'bytes' && UNMARKED_UTF16.test(head)) this.#refuse(1, HAS_ZEROS);
+    const [mark = '', marked] = BYTE_ORDER_MARKS.find(([one]) => head.startsWith(one)) ?? [];
+    this.encoding = marked ?? (encoding === 'auto' || encoding === 'bytes' ? 'UTF-8' : encoding);
+    this.isChecked = encoding !== 'bytes' || this.encoding !== 'UTF-8';
+    return mark.length;
+  }
+
+  /** Cuts after the last line end, never between CR and LF. */
+  #cut(text: Buffer, isLast: boolean): Buffer {
+    const lineEnd = text.lastIndexOf(LF) + 1 || text.subarray(0, -1).lastIndexOf(CR) + 1;
+    const end = isLast ? text.length : lineEnd;
+    let lines = text.subarray(0, end);
+    if (this.#pendingLength > 0 && (end > 0 || isLast)) {
+      lines = Buffer.concat([...this.#pending.splice(0), lines]);
+      this.#pendingLength = 0;
+    }
+    if (end < text.length) this.#pending.push(text.subarray(end));
+    this.#pendingLength += text.length - end;
+    if (this.#pendingLength <= LINE_LENGTH_MAX) return lines;
+    return this.#refuse(this.#lineCount + 1, `has over ${LINE_LENGTH_MAX} bytes`, 'split it');
+  }
+
+  #check(lines: Buffer): void {
+    const isNamed = (this.#options.encoding ?? 'auto') !== 'auto';
+    const hasZeros = (bytes: Buffer): boolean => !isNamed && bytes.includes(0);
+    if (isUtf8(lines) && !hasZeros(lines)) return;
+    const end = lineEndOf(lines);
+    for (let at = 0, line = this.#lineCount + 1; ; line++) {
+      const one = lines.subarray(at, (at = lines.indexOf(end, at) + 1 || lines.length));
+      if (hasZeros(one)) this.#refuse(line, HAS_ZEROS);
+      if (!isUtf8(one)) this.#refuse(line, 'is not UTF-8');
+    }
+  }
+
+  #refuse(line: number, cause: string, remedy = this.#options.remedy ?? 'save it as UTF-8'): never {
+    const message = `line ${line} of ${this.#options.name} ${cause}: ${remedy}`;
+    throw Object.assign(new UnreadableFileException(message), { line });
+  }
 }
 
-/** Converts a stream to UTF-8. Call it with null at the end. Throws UnreadableFileException. */
-export type Converter = (chunk: Buffer | null) => Buffer;
+const lineEndOf = (lines: Buffer): number => (lines.includes(LF) ? LF : CR);
 
-const invalid = (name: string, encoding: string, cause?: unknown): Error =>
-  new UnreadableFileException(`${name} is cut off, or is not in ${encoding}`, { cause });
-
-/** Returns a converter from UTF-8, UTF-16LE or UTF-16BE; null for any other encoding. */
-export function unicodeConverter(encoding: string, name: string): Converter | null {
-  if (!/^utf-?(?:8|16[lb]e)$/i.test(encoding)) return null;
-  // Unlike iconv-lite, TextDecoder refuses what is malformed.
-  const label = encoding.replace(/^utf-?/i, 'utf-');
-  const decoder = new TextDecoder(label, { fatal: true, ignoreBOM: true });
-  return (chunk) => {
-    try {
-      return Buffer.from(decoder.decode(chunk ?? undefined, { stream: chunk !== null }));
-    } catch (error) {
-      throw invalid(name, encoding, error);
-    }
-  };
+function countLines(lines: Buffer): number {
+  const end = lineEndOf(lines);
+  let count = 0;
+  for (let at = lines.indexOf(end); at >= 0; at = lines.indexOf(end, at + 1)) count++;
+  return count;
 }
 
 /** Returns a converter from this encoding. Throws UnreadableFileException if it is unknown. */
-export async function openConverter(encoding: string, name: string): Promise<Converter> {
-  const unicode = unicodeConverter(encoding, name);
-  if (unicode !== null) return unicode;
+async function openConverter(encoding: string, name: string): Promise<Converter> {
+  if (/^utf-?8$/i.test(encoding)) return (chunk) => chunk;
+  const invalid = (cause?: unknown): Error =>
+    new UnreadableFileException(`${name} is cut off, or is not in ${encoding}`, { cause });
+  if (/^utf-?16[lb]e$/i.test(encoding)) {
+    // Unlike iconv-lite, TextDecoder refuses what is malformed.
+    const label = encoding.replace(/^utf-?/i, 'utf-');
+    const decoder = new TextDecoder(label, { fatal: true, ignoreBOM: true });
+    return (chunk, isLast) => {
+      try {
+        return Buffer.from(decoder.decode(chunk, { stream: !isLast }));
+      } catch (error) {
+        throw invalid(error);
+      }
+    };
+  }
   const { default: iconv } = await import('iconv-lite');
   const unknown = `encoding '${encoding}' is unknown; use a name such as windows-1251`;
   if (!iconv.encodingExists(encoding)) throw new UnreadableFileException(unknown);
   const decoder = iconv.getDecoder(encoding);
-  return (chunk) => {
-    const text = chunk === null ? (decoder.end() ?? '') : decoder.write(chunk);
-    if (text.includes('\ufffd')) throw invalid(name, encoding);
+  return (chunk, isLast) => {
+    const text = decoder.write(chunk) + (isLast ? (decoder.end() ?? '') : '');
+    if (text.includes('\ufffd')) throw invalid();
     return Buffer.from(text);
   };
 }
 
-/** Returns whether some line has characters beyond ASCII and is valid UTF-8. */
-export function hasUtf8Line(bytes: Buffer): boolean {
-  return (bytes.toString('latin1').match(/[^\r\n]+/g) ?? [])
-    .map((line) => Buffer.from(line, 'latin1'))
-    .some((line) => !isAscii(line) && isUtf8(line));
-}
+/** Returns a whole input as UTF-8, without a byte order mark. Throws UnreadableFileException. */
+export const decodeWhole = (bytes: Uint8Array, options: TextOptions): Promise<Buffer> =>
+  new LineDecoder(options).push(bytes, true);
 
-/**
- * Returns whether bytes that are not UTF-8 read like Western European text in Windows-1252. Other
- * scripts have whole words of high bytes. DOS and Mac code pages have letters where Windows-1252
- * has symbols, capitals or nothing.
- */
-export function isWindows1252(bytes: Buffer): boolean {
-  const text = bytes.toString('latin1');
-  if (/[\x81\x8d\x8f\x90\x9d]|[a-z][\x82\x83\x87\x88\x8a\x8c\x8e\x9f]/.test(text)) return false;
-  const runs = text.match(/[\x80-\xff]+/g) ?? [];
-  const total = (some: string[]): number => some.reduce((sum, run) => sum + run.length, 0);
-  return total(runs.filter((run) => run.length >= 3)) * 2 <= total(runs);
-}
+/** Returns a whole file as text. Throws UnreadableFileException. */
+export const decodeText = async (bytes: Uint8Array, options: TextOptions): Promise<string> =>
+  // Joined files have a mark where each of them began.
+  (await decodeWhole(bytes, options)).toString().replaceAll(/(?<=[\r\n])\ufeff/g, '');

@@ -1,8 +1,7 @@
 /**
- * Reads users' text files: detects the encoding and the CSV dialect, and splits records.
+ * Reads users' text: decodes it, detects the CSV dialect, splits records and parses JSON.
  *
- * `load`, `import`, the config file and HTTP loads share this code. Without `--columns`, `load`
- * reads the file twice, so that a refusal comes before the first write.
+ * Loads, imports, the config file, split files, shell scripts and HTTP's bodies share this code.
  */
 export { csvField, csvLine, escapeFormulas } from './csv_line.ts';
 export {
@@ -13,9 +12,10 @@ export {
   separatorName,
 } from './dialect.ts';
 export type { Sampled } from './dialect.ts';
-export { sniffEncoding, unicodeConverter, type Converter } from './encoding.ts';
+export { LineDecoder, decodeText, decodeWhole } from './encoding.ts';
 export { UnreadableFileException } from './errors.ts';
-export { TextReader, decodeText, readLines, type TextLine, type TextOptions } from './reader.ts';
+export { findJsonError, parseExactJson } from './json.ts';
+export { TextReader, readLines, type TextLine } from './reader.ts';
 export {
   RECORD_LENGTH_MAX,
   isBlank,

@@ -1,51 +1,28 @@
-/** Reads a stream of text in any encoding as blocks of whole lines in UTF-8. */
-import { isAscii, isUtf8 } from 'node:buffer';
-import { hasUtf8Line, isWindows1252, openConverter, sniffEncoding } from './encoding.ts';
-import type { Converter } from './encoding.ts';
-import { UnreadableFileException } from './errors.ts';
-
-export interface TextOptions {
-  /** Names the input in errors. */
-  readonly name: string;
-  /**
-   * `auto` (the default) reads UTF-8, UTF-16, UTF-32 and Windows-1252. `bytes` converts UTF-16 and
-   * UTF-32, and leaves all else as it is. Any other value names the encoding. A byte order mark
-   * overrides it.
-   */
-  readonly encoding?: string;
-  /** Tells the user how to settle an encoding that cannot be recognized. */
-  readonly remedy?: string;
-}
+/** Reads a stream of text as blocks of whole lines in UTF-8. */
+import { LineDecoder, type TextOptions } from './encoding.ts';
 
 const LF = 0x0a;
-const CR = 0x0d;
-const SNIFF_LENGTH = 16;
 const SAMPLE_LINES = 200;
 const SAMPLE_LENGTH = 64 * 1024;
 /** The objects that a reader makes of so much text die young, which halves the collector's work. */
 const BLOCK_LENGTH = 32 * 1024;
-/** Below the longest string of V8. */
-const LINE_LENGTH_MAX = 256 * 1024 * 1024;
 
 export class TextReader {
   readonly name: string;
-  readonly #options: TextOptions;
+  readonly #decoder: LineDecoder;
   readonly #blocks: AsyncGenerator<Buffer>;
   readonly #sampled: Buffer[] = [];
-  /** Null while every byte was ASCII, which all candidates share. */
-  #encoding: string | null = null;
-  #legacy: Converter | null = null;
 
   /** The chunks may end anywhere, and must not be changed after they were yielded. */
   constructor(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, options: TextOptions) {
     this.name = options.name;
-    this.#options = options;
+    this.#decoder = new LineDecoder(options);
     this.#blocks = this.#read(chunks);
   }
 
-  /** The encoding of what was read so far. */
+  /** Known once a block was read. */
   get encoding(): string {
-    return this.#encoding ?? 'UTF-8';
+    return this.#decoder.encoding;
   }
 
   /** Returns the first `lines` lines or more, up to about 64 KB, without consuming them. */
@@ -72,64 +49,24 @@ export class TextReader {
     }
   }
 
+  /** Reads as far as a byte could be refused, and closes. Throws UnreadableFileException. */
+  async check(): Promise<void> {
+    while ((await this.#blocks.next()).done !== true && this.#decoder.isChecked);
+    await this.close();
+  }
+
   /** Ends the stream of chunks. Needed only if `blocks` is not called. */
   async close(): Promise<void> {
     await this.#blocks.return(undefined);
   }
 
   async *#read(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncGenerator<Buffer> {
-    let convert: Converter | null = null;
-    let head: Buffer = Buffer.alloc(0);
-    const lines = new LineCutter(this.name);
     for await (const chunk of chunks) {
-      let bytes: Buffer = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-      if (convert === null) {
-        head = Buffer.concat([head, bytes]);
-        if (head.length < SNIFF_LENGTH) continue;
-        [convert, bytes] = await this.#begin(head);
-      }
-      const block = lines.push(convert(bytes));
-      if (block !== null) yield await this.#settle(block);
+      const block = await this.#decoder.push(chunk, false);
+      if (block.length > 0) yield block;
     }
-    const [last, rest] = convert === null ? await this.#begin(head) : [convert, Buffer.alloc(0)];
-    const block = Buffer.concat([...lines.pending, last(rest), last(null)]);
-    if (block.length > 0) yield await this.#settle(block);
-  }
-
-  /** Returns the converter for a file that begins with `head`, and the head without its mark. */
-  async #begin(head: Buffer): Promise<[Converter, Buffer]> {
-    const { encoding: wanted = 'auto' } = this.#options;
-    const sniffed = sniffEncoding(head, this.name);
-    const isNamed = wanted !== 'auto' && wanted !== 'bytes';
-    const rest = head.subarray(sniffed?.markLength ?? 0);
-    this.#encoding = isNamed && rest.length === head.length ? wanted : (sniffed?.encoding ?? null);
-    if (this.#encoding === null || (this.#encoding === 'UTF-8' && !isNamed)) {
-      return [(chunk) => chunk ?? Buffer.alloc(0), rest];
-    }
-    return [await openConverter(this.#encoding, this.name), rest];
-  }
-
-  /** Decides between UTF-8 and Windows-1252 at the first block that is not ASCII. */
-  async #settle(block: Buffer): Promise<Buffer> {
-    const { encoding: wanted = 'auto', remedy = 'save it as UTF-8' } = this.#options;
-    if (wanted !== 'auto' || isAscii(block)) return block;
-    if (this.#legacy === null && isUtf8(block)) {
-      this.#encoding ??= 'UTF-8';
-      return block;
-    }
-    if ((this.#encoding !== null && this.#legacy === null) || hasUtf8Line(block)) {
-      throw new UnreadableFileException(
-        `${this.name} mixes UTF-8 with another encoding: ${remedy}`,
-      );
-    }
-    if (!isWindows1252(block)) {
-      throw new UnreadableFileException(
-        `the encoding of ${this.name} is neither UTF-8, UTF-16 nor Windows-1252: ${remedy}`,
-      );
-    }
-    this.#encoding = 'Windows-1252';
-    this.#legacy ??= await openConverter(this.#encoding, this.name);
-    return this.#legacy(block);
+    const rest = await this.#decoder.push(new Uint8Array(0), true);
+    if (rest.length > 0) yield rest;
   }
 }
 
@@ -138,28 +75,6 @@ function* smallBlocks(lines: Buffer): Generator<Buffer> {
     const end = lines.indexOf(LF, at + BLOCK_LENGTH) + 1 || lines.length;
     yield lines.subarray(at, end);
     at = end;
-  }
-}
-
-/** Cuts a stream after line ends, never between CR and LF. */
-class LineCutter {
-  readonly #name: string;
-  pending: Buffer[] = [];
-  #pendingLength = 0;
-
-  constructor(name: string) {
-    this.#name = name;
-  }
-
-  /** Returns the lines that are complete now; null if there is none. */
-  push(chunk: Buffer): Buffer | null {
-    const end = chunk.lastIndexOf(LF) + 1 || chunk.subarray(0, -1).lastIndexOf(CR) + 1;
-    const block = end === 0 ? null : Buffer.concat([...this.pending, chunk.subarray(0, end)]);
-    if (block !== null) [this.pending, this.#pendingLength] = [[], 0];
-    this.pending.push(chunk.subarray(end));
-    this.#pendingLength += chunk.length - end;
-    if (this.#pendingLength <= LINE_LENGTH_MAX) return block;
-    throw new UnreadableFileException(`${this.#name} has a line of over ${LINE_LENGTH_MAX} bytes`);
   }
 }
 
@@ -172,13 +87,6 @@ export const countLineEnds = (text: string, crEndsLine: boolean): number =>
 /** Returns whether a sample is long enough to be only the start of its file. */
 export const mayBeCut = (sample: Buffer): boolean =>
   sample.length >= SAMPLE_LENGTH || countLineEnds(sample.toString('latin1'), true) >= SAMPLE_LINES;
-
-/** Returns a whole file as text, whatever its encoding. Throws UnreadableFileException. */
-export async function decodeText(bytes: Uint8Array, options: TextOptions): Promise<string> {
-  let text = '';
-  for await (const block of new TextReader([bytes], options).blocks()) text += block.toString();
-  return text;
-}
 
 export interface TextLine {
   /** Counts from 1. */

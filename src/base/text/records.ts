@@ -81,12 +81,15 @@ class RecordParser {
     const { separator, quotes, trim, crEndsLine, charset } = this.#dialect;
     const text = (isEnd && bytes.at(-1) === 0x0d ? bytes.subarray(0, -1) : bytes).toString(charset);
     const records: TextRecord[] = [];
+    const mark = charset === 'utf8' ? '\ufeff' : '\xef\xbb\xbf';
     this.#text = text;
     this.#hasCr = text.includes('\r');
     for (this.#next = 0; this.#next < text.length; this.#line++) {
       const start = this.#next;
       const line = this.#line;
-      const first = this.#lineFrom(start);
+      let first = this.#lineFrom(start);
+      // Joined files have a byte order mark where each of them began.
+      if (first.startsWith(mark)) first = first.slice(mark.length);
       if (first === '') continue;
       if (!quotes || !first.includes('"')) {
         records.push({ line, fields: splitLine(first, separator, trim), fault: null });

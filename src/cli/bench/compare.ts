@@ -1,4 +1,5 @@
 /** `cellar bench --compare`: the ratios of a result to earlier runs, and whether they are noise. */
+import { decodeText } from '../../base/text/index.ts';
 import type { FileSystem } from '../../io/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import { asFlags, type Report, type Result } from './report.ts';
@@ -31,9 +32,7 @@ function medianOf(values: readonly number[]): number {
 /** Returns what runs of one setting have printed into this file with --json. Throws UsageError. */
 export async function readReports(fs: FileSystem, path: string): Promise<Report[]> {
   try {
-    const bytes = await fs.readFile(path);
-    // PowerShell redirects output as UTF-16.
-    const text = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes);
+    const text = await decodeText(await fs.readFile(path), { name: path });
     const reports = text.split(/(?<=\})\s*\n(?=\{)/).map(parseReport);
     const kinds = new Set(reports.map(({ settings }) => asFlags({ ...settings, seed: 0 }).join()));
     if (kinds.size > 1) throw new Error('its runs have different settings');

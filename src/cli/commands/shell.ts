@@ -1,7 +1,7 @@
 /** `cellar shell`: HBase's shell, at a terminal, from a pipe, or one `-e` after the other. */
 import type { Command } from 'commander';
 import { UsageError, type CliContext } from '../runtime/context.ts';
-import { linesOf, runInteractive, runScript } from '../shell/repl.ts';
+import { runInteractive, runScript, scriptLines } from '../shell/repl.ts';
 import type { ShellSession } from '../shell/session.ts';
 import { targetCommand, withStore } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
@@ -46,7 +46,7 @@ export function addShellCommand(program: Command, context: CliContext): void {
             context.exitStatus = session.exitStatus ?? context.exitStatus;
             return;
           }
-          const lines = flags.execute === undefined ? linesOf(io.stdin) : linesGiven(flags.execute);
+          const lines = flags.execute === undefined ? scriptLines(io) : linesGiven(flags.execute);
           context.exitStatus = await runScript(session, lines, flags.stopOnError === true);
         },
         { mustExist: false },

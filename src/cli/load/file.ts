@@ -55,13 +55,16 @@ export class LoadFile {
     this.#open = open;
   }
 
-  /** Throws FileNotFoundException. */
+  /** Throws FileNotFoundException, UnreadableFileException. */
   static async open(io: CliIo, path: string, options: LoadFileOptions): Promise<LoadFile> {
     const { fs } = io.env;
     const stream = path === '-' ? io.stdin : ((await fs.openPipe?.(path)) ?? null);
     if (stream === null) {
-      await openInput(fs, path);
-      return new LoadFile(path, options, () => openInput(fs, path));
+      const input = await openInput(fs, path);
+      const file = new LoadFile(path, options, () => openInput(fs, path));
+      // Bad lines may be left out, but a wrong encoding refuses the file before the first write.
+      if (!options.isReadTwice) await file.#readerOf(input).check();
+      return file;
     }
     const chunks = options.isReadTwice ? await keepStream(stream, nameOf(path)) : stream;
     return new LoadFile(
@@ -79,11 +82,7 @@ export class LoadFile {
   ): Promise<{ input: Input; plan: LoadPlan }> {
     const { flags, roles } = this.#options;
     const input = await this.#open();
-    const reader = new TextReader(input.chunks, {
-      name: this.name,
-      encoding: roles === null ? (flags.encoding ?? 'auto') : columnsEncoding(flags),
-      remedy: 'give --encoding, or save it as UTF-8',
-    });
+    const reader = this.#readerOf(input);
     try {
       let plan: LoadPlan;
       if (roles === null) {
@@ -98,6 +97,15 @@ export class LoadFile {
       await reader.close();
       throw error;
     }
+  }
+
+  #readerOf({ chunks }: Input): TextReader {
+    const { flags, roles } = this.#options;
+    return new TextReader(chunks, {
+      name: this.name,
+      encoding: roles === null ? (flags.encoding ?? 'auto') : columnsEncoding(flags),
+      remedy: 'save it as UTF-8, or give --encoding, such as windows-1252 or utf-16le',
+    });
   }
 }
 

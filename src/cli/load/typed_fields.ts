@@ -22,7 +22,7 @@ import {
   typeOfColumn,
 } from '../../base/model/index.ts';
 import type { FieldType, NumberType, SavedTypes, ValueType } from '../../base/model/index.ts';
-import { UnreadableFileException } from '../../base/text/index.ts';
+import { UnreadableFileException, parseExactJson } from '../../base/text/index.ts';
 import { parseMembers } from './json_members.ts';
 import { formOf, type LineCell, type LineValue } from './line_put.ts';
 import { readDate, readNumber, type Conventions } from './spellings.ts';
@@ -291,7 +291,7 @@ export class TypedFields {
     return (text, isLiteral) => {
       const source = this.#source.separator === null && !isLiteral ? JSON.stringify(text) : text;
       const json = encodeValue(source, 'json');
-      return type === 'json' ? json : codecs.msgpack().encode(JSON.parse(source));
+      return type === 'json' ? json : codecs.msgpack().encode(parseExactJson(source, 'refuse'));
     };
   }
 

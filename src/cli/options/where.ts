@@ -26,6 +26,7 @@ import {
 } from '../../base/model/index.ts';
 import type { ByteRanges, FieldType, Relation } from '../../base/model/index.ts';
 import type { SavedTypes, ScanOptions } from '../../base/model/index.ts';
+import { parseExactJson } from '../../base/text/index.ts';
 import { selects } from '../../base/mutation/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import { parseColumn } from './arguments.ts';
@@ -145,7 +146,7 @@ function wordsOf(operand: string, isList: boolean): string[] {
 }
 
 function encodeDocuments(type: 'json' | 'msgpack', list: string): Uint8Array[] {
-  const documents = JSON.parse(list) as unknown[];
+  const documents = parseExactJson(list, 'refuse') as unknown[];
   if (documents.some(hasSeveralProperties))
     throw new RangeError('a filter cannot compare an object with several properties');
   return documents.map((one) => codecs[type]().encode(one));

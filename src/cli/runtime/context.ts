@@ -27,6 +27,8 @@ export interface CliIo {
   readonly stdout: Output;
   readonly stderr: Output;
   readonly stdin: AsyncIterable<Uint8Array>;
+  /** Standard input is a file, so reading it to its end waits for no writer. */
+  readonly isStdinFile?: boolean;
   /** Null unless standard input and output are a terminal. */
   readonly terminal: Terminal | null;
   /** Where progress is drawn: standard error, if it is a terminal. */

@@ -16,7 +16,7 @@ import type { OpenOptions } from '../../core/engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import { closest, IllegalArgumentException } from '../../base/model/index.ts';
 import type { ApiOptions, RpcLimits } from '../../server/index.ts';
-import { decodeText } from '../../base/text/index.ts';
+import { decodeText, findJsonError } from '../../base/text/index.ts';
 import { GATEWAY_SETTINGS, parseGatewayConfig } from './gateway_options.ts';
 import type { GatewayConfig } from './gateway_options.ts';
 import { parseHttpConfig } from './http_config.ts';
@@ -129,25 +129,6 @@ function parseJson(text: string, path: string): Record<string, unknown> {
       `${path} is not JSON: syntax error at line ${lines.length}, column ${lines.at(-1)!.length + 1}`,
     );
   }
-}
-
-/** Returns the length of the longest prefix that could begin valid JSON. V8 does not always say. */
-function findJsonError(text: string): number {
-  const isValidStart = (length: number): boolean => {
-    try {
-      JSON.parse(text.slice(0, length));
-      return true;
-    } catch (error) {
-      return new RegExp(`^Unexpected end| position ${length}\\b`).test((error as Error).message);
-    }
-  };
-  let [valid, invalid] = [0, text.length + 1];
-  while (invalid - valid > 1) {
-    const middle = (valid + invalid) >> 1;
-    if (isValidStart(middle)) valid = middle;
-    else invalid = middle;
-  }
-  return valid;
 }
 
 function flagOf(text: string): [string, string] {

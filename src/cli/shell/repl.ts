@@ -1,5 +1,6 @@
 /** The shell's two ways of running: at a terminal with history and completion, and from a script. */
 import { createInterface } from 'node:readline';
+import { TextReader } from '../../base/text/index.ts';
 import { StoreException } from '../../io/index.ts';
 import type { CliIo, Terminal } from '../runtime/context.ts';
 import { EXIT_FAILED, EXIT_OK } from '../runtime/context.ts';
@@ -30,17 +31,21 @@ export async function runScript(
   return exitStatus;
 }
 
-/** Lines of a byte stream; the last may lack its end. */
-export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  const decoder = new TextDecoder();
+/**
+ * Yields the lines of standard input. Throws UnreadableFileException, for a file before its first
+ * line. A pipe cannot be read ahead, because its writer may wait for the output of a line.
+ */
+export async function* scriptLines({ stdin, isStdinFile }: CliIo): AsyncGenerator<string> {
+  const stream = new TextReader(stdin, { name: 'the script' }).blocks();
+  const whole: Buffer[] = [];
+  if (isStdinFile === true) for await (const block of stream) whole.push(block);
   let rest = '';
-  for await (const chunk of chunks) {
-    const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n');
-    rest = lines.pop() ?? '';
-    for (const line of lines) yield line.replace(/\r$/, '');
+  for await (const block of isStdinFile === true ? whole : stream) {
+    const lines = (rest + block.toString()).split('\n');
+    rest = lines.pop()!;
+    for (const line of lines) yield line.replaceAll(/^\ufeff|\r$/g, '');
   }
-  rest += decoder.decode();
-  if (rest !== '') yield rest;
+  if (rest !== '') yield rest.replace(/^\ufeff/, '');
 }
 
 /** Reads from a terminal until `exit` or Ctrl-D. */

@@ -31,6 +31,7 @@ import type {
   TypesHolder,
 } from '../../base/model/index.ts';
 import type { IndexHolder, PortableTable, ScanOptions } from '../../base/model/index.ts';
+import { parseExactJson } from '../../base/text/index.ts';
 import { parseColumn } from '../options/arguments.ts';
 import { RecordCheck, checkKey, lacksField } from '../options/record_check.ts';
 import { findQualified, withConditions } from '../options/where.ts';
@@ -235,7 +236,8 @@ export class TableTypes {
 
 /** Returns the bytes of a value that is no number, boolean or date. Throws if it is not of the type. */
 function encodeUnsized(text: string, type: FieldType): Uint8Array {
-  if (type === 'msgpack' && !isOnlyEscapes(text)) return codecs.msgpack().encode(JSON.parse(text));
+  if (type === 'msgpack' && !isOnlyEscapes(text))
+    return codecs.msgpack().encode(parseExactJson(text, 'refuse'));
   return type === 'hex' && !isOnlyEscapes(text) ? encodeShown(text, type) : fromStringBinary(text);
 }
 

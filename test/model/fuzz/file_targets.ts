@@ -9,7 +9,12 @@ import { MalformedMessageException } from '../../../src/protocol/wire/index.ts';
 import { readSequenceFile } from '../../../src/tools/transfer/formats/sequence_file.ts';
 import assert from 'node:assert';
 import { parse } from 'csv-parse/sync';
-import { TextReader, readRecords } from '../../../src/base/text/index.ts';
+import {
+  TextReader,
+  decodeWhole,
+  parseExactJson,
+  readRecords,
+} from '../../../src/base/text/index.ts';
 import { readTextCells } from '../../../src/tools/transfer/formats/text_source.ts';
 import { crc32c, qualifierAtOf, timestampAt } from '../../../src/base/cell/index.ts';
 import { Codecs } from '../../../src/base/codec/index.ts';
@@ -154,6 +159,34 @@ export const exportedCsv: FuzzTarget = {
     const slow = await read('/slow', header.toUpperCase());
     const fast = await read('/fast', header);
     if (slow !== null) assert.deepStrictEqual(fast, slow);
+  },
+};
+
+/** Any bytes give the same text wherever they are cut, or are refused. JSON keeps its shape. */
+export const userText: FuzzTarget = {
+  seeds: async () =>
+    (['utf8', 'utf16le'] as const).map((charset) =>
+      Buffer.from('\ufeff{"é\\"":[-12345678901234567890.0,\r\n1e21]}', charset),
+    ),
+  async run(input) {
+    const whole = await unlessRefused(() => decodeWhole(input, { name: 'f' }));
+    const cut = (input.at(-1) ?? 0) % (input.length + 1);
+    const reader = new TextReader([input.subarray(0, cut), input.subarray(cut)], { name: 'f' });
+    const inParts = await unlessRefused(async () => {
+      const blocks = [];
+      for await (const block of reader.blocks()) blocks.push(block);
+      return Buffer.concat(blocks);
+    });
+    assert.deepStrictEqual(inParts, whole);
+    const rounding = (_: string, one: unknown) =>
+      typeof one === 'string' && /^-?\d{16,}$/.test(one) ? Number(one) : one;
+    let expected: string;
+    try {
+      expected = JSON.stringify(JSON.parse(String(whole)), rounding);
+    } catch {
+      return;
+    }
+    assert.equal(JSON.stringify(parseExactJson(String(whole), 'as text'), rounding), expected);
   },
 };
 

@@ -59,7 +59,6 @@ const PLAIN = {
   'UTF-8 with a mark': `\ufeff${CLEAN}`,
   'UTF-16LE with tabs': utf16(`\ufeff${save(ROWS, '\t', '\r\n')}`),
   'UTF-16BE': utf16(`\ufeff${CLEAN}`).swap16(),
-  'UTF-16 without a mark': utf16(CLEAN),
   "Excel's sep= line": `sep=;\r\n${save(ROWS, ';', '\r\n')}`,
   'title rows': `People 2024,,\n,,\n${CLEAN}`,
   'padding and empty rows': `${save(ROWS.map((row) => [...row, '']))},,,\n  \n`,
@@ -70,7 +69,6 @@ describe('by the header', () => {
   test.each(
     Object.entries({
       ...PLAIN,
-      'Windows-1252': windows1252(CLEAN),
       'spaces after separators': save(ROWS, ', '),
       'export details': `Exported by:,Ann\nDate:,2024-01-01\n${CLEAN}`,
       'two files joined': `${save(ROWS.slice(0, 2))}\ufeff${save([ROWS[0]!, ROWS[2]!])}`,
@@ -82,7 +80,11 @@ describe('by the header', () => {
   });
 
   test('the summary says what was detected', async () => {
-    const { stdout } = await load(windows1252(`Title\n${save(ROWS, ';')}`), '', '-');
+    const { stdout } = await load(
+      windows1252(`Title\n${save(ROWS, ';')}`),
+      '--encoding Windows-1252',
+      '-',
+    );
     expect(stdout).toContain(
       "Read -: Windows-1252, separator ';', quotes, header in line 2; row key id; columns f:name, f:note",
     );
@@ -128,13 +130,15 @@ describe('by the header', () => {
     { content: 'id,a\nu1,"x\nu2,y\n', want: /p.csv:2: quote is not closed/, cure: '--no-quotes' },
     {
       content: Buffer.from('id,a\nu1,\xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'),
-      want: /neither UTF-8, UTF-16 nor Windows-1252: give --encoding/,
+      want: /line 2 of p.csv is not UTF-8: save it as UTF-8, or give --encoding/,
       cure: '--encoding windows-1251',
     },
     {
       content: Buffer.concat([Buffer.from(CLEAN), windows1252('u3,Zoë,x\n')]),
-      want: /mixes UTF-8/,
+      want: /line \d of p.csv is not UTF-8/,
     },
+    { content: windows1252(CLEAN), want: /is not UTF-8/, cure: '--encoding windows-1252' },
+    { content: utf16(CLEAN), want: /has zero bytes/, cure: '--encoding utf-16le' },
     { content: utf16(`\ufeff${CLEAN}`).subarray(0, -1), want: /cut off/ },
     { content: 'PK\x03\x04 and so on', want: /spreadsheet/ },
     { content: '[{"id":1}]', want: /one JSON array/ },
@@ -164,7 +168,7 @@ describe('with --columns', () => {
     {
       content: windows1252('id,name\nu1,José\n'),
       stays: 'Jos\\xE9',
-      flag: '--encoding auto',
+      flag: '--encoding windows-1252',
       then: 'José',
     },
     {
@@ -190,6 +194,40 @@ describe('with --columns', () => {
       });
     },
   );
+
+  test('a byte order mark is dropped where a record begins, and kept in a value', async () => {
+    const content = '\ufeffa,1\r\n\ufeff"b","\ufeff2\n\ufeff"\r\n\ufeffc,3';
+    const { rows } = await load(content, '--columns HBASE_ROW_KEY,f:n', 'p.csv', '--json');
+    expect(rows).toMatchObject([
+      { row: 'a', value: '1' },
+      { row: 'b', value: '\\xEF\\xBB\\xBF2\\x0A\\xEF\\xBB\\xBF' },
+      { row: 'c', value: '3' },
+    ]);
+  });
+
+  test('zero bytes are stored, but UTF-16 without a mark is refused', async () => {
+    const flags = '--columns HBASE_ROW_KEY,f:n';
+    expect((await load('\0\0\0a,\0b\n', flags, 'p.csv', '--json')).rows).toMatchObject([
+      { row: '\\x00\\x00\\x00a', value: '\\x00b' },
+    ]);
+    for (const content of [utf16('u1,Ann\n'), utf16('u1,Ann\n').swap16()]) {
+      const refused = { status: 1, stderr: expect.stringContaining('zero bytes'), rows: null };
+      expect(await load(content, flags)).toMatchObject(refused);
+    }
+  });
+
+  const MANY = Array.from({ length: 3000 }, (_, i) => `r${i},${'v'.repeat(200)}\n`).join('');
+  test.each([
+    ['--encoding utf-8', windows1252(`${MANY}z,é\n`), /line 3001 of p.csv is not UTF-8/],
+    ['--trim', windows1252(`${MANY}z,é\n`), /line 3001 of p.csv is not UTF-8/],
+    ['', utf16(`\ufeff${MANY}`).subarray(0, -1), /cut off/],
+  ])('a late bad byte refuses the file before the first write: %s', async (flag, content, want) => {
+    expect(await load(content, `--columns HBASE_ROW_KEY,f:n ${flag}`.trim())).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(want),
+      rows: null,
+    });
+  });
 
   test('a header that contradicts the columns is warned of', async () => {
     expect(await load('id,note,name\nu1,a,b\n', COLUMNS)).toMatchObject({
@@ -223,7 +261,7 @@ describe('import', () => {
       'no header': save(CELLS),
       'a further column': save(TABLE.map((row) => [...row, 'remark'])),
       'columns in another order': save(TABLE.map((row) => row.toReversed())),
-      'semicolons in Windows-1252': windows1252(save(TABLE, ';', '\r\n')),
+      semicolons: save(TABLE, ';', '\r\n'),
       'a title in UTF-16': utf16(`\ufeffCells\r\n${save(TABLE, '\t', '\r\n')}`),
     }),
   )('%s', async (_, content) => {
@@ -233,6 +271,7 @@ describe('import', () => {
   test.each([
     ['p.jsonl', '{"row":"r","family":"f","qualifier":"q","ts":5,"Value":"v"}', /Value is unknown/],
     ['p.csv', CLEAN, /neither a cell nor the header/],
+    ['p.csv', windows1252(save(TABLE)), /is not UTF-8: save it as UTF-8/],
     [
       'p.csv',
       `${save(TABLE)}${'r,f,q,5,Put,v,\n'.repeat(20_000)}r,f,q,1E+12,Put,v,`,

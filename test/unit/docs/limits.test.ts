@@ -43,7 +43,7 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Loads of one transaction': 'core/txn/incoming_load.ts#LOADS_MAX',
   'All small and snapshot transactions in memory': 'core/txn/incoming_load.ts#RESIDENT_BYTES_MIN',
   'Rows that a `MIN_DELTA` change feed holds': 'core/feed/min_delta.ts#HELD_BYTES_MAX',
-  'A line of a file': 'base/text/reader.ts#LINE_LENGTH_MAX',
+  'A line of a file': 'base/text/encoding.ts#LINE_LENGTH_MAX',
   'A record with line ends in quotes': 'base/text/records.ts#RECORD_LENGTH_MAX',
   'Standard input or a pipe that is checked first': 'cli/load/source.ts#KEPT_BYTES_MAX',
   'Records among which the header is looked for': 'cli/load/header_row.ts#PREAMBLE_MAX',

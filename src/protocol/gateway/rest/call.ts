@@ -1,4 +1,5 @@
 /** One request as the resources see it: its parameters, its decoded body, its response's format. */
+import { decodeWhole } from '../../../base/text/index.ts';
 import { StoreException, toError, nextTurn } from '../../../io/index.ts';
 import type { Env, Timers } from '../../../io/index.ts';
 import { RestError } from './exchange.ts';
@@ -21,7 +22,6 @@ export const MESSAGE_TYPES: readonly string[] = [XML, JSON_TYPE, ...PROTOBUF_TYP
 
 /** Rows of a body that are handled in one turn of the event loop. */
 const SLICE_LENGTH = 1000;
-const BOM = Buffer.from('\ufeff');
 
 export const isProtobuf = (type: string): boolean => PROTOBUF_TYPES.includes(type);
 
@@ -126,7 +126,7 @@ export class Call {
     const seen = { count: 0 };
     const read = async (text: string): Promise<Members> =>
       readJson(message, type === XML ? await parseXml(message, text, seen) : parseJson(text, seen));
-    const bytes = body.subarray(body.subarray(0, BOM.length).equals(BOM) ? BOM.length : 0);
+    const bytes = await decodeWhole(body, { name: 'the body', remedy: 'send UTF-8' });
     if (message !== CELL_SET) return read(bytes.toString());
     const pieces: unknown[] = [];
     for (const text of (type === XML ? xmlPieces : jsonPieces)(bytes)) {

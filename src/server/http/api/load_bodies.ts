@@ -6,18 +6,20 @@ import type { RequestMemory } from '../../../protocol/budget/index.ts';
 import { u32 } from '../../../base/cell/index.ts';
 import { TransactionException } from '../../../base/model/index.ts';
 import type { LoadResult } from '../../../base/model/index.ts';
+import { LineDecoder, UnreadableFileException } from '../../../base/text/index.ts';
 import type { LoadPiece, LoadStream } from '../../../core/txn/index.ts';
 import { readBody } from '../body_reader.ts';
 import type { BodySource } from '../body_reader.ts';
 import { bodyOf, refuse } from './body.ts';
 import type { BodyRequest } from './body.ts';
-import { bodyDecoder, parseLines } from './load_lines.ts';
+import { parseLines } from './load_lines.ts';
 import type { LineEncoding } from './load_lines.ts';
 
 const PIECE_BYTES: number = 1024 * 1024;
 /** Limits the bytes that the loads of all connections buffer. */
 const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const NEWLINE = 0x0a;
+const BODY_TEXT = { name: 'the body', remedy: 'send it as UTF-8, and other bytes as base64' };
 
 /** JSON lines with rows and values in this encoding, or KeyValues, each after its u32 length. */
 type LoadFormat = LineEncoding | 'cells';
@@ -41,20 +43,25 @@ export async function streamLoad(
   load: LoadStream,
 ): Promise<LoadResult> {
   const cutter = new PieceCutter(format);
-  const decode = format === 'cells' ? null : bodyDecoder();
+  const decoder = format === 'cells' ? null : new LineDecoder(BODY_TEXT);
   const hold = memory.pool('loads', HELD_BYTES_MAX).hold();
-  const take = (chunk: Uint8Array): Promise<void> | null => {
-    const piece = cutter.add(decode?.(chunk) ?? chunk);
+  const add = (records: Uint8Array): Promise<void> | null => {
+    const piece = cutter.add(records);
     return piece === null ? null : load.add(piece).then(() => hold.set(cutter.sizeBytes));
+  };
+  const decode = async (chunk: Uint8Array, isLast = false): Promise<void> => {
+    await add(await decoder!.push(chunk, isLast));
   };
   try {
     const body = bodyOf(request, bytesMax);
-    if (body !== null) await readBody({ ...body, hold, refuse: refuseLoad }, take);
-    decode?.(null); // Refuses a body that ends inside a character.
+    if (body !== null)
+      await readBody({ ...body, hold, refuse: refuseLoad }, decoder ? decode : add);
+    if (decoder !== null) await decode(new Uint8Array(0), true);
     return await load.finish(cutter.rest());
   } catch (error) {
     await load.discard();
-    throw error;
+    if (!(error instanceof UnreadableFileException)) throw error;
+    throw new TransactionException('BAD_LINE', error.message, { line: error.line ?? 1, column: 1 });
   } finally {
     hold.set(0);
   }

@@ -8,15 +8,9 @@
  * Rows, values and the qualifiers of the long form are base64, or text where asked for. A line may
  * also have `table`, and `ttl` in milliseconds or with a unit.
  */
-import { isUtf8 } from 'node:buffer';
 import { TransactionException, DURATION_FORMS, parseDuration } from '../../../base/model/index.ts';
 import type { CellInput, Column, DeleteSpec, LoadOperation } from '../../../base/model/index.ts';
-import {
-  UnreadableFileException,
-  sniffEncoding,
-  unicodeConverter,
-} from '../../../base/text/index.ts';
-import type { Converter } from '../../../base/text/index.ts';
+import { findJsonError } from '../../../base/text/index.ts';
 
 export type LineEncoding = 'base64' | 'utf8';
 
@@ -36,15 +30,14 @@ type Decode = (what: string, given: unknown) => Uint8Array;
 const READING: ReadonlySet<string> = new Set(['increment', 'append', 'check']);
 
 /**
- * Parses whole lines, which follow `linesBefore` others in their body. Throws BAD_LINE and
- * UNSUPPORTED_IN_TRANSACTION with line and column, both from 1.
+ * Parses whole lines of UTF-8, which follow `linesBefore` others in their body. Throws BAD_LINE
+ * and UNSUPPORTED_IN_TRANSACTION with line and column, both from 1.
  */
 export function parseLines(
   body: Uint8Array,
   encoding: LineEncoding,
   linesBefore: number = 0,
 ): LoadOperation[] {
-  requireUtf8(body, linesBefore);
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString('utf8');
   const operations: LoadOperation[] = [];
   let line = linesBefore;
@@ -63,47 +56,6 @@ export function parseLines(
   return operations;
 }
 
-/**
- * Returns a function that passes the chunks of a body on, converted to UTF-8 if the first shows
- * UTF-16, as PowerShell writes it. Call it with null at the end. It throws BAD_LINE.
- */
-export function bodyDecoder(): (chunk: Uint8Array | null) => Uint8Array {
-  let convert: Converter | null | undefined;
-  return (chunk) => {
-    const bytes = chunk === null ? null : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-    if (convert === undefined && bytes?.[0] === 0x1f && bytes[1] === 0x8b) {
-      const message = 'the body is gzip: send it with the header Content-Encoding: gzip';
-      throw new TransactionException('BAD_LINE', message, { line: 1, column: 1 });
-    }
-    try {
-      if (convert === undefined && bytes !== null) {
-        const encoding = sniffEncoding(bytes, 'the body')?.encoding ?? 'UTF-8';
-        convert = encoding === 'UTF-8' ? null : unicodeConverter(encoding, 'the body');
-      }
-      return convert?.(bytes) ?? bytes ?? new Uint8Array(0);
-    } catch (error) {
-      if (!(error instanceof UnreadableFileException)) throw error;
-      throw new TransactionException('BAD_LINE', error.message, { line: 1, column: 1 });
-    }
-  };
-}
-
-/**
- * Throws BAD_LINE unless the body is UTF-8. Decoding would replace each stray byte by U+FFFD, and
- * so merge different rows.
- */
-function requireUtf8(body: Uint8Array, linesBefore: number): void {
-  if (isUtf8(body)) return;
-  for (let at = 0, line = linesBefore + 1; ; line++) {
-    const end = body.indexOf(0x0a, at);
-    if (end < 0 || !isUtf8(body.subarray(at, end))) {
-      const message = `line ${line}: it is not UTF-8; send such bytes as base64`;
-      throw new TransactionException('BAD_LINE', message, { line, column: 1 });
-    }
-    at = end + 1;
-  }
-}
-
 function parseLine(text: string, line: number, encoding: LineEncoding): LoadOperation {
   const bad = (message: string, column: number = 1): never => {
     throw new TransactionException('BAD_LINE', `line ${line}: ${message}`, { line, column });
@@ -113,7 +65,7 @@ function parseLine(text: string, line: number, encoding: LineEncoding): LoadOper
     value = JSON.parse(text);
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
-    return bad(message, columnOf(text));
+    return bad(message, findJsonError(text) + 1);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     return bad('a line is a JSON object');
@@ -234,30 +186,6 @@ function parseDelete(members: Members, bytes: Decode, bad: Refuse): DeleteSpec {
     else columns.push(one);
   }
   return { ...at, families, columns, ...ofVersions };
-}
-
-/**
- * Returns the column, from 1, at which the text stops being valid JSON. The parser's message does
- * not always have it.
- */
-function columnOf(text: string): number {
-  let low = 0;
-  let high = text.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (mayGoOn(text.slice(0, middle + 1))) low = middle + 1;
-    else high = middle;
-  }
-  return low + 1;
-}
-
-function mayGoOn(start: string): boolean {
-  try {
-    JSON.parse(start);
-    return true;
-  } catch (error) {
-    return error instanceof Error && /end of JSON|Unterminated/.test(error.message);
-  }
 }
 
 function placeOf(text: string, given: unknown): number {

@@ -5,6 +5,7 @@
 import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../base/model/index.ts';
 import type { TransactionName } from '../../../base/model/index.ts';
+import { decodeWhole, parseExactJson } from '../../../base/text/index.ts';
 import { readWholeBody } from '../body_reader.ts';
 import { routeOf } from '../routes.ts';
 import { bodyOf } from './body.ts';
@@ -68,13 +69,16 @@ export async function jsonBody(request: FastifyRequest): Promise<Parameters> {
   const body = bodyOf(request, routeOf(request)!.bodyBytesMax ?? request.routeOptions.bodyLimit);
   if (body === null) return {};
   const bytes = await readWholeBody(body);
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8').trim();
-  if (text === '') return {};
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    const text = String(
+      await decodeWhole(bytes, { name: 'the body', remedy: 'send UTF-8' }),
+    ).trim();
+    if (text === '') return {};
+    value = parseExactJson(text, 'refuse');
   } catch (error) {
-    throw badRequest(`the body is not JSON: ${error instanceof Error ? error.message : ''}`);
+    const { message } = error as Error;
+    throw badRequest(error instanceof SyntaxError ? `the body is not JSON: ${message}` : message);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw badRequest('the body is a JSON object');

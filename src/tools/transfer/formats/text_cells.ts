@@ -9,6 +9,7 @@
  */
 import { fromStringBinary, highOf, lowOf } from '../../../base/cell/index.ts';
 import { closest, type CellType } from '../../../base/model/index.ts';
+import { parseExactJson } from '../../../base/text/index.ts';
 import { keyValueOf, MessageFault } from './result_message.ts';
 
 export const CSV_HEADER = 'row,family,qualifier,ts,type,value,tags';
@@ -29,9 +30,7 @@ const DEFAULTS: Partial<Record<Name, string>> = { qualifier: '', type: 'Put', va
 export function parseJsonLine(line: string): Uint8Array {
   let parsed: unknown;
   try {
-    // Numbers above 2^53 would lose digits, so they are read as text. A quote inside a string has
-    // a backslash before it, and cannot match.
-    parsed = JSON.parse(line.replace(/("ts"\s*:\s*)(\d+)(?:\.0+)?(?=\s*[,}])/, '$1"$2"'));
+    parsed = parseExactJson(line, 'as text');
   } catch (cause) {
     throw new MessageFault('this is not a JSON object', { cause });
   }

@@ -180,3 +180,14 @@ test('--key names a column for each part, which may also be a field', async () =
   const date = new Date('2030-12-31');
   expect(await records()).toMatchObject([{ row: ['web', date], values: { date, int: 5 } }]);
 });
+
+test('an integer in a document keeps its digits, or is refused', async () => {
+  const { cli, load, records } = await store();
+  const loaded = await load('{"id":"r","msgpack":{"id":1234567890123456789}}\n');
+  const put = await cli.run(['put', 't', 'r', 'msgpack', '[1234567890123456789]']);
+  const where = await cli.run(['scan', 't', '--where', 'json = 1234567890123456789']);
+  for (const { stderr } of [loaded, put, where])
+    expect(stderr).toContain('1234567890123456789 would be rounded');
+  expect(loaded.stderr).toContain('column msgpack: ');
+  expect(await records()).toEqual([]);
+});

@@ -5,11 +5,11 @@ import { CliHarness } from '../../../support/cli.ts';
 
 const TEXT = `${'plain line\r\n'.repeat(3)}José 😀\r\nZoë`;
 
-async function readCut(bytes: Buffer, size: number): Promise<string> {
+async function readCut(bytes: Buffer, size: number, options = {}): Promise<string> {
   const chunks = [];
   for (let at = 0; at < bytes.length; at += size) chunks.push(bytes.subarray(at, at + size));
   let text = '';
-  for await (const block of new TextReader(chunks, { name: 'f' }).blocks())
+  for await (const block of new TextReader(chunks, { name: 'f', ...options }).blocks())
     text += block.toString();
   return text;
 }
@@ -17,29 +17,41 @@ async function readCut(bytes: Buffer, size: number): Promise<string> {
 test.each([
   { name: 'UTF-8', bytes: Buffer.from(`\ufeff${TEXT}`), want: TEXT },
   { name: 'UTF-16BE', bytes: Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16(), want: TEXT },
+  { name: 'UTF-32LE', bytes: Buffer.from('fffe0000e900000000f60100', 'hex'), want: 'é😀' },
+  { name: 'named UTF-8', options: { encoding: 'utf-8' }, bytes: Buffer.from('a\0'), want: 'a\0' },
   {
     name: 'Windows-1252',
+    options: { encoding: 'windows-1252' },
     bytes: Buffer.from(TEXT.replace('😀', '\x80'), 'latin1'),
     want: TEXT.replace('😀', '€'),
   },
-])('$name, cut anywhere', async ({ bytes, want }) => {
-  for (let size = 1; size <= bytes.length; size++) expect(await readCut(bytes, size)).toBe(want);
+])('$name, cut anywhere', async ({ bytes, want, options }) => {
+  for (let size = 1; size <= bytes.length; size++)
+    expect(await readCut(bytes, size, options)).toBe(want);
 });
 
-test('two encodings are refused wherever they meet', async () => {
-  const lines = [Buffer.from('a line with José\n'), Buffer.from('a line with Zoë\n', 'latin1')];
-  for (const bytes of [Buffer.concat(lines), Buffer.concat(lines.toReversed())]) {
-    for (const size of [1, 100]) await expect(readCut(bytes, size)).rejects.toThrow(/mixes UTF-8/);
-  }
+const latin1 = (text: string) => Buffer.from(text, 'latin1');
+const utf16 = (text: string) => Buffer.from(text, 'utf16le');
+
+test.each([
+  ['Windows-1250', latin1('id\r\n\r\nMicha\xb3\r\nx'), 'line 3 of f is not UTF-8'],
+  ['Mac Roman with CR', latin1('id\rname\rJos\x8e\rx'), 'line 3 of f is not UTF-8'],
+  ['a cut character', Buffer.from('name\nJosé').subarray(0, -1), 'line 2 of f is not UTF-8'],
+  ['UTF-16LE without a mark', utf16('id,name\nu1,Ann\n'), 'line 1 of f has zero bytes'],
+  ['UTF-16BE without a mark', utf16('id,é\nu1,Ann\n').swap16(), 'line 1 of f has zero bytes'],
+  ['appended UTF-16', Buffer.concat([latin1('id,name\n'), utf16('u1\n')]), 'line 2 of f has zero'],
+])('%s is refused with its line, cut anywhere', async (_, bytes, want) => {
+  for (let size = 1; size <= bytes.length; size++)
+    await expect(readCut(bytes, size)).rejects.toThrow(new RegExp(`^${want}.*: save it as UTF-8`));
 });
 
-test.each(['utf16le', 'latin1'] as const)(
-  'a config file in %s keeps its accents',
-  async (encoding) => {
-    const harness = new CliHarness();
-    const users = [{ name: 'José', password: 'Köln' }];
-    await harness.writeFile('c.json', Buffer.from(JSON.stringify({ http: { users } }), encoding));
-    const { api } = await readConfig({ env: harness.env, variables: {}, file: 'c.json' });
-    expect(api.auth?.users).toEqual(users);
-  },
-);
+test('a config file keeps its accents, or is refused', async () => {
+  const harness = new CliHarness();
+  const users = [{ name: 'José', password: 'Köln' }];
+  const text = JSON.stringify({ http: { users } });
+  const read = (file: string) => readConfig({ env: harness.env, variables: {}, file });
+  await harness.writeFile('marked.json', utf16(`\ufeff${text}`));
+  expect((await read('marked.json')).api.auth?.users).toEqual(users);
+  await harness.writeFile('c.json', latin1(text));
+  await expect(read('c.json')).rejects.toThrow('line 1 of c.json is not UTF-8: save it as UTF-8');
+});

@@ -1,20 +1,16 @@
 /** REST messages as JSON. */
 import { IllegalArgumentException, shown } from '../../../../base/model/index.ts';
+import { parseExactJson } from '../../../../base/text/index.ts';
 import type { Field, Kind, Members, Message, Texts } from './messages.ts';
 import { PARSERS, checkMarks, formatScalar, mustBe, parseText } from './scalars.ts';
 
-/** A string or a number. The closing quote is optional, so that no text is searched twice. */
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g;
-
 /**
- * Parses JSON, and returns integers of 16 digits or more as strings, because a double would round
- * them. `seen` counts the values of a request. Throws SyntaxError, IllegalArgumentException.
+ * Parses JSON, and returns large integers as strings. `seen` counts the values of a request.
+ * Throws SyntaxError, IllegalArgumentException.
  */
 export function parseJson(text: string, seen = { count: 0 }): unknown {
   checkMarks(text, /[,{[]/g, seen);
-  const rounded: unknown = JSON.parse(text);
-  if (!/[:[,]\s*-?\d{16}/.test(text)) return rounded;
-  return JSON.parse(text.replace(TOKEN, (one) => (/^-?\d{16,}$/.test(one) ? `"${one}"` : one)));
+  return parseExactJson(text, 'as text');
 }
 
 /** Returns the value as an object. Throws IllegalArgumentException. */

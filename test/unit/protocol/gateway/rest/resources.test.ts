@@ -45,6 +45,17 @@ test('a prefix bounds a scan in both directions; equal bounds name one row', asy
   expect(cellsOf(await rest.send('GET /t/b*?reversed=true'))).toEqual(['bc/f:q=', 'b/f:q=']);
 });
 
+test('a body that is not UTF-8 is refused, and creates nothing', async () => {
+  await using rest = await startRest();
+  const schema = '<TableSchema name="u"><ColumnSchema name="f" OWNER="Zoë"/></TableSchema>';
+  const refused = await rest.send('PUT /u/schema', Buffer.from(schema, 'latin1'), XML);
+  expect(refused).toMatchObject({ status: 400, text: expect.stringContaining('is not UTF-8') });
+  expect(await rest.admin.tableExists('u')).toBe(false);
+  const marked = Buffer.from(`\ufeff${schema}`, 'utf16le');
+  expect((await rest.send('PUT /u/schema', marked, XML)).status).toBe(201);
+  expect((await rest.send('GET /u/schema')).text).toContain('Zoë');
+});
+
 test('timestamps keep all 64 bits in JSON', async () => {
   await using rest = await startRest();
   const ts = '9223372036854775001';

@@ -1,0 +1,43 @@
+/** The encodings of a shell script, and the kinds of standard input that it comes from. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { CliHarness } from '../../support/cli.ts';
+
+const CLI = new URL('../../../dist/cli/main.cjs', import.meta.url).pathname;
+const dir = mkdtempSync(join(tmpdir(), 'cellar-script-'));
+afterAll(() => rmSync(dir, { recursive: true }));
+
+const PUTS = "put 't', 'Möller', 'f:q', 'a'\r\nput 't', 'Müller', 'f:q', 'b'\r\n";
+const BOTH = /^Möller,a\nMüller,b$/m;
+
+test.each([
+  ['UTF-16', Buffer.from(`\ufeff${PUTS}`, 'utf16le'), /^$/, BOTH],
+  ['joined files', Buffer.from(PUTS.replaceAll('put', '\ufeffput')), /^$/, BOTH],
+  ['Windows-1252', Buffer.from(PUTS, 'latin1'), /line 1 of the script is not UTF-8/, /^[^M]*$/],
+])('a script in %s keeps its letters, or is refused', async (_, stdin, error, rows) => {
+  const cli = new CliHarness();
+  await cli.run(['create', 't', 'f']);
+  expect((await cli.run(['shell'], { stdin })).stderr).toMatch(error);
+  expect((await cli.run(['scan', 't', '--format', 'csv'])).stdout).toMatch(rows);
+});
+
+test('a file with a late bad byte runs no line', () => {
+  const script = `create 't', 'f'\n${'# a comment\n'.repeat(50_000)}${PUTS}`;
+  writeFileSync(join(dir, 'late.rb'), script, 'latin1');
+  const line = '"$0" "$1" shell late < late.rb; echo "status $?"; "$0" "$1" shell late -e list';
+  const ran = spawnSync('sh', ['-c', line, process.execPath, CLI], { cwd: dir, encoding: 'utf8' });
+  expect(ran.stderr).toContain('line 50002 of the script is not UTF-8: save it as UTF-8');
+  expect(ran.stdout).toMatch(/status 1[^]*\b0 row\(s\)/);
+});
+
+test('a line from a pipe runs before the next one is written', async () => {
+  const child = spawn(process.execPath, [CLI, 'shell', join(dir, 'piped')]);
+  child.stdin.write('list\n');
+  await once(child.stdout, 'data');
+  child.stdin.end();
+  expect(await once(child, 'exit')).toEqual([0, null]);
+});
