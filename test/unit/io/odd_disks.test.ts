@@ -36,6 +36,15 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     expect(systemCode(errorWith(fieldsOf(116)))).toBe('ESTALE');
   });
 
+  test('a file system that reports no size is not full', async () => {
+    const folder = scratchFolder();
+    const real = { ...fs.statfsSync(folder), bavail: 0 };
+    const statfs = vi.spyOn(fs.promises, 'statfs').mockResolvedValue(real);
+    expect(await new RealFs().freeBytes(folder)).toBe(0);
+    statfs.mockResolvedValue({ ...real, blocks: 0 });
+    expect(await new RealFs().freeBytes(folder)).toBe(Infinity);
+  });
+
   test('free space is counted in blocks, not in transfers', async () => {
     const folder = scratchFolder();
     const real = fs.statfsSync(folder);
