@@ -15,6 +15,7 @@ import { Background } from './background/scheduler.ts';
 import { BulkLoad } from './admin/bulk_load.ts';
 import type { Catalog } from './state/catalog.ts';
 import { CommitQueue } from './commit/commit_queue.ts';
+import { publishCommit } from './commit/publish.ts';
 import { Turns } from './commit/turns.ts';
 import type { BackupHost, MigrationHost, TransactionHost } from './hosts.ts';
 import type { Logger } from './logger.ts';
@@ -255,7 +256,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       readPoint: this.readPoint,
       turns: this.turns,
       liftHorizons: (table) => this.schema.liftHorizons(table),
-      publish: this.isInMemory ? null : (tso) => this.oracle.publish(tso),
+      publish: this.isInMemory ? null : (tso) => publishCommit(this, tso),
     });
   }
 
@@ -430,6 +431,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
         failures.push(error);
       }
     };
+    // A running operation may wait for a commit that the disk has no space for.
+    this.log?.stopWaitingForSpace();
     this.head.close();
     this.followers.wake();
     const unwatched = this.watches.close();

@@ -32,7 +32,7 @@ interface DataService {
     | 'renewHold'
     | 'clock'
   >;
-  readonly readPoint: Part<'readPoint', 'high' | 'low' | 'hasPassed' | 'whenAllApplied'>;
+  readonly readPoint: Part<'readPoint', 'high' | 'low' | 'hasPassed' | 'whenReadable'>;
   readonly rowTimes: Pick<RowTimes, 'share'>;
   /** Resolves to `answer` once every commit so far may be acknowledged. Rejects if the WAL fails. */
   readonly whenCommitsVisible: <T>(answer: T) => Promise<T>;

@@ -17,7 +17,7 @@ export function touchedRows(
     stopped.addEventListener('abort', () => watch.close());
     try {
       // The watch gets no keys of earlier commits, so its first read must see them.
-      await engine.readPoint.whenAllApplied();
+      await engine.readPoint.whenReadable(undefined);
       yield [];
       for (let keys; (keys = await watch.next()) !== null;) yield keys;
     } finally {

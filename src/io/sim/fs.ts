@@ -74,6 +74,8 @@ export class SimFs implements FileSystem, SimDisk {
   /** May be changed at any time. */
   failWhen: ((op: FsOp) => FsFault) | null;
   capacityBytes: number;
+  /** As on btrfs: a write needs space for all its bytes, also for those that replace others. */
+  copiesOnWrite = false;
   /** The share of `readIfQuick` calls that succeed, as reads from the page cache do. */
   quickReadChance = 0;
   readonly random: SeededRandom;
@@ -394,7 +396,8 @@ export class SimFs implements FileSystem, SimDisk {
   writeTo(file: SimFile, path: string, data: Uint8Array, at: number): void {
     const growth = file.linkCount === 0 ? 0 : Math.max(0, at + data.length - file.sizeBytes);
     const space = this.capacityBytes - this.#usedBytes;
-    const fitting = growth <= space ? data.length : Math.max(0, data.length - (growth - space));
+    const need = this.copiesOnWrite ? Math.max(growth, data.length) : growth;
+    const fitting = need <= space ? data.length : Math.max(0, data.length - (need - space));
     this.#resize(file, () => file.write(data.subarray(0, fitting), at));
     if (fitting < data.length) throw faultError('full', 'write', path);
   }
@@ -449,7 +452,9 @@ export class SimFs implements FileSystem, SimDisk {
     const { capacityBytes } = this;
     const personality = this.#personalityName;
     const kept = { capacityBytes, personality, isVolatile: this.#isVolatile };
-    return new SimFs({ random: random.fork(), ...kept, ...outside }, tree);
+    const copy = new SimFs({ random: random.fork(), ...kept, ...outside }, tree);
+    copy.copiesOnWrite = this.copiesOnWrite;
+    return copy;
   }
 
   /** A change that may take a file its last name, or give it its first: then the space in use changes. */

@@ -119,6 +119,11 @@ export class Journal {
     return !this.#torn && this.#file.version === FORMAT_VERSION;
   }
 
+  /** As `RecordFile#isRecovered`. */
+  get isRecovered(): boolean {
+    return this.#file.isRecovered;
+  }
+
   /** Whether this process has appended to the record file. */
   get hasAppended(): boolean {
     return this.#hasAppended;

@@ -267,9 +267,17 @@ export class Manifest {
     return this.commit([edit]);
   }
 
-  /** Rewrites a manifest of an older format as a new generation. Throws as `commit` does. */
+  /** False if the disk was too full for the open to rewrite the last records. */
+  get isRecovered(): boolean {
+    return this.#journal?.isRecovered ?? true;
+  }
+
+  /**
+   * Rewrites a manifest of an older format as a new generation, or the last records of one that is
+   * not recovered. Throws as `commit` does.
+   */
   async migrate(): Promise<void> {
-    if (this.#journal === null || this.#journal.isAppendable) return;
+    if (this.#journal === null || (this.#journal.isAppendable && this.isRecovered)) return;
     this.#refuseIfStopped();
     await this.#enqueue([], {});
   }

@@ -5,6 +5,8 @@ import {
   type FileHandle,
   FileNotFoundException,
   type FileSystem,
+  rewriteTail,
+  type UnsyncedTail,
 } from '../../io/index.ts';
 import {
   type CurrentPointer,
@@ -38,6 +40,7 @@ export class RecordFile {
   readonly #handle: FileHandle;
   #endAt: number;
   #syncedTo: number;
+  #tail: UnsyncedTail | null = null;
 
   constructor(
     handle: FileHandle,
@@ -58,6 +61,11 @@ export class RecordFile {
 
   get syncedTo(): number {
     return this.#syncedTo;
+  }
+
+  /** False if the disk was too full for `recoverTail`. The next `append` then begins with that. */
+  get isRecovered(): boolean {
+    return this.#tail === null;
   }
 
   /** Makes the file of a generation, replacing what an interrupted attempt left. Not synced. */
@@ -84,6 +92,8 @@ export class RecordFile {
    * after it.
    */
   async append(kind: number, payload: Uint8Array): Promise<Uint8Array> {
+    const failure = this.#tail === null ? null : await this.#rewriteTail(this.#tail);
+    if (failure !== null) throw failure;
     const record = encodeRecord(payload, {
       generation: this.identity.generation,
       at: this.#endAt,
@@ -108,14 +118,22 @@ export class RecordFile {
   }
 
   /**
-   * Recovers the tail after a crash. `tail` holds the bytes from `syncedTo` to `endAt`. They may
-   * exist only in the page cache, for example after a failed sync, so they are rewritten and
-   * synced. Bytes after `endAt` are truncated.
+   * Recovers the tail after a crash. `bytes` are those from `syncedTo` to `endAt`, and the file is
+   * truncated after them.
    */
-  async recoverTail(tail: Uint8Array, sizeBytes: number): Promise<void> {
-    if (tail.length > 0) await this.#handle.write(tail, this.#syncedTo);
-    if (sizeBytes > this.#endAt) await this.#handle.truncate(this.#endAt);
-    if (tail.length > 0 || sizeBytes > this.#endAt) await this.sync();
+  async recoverTail(bytes: Uint8Array, sizeBytes: number): Promise<void> {
+    const cutAt = sizeBytes > this.#endAt ? this.#endAt : null;
+    if (bytes.length === 0 && cutAt === null) return;
+    this.#tail = { bytes, at: this.#syncedTo, cutAt };
+    await this.#rewriteTail(this.#tail);
+  }
+
+  async #rewriteTail(tail: UnsyncedTail): Promise<Error | null> {
+    const failure = await rewriteTail(this.#handle, tail);
+    if (failure !== null) return failure;
+    this.#tail = null;
+    this.#syncedTo = this.#endAt;
+    return null;
   }
 
   close(): Promise<void> {

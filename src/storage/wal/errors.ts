@@ -1,16 +1,17 @@
 /** The failures that belong to the log. Damage is `CorruptionException`, a full disk `DiskFullException` (io). */
-import { StoreException } from '../../io/index.ts';
+import { StoreException, toError } from '../../io/index.ts';
 import { LogFailedException as LogFailed } from '../../base/model/index.ts';
 
 /**
- * A write or sync of the log failed. It is never retried, because the content of the disk is
- * unknown after a failed sync. Every later append, `makeRoom` and `sync` throws the same error. The
- * next open recovers.
+ * A sync of the log failed, or a write for another cause than a lack of space. It is never retried,
+ * because the content of the disk is then unknown. Every later append, `makeRoom` and `sync` throws
+ * the same error. The next open recovers.
  */
 export class LogFailedException extends LogFailed {
   readonly path: string;
-  constructor(what: string, path: string, options?: ErrorOptions) {
-    super(`${what} in ${path}: the log takes no more writes until the store is reopened`, options);
+  constructor(path: string, cause: unknown) {
+    const what = `a write or sync failed in ${path} (${toError(cause).message})`;
+    super(`${what}: the log takes no more writes until the store is reopened`, { cause });
     this.path = path;
   }
 }

@@ -26,6 +26,8 @@ export interface LogOptions {
   readonly onRolled?: (segment: number) => void;
   /** Awaited before the log is opened for writing. Its error fails the write that waits. */
   readonly beforeFirstWrite?: () => Promise<void>;
+  /** Runs the write of a batch that has lacked space, and may free some for it. Default: none. */
+  readonly withReserve?: (write: () => Promise<void>) => Promise<void>;
 }
 
 /** Counts since the writer was made. */

@@ -18,6 +18,8 @@ export interface LogListener {
    * higher.
    */
   advanced(readHigh: number, readLow: number, durableHigh: number, durableLow: number): void;
+  /** Called again and again while a batch waits for disk space. The points stand still meanwhile. */
+  stalled?(error: Error): void;
   /** Called once if the log fails. No call follows it. */
   failed(error: LogFailedException): void;
 }

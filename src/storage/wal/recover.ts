@@ -4,8 +4,8 @@
  * page cache, for example after a failed sync, so they are rewritten and synced.
  */
 import { highOf, joinHalves, lowOf } from '../../base/cell/index.ts';
-import type { Env, FileHandle } from '../../io/index.ts';
-import { CorruptionException } from '../../io/index.ts';
+import type { Env, FileHandle, UnsyncedTail } from '../../io/index.ts';
+import { CorruptionException, rewriteTail } from '../../io/index.ts';
 import {
   align8,
   compareHalves,
@@ -96,13 +96,18 @@ export interface RecoveredLog {
   readonly endOffset: number;
   /** Number of the next segment to be made. */
   readonly nextNumber: number;
+  /**
+   * Rewrites the tail, if the disk was too full for recovery to do so. It must succeed before the
+   * first append. Throws DiskFullException or IoException, and may then be called again.
+   */
+  readonly finishTail: () => Promise<void>;
 }
 
 /**
  * Passes the records of the log in `dir` to `onRecord`, in order. The record object is reused, so
  * copy what you keep. Records of the log's own kinds are passed only if they list skipped commits.
  * An absent or empty folder is a fresh log. Resolves when the replayed records are on disk and the
- * rest is durably truncated.
+ * rest is durably truncated, or is left to `finishTail`.
  *
  * Throws CorruptionException with file and offset, LogVersionException or IoException. An error
  * leaves the folder unchanged or, during the truncation, such that the next recovery gives the same
@@ -136,6 +141,8 @@ class Recovery {
   readonly #segments: SegmentInfo[] = [];
   /** End of the records of each of `#segments`. */
   readonly #ends: number[] = [];
+  /** The tails that are not rewritten yet, by path. */
+  readonly #tails = new Map<string, UnsyncedTail>();
   #recordCount = 0;
   #lastKind = 0;
   #lastOffset = 0;
@@ -178,7 +185,9 @@ class Recovery {
     this.#checkReached();
     if (!this.#isDryRun && !this.#isCleanlyClosed()) {
       await this.#removeLeftovers();
-      await this.#rewriteTail();
+      await this.#readTails();
+      const failure = await rewriteTails(this.#env, this.#tails);
+      if (failure !== null && this.#salvage) throw failure;
     }
     return {
       segments: this.#segments,
@@ -190,6 +199,7 @@ class Recovery {
       lost: this.#lost,
       endOffset: this.#ends.at(-1) ?? 0,
       nextNumber: Math.max(this.#survey.nextNumber, this.#syncedSegment + 1),
+      finishTail: finisherOf(this.#env, this.#tails),
     };
   }
 
@@ -489,25 +499,18 @@ class Recovery {
     if (removed.length > 0 || chain.length > 0) await fs.syncFolder(this.#dir);
   }
 
-  /** Truncates the last segment at its end, and rewrites and syncs the bytes from S on. */
-  async #rewriteTail(): Promise<void> {
+  /** Reads the bytes from S on, and notes where the last segment is to be truncated. */
+  async #readTails(): Promise<void> {
     for (const [i, info] of this.#segments.entries()) {
       const end = this.#ends[i]!;
       const isLast = i === this.#segments.length - 1;
       if (info.number < this.#syncedSegment && !isLast) continue;
-      const from = info.number === this.#syncedSegment ? this.#syncedOffset : SEGMENT_HEADER_SIZE;
-      await this.#withFile(info.path, async (handle) => {
-        if (isLast && info.sizeBytes > end) {
-          await handle.truncate(end);
-          info.sizeBytes = end;
-        }
-        if (from < end && info.number >= this.#syncedSegment) {
-          const bytes = new Uint8Array(end - from);
-          await handle.read(bytes, from);
-          await handle.write(bytes, from);
-        }
-        await handle.sync();
-      });
+      const at = info.number === this.#syncedSegment ? this.#syncedOffset : SEGMENT_HEADER_SIZE;
+      const bytes = new Uint8Array(info.number < this.#syncedSegment ? 0 : Math.max(0, end - at));
+      if (bytes.length > 0) await this.#withFile(info.path, (handle) => handle.read(bytes, at));
+      const cutAt = isLast && info.sizeBytes > end ? end : null;
+      info.sizeBytes = cutAt ?? info.sizeBytes;
+      this.#tails.set(info.path, { bytes, at, cutAt });
     }
   }
 
@@ -524,7 +527,7 @@ class Recovery {
     }
   }
 
-  async #withFile(path: string, use: (handle: FileHandle) => Promise<void>): Promise<void> {
+  async #withFile(path: string, use: (handle: FileHandle) => Promise<unknown>): Promise<void> {
     if (this.#isDryRun) return;
     const handle = await this.#env.fs.open(path, 'write');
     try {
@@ -534,6 +537,26 @@ class Recovery {
     }
   }
 }
+
+/** Rewrites the tails, and removes them from the map. Returns the error of one that lacks space. */
+async function rewriteTails({ fs }: Env, tails: Map<string, UnsyncedTail>): Promise<Error | null> {
+  let failure: Error | null = null;
+  for (const [path, tail] of tails) {
+    const handle = await fs.open(path, 'write');
+    const lack = await rewriteTail(handle, tail).finally(() => handle.close());
+    if (lack === null) tails.delete(path);
+    failure ??= lack;
+  }
+  return failure;
+}
+
+/** Returns `RecoveredLog#finishTail`, in a closure that does not keep the recovery's buffer. */
+const finisherOf = (env: Env, tails: Map<string, UnsyncedTail>) => async (): Promise<void> => {
+  // A segment may have been released since the open.
+  for (const path of tails.keys()) if ((await env.fs.stat(path)) === null) tails.delete(path);
+  const failure = await rewriteTails(env, tails);
+  if (failure !== null) throw failure;
+};
 
 function noteTso(info: SegmentInfo, record: LogRecord): void {
   if (info.firstHigh === 0 && info.firstLow === 0) {

@@ -21,6 +21,10 @@ const NEW_LOG_BYTES = 64 * 1024;
 const RESUMED_LOG_BYTES = 4 * 1024;
 /** The space then grows to this size, and doubles until the segment has its usual one. */
 const GROWTH_START = 256 * 1024;
+/** An allocation of the usual size fills the disk with zeros before it fails, so it then rests. */
+const USUAL_RETRY_MS = 1000;
+/** A truncation within a page would have to write that page. */
+const PAGE_SIZE = 4096;
 
 /** The end of the log that recovery found. */
 export interface LogTail {
@@ -32,7 +36,7 @@ interface LogSpaceOptions {
   readonly segmentBytes: number;
   /** Null for a fresh log. */
   readonly tail: LogTail | null;
-  readonly beforeFirstWrite: (() => Promise<void>) | undefined;
+  readonly beforeFirstWrite: () => Promise<void>;
   /** Called with each segment that takes the records from now on, and its first free offset. */
   readonly entered: (segment: OpenSegment, position: number) => void;
   /** Called if the sync of a segment that holds records fails. Returns the error to throw. */
@@ -55,6 +59,7 @@ export class LogSpace {
   #next: OpenSegment | null = null;
   #allocating: Promise<void> | null = null;
   #hasPreallocationFailed = false;
+  #usualFromMs = -Infinity;
   /** The error of the last allocation; null if it succeeded. */
   failure: Error | null = null;
 
@@ -157,19 +162,25 @@ export class LogSpace {
 
   /** Allocates as usual or, on a full disk, just enough for one record, such as a drop's. */
   async #allocateWithFallback(need: number): Promise<void> {
+    const { clock } = this.#env;
     try {
-      await this.#allocateUsual(need);
-      this.#hasPreallocationFailed = false;
+      const mayGrow = this.current !== null && this.#next === null;
+      if (!mayGrow || clock.monotonicMs() >= this.#usualFromMs) {
+        await this.#allocateUsual(need);
+        this.#hasPreallocationFailed = false;
+        return;
+      }
     } catch (error) {
       if (!(error instanceof DiskFullException)) throw error;
-      this.#hasPreallocationFailed = true;
-      const { current, position } = this;
-      if (current === null) return this.#openFirst(need, 0);
-      // This was a preallocation. A commit that waited for it retries with its own size.
-      if (need === 0) return;
-      const least = align8(position + need + RESERVE);
-      if (least > current.sizeBytes) await this.#grow(current, least);
+      this.#usualFromMs = clock.monotonicMs() + USUAL_RETRY_MS;
     }
+    this.#hasPreallocationFailed = true;
+    const { current, position } = this;
+    if (current === null) return this.#openFirst(need, 0);
+    // This was a preallocation. A commit that waited for it retries with its own size.
+    if (need === 0) return;
+    const least = align8(position + need + RESERVE);
+    if (least > current.sizeBytes) await this.#grow(current, least);
   }
 
   async #allocateUsual(need: number): Promise<void> {
@@ -192,7 +203,7 @@ export class LogSpace {
 
   async #openFirst(need: number, startBytes: number): Promise<void> {
     const { tail, segmentBytes, beforeFirstWrite } = this.#options;
-    await beforeFirstWrite?.();
+    await beforeFirstWrite();
     const least = SEGMENT_HEADER_SIZE + need + RESERVE;
     const size = Math.max(Math.min(startBytes, segmentBytes), least);
     if (tail === null) {
@@ -232,6 +243,19 @@ export class LogSpace {
       throw this.#options.failed(error);
     }
     segment.sizeBytes = sizeBytes;
+  }
+
+  /**
+   * Releases the zeros of a segment after `writtenAt`, where a write has lacked space. A file system
+   * that copies on write can use their blocks for that write. The segment then ends at `endAt`, with
+   * the records encoded so far, so a further commit has to allocate its space first.
+   */
+  async releaseZeros(segment: OpenSegment, writtenAt: number, endAt: number): Promise<void> {
+    while (this.isAllocating) await this.settle();
+    const cutAt = Math.min(segment.sizeBytes, Math.ceil(writtenAt / PAGE_SIZE) * PAGE_SIZE);
+    segment.sizeBytes = Math.min(segment.sizeBytes, endAt + RESERVE);
+    this.#hasPreallocationFailed = true;
+    await segment.handle.truncate(cutAt);
   }
 
   async #discardNext(): Promise<void> {

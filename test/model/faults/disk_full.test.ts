@@ -52,6 +52,20 @@ describe('a full disk', () => {
     await heals(machine, acknowledged);
   });
 
+  test.each(['SYNC_WAL', 'ASYNC_WAL', 'SKIP_WAL'] as const)(
+    'in the manifest, after a put with %s is visible: it is acknowledged, and its TSO stays used',
+    async (durability) => {
+      const machine = new Machine(11);
+      await machine.fill(1);
+      leave(machine, 0);
+      const tso = await machine.do((s) => s.table('t').put('r', { 'f:a': '1' }, { durability }));
+      machine.stop('crash');
+      machine.env.fs.capacityBytes = Infinity;
+      await machine.open();
+      expect(await machine.do((store) => store.tso())).toBeGreaterThan(tso);
+    },
+  );
+
   test.each([0, 300, 2000])('in a flush, with %i bytes left', async (bytes) => {
     const machine = new Machine(2);
     const acknowledged = await machine.fill(300);

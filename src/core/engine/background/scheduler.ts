@@ -418,7 +418,7 @@ export class Background {
       }
     }
     // Wait until the installs are visible, or the caller's next raw scan would see dropped cells.
-    await this.#deps.readPoint.whenAllApplied();
+    await this.#deps.readPoint.whenReadable(undefined);
   }
 
   /** Flushes the cells that are in no WAL, for a close. Throws what failed. */

@@ -493,7 +493,7 @@ export class Maintenance {
     try {
       if (!(await work())) return;
       // The next plan judges history by the read point.
-      await this.#deps.readPoint.whenAllApplied();
+      await this.#deps.readPoint.whenReadable(undefined);
       pass.done.push(...chores);
       for (const key of keys) await this.#log.succeeded(key);
     } catch (error) {

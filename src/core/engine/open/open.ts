@@ -52,7 +52,7 @@ import { keepSettings, withKeptSettings, refuseShorterHistory } from './kept_set
 import { type Opener, withProgramOptions } from './program_options.ts';
 import { logRepair } from './repair_record.ts';
 import { recordedNames, sweepStoreFiles, sweepTmp } from './sweep.ts';
-import { fillReserve, probePath } from '../state/reserve.ts';
+import { fillReserve, probePath, withReserve } from '../state/reserve.ts';
 import { SILENT } from '../logger.ts';
 import type { Logger } from '../logger.ts';
 import { findLastTso, passRecoveredRows } from './last_stamp.ts';
@@ -90,7 +90,9 @@ export async function openRegionServer(
   const env = options.env ?? realEnv();
   const settings = settingsOf(options, env.memoryBytes);
   const work = (): Promise<RegionServer> =>
-    lockAndOpen(env, dir, settings, logger, { opener, options, note });
+    withReserve(env.fs, new DataLayout(dir), () =>
+      lockAndOpen(env, dir, settings, logger, { opener, options, note }),
+    );
   return settings.blockingSync ? quickly(env.fs, env.fs.absolute?.(dir) ?? dir, work) : work();
 }
 
@@ -190,6 +192,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
     isDiskBusy: () =>
       engine.current?.background.isBusy === true || engine.current?.turns.starts.isBusy === true,
     archiveDir: layout.archivedWal,
+    withReserve: (write: () => Promise<void>) => withReserve(env.fs, layout, write),
   };
   const recovered = await replayLog(opened, logOptions, replay);
   const readPoint = new ReadPoint();
@@ -238,6 +241,9 @@ async function tidyFolder(
   layout: DataLayout,
   recordedBefore: ReadonlySet<string> | null,
 ): Promise<void> {
+  // The sweeps delete files by what the manifest says, so its last records should be durable.
+  if (!manifest.isRecovered)
+    await migrateUnlessFull(() => withReserve(fs, layout, () => manifest.migrate()), logger);
   await claim.renew(manifest, (edits) => manifest.commit(edits));
   await sweepTmp(fs, layout);
   if (!settings.salvage) {
@@ -250,18 +256,18 @@ async function tidyFolder(
     await sweepStoreFiles({ fs, layout, manifest, logger }, recordedBefore);
     if ((await fs.stat(probePath(layout))) !== null) await fs.remove(probePath(layout));
   }
-  await migrateUnlessFull(manifest, logger);
+  await migrateUnlessFull(() => manifest.migrate(), logger);
   await keepSettings(settings, manifest, logger);
   await markClones(fs, layout, manifest);
   await fillReserve(fs, layout);
 }
 
-async function migrateUnlessFull(manifest: Manifest, logger: Logger): Promise<void> {
+async function migrateUnlessFull(migrate: () => Promise<void>, logger: Logger): Promise<void> {
   try {
-    await manifest.migrate();
+    await migrate();
   } catch (error) {
     if (!(error instanceof DiskFullException)) throw error;
-    logger.warn({ err: error }, 'failed to migrate the manifest: the first write tries again');
+    logger.warn({ err: error }, 'failed to rewrite the manifest: the first write tries again');
   }
 }
 

@@ -18,6 +18,7 @@ export const logListener = (
 ): LogListener => ({
   advanced: (readHigh, readLow, durableHigh, durableLow) =>
     readPoint.advanced(readHigh, readLow, durableHigh, durableLow),
+  stalled: (error) => readPoint.refuseReaders(error),
   failed: (error) => {
     invariant(engine.current !== null, 'a log fails only in use');
     engine.current.logFailed(error);
@@ -37,7 +38,7 @@ export function logOptionsOf(
       // The log is valid without this note, and a failed manifest is reported by `onFailed`.
       manifest.commit([putLogEnd({ segment, offset: SEGMENT_HEADER_SIZE })]).catch(() => undefined);
     },
-    // If a full disk stopped the migration at open, no record may precede it.
+    // If a full disk stopped the manifest's rewrite at open, no record may precede it.
     beforeFirstWrite: () => manifest.migrate(),
     recordStart: async (segment) => {
       // The start never moves back: a displaced holder may still remove a segment before it.

@@ -16,6 +16,8 @@ interface Waiter {
   readonly high: number;
   readonly low: number;
   readonly value: unknown;
+  /** The caller waits for no commit of its own. */
+  readonly isReader: boolean;
   passed(value: unknown): void;
   readonly failed: (error: Error) => void;
 }
@@ -110,13 +112,33 @@ export class ReadPoint {
     return !isLess(this.high, this.low, high, low);
   }
 
+  /** Rejects the callers of `whenReadable`, which would otherwise wait until the disk has space. */
+  refuseReaders(error: Error): void {
+    const waiting = this.#waiters.slice(this.#head);
+    this.#waiters = waiting.filter(({ isReader }) => !isReader);
+    this.#head = 0;
+    for (const waiter of waiting) if (waiter.isReader) waiter.failed(error);
+  }
+
   /** Resolves with `value` once the read point has passed the TSO. Call it in TSO order. */
-  whenPassed<T>(high: number, low: number, value: T): Promise<T> {
+  whenPassed<T>(high: number, low: number, value: T, isReader: boolean = false): Promise<T> {
     if (this.hasPassed(high, low)) return Promise.resolve(value);
     if (this.#failure !== null) return Promise.reject(this.#failure);
     return new Promise<T>((resolve, failed) => {
-      this.#waiters.push({ high, low, value, passed: resolve, failed });
+      this.#waiters.push({ high, low, value, isReader, passed: resolve, failed });
     });
+  }
+
+  /**
+   * As `whenPassed`, for a caller that has committed nothing. Rejects with DiskFullException while
+   * the WAL waits for space. The TSO is by default the newest applied.
+   */
+  whenReadable<T>(
+    value: T,
+    high: number = this.appliedHigh,
+    low: number = this.appliedLow,
+  ): Promise<T> {
+    return this.whenPassed(high, low, value, true);
   }
 
   /** Waits for everything applied so far; null when there is nothing to wait for. */

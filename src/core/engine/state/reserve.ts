@@ -1,7 +1,8 @@
 /**
  * The disk reserve: a file that is given up when a change that frees space finds the disk full.
  * Dropping a table needs a few blocks for its log record and its manifest edit, and the record by
- * which commands reach the folder's holder needs one.
+ * which commands reach the folder's holder needs one. XFS needs free blocks even for the empty lock
+ * file of an open, and btrfs for the WAL write of commits that are already applied.
  */
 import { DiskFullException, IoException } from '../../../io/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
@@ -9,6 +10,7 @@ import { RESERVE_NAME } from '../../../storage/manifest/index.ts';
 import type { DataLayout } from '../../../storage/manifest/index.ts';
 
 const RESERVE_BYTES: number = 256 * 1024;
+const PAGE_SIZE = 4096;
 /** More than the reserve, so that a disk counts as full while the reserve is being spent. */
 const PROBE_BYTES: number = 2 * RESERVE_BYTES;
 /** The reserve's size before each retry. Small steps keep the log from growing into all of it. */
@@ -20,7 +22,11 @@ export const probePath = (layout: DataLayout): string => `${reservePath(layout)}
 
 /** Brings the reserve to its size, or as near as the disk allows. Throws no IoException. */
 export async function fillReserve(fs: FileSystem, layout: DataLayout): Promise<void> {
-  await extend(fs, layout, reservePath(layout), RESERVE_BYTES);
+  const path = reservePath(layout);
+  if (!((await extend(fs, layout, path, RESERVE_BYTES)) instanceof DiskFullException)) return;
+  // XFS refuses a write as a whole if only a part of it fits.
+  for (let size = PAGE_SIZE; size <= RESERVE_BYTES; size += PAGE_SIZE)
+    if ((await extend(fs, layout, path, size)) !== null) return;
 }
 
 /** Returns whether the disk, or the quota, has next to no space left. */
@@ -50,6 +56,8 @@ export async function withReserve<T>(
         return await change();
       } catch (error) {
         if (!(error instanceof DiskFullException)) throw error;
+        // A folder without a reserve may hold no store, and must not get one from the refill.
+        if (!isSpent && (await fs.stat(reservePath(layout))) === null) throw error;
       }
       isSpent = true;
       await shrink(fs, reservePath(layout), sizeBytes);
@@ -60,15 +68,16 @@ export async function withReserve<T>(
   }
 }
 
+/** Keeps the file if it can: on a full XFS disk, it could not be created again. */
 async function shrink(fs: FileSystem, path: string, sizeBytes: number): Promise<void> {
-  if (sizeBytes === 0) return fs.remove(path);
   if (((await fs.stat(path))?.sizeBytes ?? 0) <= sizeBytes) return;
   try {
     const handle = await fs.open(path, 'write');
     await handle.truncate(sizeBytes).finally(() => handle.close());
   } catch (error) {
-    // A copy-on-write file system may need space to truncate; the last step removes the file.
+    // A copy-on-write file system may need space to truncate.
     if (!(error instanceof DiskFullException)) throw error;
+    if (sizeBytes === 0) await fs.remove(path);
   }
 }
 

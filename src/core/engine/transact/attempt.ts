@@ -266,8 +266,7 @@ export class Attempt {
         // The work may have found the value free, and would act otherwise now.
         const outcome = await this.checkReads();
         if (outcome.state === 'lost') return outcome;
-        await this.#engine.readPoint.whenAllApplied();
-        throw error;
+        throw await this.#engine.readPoint.whenReadable(error);
       });
   }
 
@@ -361,7 +360,7 @@ export class Attempt {
   acknowledged(tso: bigint | null): Promise<unknown> {
     const engine = this.#engine;
     const { high, low } = this.#snapshot.moment;
-    if (tso === null) return engine.readPoint.whenPassed(high, low, undefined);
+    if (tso === null) return engine.readPoint.whenReadable(undefined, high, low);
     this.#operations.onApplied?.();
     const { rows } = engine;
     let done = rows.afterClock(this.#leastMs, rows.acknowledged(tso, this.#durability));

@@ -341,7 +341,7 @@ export class TransactView implements TransactionBackend {
     if (this.table.gate === null) return null;
     const { readPoint } = this.#snapshot.engine;
     const { high, low } = this.#snapshot.moment;
-    return readPoint.hasPassed(high, low) ? null : readPoint.whenPassed(high, low, undefined);
+    return readPoint.hasPassed(high, low) ? null : readPoint.whenReadable(undefined, high, low);
   }
 
   /**

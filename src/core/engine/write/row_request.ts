@@ -73,7 +73,7 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
     const { mutations, row } = this;
     const holds = fast.holds(table, region, this.conditions[0] ?? null);
     if (holds === null) return null;
-    if (!holds) return rows.whenReadsVisible({ processed: false, tso: null, result: null });
+    if (!holds) return readPoint.whenReadable({ processed: false, tso: null, result: null });
     const buffer = rows.take();
     try {
       const returned: NewCell[] = [];

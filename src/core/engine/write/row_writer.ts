@@ -317,7 +317,7 @@ export class RowWriter {
       const steps = operation.prepare(table, region, mutation);
       const step = steps.next();
       if (step.done !== true) begun = { mutation, steps, wait: step.value };
-      else if (!step.value.writes) return this.whenReadsVisible(step.value.answer);
+      else if (!step.value.writes) return this.#readPoint.whenReadable(step.value.answer);
       else {
         const { options, distinct, checkSize } = step.value;
         const part = { table, region, mutation };
@@ -526,8 +526,7 @@ export class RowWriter {
 
   /** Rethrows once everything applied is visible, because an error can reveal the data it read. */
   async #rethrowWhenVisible(error: unknown): Promise<never> {
-    await this.#readPoint.whenAllApplied();
-    throw error;
+    throw await this.#readPoint.whenReadable(error);
   }
 
   #finish<T>(
@@ -538,7 +537,7 @@ export class RowWriter {
     prepared: Prepared<T>,
     parts: readonly CommitPart[],
   ): Promise<T> {
-    if (!prepared.writes) return this.whenReadsVisible(prepared.answer);
+    if (!prepared.writes) return this.#readPoint.whenReadable(prepared.answer);
     prepared.checkSize?.(mutation.size);
     if (parts[0]!.needsLog === true) this.#queue.commitParts(parts, prepared.options);
     else this.#queue.commit(table, region, mutation, prepared.options, prepared.distinct);

@@ -36,7 +36,7 @@ export function addStoreTsoRoutes(router: Router, deps: ApiDependencies): void {
   let visible: Promise<void> | undefined;
   const allocated = (): void => {
     // After a WAL failure, reads go on at the last read point.
-    visible = service.readPoint.whenAllApplied()?.catch(() => undefined);
+    visible = service.readPoint.whenReadable(undefined).catch(() => undefined);
   };
   addTsoRoutes(router, deps, storeTsoSource(deps, allocated));
   router.scope.addHook('preHandler', ({ method, routeOptions: { url = '' } }, _reply, done) => {

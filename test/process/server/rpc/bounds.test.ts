@@ -225,7 +225,7 @@ test('increments that a failed WAL may have taken are not refused as too large',
   const open = at.store.engine.catalog.get('t').closeGate();
   const answer = at.client.call('Multi', request);
   await outcomeOf(at.client.call('None', request));
-  at.store.engine.logFailed(new LogFailedException('a sync failed', '/data/wal'));
+  at.store.engine.logFailed(new LogFailedException('/data/wal', new Error('a sync failed')));
   open();
   expect(tally((await answer).message)).toEqual({ RegionServerAbortedException: 100 });
 });
