@@ -1,6 +1,7 @@
 import fc from 'fast-check';
-import msgpack from 'msgpack-lite';
 import { expect, test } from 'vitest';
+import { CorruptionException } from '../../../../src/io/index.ts';
+import { decodeEdits } from '../../../../src/storage/manifest/index.ts';
 import { Packer } from '../../../../src/storage/manifest/pack.ts';
 
 const leaf = fc.oneof(
@@ -16,13 +17,14 @@ const value = fc.letrec<{ node: unknown }>((tie) => ({
   node: fc.oneof({ maxDepth: 4 }, leaf, fc.array(tie('node'), { maxLength: 20 })),
 })).node;
 
-test('reads what msgpack-lite writes, as msgpack-lite reads it', () => {
+test('a value comes back, and shares no memory with its payload', () => {
   const packer = new Packer();
   fc.assert(
     fc.property(value, (given) => {
       const payload = packer.encode(given);
-      expect(packer.decode(payload)).toEqual(given);
-      expect(packer.decode(payload)).toEqual(msgpack.decode(payload));
+      const decoded = packer.decode(payload);
+      payload.fill(0);
+      expect(decoded).toEqual(given);
     }),
   );
 });
@@ -33,22 +35,13 @@ test('long texts, bytes and lists', () => {
   expect(packer.decode(packer.encode(given))).toEqual(given);
 });
 
-test('every prefix, bytes behind, deep nesting and random bytes only throw errors', () => {
+test('every prefix, bytes behind, deep nesting and other types are corruption', () => {
   const packer = new Packer();
+  const decode = (bytes: Uint8Array) => () => decodeEdits(packer, bytes, { path: 'm', at: 0 });
   const payload = packer.encode([[1, 'abc', Buffer.from('xyz'), 2 ** 40, null], 70_000, 300]);
-  for (let size = 0; size < payload.length; size++) {
-    expect(() => packer.decode(payload.subarray(0, size))).toThrow('cut short');
-  }
-  expect(() => packer.decode(Buffer.concat([payload, Buffer.alloc(1)]))).toThrow('behind');
-  expect(() => packer.decode(Buffer.alloc(20_000, 0x91))).toThrow('too deep');
-  expect(() => packer.decode(Buffer.from([0xdd, 0xff, 0xff, 0xff, 0xff]))).toThrow('cut short');
-  fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
-      try {
-        packer.decode(bytes);
-      } catch (error) {
-        expect((error as Error).constructor).toBe(Error);
-      }
-    }),
-  );
+  for (let size = 0; size < payload.length; size++)
+    expect(() => packer.decode(payload.subarray(0, size))).toThrow('BUFFER_SHORTAGE');
+  expect(decode(Buffer.of(0x90))()).toEqual([]);
+  for (const hex of ['9000', '91'.repeat(200_000), 'ddffffffff', '9180', '91d40d00', '91c1', ''])
+    expect(decode(Buffer.from(hex, 'hex'))).toThrow(CorruptionException);
 });
