@@ -3,7 +3,7 @@ import { UnreadableFileException } from './errors.ts';
 import { countLineEnds, mayBeCut } from './reader.ts';
 import { NOT_CLOSED, isBlank, parseRecords, type Dialect, type TextRecord } from './records.ts';
 
-export const SEPARATORS: readonly string[] = [',', '\t', ';', '|'];
+const SEPARATORS: readonly string[] = [',', '\t', ';', '|'];
 const QUOTE = 0x22;
 
 /** Returns a separator as messages name it. */
@@ -53,16 +53,13 @@ const endsInQuotes = (sample: Buffer): boolean =>
 const isSplit = (record: TextRecord): boolean => record.fields.length > 1 && !isBlank(record);
 
 /** Orders dialects by the lines that they explain, the best first. */
-const compareFits = (a: Sampled, b: Sampled): number =>
+export const compareFits = (a: Sampled, b: Sampled): number =>
   b.count + b.innerLines - (a.count + a.innerLines) ||
   b.innerLines - a.innerLines ||
   b.width - a.width;
 
-/**
- * Returns the dialect in which most lines have the same number of fields. `given` settles parts of
- * it. Throws UnreadableFileException if two separators fit equally well.
- */
-export function detectDialect(sample: Buffer, name: string, given: Partial<Dialect> = {}): Sampled {
+/** Returns the sample in each dialect that `given` allows, the best first. */
+export function rankDialects(sample: Buffer, given: Partial<Dialect>): Sampled[] {
   const known = given.separator ?? announcedSeparator(sample);
   const candidates: Sampled[] = [];
   for (const separator of known === null ? SEPARATORS : [known]) {
@@ -81,14 +78,18 @@ export function detectDialect(sample: Buffer, name: string, given: Partial<Diale
     }
     candidates.push(sampled);
   }
-  const [best, second] = candidates.sort(compareFits);
-  if (second !== undefined && second.width > 1) {
-    if (compareFits(best!, second) === 0) {
-      const [one, other] = [best!, second].map(({ dialect }) => separatorName(dialect.separator));
-      throw new UnreadableFileException(
-        `the separator of ${name} may be ${one} or ${other}: give --separator`,
-      );
-    }
-  }
-  return best!;
+  return candidates.sort(compareFits);
+}
+
+/**
+ * Returns the dialect in which most lines have the same number of fields. `given` settles parts of
+ * it. Throws UnreadableFileException if two separators fit equally well.
+ */
+export function detectDialect(sample: Buffer, name: string, given: Partial<Dialect> = {}): Sampled {
+  const [best, second] = rankDialects(sample, given);
+  if (second === undefined || second.width === 1 || compareFits(best!, second) < 0) return best!;
+  const [one, other] = [best!, second].map(({ dialect }) => separatorName(dialect.separator));
+  throw new UnreadableFileException(
+    `the separator of ${name} may be ${one} or ${other}: give --separator`,
+  );
 }

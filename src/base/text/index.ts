@@ -5,9 +5,10 @@
  */
 export { csvField, csvLine, escapeFormulas } from './csv_line.ts';
 export {
-  SEPARATORS,
   announcedSeparator,
+  compareFits,
   detectDialect,
+  rankDialects,
   sampleAs,
   separatorName,
 } from './dialect.ts';

@@ -229,6 +229,16 @@ describe('with --columns', () => {
     });
   });
 
+  test.each([
+    ['p.csv', 'u1;Smith, Ann\nu2;Zoë\nu3;Eve\n', 'Smith, Ann', /so the separator is ';'/],
+    ['p.csv', 'u1,a;b\nu2,c;d\n', 'a;b', /';' fits too/],
+    ['p.tsv', 'u1\ta,b\nu2,x\n', 'a,b', /',' fits too/],
+  ])('the separator of %s %j', async (name, content, value, warning) => {
+    const { stderr, rows } = await load(content, '--columns HBASE_ROW_KEY,f:n', name);
+    expect(stderr).toMatch(warning);
+    expect(rows![0]).toEqual({ row: 'u1', 'f:n': value });
+  });
+
   test('a header that contradicts the columns is warned of', async () => {
     expect(await load('id,note,name\nu1,a,b\n', COLUMNS)).toMatchObject({
       stderr: expect.stringContaining("the header has 'note' as field 2, but --columns as field 3"),
