@@ -3,6 +3,7 @@ import { STATUS_CODES } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { StoreException, toError } from '../../../io/index.ts';
 import { StoreClosedException, TransactionException } from '../../../base/model/index.ts';
+import { parseExactJson } from '../../../base/text/index.ts';
 import { formatTso } from '../../../storage/tso/index.ts';
 import type { Membership, OracleSnapshot } from '../../../storage/tso/index.ts';
 import { HttpRefusal } from './answers.ts';
@@ -162,12 +163,9 @@ function withAddress(answer: TextAnswer, { url }: Master): TextAnswer {
 
 /** Returns the object `data` of an envelope, or null if the text has none. */
 function parseData(text: string): object | null {
-  // JSON.parse rounds this member, and before Node 21 does not give a reviver the digits.
-  const digits = /"current_tso":\s*(\d+)/.exec(text)?.[1];
-  const revive = (key: string, value: unknown): unknown =>
-    key === 'current_tso' && digits !== undefined ? BigInt(digits) : value;
   try {
-    const { data } = JSON.parse(text, revive) as { data?: unknown };
+    const { data } = parseExactJson(text, 'as text') as { data?: { current_tso?: unknown } };
+    if (typeof data?.current_tso === 'string') data.current_tso = BigInt(data.current_tso);
     return typeof data === 'object' ? data : null;
   } catch {
     return null;
