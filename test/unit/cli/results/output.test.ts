@@ -27,6 +27,19 @@ test('a terminal gets text and times, a pipe bytes and numbers', async () => {
   expect(await printed('get t é f:name --json', { isTerminal: true })).toContain('Jos\\\\xC3');
 });
 
+// Unicode's East Asian Width, and no column for a nonspacing mark.
+test.each([
+  ['コーヒー', 8],
+  ['ＡＢｱ', 5],
+  ['น้ำดี', 3],
+  ['👨‍👩‍👧❤️', 4],
+])('a table gives %s its %i columns', async (key, width) => {
+  const cli = new CliHarness();
+  await cli.run(['shell', '-e', "create 'w', 'f'", `put 'w', '${key}', 'f:q', 'v'`]);
+  const { stdout } = await cli.run(words('scan w --format table'), { isTerminal: true });
+  expect(stdout).toContain(`${'ROW'.padEnd(width)}  f:q\n${key}  v\n`);
+});
+
 test.each(['cells', 'table', 'csv', 'jsonl', 'value'])(
   'no control character reaches a terminal in format %s',
   async (format) => {

@@ -8,27 +8,27 @@ import { STATUS } from '../fake_connection.ts';
 import { FrameClient } from '../rpc/frame_client.ts';
 import { serverWithTable } from '../../../support/security.ts';
 
-test('values, labels and counter names', async () => {
-  const text = await renderMetrics(storeMetrics({ ...STATUS, durability: 'a"b\\c\nd' }, 'ok'));
+test('values, labels and counter names', () => {
+  const text = renderMetrics(storeMetrics({ ...STATUS, durability: 'a"b\\c\nd' }, 'ok'));
   expect(text).toContain('cellar_info{durability="a\\"b\\\\c\\nd"} 1\n');
   expect(text).toContain('# TYPE cellar_rows_read_total counter\ncellar_rows_read_total 7\n');
   expect(text).toContain('cellar_memstore_bytes 4096\n');
   // 468412345614336017 >> 18 = 1786851294000 (milliseconds).
   expect(text).toContain('cellar_read_point_seconds 1786851294\n');
   expect(text).toContain('cellar_writable 1\n');
-  expect(await renderMetrics(storeMetrics(STATUS, 'read-only'))).toContain('cellar_writable 0\n');
+  expect(renderMetrics(storeMetrics(STATUS, 'read-only'))).toContain('cellar_writable 0\n');
 });
 
-test('a counter of the store that also goes down is a gauge', async () => {
+test('a counter of the store that also goes down is a gauge', () => {
   const status = { ...STATUS, counters: { row_cache_bytes: 5 } };
-  const text = await renderMetrics(storeMetrics(status, 'ok'));
+  const text = renderMetrics(storeMetrics(status, 'ok'));
   expect(text).toContain('# TYPE cellar_row_cache_bytes gauge\ncellar_row_cache_bytes 5\n');
 });
 
-test('a histogram is cumulative and in seconds', async () => {
+test('a histogram is cumulative and in seconds', () => {
   const log = new RequestLog({ nowMs: () => 0, monotonicMs: () => 0 });
   for (const ms of [1, 3, 496]) log.count('rpc', ms, 'Get', ms === 3);
-  const lines = (await renderMetrics(requestMetrics(log))).split('\n');
+  const lines = renderMetrics(requestMetrics(log)).split('\n');
   const labels = 'protocol="rpc",operation="Get"';
   expect(lines).toEqual(
     expect.arrayContaining([
