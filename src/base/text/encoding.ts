@@ -15,6 +15,8 @@ export interface TextOptions {
   readonly encoding?: string;
   /** Ends a refusal. Default: "save it as UTF-8". */
   readonly remedy?: string;
+  /** The flag by which the user can name the encoding, if there is one. */
+  readonly flag?: string;
 }
 
 const LF = 0x0a;
@@ -45,7 +47,14 @@ const BINARY_FORMATS = [
 
 /** Raw bytes may be zeros, but do not begin with three characters that each have one. */
 const UNMARKED_UTF16 = /^(?:[\t-~]\0){3}|^(?:\0[\t-~]){3}/;
-const HAS_ZEROS = 'has zero bytes, like UTF-16 without a byte order mark';
+
+/** The cause of a refusal, and the encodings that may mend it. */
+type Fault = readonly [cause: string, encodings: string];
+const NOT_UTF8: Fault = ['is not UTF-8', 'with its code page, such as windows-1252'];
+const HAS_ZEROS: Fault = [
+  'has zero bytes, like UTF-16 without a byte order mark',
+  'utf-16le (or utf-8, to store the zeros)',
+];
 
 /** Converts the chunks of a stream to UTF-8. */
 type Converter = (chunk: Buffer, isLast: boolean) => Buffer;
@@ -112,7 +121,8 @@ export class LineDecoder {
     if (end < text.length) this.#pending.push(text.subarray(end));
     this.#pendingLength += text.length - end;
     if (this.#pendingLength <= LINE_LENGTH_MAX) return lines;
-    return this.#refuse(this.#lineCount + 1, `has over ${LINE_LENGTH_MAX} bytes`, 'split it');
+    const { name } = this.#options;
+    throw new UnreadableFileException(`${name} has a line of over ${LINE_LENGTH_MAX} bytes`);
   }
 
   #check(lines: Buffer): void {
@@ -123,12 +133,14 @@ export class LineDecoder {
     for (let at = 0, line = this.#lineCount + 1; ; line++) {
       const one = lines.subarray(at, (at = lines.indexOf(end, at) + 1 || lines.length));
       if (hasZeros(one)) this.#refuse(line, HAS_ZEROS);
-      if (!isUtf8(one)) this.#refuse(line, 'is not UTF-8');
+      if (!isUtf8(one)) this.#refuse(line, NOT_UTF8);
     }
   }
 
-  #refuse(line: number, cause: string, remedy = this.#options.remedy ?? 'save it as UTF-8'): never {
-    const message = `line ${line} of ${this.#options.name} ${cause}: ${remedy}`;
+  #refuse(line: number, [cause, encodings]: Fault): never {
+    const { name, remedy = 'save it as UTF-8', flag } = this.#options;
+    const other = flag === undefined ? '' : `, or give ${flag} ${encodings}`;
+    const message = `line ${line} of ${name} ${cause}: ${remedy}${other}`;
     throw Object.assign(new UnreadableFileException(message), { line });
   }
 }

@@ -104,7 +104,7 @@ export class LoadFile {
     return new TextReader(chunks, {
       name: this.name,
       encoding: roles === null ? (flags.encoding ?? 'auto') : columnsEncoding(flags),
-      remedy: 'save it as UTF-8, or give --encoding, such as windows-1252 or utf-16le',
+      flag: '--encoding',
     });
   }
 }

@@ -10,7 +10,7 @@ export async function readSplitKeys(spec: TableSpec, fs: FileSystem): Promise<Ta
   const path = found === undefined ? undefined : spec[found];
   if (typeof path !== 'string') return spec;
   const text = await decodeText(await fs.readFile(path), { name: path });
-  const keys = text.split(/[\r\n]/).filter((line) => line !== '');
+  const keys = text.split(/[\r\n]/).filter((line) => line.trim() !== '');
   const rest = Object.fromEntries(Object.entries(spec).filter(([key]) => key !== found));
   return { ...rest, name: spec.name, SPLITS: keys.map((line) => fromStringBinary(line)) };
 }

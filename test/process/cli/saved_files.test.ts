@@ -138,7 +138,7 @@ describe('by the header', () => {
       want: /line \d of p.csv is not UTF-8/,
     },
     { content: windows1252(CLEAN), want: /is not UTF-8/, cure: '--encoding windows-1252' },
-    { content: utf16(CLEAN), want: /has zero bytes/, cure: '--encoding utf-16le' },
+    { content: utf16(CLEAN), want: /zero bytes.*--encoding utf-16le/, cure: '--encoding utf-16le' },
     { content: utf16(`\ufeff${CLEAN}`).subarray(0, -1), want: /cut off/ },
     { content: 'PK\x03\x04 and so on', want: /spreadsheet/ },
     { content: '[{"id":1}]', want: /one JSON array/ },

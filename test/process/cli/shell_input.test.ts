@@ -25,6 +25,16 @@ test.each([
   expect((await cli.run(['scan', 't', '--format', 'csv'])).stdout).toMatch(rows);
 });
 
+test('a file of split keys is read as text, without its blank lines', async () => {
+  const cli = new CliHarness();
+  await cli.writeFile('keys', 'é\r\n  \r\n\ufeffz\r\n');
+  await cli.writeFile('latin', Buffer.from('é\n', 'latin1'));
+  const create = (file: string) =>
+    cli.run(['shell', '-ne', `create 't', 'f', SPLITS_FILE => '${file}'`, "get_splits 't'"]);
+  expect((await create('latin')).stderr).toContain('line 1 of latin is not UTF-8');
+  expect((await create('keys')).stdout).toContain('splits = 3\nz\n\\xC3\\xA9\n');
+});
+
 test('a file with a late bad byte runs no line', () => {
   const script = `create 't', 'f'\n${'# a comment\n'.repeat(50_000)}${PUTS}`;
   writeFileSync(join(dir, 'late.rb'), script, 'latin1');
