@@ -69,6 +69,7 @@ export {
   locationKey,
   packBackupDetail,
 } from './install/log_archive.ts';
+export { type RecordedDrop, listDrops } from './install/drop_log.ts';
 export type { FeedHold } from './install/feed_retention.ts';
 export type { ArchiveHold, BackupDetail, LogNeed } from './install/log_archive.ts';
 export type { TableToPlace } from './admin/schema_changes.ts';

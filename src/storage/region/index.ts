@@ -19,6 +19,8 @@ export type { FileContext } from './store_file.ts';
 export type { StoreFileInfo } from './store_file_info.ts';
 export { rewriteEachJob, rewriteJob } from './rewrite.ts';
 export type { RewriteFile, RewriteInput, RewriteOutput } from './rewrite.ts';
+export { findDropScope, mayJudge } from './drop_rule.ts';
+export type { DropRule } from './drop_rule.ts';
 export { historyMergeJob } from './history_merge.ts';
 export type { HistoryInput, HistoryMergeInput, HistoryMergeOutput } from './history_merge.ts';
 export { DroppedAfter, TAG_DROP_TSO } from './drop_tag.ts';

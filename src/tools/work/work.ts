@@ -63,9 +63,14 @@ export class Work {
     this.#buffers.push(buf);
   }
 
+  /** 0 for no limit. */
+  get bytesPerSecondMax(): number {
+    return this.#options.bytesPerSecondMax ?? 0;
+  }
+
   /** Whether there is a limit of bytes a second. */
   get isPaced(): boolean {
-    return (this.#options.bytesPerSecondMax ?? 0) > 0;
+    return this.bytesPerSecondMax > 0;
   }
 
   get elapsedMs(): number {
@@ -97,7 +102,7 @@ export class Work {
     const rests = this.#options[RESTS];
     if (rests !== undefined) await rests.due();
     this.check();
-    const rate = this.#options.bytesPerSecondMax ?? 0;
+    const rate = this.bytesPerSecondMax;
     if (rate === 0) return;
     while (!this.#isAwaited()) {
       const aheadMs = (this.#paced / rate) * 1000 - this.elapsedMs;

@@ -172,6 +172,13 @@ export const MUTANTS = [
     to: '',
   },
   {
+    promise: 'A restore gives',
+    name: 'a restore keeps what compactions dropped',
+    file: 'src/tools/backup/restore/restore_run.ts',
+    from: 'await this.#repeatDrops();',
+    to: '',
+  },
+  {
     promise: '`backups.sync()`',
     name: 'a sync waits for no backup',
     file: 'src/tools/backup/schedule/schedule.ts',

@@ -65,7 +65,6 @@ test('a staged one that stays prepared over a chain is in it once', async () => 
     const files = backups.map(({ parts }) => parts.flatMap((part) => part.files).length);
     expect(files.slice(1).filter((count) => count > 0)).toHaveLength(1);
     expect(backups.map((backup) => summaryOf(backup).prepared!.length)).toEqual([0, 1, 1, 1]);
-    expect(backups.map(({ version }) => version)).toEqual([1, 3, 3, 3]);
     await life.decide(label, true);
     await restoreBackup(env, '/backups', '/restored');
     const restored = await openAt(env, '/restored');

@@ -29,6 +29,8 @@ export interface NewTable {
   /** The start keys of its regions; the first is empty. */
   readonly startKeys: readonly Uint8Array[];
   readonly enabled: boolean;
+  /** Its files lack the markers of some deletes, which incremental exports must know. */
+  readonly lacksMarkers?: boolean;
   /** Ids taken earlier with `takeTableIds`. Default: new ones. */
   readonly ids?: TableIds;
   /** Returns the records of its files, which are on disk already. Default: none. */
@@ -42,7 +44,7 @@ export interface NewTable {
 /** Returns the edits that create a table at `tso`. */
 export function buildCreateEdits(
   { manifest, clock }: TableEditSources,
-  { schema, startKeys, enabled, ids, files }: NewTable,
+  { schema, startKeys, enabled, lacksMarkers = false, ids, files }: NewTable,
   tso: bigint,
 ): Edit[] {
   const { tableId, familyIds } = ids ?? takeTableIds(manifest, schema);
@@ -79,7 +81,7 @@ export function buildCreateEdits(
     ...regions.map((region) => put('region', region)),
     ...(files?.(table, regions, tso) ?? []).map((file) => put('file', file)),
     // The rows of a table that was truncated or dropped left no markers.
-    ...(namesakes.length > 0 ? [putPurgedTso(tableId, tso)] : []),
+    ...(lacksMarkers || namesakes.length > 0 ? [putPurgedTso(tableId, tso)] : []),
   ];
 }
 

@@ -7,7 +7,10 @@ import { put, remove } from '../../../storage/manifest/index.ts';
 import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
 import { TTL_FOREVER } from '../../../base/model/index.ts';
 import type { FamilySettings } from '../../../base/model/index.ts';
-import type { StoreFile } from '../../../storage/region/index.ts';
+import { findDropScope } from '../../../storage/region/index.ts';
+import type { DropRule, Region, StoreFile } from '../../../storage/region/index.ts';
+import { recordDrops } from '../install/drop_log.ts';
+import type { DropLogDependencies } from '../install/drop_log.ts';
 import type { HistoryWaiver } from '../install/file_switch.ts';
 import { STALE, asAutomatic } from '../install/installer.ts';
 import type { Installer } from '../install/installer.ts';
@@ -15,7 +18,7 @@ import type { ConfirmedClock } from '../state/confirmed_clock.ts';
 import { PLANNED_FLAG } from '../state/store_files.ts';
 import type { FilePlace } from '../state/store_files.ts';
 
-interface ExpiryDependencies {
+interface ExpiryDependencies extends DropLogDependencies {
   readonly manifest: Manifest;
   readonly installer: Installer;
   readonly confirmedClock: ConfirmedClock;
@@ -32,10 +35,12 @@ export function expiryOf({ info }: StoreFile, { ttlSeconds, minVersions }: Famil
  * were none. Throws as `Installer#install` does.
  */
 export function removeExpiredFiles(
-  { manifest, installer, confirmedClock }: ExpiryDependencies,
-  { table, region, family }: FilePlace,
+  deps: ExpiryDependencies,
+  place: FilePlace,
   waiver: HistoryWaiver | null,
 ): Promise<boolean> {
+  const { manifest, installer, confirmedClock } = deps;
+  const { table, region, family } = place;
   const names = { table: table.name, region: region.encodedName, family: family.settings.name };
   return installer.install({
     tables: [table],
@@ -50,6 +55,8 @@ export function removeExpiredFiles(
       if (expired.length === 0) return STALE;
       const dropTso = takeTso();
       const edits: Edit[] = expired.map(({ info }) => remove('file', info.id));
+      const rules = expired.map((file) => ruleOf(region, file, store!.settings));
+      edits.push(...recordDrops(deps, dropTso, [{ place, rules }]));
       if (waiver?.holds() === true) return { edits: [...edits, waiver.raiseHorizon(dropTso)] };
       for (const { info } of expired) {
         const record = manifest.get('file', info.id)!;
@@ -60,4 +67,17 @@ export function removeExpiredFiles(
       return { edits };
     },
   });
+}
+
+/** Returns the rule of a rewrite that drops nothing but cells that are as old as those of the file. */
+function ruleOf(region: Region, file: StoreFile, family: FamilySettings): DropRule {
+  const { ttlSeconds } = family;
+  const keepsAll = { versions: Number.MAX_SAFE_INTEGER, keepDeletedCells: 'TRUE' } as const;
+  return {
+    ...findDropScope(region, null, [file], 'minor'),
+    kind: 'minor',
+    settings: { ...keepsAll, ttlSeconds, minVersions: 0, newVersionBehavior: false },
+    nowMs: expiryOf(file, family),
+    earliestPut: 0n,
+  };
 }

@@ -128,6 +128,8 @@ export class Background {
       files,
       installer,
       lateSyncs,
+      manifest,
+      archive,
       logger,
       nowMs: () =>
         this.#automaticFlushes > 0 || confirmedClock.isUnattended

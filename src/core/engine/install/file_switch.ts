@@ -8,6 +8,8 @@ import type { Edit, FileRecord } from '../../../storage/manifest/index.ts';
 import type { Memstore, RewriteOutput, StoreFile } from '../../../storage/region/index.ts';
 import type { Control } from '../../../storage/wal/index.ts';
 import type { FilePlace, StoreFiles } from '../state/store_files.ts';
+import { recordDrops } from './drop_log.ts';
+import type { DropLogDependencies } from './drop_log.ts';
 import { STALE } from './installer.ts';
 import type { Installer } from './installer.ts';
 import { markUnsynced } from './late_sync.ts';
@@ -49,7 +51,7 @@ export interface HistoryWaiver {
  */
 type FurtherEdits = (written: readonly FileRecord[]) => readonly Edit[];
 
-export interface FileSwitchDependencies {
+export interface FileSwitchDependencies extends DropLogDependencies {
   readonly installer: Installer;
   readonly files: StoreFiles;
   readonly lateSyncs: LateSyncs;
@@ -97,16 +99,22 @@ function hasItsInputs({ place, flush, inputs }: StoreSwitch): boolean {
 }
 
 function planSwitch(
-  { files, lateSyncs }: FileSwitchDependencies,
+  deps: FileSwitchDependencies,
   switches: readonly StoreSwitch[],
   tso: bigint,
   further: FurtherEdits | null,
 ): VersionEdit {
+  const { files, lateSyncs } = deps;
+  const drops = switches.map(({ place, output: { rule } }) => ({
+    place,
+    rules: rule ? [rule] : [],
+  }));
   const written = switches.map((change) => buildRecords(files, change, tso));
   return {
     edits: [
       ...switches.flatMap((change, i) => buildEdits(change, written[i]!)),
       ...switches.flatMap(({ waiver }) => waiver?.raiseHorizon(tso) ?? []),
+      ...recordDrops(deps, tso, drops),
       ...(further?.(written.flat()) ?? []),
     ],
     flushes: switches.flatMap(({ place: { region, family }, flush }) =>

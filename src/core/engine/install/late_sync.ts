@@ -20,6 +20,7 @@ import type { Logger } from '../logger.ts';
 import { isLess, highOf, lowOf } from '../../../base/cell/index.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
+import { forgetDrop } from './drop_log.ts';
 
 const settingOf = (fileId: number): string => `${UNSYNCED_PREFIX}${fileId}`;
 
@@ -35,7 +36,8 @@ export async function forgetUnsynced(manifest: Manifest, logger: Logger): Promis
   const ids = Array.from(settingsUnder(manifest, UNSYNCED_PREFIX).keys(), Number);
   const edits = ids.flatMap((id) => {
     const setting = remove('setting', settingOf(id));
-    return manifest.get('file', id) === undefined ? [setting] : [remove('file', id), setting];
+    const file = manifest.get('file', id);
+    return file === undefined ? [setting] : [remove('file', id), forgetDrop(file), setting];
   });
   await manifest.commit(edits);
   if (ids.length > 0)

@@ -77,6 +77,8 @@ export class LogArchive {
   warnings: readonly string[] = [];
   /** The ids of the backups that this process is taking. */
   readonly underWay: Set<string> = new Set();
+  /** The WAL below this TSO is gone, as of the last prune in this process. */
+  prunedBelowTso: bigint = 0n;
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
   /** Serializes releases and prunes: each acts on the needs and segments it saw at its start. */
   readonly #mutex = new Mutex();
@@ -274,6 +276,7 @@ export class LogArchive {
     const removed = await pruneArchive(this.#env, this.#layout.archivedWal, above, first);
     if (above === null) this.#outline = NO_SEGMENTS;
     else await this.#readOutline();
+    this.prunedBelowTso = firstTsoOf(this.#outline.oldest[0] ?? first ?? undefined);
     // A chain of backups may have begun meanwhile.
     const neededNow = this.neededAbove(nowMs);
     const gone = [...this.#manifest.all('file')].filter(

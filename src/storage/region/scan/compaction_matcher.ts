@@ -23,8 +23,28 @@ import { cellExpiryMs, oldestUnexpired } from './time_checks.ts';
 /** Flush and minor compaction keep markers; a major one, over all files of the store, may drop them. */
 export type CompactionKind = 'flush' | 'minor' | 'major';
 
+/** The settings of a family that decide which of its cells a rewrite drops. */
+export type DropSettings = Pick<
+  FamilySettings,
+  | 'versions'
+  | 'minVersions'
+  | 'ttlSeconds'
+  | 'expiredBeforeMs'
+  | 'keepDeletedCells'
+  | 'keepsMarkers'
+  | 'newVersionBehavior'
+>;
+
+/** Returns a copy of these settings alone. */
+export function dropSettingsOf(settings: DropSettings): DropSettings {
+  const { versions, minVersions, ttlSeconds, expiredBeforeMs } = settings;
+  const { keepDeletedCells, keepsMarkers = false, newVersionBehavior } = settings;
+  const ofMarkers = { keepDeletedCells, keepsMarkers, newVersionBehavior };
+  return { versions, minVersions, ttlSeconds, expiredBeforeMs, ...ofMarkers };
+}
+
 export interface CompactionSpec {
-  readonly settings: FamilySettings;
+  readonly settings: DropSettings;
   readonly kind: CompactionKind;
   /**
    * The smallest read point. Puts above it do not count as versions, and markers above it neither

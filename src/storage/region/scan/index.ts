@@ -43,5 +43,5 @@ export { PointReader } from './point_reader.ts';
 export { PAUSED, type PointState } from './point_store.ts';
 export type { PointStoreDependencies } from './point_store.ts';
 export { NewestReader, type NewestView } from './newest_reader.ts';
-export { CompactionMatcher } from './compaction_matcher.ts';
-export type { CompactionKind, CompactionSpec } from './compaction_matcher.ts';
+export { CompactionMatcher, dropSettingsOf } from './compaction_matcher.ts';
+export type { CompactionKind, CompactionSpec, DropSettings } from './compaction_matcher.ts';

@@ -16,7 +16,7 @@ const NEVER: OldestUnexpired = { high: -1, low: 0 };
 
 /** A raw scan ignores the TTL, but not the expiry horizon: its copy would have the cells back. */
 export function oldestUnexpired(
-  { ttlSeconds, expiredBeforeMs = 0 }: FamilySettings,
+  { ttlSeconds, expiredBeforeMs = 0 }: Pick<FamilySettings, 'ttlSeconds' | 'expiredBeforeMs'>,
   nowMs: number,
   isRaw: boolean = false,
 ): OldestUnexpired {

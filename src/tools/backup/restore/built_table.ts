@@ -1,11 +1,12 @@
 /**
  * Builds the tables of a restore from copied files, and from gathered cells that are written into
- * new files without dropping any. The files lie in the data folder, but the manifest names them
+ * new files. The files lie in the data folder, but the manifest names them
  * only when the tables are placed. After a crash before that, the next open sweeps them away.
  */
-import { rowIn, forEachCell, joinHalves, u64 } from '../../../base/cell/index.ts';
+import { rowIn, forEachCell, greater, joinHalves, u64 } from '../../../base/cell/index.ts';
 import type { CellSource, CellView } from '../../../base/cell/index.ts';
 import { HFileWriter, familyFileOptions } from '../../../storage/hfile/index.ts';
+import type { RowRange } from '../../../storage/hfile/index.ts';
 import type { BackupHost } from '../../../core/engine/index.ts';
 import { describeNewFile } from '../../../core/engine/index.ts';
 import type { FileRecord } from '../../../storage/manifest/index.ts';
@@ -46,6 +47,8 @@ export class BuiltTable {
   readonly startKeys: readonly Uint8Array[];
   readonly enabled: boolean;
   files: BuiltFile[] = [];
+  /** The restore may have purged delete markers. */
+  lacksMarkers = false;
   readonly #builder: TableBuilder;
   readonly #families: ReadonlyMap<string, FamilySettings>;
   readonly #regions: readonly { readonly startKey: Uint8Array }[];
@@ -70,6 +73,10 @@ export class BuiltTable {
 
   endKey(region: number): Uint8Array {
     return this.startKeys[region + 1] ?? new Uint8Array(0);
+  }
+
+  rowsOf(region: number): RowRange {
+    return { fromRow: this.startKeys[region]!, toRow: this.endKey(region) };
   }
 
   /** Returns a new file path, relative to the data folder, and creates its folder. */
@@ -141,13 +148,20 @@ export class BuiltTable {
   async #rewrite(isChosen: (file: BuiltFile) => boolean, newTest: () => CellTest): Promise<void> {
     const chosen = this.files.filter(isChosen);
     const groups = groupBy(chosen, ({ region, family }) => `${region}/${family}`);
-    const old = new Set(chosen.map(({ facts }) => facts.path));
-    this.files = this.files.filter((file) => !isChosen(file));
     for (const group of groups.values()) {
       const { region, family } = group[0]!;
       const { source, hasTags, close } = await this.#open(group);
       await this.#write(region, family, source, { hasTags, keeps: newTest() }).finally(close);
+      await this.remove(group);
     }
+  }
+
+  /** Takes files out of the table, and deletes those that nothing else refers to. */
+  async remove(gone: readonly BuiltFile[]): Promise<void> {
+    this.files = this.files.filter((file) => !gone.includes(file));
+    const writes = gone.map(({ facts }) => facts.maxWriteNumber);
+    this.#builder.rewrittenTso = writes.reduce(greater, this.#builder.rewrittenTso);
+    const old = new Set(gone.map(({ facts }) => facts.path));
     // One physical file may be part of several groups, and of a table's clone.
     for (const { files } of this.#builder.tables)
       for (const { facts } of files) old.delete(facts.path);
@@ -163,8 +177,7 @@ export class BuiltTable {
   }
 
   #open(group: readonly BuiltFile[]): Promise<OpenedCells> {
-    const { region } = group[0]!;
-    const rows = { fromRow: this.startKeys[region]!, toRow: this.endKey(region) };
+    const rows = this.rowsOf(group[0]!.region);
     const files = group.map(({ facts }) => facts);
     return openCells(this.#builder.engine, files, ({ reference }) => reference ?? rows);
   }
@@ -208,6 +221,8 @@ export class TableBuilder {
   readonly #made = new Set<string>();
   /** Memory of the cells gathered. */
   gatheredBytes = 0;
+  /** The greatest write number in files that were rewritten, whose cells may be gone. */
+  rewrittenTso: bigint = 0n;
 
   constructor(engine: BackupHost, work: Work, gatherBytesMax: number = GATHER_BYTES_DEFAULT) {
     this.engine = engine;

@@ -63,10 +63,21 @@ async function rehearse(
   );
   const view = viewEnv(env, VIEW_ROOT);
   await view.fs.ensureFolder(VIEW_ROOT);
-  const report = await restoreNew(view, mirror.dir, `${VIEW_ROOT}/store`, choice, {
-    ...options,
-    link: true,
-  });
+  // Dropping cells changes nothing in the report, and would rewrite the store's files in memory.
+  const chain = choice.chain.map((backup) => ({
+    ...backup,
+    parts: backup.parts.map((part) => ({ ...part, drops: [] })),
+  }));
+  const report = await restoreNew(
+    view,
+    mirror.dir,
+    `${VIEW_ROOT}/store`,
+    { ...choice, chain },
+    {
+      ...options,
+      link: true,
+    },
+  );
   const [fault] = (await verifyBackups(env, mirror.dir, report.backups, options)).faults;
   if (fault !== undefined) {
     const path = dest + fault.path.slice(mirror.dir.length);

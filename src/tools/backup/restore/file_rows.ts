@@ -46,6 +46,7 @@ export function spread(
       fromRow: compareBytes(from, startKey) > 0 ? from : startKey,
       toRow: lesserEnd(to, endKey),
     };
+    if (bounds.toRow.length > 0 && compareBytes(bounds.fromRow, bounds.toRow) >= 0) continue;
     found.push({
       region,
       facts: {

@@ -47,7 +47,7 @@ export async function placeTables(builder: TableBuilder, options: PlaceOptions):
   const rowsMs = facts.reduce((last, one) => Math.max(last, lastRowMs(one)), 0);
   const newest = facts
     .map(({ stamp, maxWriteNumber }) => stamp?.writeNumber ?? maxWriteNumber)
-    .reduce((a, b) => (a > b ? a : b), 0n);
+    .reduce((a, b) => (a > b ? a : b), builder.rewrittenTso);
   if (options.restamp) await restamp(tables);
   else raiseOracle(engine, newest, 'the newest cell was written');
   // With `restamp`, the cells may come from a clock that was far ahead.
@@ -63,6 +63,7 @@ export async function placeTables(builder: TableBuilder, options: PlaceOptions):
       schema: table.schema,
       startKeys: table.startKeys,
       enabled: table.enabled,
+      lacksMarkers: table.lacksMarkers,
       replaces: replacedBy(engine, table, options),
       ...(options.ids && { ids: options.ids.get(table)! }),
       files: (record, regions, tso) => {

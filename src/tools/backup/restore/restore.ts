@@ -1,7 +1,8 @@
 /**
  * Restores the state at any TSO that a chain of backups covers. The full backup's files are copied
  * and verified. The WAL's records up to that TSO are added, and the files that bypassed the WAL.
- * Nothing is dropped: every cell, version and marker keeps its write number.
+ * The cells that the store's flushes and compactions had dropped by then are dropped again. Every
+ * other cell, version and marker keeps its write number.
  *
  * A new store is built beside its destination and renamed last. An existing store gets the tables
  * in one commit.

@@ -257,7 +257,10 @@ export class ChainKeeper {
     } else if (this.#lineage.isAlone && !survey.isBehind) await this.#lease.adopt(engine, key);
   }
 
-  /** A restore brings back the cells that compactions had dropped, which must not enter a new chain. */
+  /**
+   * A restore makes every file look new, so a store that is deployed daily would never have its
+   * weekly compaction, and its deleted cells would pass from chain to chain.
+   */
   async #compactRestored({ engine, isStopped }: JobContext): Promise<void> {
     const resumed = resumedOf(engine.manifest);
     if (resumed === null || (this.#target.growingChain()?.[0]?.toTso ?? 0n) > resumed.tso) return;

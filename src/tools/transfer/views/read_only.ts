@@ -1,6 +1,7 @@
 /**
  * Opens a data folder or a backup read only, without changing any of its files. Store files are
- * read in place. The WAL, the manifest and the files built from a backup's WAL are kept in memory.
+ * read in place. The WAL, the manifest and the files that a restore builds are kept in memory. Those
+ * of a large chain go to a temporary folder, which the close removes.
  */
 import { EmbeddedConnection, openRegionServer, SILENT } from '../../../core/engine/index.ts';
 import type { Logger, OpenOptions, RegionServer } from '../../../core/engine/index.ts';
@@ -20,7 +21,7 @@ import {
   refuseBucket,
 } from '../../../storage/manifest/index.ts';
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
-import { BACKUP_MANIFEST } from '../../backup/chain/format.ts';
+import { BACKUP_MANIFEST, type Backup, sizeOf } from '../../backup/chain/format.ts';
 import { holdsBackups } from '../../backup/chain/chains.ts';
 import { leaseBackups } from '../../backup/manage/readers.ts';
 import { chooseForRestore } from '../../backup/restore/choose.ts';
@@ -32,6 +33,7 @@ const VIEW_ROOT = '/cellar-view';
 const VIEW_STORE = `${VIEW_ROOT}/store`;
 /** Segments are small, because they are allocated whole, here in memory, and nothing is committed. */
 const VIEW_OPTIONS: OpenOptions = { autoCompact: false, logSegmentBytes: 64 * 1024 };
+const IN_MEMORY_BYTES_MAX: number = 64 << 20;
 
 /** The options of {@link openReadOnly}. */
 export interface ReadOnlyOptions extends WorkOptions {
@@ -100,34 +102,56 @@ async function openView(
   dir: string,
   options: ReadOnlyOptions,
 ): Promise<ReadOnlyConnection> {
-  const view = viewEnv(env, VIEW_ROOT);
-  await view.fs.ensureFolder(VIEW_ROOT);
-  const { logger } = options;
-  const open = (): Promise<RegionServer> =>
-    openRegionServer(VIEW_STORE, { ...VIEW_OPTIONS, env: view, ...(logger && { logger }) });
   const backup = await backupAt(env, dir, options.id ?? null);
-  if (backup !== null) {
-    const { dest, id } = backup;
-    const { choice, release } = await leaseBackups(env, dest, (set) =>
-      chooseForRestore(env, set, null, { ...options, ...(id === null ? {} : { id }) }),
-    );
-    try {
-      const { tso } = await restoreNew(view, dest, VIEW_STORE, choice, {
-        ...options,
-        link: true,
-        // A read-only view could never decide them.
-        transactions: 'leave',
-      });
-      return new ReadOnlyConnection(await open(), tso, release);
-    } catch (error) {
-      await release();
-      throw error;
-    }
-  }
+  if (backup !== null) return openBackup(env, backup, options);
   await refuseUnlessFree(env, dir);
+  const view = viewEnv(env, VIEW_ROOT);
   await linkTree(env, view, dir, VIEW_STORE);
-  return new ReadOnlyConnection(await open().catch((error) => throwForFolder(error, dir)), null);
+  const engine = await openIn(view, options).catch((error) => throwForFolder(error, dir));
+  return new ReadOnlyConnection(engine, null);
 }
+
+const openIn = (view: Env, { logger }: ReadOnlyOptions): Promise<RegionServer> =>
+  openRegionServer(VIEW_STORE, { ...VIEW_OPTIONS, env: view, ...(logger && { logger }) });
+
+async function openBackup(
+  env: Env,
+  { dest, id }: { readonly dest: string; readonly id: string | null },
+  options: ReadOnlyOptions,
+): Promise<ReadOnlyConnection> {
+  const lease = await leaseBackups(env, dest, (set) =>
+    chooseForRestore(env, set, null, { ...options, ...(id === null ? {} : { id }) }),
+  );
+  let temp: string | undefined;
+  const release = async (): Promise<void> => {
+    await lease.release();
+    if (temp !== undefined) await env.fs.remove(temp);
+  };
+  try {
+    if (mayOutgrowMemory(lease.choice.chain)) temp = await env.newTempFolder?.();
+    const view = viewEnv(env, VIEW_ROOT, (path) =>
+      temp !== undefined && path.includes('/data/')
+        ? temp + path.slice(path.lastIndexOf('/'))
+        : null,
+    );
+    await view.fs.ensureFolder(VIEW_ROOT);
+    const { tso } = await restoreNew(view, dest, VIEW_STORE, lease.choice, {
+      ...options,
+      link: true,
+      // A read-only view could never decide them.
+      transactions: 'leave',
+    });
+    return new ReadOnlyConnection(await openIn(view, options), tso, release);
+  } catch (error) {
+    await release();
+    throw error;
+  }
+}
+
+/** A compaction since the full backup makes a restore rewrite that backup's files. */
+const mayOutgrowMemory = (chain: readonly Backup[]): boolean =>
+  chain.some(({ parts }) => parts.some(({ drops }) => drops !== undefined)) &&
+  chain.reduce((sum, backup) => sum + sizeOf(backup), 0) > IN_MEMORY_BYTES_MAX;
 
 /**
  * Returns where and how to open a view of the data folder `dir`, whose lock the caller holds. The

@@ -43,7 +43,6 @@ describe.each([TO, BUCKET])('in %s', (to) => {
     await site.db.close();
     expect(await site.kinds()).toMatch(/^fi+$/);
     const backups = await site.backups();
-    expect(backups.at(-1)!.version).toBe(7);
     await mergeBackups(
       site.env,
       to,

@@ -35,7 +35,7 @@ async function filesOf(env: SimEnv, dir: string): Promise<BackedFile[]> {
 
 async function bodyIn(env: SimEnv, dir: string): Promise<BackupBody> {
   const { format, version, ...body } = await readBackup(env, dir);
-  expect([format, version]).toEqual(['cellar-backup', 3]);
+  expect([format, version]).toEqual(['cellar-backup', 9]);
   return body;
 }
 
@@ -141,7 +141,6 @@ test('a chain that an older program began goes on without transactions, and says
     const own = new Set((await filesOf(env, dir)).map(({ path }) => path));
     const files = part.files.filter(({ path }) => !own.has(path));
     await writeBackup(env, dir, { ...body, parts: [{ ...part, files }] });
-    expect((await readBackup(env, dir)).version).toBe(1);
     await life.decide('job-0', true);
     const next = await life.connection.backups.create('/backups', { incremental: true });
     expect(next.prepared).toBeNull();

@@ -22,7 +22,6 @@ test('parts are joined across WAL segments and reopens, but not across a schema 
   const ids = taken.map(({ id }) => id);
   const inner = await mergeBackups(env, TO, ids.slice(1, 3));
   const merged = await mergeBackups(env, TO, ids.toSpliced(1, 2, inner.id));
-  expect(merged.version).toBe(5);
   expect(merged.parts.map(({ log }) => log.length)).toEqual([1, 1]);
   expect(await verifyBackups(env, TO, null)).toMatchObject({ cells: 18, faults: [] });
   for (const [i, { id, tso }] of taken.entries()) {

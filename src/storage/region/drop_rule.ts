@@ -1,0 +1,168 @@
+/**
+ * Describes which cells a flush or compaction has dropped, so that a restore can drop the same ones.
+ *
+ * The WAL has every cell that was ever written, but reads depend on what is left: a purged marker
+ * hides no later put, and a dropped version does not return when a newer one is deleted. A list of
+ * the dropped cells would be as large as they are. A rule instead names the cells that the rewrite
+ * read, by their rows and write numbers, and has all that its `CompactionMatcher` decided by.
+ */
+import { KeptKey, NEWEST, compareBytes, compareRanges } from '../../base/cell/index.ts';
+import { greater, highOf, isLess, joinHalves, lesser, lowOf } from '../../base/cell/index.ts';
+import type { CellView } from '../../base/cell/index.ts';
+import type { RowRange } from '../hfile/index.ts';
+import type { Memstore } from './memstore/index.ts';
+import { CompactionMatcher } from './scan/index.ts';
+import type { CompactionKind, DropSettings } from './scan/index.ts';
+import type { Store } from './store.ts';
+import type { StoreFile } from './store_file.ts';
+
+/** The first and the last write number, both inclusive. */
+type WriteRange = readonly [bigint, bigint];
+
+/** The cells of a family that a rewrite judges. */
+export interface DropScope extends RowRange {
+  readonly writes: WriteRange;
+  /**
+   * The parts of `writes` in which other files or memstores have cells too, as around a bulk load.
+   * A write number does not tell where such a cell lies, so the rewrite keeps them all.
+   */
+  readonly spared: readonly WriteRange[];
+}
+
+/** On disk, in the manifest and in backups: members are never renamed. See `CompactionSpec`. */
+export interface DropRule extends DropScope {
+  readonly kind: CompactionKind;
+  readonly settings: DropSettings;
+  readonly nowMs: number;
+  readonly earliestPut: bigint;
+  /** Absent if no marker was spared for its age. */
+  readonly keptMarkersHigh?: number | undefined;
+}
+
+type Layer = Memstore | StoreFile;
+
+/** Returns the scope of a rewrite of some of a store's memstores or files, which have cells. */
+export function findDropScope(
+  region: { readonly startKey: Uint8Array; readonly endKey: Uint8Array },
+  store: Store | null,
+  inputs: readonly Layer[],
+  kind: CompactionKind,
+): DropScope {
+  const ranges = inputs.map(writesOf);
+  // Purged markers must take along all that they hide, also what an unrecorded rewrite has dropped.
+  const first = kind === 'major' ? 0n : ranges.map(([from]) => from).reduce(lesser);
+  const writes: WriteRange = [first, ranges.map(([, to]) => to).reduce(greater)];
+  const others = [...(store?.memstores ?? []), ...(store?.files ?? [])].filter(
+    (layer) => !inputs.includes(layer),
+  );
+  const spared = others.map(writesOf).filter((range) => overlap(range, writes));
+  return { fromRow: region.startKey, toRow: region.endKey, writes, spared };
+}
+
+/** An empty memstore has a range that overlaps no other. */
+function writesOf(layer: Layer): WriteRange {
+  const bounds = 'info' in layer ? layer.info : layer.stats;
+  const { minWriteHigh, minWriteLow, maxWriteHigh = NEWEST, maxWriteLow = NEWEST } = bounds;
+  return [joinHalves(minWriteHigh, minWriteLow), joinHalves(maxWriteHigh, maxWriteLow)];
+}
+
+const overlap = (a: WriteRange, b: WriteRange): boolean => a[0] <= b[1] && b[0] <= a[1];
+
+/** Returns whether the scope may have cells with these rows and write numbers. */
+export function mayJudge(scope: DropScope, rows: RowRange, writes: WriteRange): boolean {
+  return (
+    overlap(scope.writes, writes) &&
+    isBefore(scope.fromRow, rows.toRow) &&
+    isBefore(rows.fromRow, scope.toRow)
+  );
+}
+
+const isBefore = (row: Uint8Array, end: Uint8Array): boolean =>
+  end.length === 0 || compareBytes(row, end) < 0;
+
+/** Returns a matcher that decides as the rule's rewrite did, if it gets the same cells. */
+function matcherOf(rule: DropRule): CompactionMatcher {
+  return new CompactionMatcher({
+    settings: rule.settings,
+    kind: rule.kind,
+    readHigh: NEWEST,
+    readLow: NEWEST,
+    nowMs: rule.nowMs,
+    earliestPutHigh: highOf(rule.earliestPut),
+    earliestPutLow: lowOf(rule.earliestPut),
+    keptMarkersHigh: rule.keptMarkersHigh ?? Infinity,
+  });
+}
+
+/** Consecutive write numbers that the same rules judge, up to the next span's first. */
+interface Span {
+  readonly high: number;
+  readonly low: number;
+  readonly matchers: readonly CompactionMatcher[];
+}
+
+/**
+ * Applies any number of rules in one pass. A cell goes through the matchers of the rules that judge
+ * it, the oldest first, until one drops it. Each matcher thus sees the cells that its rewrite saw.
+ * The methods are those of `CompactionMatcher`.
+ */
+export class RuleMatcher {
+  readonly keepsPlainRows: boolean;
+  readonly #rules: readonly { readonly rule: DropRule; readonly matcher: CompactionMatcher }[];
+  readonly #row = new KeptKey();
+  /** The rows at which a rule's region begins or ends and that are still to come, the last first. */
+  readonly #borders: Uint8Array[];
+  /** For the rows up to the next border. */
+  #spans: readonly Span[] = [];
+
+  /** `rules` are in the order in which their rewrites were installed. */
+  constructor(rules: readonly DropRule[]) {
+    this.#rules = rules.map((rule) => ({ rule, matcher: matcherOf(rule) }));
+    this.keepsPlainRows = this.#rules.every(({ matcher }) => matcher.keepsPlainRows);
+    const borders = rules.flatMap(({ fromRow, toRow }) => [fromRow, toRow]);
+    this.#borders = borders.sort((a, b) => compareBytes(b, a));
+  }
+
+  startsRow(cell: CellView): boolean {
+    return !this.#row.hasRowOf(cell);
+  }
+
+  keeps(cell: CellView): boolean {
+    if (this.startsRow(cell)) this.#enterRow(cell);
+    const spans = this.#spans;
+    let after = 0;
+    for (let end = spans.length; after < end;) {
+      const middle = (after + end) >>> 1;
+      const { high, low } = spans[middle]!;
+      if (isLess(cell.writeHigh, cell.writeLow, high, low)) end = middle;
+      else after = middle + 1;
+    }
+    if (after === 0) return true;
+    for (const matcher of spans[after - 1]!.matchers) if (!matcher.keeps(cell)) return false;
+    return true;
+  }
+
+  #enterRow(cell: CellView): void {
+    this.#row.set(cell);
+    const { block, rowAt, rowLength } = cell;
+    let passed: Uint8Array | null = null;
+    for (let next; (next = this.#borders.at(-1)) !== undefined; passed = this.#borders.pop()!) {
+      if (compareRanges(block, rowAt, rowLength, next, 0, next.length) < 0) break;
+    }
+    if (passed !== null) this.#spans = this.#buildSpans(passed);
+  }
+
+  #buildSpans(row: Uint8Array): Span[] {
+    const rules = this.#rules.filter(
+      ({ rule }) => compareBytes(rule.fromRow, row) <= 0 && isBefore(row, rule.toRow),
+    );
+    const ranges = rules.flatMap(({ rule }) => [rule.writes, ...rule.spared]);
+    const firsts = new Set(ranges.flatMap(([first, last]) => [first, last + 1n]));
+    return Array.from(BigUint64Array.from(firsts).sort(), (first) => {
+      const has = (range: WriteRange): boolean => range[0] <= first && first <= range[1];
+      const judging = rules.filter(({ rule }) => has(rule.writes) && !rule.spared.some(has));
+      const matchers = judging.map(({ matcher }) => matcher);
+      return { high: highOf(first), low: lowOf(first), matchers };
+    });
+  }
+}

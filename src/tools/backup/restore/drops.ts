@@ -1,0 +1,107 @@
+/**
+ * Drops from the built tables what the store's flushes and compactions had dropped. However many of
+ * them there were, a file is rewritten once at most, and only if one of them read it.
+ */
+import { NEWEST } from '../../../base/cell/index.ts';
+import { familySettings } from '../../../base/model/index.ts';
+import { describeNewFile, readerStampOf } from '../../../core/engine/index.ts';
+import { within } from '../../../io/index.ts';
+import { RewriteControl, mayJudge, rewriteJob } from '../../../storage/region/index.ts';
+import type { DropRule, RewriteInput, RewriteOutput } from '../../../storage/region/index.ts';
+import { type Work, sideBySide } from '../../work/index.ts';
+import { groupBy } from '../common/group_by.ts';
+import type { BuiltFile, BuiltTable, TableBuilder } from './built_table.ts';
+import type { FamilyTarget } from './restore_transactions.ts';
+
+const POLL_MS = 100;
+
+/** Files of one region and family, and the rules that may drop their cells. */
+interface Redo {
+  readonly table: BuiltTable;
+  readonly files: readonly BuiltFile[];
+  readonly rules: readonly DropRule[];
+}
+
+/**
+ * Applies the rules, which are given the oldest first, to tables that have spilled all their cells.
+ * Throws IoException, CorruptionException or InterruptedIOException.
+ */
+export async function repeatDrops(
+  builder: TableBuilder,
+  drops: readonly { readonly target: FamilyTarget; readonly rule: DropRule }[],
+  parallel: number,
+): Promise<void> {
+  const redos = [...groupBy(drops, ({ target }) => target)].flatMap(([target, ofFamily]) =>
+    planRedos(
+      target,
+      ofFamily.map(({ rule }) => rule),
+    ),
+  );
+  for (const { facts } of redos.flatMap(({ files }) => files)) {
+    builder.work.bytesTotal += facts.sizeBytes;
+  }
+  await sideBySide(redos, parallel, (redo) => runRedo(builder, redo));
+}
+
+function planRedos({ table, family }: FamilyTarget, all: readonly DropRule[]): Redo[] {
+  const ofFamily = table.files.filter((file) => file.family === family);
+  return [...groupBy(ofFamily, ({ region }) => region)].flatMap(([region, ofRegion]) => {
+    const rows = table.rowsOf(region);
+    const reads = (rule: DropRule, { facts }: BuiltFile): boolean =>
+      mayJudge(rule, facts.reference ?? rows, [facts.minWriteNumber, facts.maxWriteNumber]);
+    const rules = all.filter((rule) => ofRegion.some((file) => reads(rule, file)));
+    const files = ofRegion.filter((file) => rules.some((rule) => reads(rule, file)));
+    return files.length === 0 ? [] : { table, files, rules };
+  });
+}
+
+async function runRedo({ engine, work }: TableBuilder, redo: Redo): Promise<void> {
+  const { table, files, rules } = redo;
+  const { region, family } = files[0]!;
+  const path = await table.newPath(region, family);
+  work.begin(path);
+  const { file } = await runRewrite(work, {
+    kind: 'minor',
+    rules,
+    settings: familySettings(table.schema.families.find(({ name }) => name === family)!),
+    memstores: [],
+    files: files.map(({ facts }) => {
+      const { fromRow, toRow } = facts.reference ?? table.rowsOf(region);
+      const stamp = readerStampOf(facts);
+      return { path: engine.layout.resolve(facts.path), stamp, fromRow, toRow };
+    }),
+    outputPath: engine.layout.resolve(path),
+    historyPath: null,
+    readHigh: NEWEST,
+    readLow: NEWEST,
+    nowMs: engine.env.clock.nowMs(),
+    hasTags: files.some(({ facts }) => facts.flags.includes('tags')),
+    isSynced: true,
+    bytesPerSecondMax: work.bytesPerSecondMax,
+  });
+  const level = Math.max(...files.map(({ facts }) => facts.level));
+  table.lacksMarkers ||= level > 0 || rules.some(({ kind }) => kind === 'major');
+  if (file !== null)
+    table.files.push({ region, family, facts: { ...describeNewFile(file), path, level } });
+  await table.remove(files);
+}
+
+/** Runs the rewrite on a worker, reports its progress, and ends it if the work is stopped. */
+async function runRewrite(work: Work, input: RewriteInput): Promise<RewriteOutput> {
+  const { executor, timers } = work.env;
+  const control = new RewriteControl();
+  const running = executor.run(rewriteJob({ ...input, control: control.words }));
+  try {
+    for (let reportedBytes = 0; ;) {
+      const output = await within(timers, POLL_MS, running, null);
+      const { bytes } = control;
+      await work.step(bytes - reportedBytes);
+      reportedBytes = bytes;
+      if (output !== null) return output;
+    }
+  } catch (error) {
+    control.cancel();
+    await running.catch(() => undefined); // The first error is the cause.
+    throw error;
+  }
+}
