@@ -144,10 +144,14 @@ describe('states of any moment', () => {
     const asOf = backups[1]!.toTso;
     await withRestored({ gatherBytes: 1 }, async (restored) => {
       const cells = await rawCells(restored, 't');
-      // The put at 4 has the key of an older one, which even raw scans pass over.
-      const kept = atFull.filter((cell) => !cell.startsWith('r f:q@4 '));
-      for (const cell of kept) expect(cells).toContain(cell);
-      expect(cells.length).toBe(kept.length + 3);
+      // That flush kept two versions, and the marker beneath them went with the others.
+      expect(cells.map((cell) => cell.split(' ', 3).join(' '))).toEqual([
+        'r f:q@5 Put',
+        'r f:q@4 Put',
+        's f:@9 DeleteFamilyVersion',
+        expect.stringMatching(/^s f:p@\d+ Put$/),
+      ]);
+      expect(cells).toEqual(await rawCells(store, 't'));
       expect(
         (await restored.table('t').get('r', { versions: 9 }))?.cells.map(({ ts }) => ts),
       ).toEqual([5n, 4n]);

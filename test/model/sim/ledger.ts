@@ -336,14 +336,19 @@ export class Ledger {
       this.fail(`${path} judges TTL at ${input.nowMs}, not ${facts.nowMs}`);
     if (input.kind === 'flush') this.counts.flushes++;
     else this.counts.compactions++;
+    // The rules do not see the cells whose write numbers also occur outside the rewrite's inputs.
+    const isSpared = ({ tso }: ModelCell) =>
+      input.scope!.spared.some(([first, last]) => first <= tso && tso <= last);
+    const dropped = historyPath === null ? waived : cellsAt(historyPath);
+    if (dropped.some(isSpared)) this.fail(`${input.kind} of ${path} drops a cell that it spares`);
     const fault = faultOf({
       settings: input.settings,
       isMajor,
       // A chore keeps the markers of the last week, and no run is that old.
       isAsked: input.kind === 'major' && !(facts.mayBeChore && input.keptMarkersHigh !== Infinity),
       nowMs: input.nowMs,
-      kept: cellsAt(path),
-      dropped: historyPath === null ? waived : cellsAt(historyPath),
+      kept: cellsAt(path).filter((cell) => !isSpared(cell)),
+      dropped,
     });
     if (fault !== null) this.fail(`${input.kind} of ${path}: ${fault}`);
   }
