@@ -14,23 +14,18 @@ import { EAGER } from '../../support/local_reads.ts';
 import { PATIENT, scratchFolder } from '../../support/processes.ts';
 
 let reading: SharedOptions = {};
-let localReadCount = 0;
 
-/** Lets the callers of the current suite read so. Eager ones must answer `leastLocal` reads. */
-function useReading(kind: 'usual' | 'local', leastLocal: number) {
+/** Lets the callers of the current suite read so. */
+function useReading(kind: 'usual' | 'local') {
   beforeAll(() => {
     reading = kind === 'local' ? EAGER : {};
-    localReadCount = 0;
-    return () => {
-      reading = {};
-      if (kind === 'local') expect(localReadCount).toBeGreaterThanOrEqual(leastLocal);
-    };
+    return () => void (reading = {});
   });
 }
 
 async function join(folder: string, options?: SharedOptions) {
   const db = await openShared(folder, { ...reading, ...options });
-  onTestFinished(() => db.close().then(() => void (localReadCount += db.localReadCount)));
+  onTestFinished(() => db.close());
   return db;
 }
 
@@ -53,7 +48,7 @@ describe.each([
   [1, 'usual'],
   [1, 'local'],
 ] as const)('caller %i with %s reads', (role, kind) => {
-  useReading(kind, 2);
+  useReading(kind);
 
   test('has the asynchronous methods of an embedded store, with its results and errors', async () => {
     const { all } = await callers(2);
@@ -140,7 +135,7 @@ describe.each([
 });
 
 describe.each(['usual', 'local'] as const)('when the holder closes, with %s reads', (kind) => {
-  useReading(kind, 1);
+  useReading(kind);
 
   test('one idle caller takes over', async () => {
     const [holder, ...others] = (await callers(4)).all;
@@ -302,6 +297,30 @@ describe.each(['usual', 'local'] as const)('when the holder closes, with %s read
     rmSync(folder, { recursive: true });
     renameSync(`${folder}.moved`, folder);
     expect(await all[1]!.admin.listTables()).toEqual(['t']);
+  });
+});
+
+describe('a caller with local reads', () => {
+  useReading('local');
+
+  test('answers them itself, also under the next holder', async () => {
+    const [first, ...others] = (await callers(3)).all;
+    const expectLocalRead = async (db: SharedConnection, value: string) => {
+      const before = db.localReadCount;
+      await vi.waitFor(async () => {
+        expect((await db.table('t').get('r'))?.text('f:a')).toBe(value);
+        expect(db.localReadCount).toBeGreaterThan(before);
+      }, PATIENT);
+    };
+    await first!.table('t').put('r', { 'f:a': 'first' });
+    for (const db of others) await expectLocalRead(db, 'first');
+    await first!.close();
+    await others[0]!.table('t').put('r', { 'f:a': 'next' });
+    await vi.waitFor(() => expect(others.filter((db) => db.isHolder)).toHaveLength(1), PATIENT);
+    await expectLocalRead(
+      others.find((db) => !db.isHolder)!,
+      'next',
+    );
   });
 });
 
