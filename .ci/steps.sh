@@ -107,22 +107,21 @@ inputs_of() {
     END { if (!isNamed) print "." }' .ci/inputs.txt
 }
 
-# trees_of PATH…: prints the git tree of src, or - if it is not among the paths, and a hash of the
-# paths' trees, Node's version and the CELLAR_ variables. Fails if a path has uncommitted changes.
+# trees_of PATH…: prints a hash of the paths' git trees, Node's version and the CELLAR_ variables.
+# Fails if a path has uncommitted changes.
 trees_of() {
-  local changes files src=-
+  local changes files
   changes=$(git status --porcelain --untracked-files=all -- "$@" 2>/dev/null) || return 1
   files=$(git ls-tree -r HEAD -- "$@" 2>/dev/null) || return 1
   [ -z "$changes" ] && [ -n "$files" ] || return 1
-  if [[ " $* " == *' src '* || " $* " == *' . '* ]]; then src=$(git rev-parse HEAD:./src); fi
-  echo "$src $({ echo "$files"; node --version; env | grep ^CELLAR_ | sort; } | git hash-object --stdin)"
+  { echo "$files"; node --version; env | grep ^CELLAR_ | sort; } | git hash-object --stdin
 }
 
 # remembered STEP PATHS COMMAND…: runs the command, unless its last pass was on the same trees.
 # Records a pass only if the paths were committed and the same before and after the command.
 # shellcheck disable=SC2086 # One argument a path.
 remembered() {
-  local key=$1 paths=$2 record=build/passes/$1 trees commit='' last='' result
+  local key=$1 paths=$2 record=build/passes/$1 trees commit='' last='' result started=$SECONDS
   shift 2
   trees=$(trees_of $paths)
   [ ! -f "$record" ] || read -r commit last <"$record"
@@ -137,16 +136,17 @@ remembered() {
   else
     result='passed, not recorded' commit=- trees=''
   fi
-  table_row "$key" "$result" "$commit" ${trees:-- -} >>"$scratch/passes"
+  table_row "$key" "$result" "$commit" "${trees:--}" $((SECONDS - started)) >>"$scratch/passes"
 }
 
-table_row() { printf '%-16s %-21s %-9.8s %-9.8s %.8s\n' "$@"; }
+table_row() { printf '%-16s %-21s %-9.8s %-9.8s %s\n' "$@"; }
 
 # Prints a row for each call of `remembered`.
 print_passes() {
   printf '\n'
-  table_row step result commit src inputs
+  table_row step result commit inputs seconds
   cat "$scratch/passes"
+  printf 'in all %d minutes\n' $((SECONDS / 60))
 }
 
 summary() {

@@ -50,7 +50,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The suite `releases` builds earlier commits.
+          # The suite `last-release` builds an earlier commit.
           fetch-depth: 0
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"

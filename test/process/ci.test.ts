@@ -65,7 +65,9 @@ function findNamed(file) {
   });
 }
 
-const FULL_STEPS = /^STEPS=\(([^)]*)\)/m.exec(read('.ci/full'))[1].trim().split(/\s+/);
+const FULL_STEPS = captures(read('.ci/full'), /^\w*STEPS=\(([^)]*)\)/gm).flatMap((list) =>
+  list.trim().split(/\s+/),
+);
 
 test('every suite is a step of the gate or of the full run, and is documented', () => {
   const suites = captures(read('test/suite'), /^ {2}([a-z-]+)\) /gm);
@@ -113,8 +115,12 @@ test('the inputs of a step exist, and hold every script that its suite reaches',
   const script = '. .ci/steps.sh; for name; do echo $(inputs_of $name full); done';
   const steps = [...FULL_STEPS, ...lints];
   const lines = execFileSync('bash', ['-c', script, 'bash', ...steps], { encoding: 'utf8' });
-  // The corrections name the files of earlier commits.
-  const found = new Map<string, string[]>([['test/interop/releases/exceptions.ts', []]]);
+  const sources = ['src', 'src/cli'].flatMap((dir) =>
+    readdirSync(dir).map((one) => `${dir}/${one}`),
+  );
+  const listed = ['src/cli', ...lines.split(/\s/)];
+  expect(sources.filter((source) => !listed.includes(source))).toEqual([]);
+  const found = new Map<string, string[]>();
   const missed = steps.flatMap((step, i) => {
     const inputs = lines.split('\n')[i].split(' ');
     expect(inputs.filter((input) => !existsSync(input))).toEqual([]);
@@ -140,7 +146,8 @@ function repository() {
   fs.copySync('.ci', `${cwd}/.ci`);
   fs.copySync('.gitignore', `${cwd}/.gitignore`);
   for (const file of ['test/suite', '.ci/lint-kits']) fs.outputFileSync(`${cwd}/${file}`, stub);
-  const files = 'src/a bench/a docs/a kits/python/a node_modules/a scripts/build_if_stale.mjs';
+  const files =
+    'src/core/a src/cli/shell/a bench/a docs/a kits/python/a node_modules/a scripts/build_if_stale.mjs';
   for (const file of files.split(' ')) fs.outputFileSync(`${cwd}/${file}`, '');
   const commit = 'git add -A && git -c user.name=a -c user.email=a@example.com commit -qm a';
   expect(sh(`git init -q && ${commit}`).status).toBe(0);
@@ -155,17 +162,15 @@ describe('the full run', () => {
   test('skips the steps whose files are those of their last pass, and prints a table', () => {
     const { sh, full, commit } = repository();
     expect(full()).toEqual(BOTH);
-    const [head, src] = ['HEAD', 'HEAD:src'].map((name) =>
-      sh(`git rev-parse ${name}`).stdout.slice(0, 8),
-    );
-    sh(`echo >>docs/a; ${commit}`);
+    const head = sh('git rev-parse HEAD').stdout.slice(0, 8);
+    sh(`echo >>docs/a; echo >>src/cli/shell/a; ${commit}`);
     const again = sh('bash .ci/full soak txn');
     expect(again.status).toBe(0);
     expect(again.stdout).not.toMatch(/^ran /m);
-    expect(again.stdout).toMatch(new RegExp(`^soak +skipped +${head} +${src} +\\w{8}$`, 'm'));
+    expect(again.stdout).toMatch(new RegExp(`^soak +skipped +${head} +\\w{8} +\\d+$`, 'm'));
     sh(`echo >>bench/a; ${commit}`);
     expect(full()).toEqual(['soak']);
-    sh(`echo >>src/a; ${commit}`);
+    sh(`echo >>src/core/a; ${commit}`);
     expect([full(), full(), full({ CELLAR_YEARS: '1' })]).toEqual([BOTH, [], BOTH]);
   });
 
@@ -177,26 +182,28 @@ describe('the full run', () => {
     expect(full()).toEqual(BOTH);
   });
 
-  test.each(['echo >>src/a', 'touch src/new', 'echo >>src/a; git add src', 'rm src/a'])(
-    'neither records nor skips after `%s`',
-    (change) => {
-      const { sh, full } = repository();
-      const undo = 'git reset -q --hard; git clean -qfd';
-      for (const line of [change, undo, change]) {
-        sh(line);
-        expect(full()).toEqual(BOTH);
-      }
-      sh(undo);
-      expect(full()).toEqual([]);
-    },
-  );
+  test.each([
+    'echo >>src/core/a',
+    'touch src/core/new',
+    'echo >>src/core/a; git add src',
+    'rm src/core/a',
+  ])('neither records nor skips after `%s`', (change) => {
+    const { sh, full } = repository();
+    const undo = 'git reset -q --hard; git clean -qfd';
+    for (const line of [change, undo, change]) {
+      sh(line);
+      expect(full()).toEqual(BOTH);
+    }
+    sh(undo);
+    expect(full()).toEqual([]);
+  });
 
   test('records no step that fails, or whose files change while it runs', () => {
     const { sh, full, commit } = repository();
     const failed = sh('bash .ci/full soak txn', { DURING: 'false' });
     expect(failed.status).toBe(1);
     expect(failed.stdout).toMatch(/^soak +not passed/m);
-    expect(full({ DURING: `echo >>src/a; ${commit}` })).toEqual(BOTH);
+    expect(full({ DURING: `echo >>src/core/a; ${commit}` })).toEqual(BOTH);
     expect(sh('ls build/passes').stdout).toBe('');
   });
 });
@@ -207,7 +214,7 @@ test('the gate lints a kit again only after a failure or a change of that kit', 
   const script = `. .ci/steps.sh; ${lintKit}; lint_kit python Python`;
   const runs = (env = {}) => sh(script, env).stdout.includes('ran python');
   expect([runs({ DURING: 'false' }), runs(), runs()]).toEqual([true, true, false]);
-  sh(`echo >>src/a; ${commit}`);
+  sh(`echo >>src/core/a; ${commit}`);
   expect(runs()).toBe(false);
   sh(`echo >>kits/python/a; ${commit}`);
   expect(runs()).toBe(true);

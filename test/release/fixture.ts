@@ -15,13 +15,13 @@ export const COMMITS = {
   '0.6.0': 'a57c486e',
   '0.7.0': '2c7b09eb',
   '0.8.0': 'ff094c17',
+  '0.9.0': 'a3a2a9a6',
 };
-export const PUBLISHED = Object.keys(COMMITS);
 const RECORDED = readdirSync(import.meta.dirname).flatMap(
   (name) => /^data-(.+)\.json\.gz$/.exec(name)?.[1] ?? [],
 );
 /** The published releases, and then any that `npm run release` has prepared. */
-export const RELEASES = [...new Set([...PUBLISHED, ...RECORDED])];
+export const RELEASES = [...new Set([...Object.keys(COMMITS), ...RECORDED])];
 export type Release = string;
 
 const archives = new Map<Release, ReturnType<typeof readArchive>>();

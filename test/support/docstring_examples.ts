@@ -27,8 +27,8 @@ export interface Method {
 }
 
 /** Returns each overload of the methods that must have an example, inherited ones included. */
-export function readMethods(): Method[] {
-  const entry = path.join(ROOT, 'dist/bundle/library.d.ts');
+export function readMethods(root: string = ROOT): Method[] {
+  const entry = path.join(root, 'dist/bundle/library.d.ts');
   const program = ts.createProgram([entry], {
     module: ts.ModuleKind.NodeNext,
     noLib: true,
@@ -62,8 +62,9 @@ function exampleOf(declaration: ts.Node): string {
  * Returns one program that runs each example in a new folder, after the setup that the reference
  * shows. It prints the method's name first, so that a wrong output can be traced.
  */
-export function programOf(methods: readonly Method[]): string {
-  const [imports, ...setup] = blocksOf('scripts/api_reference/home.md')[0]!.code.split('\n');
+export function programOf(methods: readonly Method[], root: string = ROOT): string {
+  const home = path.join(root, 'scripts/api_reference/home.md');
+  const [imports, ...setup] = blocksOf(home)[0]!.code.split('\n');
   const distinct = new Map(methods.map((method) => [method.example, method]));
   const runs = [...distinct.values()].map(
     ({ type, name, example }) => `{

@@ -4,14 +4,16 @@ import path from 'node:path';
 
 export const ROOT: string = path.resolve(import.meta.dirname, '../..');
 
-export const PAGES: readonly string[] = [
+export const pagesIn = (root: string): string[] => [
   'README.md',
-  ...readdirSync(path.join(ROOT, 'docs'))
+  ...readdirSync(path.join(root, 'docs'))
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name}`),
 ];
 
-export const textOf = (file: string): string => readFileSync(path.join(ROOT, file), 'utf8');
+export const PAGES: readonly string[] = pagesIn(ROOT);
+
+export const textOf = (file: string): string => readFileSync(path.resolve(ROOT, file), 'utf8');
 
 export interface Block {
   readonly language: string;

@@ -1,4 +1,4 @@
-// npm run suite -- mutants: makes one-line faults in a scratch copy of the sources, one at a time, and lets the simulator
+// npm run suite -- sim-mutants: makes one-line faults in a scratch copy of the sources, one at a time, and lets the simulator
 // look for each. Prints caught or missed; fails if one is missed, or if a text to replace is not there exactly once.
 //   --seeds N: seeds tried a mutant (default 80);  --steps K: operations a seed (default 500);  --only WORD: by name
 //   --from WORD: the first of this name and those behind it;  --quick: the sources as they are need not pass first

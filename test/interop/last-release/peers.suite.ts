@@ -1,0 +1,80 @@
+/** The processes of the last release beside those of this tree. */
+import { createRequire } from 'node:module';
+import { expect, test } from 'vitest';
+import { runCommand, startProgram } from '../../support/beside.ts';
+import { ROOT } from '../../support/pages.ts';
+import { scratchFolder } from '../../support/processes.ts';
+import { LAST } from './checkout.ts';
+
+const require = createRequire(import.meta.url);
+const [last, current] = [LAST, ROOT].map((root) => require(`${root}/dist/bundle/library.cjs`));
+
+/** Returns a folder whose store `db`, with one row, a program of this checkout holds. */
+async function hold(root: string, how: string) {
+  const cwd = scratchFolder();
+  const { ask } = await startProgram(cwd, `${how}('db')`, {}, root);
+  await ask(`db.admin.createTable({ name: 't', families: ['f'] })`);
+  await ask(`db.table('t').put('a', { 'f:q': 'ada' }).then(String)`);
+  return { cwd, count: () => ask(`db.table('t').count()`) };
+}
+
+async function exercise(db) {
+  const table = db.table('t');
+  await table.put('b', { 'f:n': 1n });
+  await table.batch([{ increment: 'b', amounts: { 'f:n': 2n } }, { delete: 'a' }]);
+  await db.transact(async (tx) => {
+    const row = await tx.table('t').get('b');
+    tx.table('t').put('c', { 'f:n': 2n * row.int64('f:n') });
+  });
+  const rows = await table.scan().toArray();
+  expect(rows.map((row) => `${row.rowText}=${row.int64('f:n')}`)).toEqual(['b=3', 'c=6']);
+}
+
+test("its client works on this tree's server", async () => {
+  await using connection = await current.open();
+  await connection.admin.createTable({ name: 't', families: ['f'] });
+  await using server = await current.startServer({ connection, port: 0 });
+  await using db = await last.connect(`hbase+rpc://${server.addresses.rpc}`);
+  await exercise(db);
+});
+
+test("its caller works beside this tree's holder", async () => {
+  const { cwd } = await hold(ROOT, 'openShared');
+  await using db = await last.openShared(`${cwd}/db`);
+  await exercise(db);
+});
+
+test.each(['open', 'openShared'])("its commands work beside this tree's %s", async (how) => {
+  const { cwd } = await hold(ROOT, how);
+  for (const [line, text] of [
+    ['scan t', 'ada'],
+    ['export t out', 't: 1 row(s)'],
+    ['backup create b', 'Created'],
+  ]) {
+    const ended = await runCommand(cwd, `${line} --data db`, {}, LAST);
+    expect(ended).toEqual({ status: 0, stdout: expect.stringContaining(text), stderr: '' });
+  }
+});
+
+test('its server and its holder name no protocol, and are refused before any change', async () => {
+  const refusal = {
+    code: 'UnsupportedOperationException',
+    message: expect.stringContaining('0.9.0 or earlier'),
+  };
+  await using server = await last.startServer({ port: 0 });
+  await expect(current.connect(`hbase+rpc://${server.addresses.rpc}`)).rejects.toMatchObject(
+    refusal,
+  );
+  const { cwd, count } = await hold(LAST, 'openShared');
+  await expect(current.openShared(`${cwd}/db`)).rejects.toMatchObject(refusal);
+  expect((await runCommand(cwd, 'put t b f:q bob --data db')).stderr).toEqual(refusal.message);
+  expect(await count()).toBe(1);
+});
+
+test.each([
+  { holder: 'the last release', root: LAST, second: current },
+  { holder: 'this tree', root: ROOT, second: last },
+])('the lock of $holder excludes the other', async ({ root, second }) => {
+  const { cwd } = await hold(root, 'open');
+  await expect(second.open(`${cwd}/db`)).rejects.toMatchObject({ code: 'FolderLockedException' });
+});
