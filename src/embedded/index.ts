@@ -18,6 +18,7 @@ export { grantBackups, inheritBackups } from './backup_start.ts';
 export { changesForCommand } from './command_feed.ts';
 export { openAfterCommands } from './command_wait.ts';
 export { copySnapshots } from './copy_snapshots.ts';
+export { realEnv } from './real_env.ts';
 export { Fixtures } from './fixtures.ts';
 export type { FixtureClock, StoreTime } from './fixtures.ts';
 export {

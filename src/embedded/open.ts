@@ -29,6 +29,7 @@ import {
   followConnection,
   toTransact,
   withChecks,
+  withoutOptions,
 } from '../base/front/index.ts';
 import type { WatchedRows } from '../base/records/index.ts';
 import {
@@ -62,7 +63,12 @@ import { openAfterCommands } from './command_wait.ts';
 import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './knobs.ts';
 import type { KnobSet, KnobValue } from './knobs.ts';
 import { checkOpen } from './open_checks.ts';
-import { TransactionHandle, TransactionManager, XaVerbs } from '../core/txn/index.ts';
+import {
+  TransactionHandle,
+  TransactionManager,
+  checkTransactionKnobs,
+  XaVerbs,
+} from '../core/txn/index.ts';
 import type { GivenTransactionKnobs } from '../core/txn/index.ts';
 
 /** The options of {@link open}. */
@@ -92,6 +98,7 @@ export const BEFORE_CLOSE: WeakMap<StoreConnection, { close(): Promise<void> }> 
 export class StoreConnection extends EmbeddedConnection implements TransactionalConnection {
   static {
     withChecks(this.prototype, { setKnob: CONNECTION_CHECKS['setKnob']! });
+    withoutOptions(this.prototype, { table: 1, status: 0, knobs: 0 });
     followConnection(this.prototype);
   }
 
@@ -271,6 +278,7 @@ export async function openStore(
 ): Promise<StoreConnection> {
   const mistakes = checkOpen(dir, options, user);
   const { transactions, backup } = options;
+  checkTransactionKnobs(transactions ?? {});
   const engineOptions = withoutStoreOptions(options);
   const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
   if (backup?.s3 !== undefined) {

@@ -287,7 +287,7 @@ function rangeOf(min: bigint, max: bigint): TimeRangeSpec {
 }
 
 /** The last TSO that a read as of `asOf` sees; null for now. */
-export function toAsOf(asOf: AsOf | undefined): bigint | null {
+function toAsOf(asOf: AsOf | undefined): bigint | null {
   if (asOf === undefined || asOf === 'now') return null;
   if (typeof asOf === 'bigint') return toTimestamp(asOf, 'asOf');
   if (isDate(asOf) && Number.isSafeInteger(asOf.getTime()) && asOf.getTime() >= 0) {
@@ -375,7 +375,7 @@ function familiesOf(
 }
 
 /** A column to read; a null qualifier stands for the whole family (`'f'`), an empty one for the column `'f:'`. */
-export function parseReadColumn(column: Column): {
+function parseReadColumn(column: Column): {
   family: string;
   qualifier: Uint8Array | null;
 } {

@@ -19,7 +19,23 @@ import type {
   TransactionStatus,
   Transactions,
 } from './transactions.ts';
+import { refuseOptions } from './option_rules.ts';
 import { requireObject } from './values.ts';
+
+/** The names of the options that begin a transaction. */
+export const TRANSACTION_OPTIONS: readonly (keyof TransactionOptions)[] = [
+  'label',
+  'namespace',
+  'timeoutMs',
+  'idleTimeoutMs',
+  'preparedTimeoutMs',
+  'isolation',
+  'timestamps',
+  'producer',
+  'epoch',
+  'requestId',
+  'job',
+];
 
 /** The operations of two-phase transactions, and reads under an open one's loads. */
 export interface ReadableTransactions extends Transactions {
@@ -39,6 +55,7 @@ export class TransactionHandle implements Transaction {
 
   constructor(transactions: ReadableTransactions, options: TransactionOptions) {
     requireObject(options, 'Options of transaction');
+    refuseOptions('a transaction', options, TRANSACTION_OPTIONS);
     requireText('label', options.label);
     this.#transactions = transactions;
     this.#options = copyArgument(options);
@@ -58,7 +75,8 @@ export class TransactionHandle implements Transaction {
     };
   }
 
-  async begin(): Promise<TransactionAnswer> {
+  async begin(surplus?: unknown): Promise<TransactionAnswer> {
+    refuseOptions('begin', surplus);
     const answer = await this.#transactions.begin(this.#options);
     this.#txnId = answer.txnId;
     return answer;
@@ -95,7 +113,8 @@ export class TransactionHandle implements Transaction {
     return this.#transactions.rollback(this.#name, options);
   }
 
-  status(): Promise<TransactionStatus> {
+  async status(surplus?: unknown): Promise<TransactionStatus> {
+    refuseOptions('status', surplus);
     return this.#transactions.status(this.#name);
   }
 }

@@ -1,24 +1,13 @@
 /** Checks callers' arguments. Each check throws BAD_REQUEST, or an error for `asBadRequest`. */
 import { TransactionException, checkOptionNames, shown } from '../../base/model/index.ts';
 import type { TransactionOptions } from '../../base/model/index.ts';
+import { TRANSACTION_OPTIONS } from '../../base/model/transaction_handle.ts';
 import type { TransactionKnobs } from './knobs.ts';
 
 const LABEL = /^[A-Za-z0-9_.:-]{1,300}$/;
 const JOB_LENGTH_MAX = 300;
 const ISOLATIONS: ReadonlySet<string> = new Set(['blind', 'serializable', 'snapshot']);
-const BEGIN_NAMES: ReadonlySet<keyof TransactionOptions> = new Set([
-  'label',
-  'namespace',
-  'timeoutMs',
-  'idleTimeoutMs',
-  'preparedTimeoutMs',
-  'isolation',
-  'timestamps',
-  'producer',
-  'epoch',
-  'requestId',
-  'job',
-]);
+const BEGIN_NAMES: ReadonlySet<string> = new Set(TRANSACTION_OPTIONS);
 
 export function badRequest(message: string): TransactionException {
   return new TransactionException('BAD_REQUEST', message);

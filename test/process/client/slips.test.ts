@@ -1,14 +1,15 @@
 /**
  * Gives ordinary slips to every public method, on every kind of connection. A method that is in no
- * list here fails the first test, so a new one that deletes, overwrites or copies needs a rule.
+ * list here fails the first test, so a new one must show that it refuses an unknown option.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import * as cellar from '../../../src/index.ts';
 import type { StoreConnection } from '../../../src/index.ts';
+import * as testing from '../../../src/testing/index.ts';
 import { taskOf } from '../../../src/tools/tasks/index.ts';
 
 const { BufferedWriter, codecs, connect, declareTable, open, openShared, startServer } = cellar;
@@ -28,10 +29,7 @@ const codes = (): string[] => warnings.splice(0).map(({ code }) => code);
 beforeEach(() => {
   warnings = [];
   vi.spyOn(process, 'emitWarning').mockImplementation((text, options) => {
-    warnings.push({
-      code: (options as Any)?.code ?? /CELLAR_\w+/.exec(String(text))?.[0],
-      text: String(text),
-    });
+    warnings.push({ code: (options as Any)?.code, text: String(text) });
   });
 });
 afterEach(() => void vi.restoreAllMocks());
@@ -122,8 +120,8 @@ type Call = (world: Any, options: object) => unknown;
 
 const inTransaction = (world: Any, work: (tx: Any) => unknown): Promise<unknown> =>
   world.table.transact('r', async (tx: Any) => work(tx));
-const openLoad = async ({ db }: Any): Promise<Any> => {
-  const handle = db.transaction({ label: `l${count++}` });
+const openLoad = async ({ db }: Any, isolation = 'blind'): Promise<Any> => {
+  const handle = db.transaction({ label: `l${count++}`, isolation });
   await handle.begin();
   return handle;
 };
@@ -235,57 +233,101 @@ const DESTROYS: Readonly<Record<string, readonly [Call, ...guards: string[]]>> =
   'xa.forget': [(w, o) => w.xa.forget(xid(), o)],
 };
 
-/** Methods that have ignored unknown options, with calls that succeed. Among them all that copy. */
-const IGNORES: Readonly<Record<string, Call>> = {
-  'backups.create': (w, o) => w.backups.create(folder(), o),
-  'backups.export': (w, o) => w.backups.export(['t'], folder(), o),
-  'backups.fork': (w, o) => w.backups.fork(folder(), o),
-  'backups.restore': (w, o) =>
-    w.backups.restore(w.backup, { tables: ['t'], rename: { t: `t${count++}` }, ...o }),
-  'backups.import': (w, o) => w.backups.import(w.exported, o),
-  'backups.create after its options': (w, o) => w.backups.create(folder(), {}, o),
-  declareTable: (w, o) =>
-    (declareTable as Any)(w.db, { name: 'extra', fields: { a: codecs.text } }, o),
-  'admin.cloneSnapshot': (w, o) => w.admin.cloneSnapshot('snap', `t${count++}`, o),
-  'admin.listSnapshots': (w, o) => w.admin.listSnapshots(o),
-  'admin.restoreSnapshot': (w, o) => w.admin.restoreSnapshot('snap', o),
-  'admin.flush': (w, o) => w.admin.flush('t', o),
-  'db.regions': (w, o) => w.db.regions('t', o),
-  'db.setKnob': (w, o) => w.db.setKnob('label_keep_max_second', 1000, o),
-  'db.changes': async (w, o) => w.db.changes(o).return(),
-  'table.mutateRow': (w, o) => w.table.mutateRow('r', GONE, o),
-  'table.mutateRows': (w, o) => w.table.mutateRows(GONE, o),
-  'transactions.list': (w, o) => w.transactions.list(o),
-  'handle.rollback': async (w, o) => (await openLoad(w)).rollback(o),
-  'xa.recover': (w, o) => w.xa.recover(o),
-  async 'xa.commit'({ xa }, o) {
-    const id = xid();
-    await xa.start(id);
-    await xa.load(id, 0, [{ table: 't', put: 'x', values: ROW }]);
-    await xa.end(id);
-    return xa.commit(id, { onePhase: true, ...o });
+const ID = { format: 1, gtrid: '01', bqual: '01' };
+const LABEL = { label: 'x' };
+
+/** The other methods, each with the arguments before its options, or all if it takes none. */
+const ARGUMENTS: Readonly<Record<string, Readonly<Record<string, readonly unknown[]>>>> = {
+  db: {
+    ...{ tso: [], snapshot: [], listPins: [], status: [], sync: [], knobs: [], changes: [] },
+    ...{ table: ['t'], files: ['t'], regions: ['t'], openSnapshot: ['pin'], withOptions: [] },
+    ...{ setKnob: ['label_keep_max_second', 1000], setAddress: [null], transaction: [] },
   },
+  admin: {
+    ...{ createNamespace: ['new', {}], listNamespaces: [], describeNamespace: ['ns'] },
+    ...{ createTable: [{ name: 'new', families: ['f'] }], addFamily: ['t', 'h'], listTables: [] },
+    ...{ enableTable: ['off'], disableTable: ['t'], isEnabled: ['t'], tableExists: ['t'] },
+    ...{ describeTable: ['t'], flush: ['t'], normalize: ['t'], maintain: [] },
+    ...{ split: ['t', 'm'], mergeRegions: ['t', 'a', 'b'] },
+    ...{ isSwitchOn: ['split'], setSwitch: ['split', false] },
+    ...{ snapshot: ['new', 't'], listSnapshots: [], cloneSnapshot: ['snap', 'new'] },
+  },
+  table: {
+    get: ['r'],
+    getSync: ['r'],
+    getMany: [['r']],
+    exists: ['r'],
+    scan: [],
+    count: [],
+    explain: [{ get: 'r' }],
+  },
+  tx: { get: ['r'], exists: ['r'], scan: [], check: ['r', IS_SET] },
+  typed: {
+    ...{ get: ['r'], getMany: [['r']], exists: ['r'], deadline: ['r'], history: ['r', 'a'] },
+    ...{ scan: [], page: [], count: [], watch: [], index: ['byA'] },
+  },
+  index: { get: [['1']], scan: [], page: [], count: [] },
+  typedTx: {
+    ...{ get: ['r'], getMany: [['r']], exists: ['r'], deadline: ['r'], scan: [], count: [] },
+    ...{ put: ['r', { a: 'x' }], update: ['r', { a: 'x' }], replace: ['r', { a: 'x' }] },
+    ...{ delete: ['r'], increment: ['r', { n: 1 }] },
+  },
+  pin: { table: ['t'] },
+  pinned: { get: ['r'], getMany: [['r']], exists: ['r'], scan: [], count: [] },
+  writer: { put: ['r', ROW], delete: ['r'] },
+  backups: { sync: [], create: [folder()], fork: [folder()], export: [['t'], folder()] },
+  transactions: { begin: [], prepare: [LABEL], status: [LABEL], list: [] },
+  handle: { begin: [], get: ['t', 'r'], scan: ['t'], prepare: [], status: [] },
+  xa: { start: [ID], end: [ID], prepare: [ID], recover: [] },
 };
 
-/** The other methods. They read, create, or change nothing that a user has stored. */
-const HARMLESS: Readonly<Record<string, string>> = {
-  db: `table tso files snapshot openSnapshot listPins status sync setAddress close transaction knobs
-    withOptions`,
-  admin: `createNamespace listNamespaces describeNamespace createTable addFamily enableTable isEnabled
-    disableTable tableExists describeTable listTables split mergeRegions isSwitchOn setSwitch normalize
-    snapshot`,
-  table: 'get getSync getMany exists scan count explain',
-  tx: 'get exists scan check',
-  typed: 'get getMany exists deadline history scan page count index watch within saveTypes',
-  backups: 'sync',
-  transactions: 'begin prepare status',
-  handle: 'begin get scan prepare status',
-  xa: 'start end prepare',
+/** Runs `use` on each object that only exists for a while. */
+const SCOPES: Readonly<Record<string, (world: Any, use: (owner: Any) => unknown) => unknown>> = {
+  tx: inTransaction,
+  typedTx: (w, use) => w.typed.transact('r', async (tx: Any) => use(tx)),
+  index: (w, use) => use(w.typed.index('byA')),
+  pin: async (w, use) => use(await w.db.openSnapshot('pin')),
+  pinned: async (w, use) => use((await w.db.openSnapshot('pin')).table('t')),
+  async writer(w, use) {
+    await using writer = new BufferedWriter(w.table);
+    await use(writer);
+  },
+  handle: async (w, use) => use(await openLoad(w, 'snapshot')),
 };
-/** Methods that are marked `@internal`, and `maintain`, which has a dry run and a test of its own. */
+
+/** A scan or a watch may refuse at its first step. */
+const firstOf = (result: Any): unknown => result?.[Symbol.asyncIterator]?.().next() ?? result;
+
+/** Every call that is not in `DESTROYS`. */
+const OTHER_CALLS: Readonly<Record<string, Call>> = {
+  ...Object.fromEntries(
+    Object.entries(ARGUMENTS).flatMap(([owner, methods]) =>
+      Object.entries(methods).map(([method, args]): [string, Call] => [
+        `${owner}.${method}`,
+        (w, o) => {
+          const use = (one: Any): unknown => firstOf(one[method](...args, o));
+          return owner in SCOPES ? SCOPES[owner]!(w, use) : use(w[owner]);
+        },
+      ]),
+    ),
+  ),
+  'backups.create after its options': (w, o) => w.backups.create(folder(), {}, o),
+  'typed.within': (w, o) => w.typed.within(w.db, o),
+  'typed.saveTypes': (w, o) => w.typed.saveTypes(w.admin, o),
+  declareTable: (w, o) => declareTable(w.db, { name: 'new', fields: { a: codecs.text }, ...o }),
+  'declareTable after its declaration': (w, o) =>
+    (declareTable as Any)(w.db, { name: 'new', fields: { a: codecs.text } }, o),
+  typedTable: (w, o) => cellar.typedTable(w.table, { 'f:a': codecs.text }, o),
+  BufferedWriter: (w, o) => new BufferedWriter(w.table, o),
+  'db.diffMoments': async (w, o) =>
+    firstOf((cellar.diffMoments as Any)(w.db, 't', await w.db.tso(), 'now', o)),
+  'db.diffStores': (w, o) => firstOf(cellar.diffStores(w.db, w.db, o)),
+};
+
+/** Methods that are marked `@internal`, and `close`, which hooks and events call with their own objects. */
 const OTHERS: Readonly<Record<string, string>> = {
-  db: 'recordExport commitOf commitRecords followRows touchedRows httpUrl callServer clusterStatus',
-  admin: 'maintain clusterStatus',
+  db: 'close recordExport commitOf commitRecords followRows touchedRows httpUrl callServer clusterStatus',
+  admin: 'clusterStatus',
   table: 'atReadPoint fillIndex refreshIndex noteUniqueIndex readLocally',
   transactions: `pending known adopt setKnob close loadCells streamLoad end isActive forget heuristic
     read withRuns`,
@@ -354,10 +396,14 @@ const WIDENED: Readonly<Record<string, (world: Any) => unknown>> = {
 };
 
 const LACKS_ON_HBASE =
-  /^(backups|xa|transactions|handle|db\.(?!regions)|admin\.(vacuum|bulkLoad)|table: (no filter|a check)$)/;
+  /^(backups|xa|transactions|handle|pin|index|typed\.(index|watch)|table\.(getSync|explain)|admin\.maintain|db\.(?!regions|table|withO)|admin\.(vacuum|bulkLoad)|table: (no filter|a check)$)/;
+const lacks = (kind: Kind, name: string): boolean =>
+  name === 'table.writeCells' ||
+  (kind !== 'open' && /^(table.getSync|db.setAddress)$/.test(name)) ||
+  (kind !== 'server' && name === 'db.withOptions');
 const entriesFor = <T>(kind: Kind, calls: Readonly<Record<string, T>>): [string, T][] =>
   Object.entries(calls).filter(([name]) =>
-    kind === 'hbase' ? !LACKS_ON_HBASE.test(name) : name !== 'table.writeCells',
+    kind === 'hbase' ? !LACKS_ON_HBASE.test(name) : !lacks(kind, name),
   );
 
 const failureOf = (call: () => unknown): Promise<Any> =>
@@ -378,46 +424,48 @@ describe.each(KINDS)('%s', (kind) => {
   beforeEach(async () => void (await Promise.all([lenient.fill(), strict.fill()])));
   afterAll(async () => void (await Promise.all(opened.map((one) => one.close()))));
 
-  test('every method has a rule, or is harmless', async () => {
+  test('every method is in a list', async () => {
     const { db, admin, table, typed, backups, xa, transactions } = lenient;
     const handle = kind === 'hbase' ? undefined : db.transaction({ label: 'x' });
     const { value: tx } = await table.transact('r', async (own: object) => own);
     const owners = { db, admin, table, typed, tx, backups, xa, transactions, handle };
     const unlisted = Object.entries(owners).flatMap(([owner, object]) => {
-      const known = `${HARMLESS[owner]} ${OTHERS[owner]}`.split(/\s+/);
+      const known = `${OTHERS[owner]}`.split(/\s+/);
       const names = methodsOf(object ?? {}).filter((name) => !known.includes(name));
       return names
         .map((name) => `${owner}.${name}`)
-        .filter((one) => !(one in DESTROYS || one in IGNORES));
+        .filter((one) => !(one in DESTROYS || one in OTHER_CALLS));
     });
     expect(unlisted).toEqual([]);
   });
 
-  test('an option that would have narrowed or prevented a call is refused', async () => {
+  test('every call refuses an unknown or misplaced option, and changes nothing', async () => {
     const before = await stateOf(lenient);
-    for (const [name, [call, ...guards]] of entriesFor(kind, DESTROYS)) {
-      for (const option of ['dryRun', 'dry_run', 'dryrun', ...guards]) {
-        const error = await failureOf(() => call(lenient, { [option]: true }));
-        expect(error?.message, `${name}, ${option}`).toContain(`Unknown option '${option}'`);
+    const others = Object.entries(OTHER_CALLS).map(([name, call]) => [name, [call]] as const);
+    const calls = { ...DESTROYS, ...Object.fromEntries(others) };
+    const taken: string[] = [];
+    for (const [name, [call, ...guards]] of entriesFor(kind, calls)) {
+      for (const option of [name === 'admin.maintain' ? 'dry_run' : 'dryRun', 'note', ...guards]) {
+        const error = await failureOf(() => call(lenient, { [option]: option !== 'note' }));
+        if (!error?.message.includes(`Unknown option '${option}'`))
+          taken.push(`${name}, ${option}: ${error?.message}`);
       }
     }
+    expect(taken).toEqual([]);
     expect(await stateOf(lenient)).toEqual(before);
     expect(codes()).toEqual([]);
   });
 
-  test('another unknown option warns once, or throws under strict', async () => {
-    const before = await stateOf(strict);
-    for (const [name, call] of entriesFor(kind, IGNORES)) {
-      const option = `note${count++}`;
-      for (let i = 0; i < 2; i++) await call(lenient, { [option]: 1, unset: undefined });
-      const text = expect.stringContaining(`ignores the unknown option '${option}'`);
-      expect(warnings.splice(0), name).toEqual([{ code: 'CELLAR_BAD_OPTION', text }]);
-      expect(await failureOf(() => call(strict, { [option]: 1 })), name).toMatchObject({
-        code: 'IllegalArgumentException',
-        mistake: 'CELLAR_BAD_OPTION',
-      });
-    }
-    expect(await stateOf(strict)).toEqual(before);
+  test('an option that is undefined counts as absent', async () => {
+    const { admin, table, backups, transactions } = strict;
+    const unset = { note: undefined, dryRun: undefined };
+    await admin.flush('t', unset);
+    await table.mutateRows(GONE, unset);
+    expect(await table.exists('r')).toBe(false);
+    if (kind === 'hbase') return;
+    await transactions.list({ ...unset, prefix: undefined });
+    const options = { ...unset, parallel: undefined, tables: null };
+    expect(await backups.create(folder(), options)).toHaveProperty('id');
   });
 
   test('an unset selector throws under strict, and otherwise warns and does what it did', async () => {
@@ -476,45 +524,7 @@ describe.each(KINDS)('%s', (kind) => {
       await one.batch([{ put: 'r', values: { a: '1' } }, ...GONE], { throwOnError: true });
       expect(await one.deleteRange({ prefix: 'r' })).toBe(0);
     }
-    // This option asks for what the call does anyway.
-    await lenient.table.mutateRow('r', GONE, { dryRun: false });
-    expect(codes()).toEqual(['CELLAR_BAD_OPTION']);
-  });
-
-  test('a refusal spares the calls that did what was asked', async () => {
-    const { admin, table } = lenient;
-    await admin.restoreSnapshot('snap', { table: 'off' });
-    await admin.restoreSnapshot('snap', { tables: ['default:off'] });
-    await expect(admin.restoreSnapshot('snap', { table: 't' })).rejects.toThrow('also change off');
-    await expect(strict.admin.restoreSnapshot('snap', { table: 'off' })).rejects.toMatchObject({
-      mistake: 'CELLAR_BAD_OPTION',
-    });
-    await table.mutateRow('r', GONE, { conditions: [], dry_run: '', dryrun: 0 });
-    expect(await table.exists('r')).toBe(false);
-    expect(codes()).toEqual(Array(5).fill('CELLAR_BAD_OPTION'));
-  });
-
-  test.skipIf(kind === 'hbase')('a restore or an import takes table as tables', async () => {
-    const { admin, backups, backup, db, table, typed } = lenient;
-    const both = folder();
-    await backups.export(['t', 'typed'], both);
-    await typed.put('new', { a: '1' });
-    const { tables } = await backups.restore(backup, { table: 't', overwrite: true });
-    expect([tables, await typed.exists('new')]).toEqual([['t'], true]);
-    expect((await table.get('r')).toObject()).toEqual({ 'f:a': 'old' });
-    const placed = await backups.restore(backup, { overwrite: true }, { tables: ['t'] });
-    expect(placed.tables).toEqual(['t']);
-    expect(await backups.import(both, { tabels: ['t'] })).toHaveLength(1);
-    expect((await table.get('r')).toObject()).toEqual(ROW);
-    // On the command line, --table names the target.
-    await admin.createTable({ name: 'copy', families: ['f', 'g'] });
-    for (const rename of [{ t: 'copy' }, { '': 'copy' }])
-      await backups.import(lenient.exported, { table: 'copy', rename });
-    expect(await db.table('copy').count()).toBe(1);
-    expect(warnings.at(-1)!.text).toContain('as the option tables');
-    await expect(
-      strict.backups.restore(strict.backup, { table: 't', overwrite: true }),
-    ).rejects.toMatchObject({ mistake: 'CELLAR_BAD_OPTION' });
+    expect(codes()).toEqual([]);
   });
 
   test('console.log takes a few lines', async () => {
@@ -539,6 +549,8 @@ describe.each(KINDS)('%s', (kind) => {
       () => backups.import(exported, { tables: 't' }),
       () => backups.create(folder(), { tables: 't' }),
       () => backups.fork(folder(), { tables: 't' }),
+      () => backups.create(folder(), { incremental: 'true' }),
+      () => backups.restore(backup, { overwrite: 'true' }),
     ])
       expect((await failureOf(call))?.message, String(call)).toMatch(/must be|takes an array/);
     const before = await stateOf(strict);
@@ -553,7 +565,6 @@ describe.each(KINDS)('%s', (kind) => {
         () => strict.backups.import(strict.exported, { tables: undefined }),
         'CELLAR_EMPTY_SELECTOR',
       ],
-      [() => strict.backups.create(folder(), { incremental: 'true' }), 'CELLAR_BAD_OPTION'],
     ] as const)
       expect((await failureOf(call))?.mistake).toBe(mistake);
     expect(await stateOf(strict)).toEqual(before);
@@ -561,22 +572,77 @@ describe.each(KINDS)('%s', (kind) => {
 });
 
 describe('without a connection', () => {
+  const api: Any = { ...cellar, ...testing };
+  async function start(fixture: Any, options: object): Promise<void> {
+    const [beforeAll, afterAll] = [vi.fn(), vi.fn()];
+    fixture({ beforeAll, afterAll, beforeEach() {}, afterEach() {} }, options);
+    await beforeAll.mock.lastCall![0]().finally(afterAll.mock.lastCall![0]);
+  }
+  const env = cellar.realEnv({ workersMax: 0 });
+  const FUNCTIONS: Readonly<Record<string, (dir: string, options: object) => unknown>> = {
+    open: (dir, o) => api.open(dir, o),
+    'open, in backup': (dir, o) => api.open(dir, { backup: { to: `${dir}.b`, ...o } }),
+    'open, in oracle': (dir, o) => api.open(dir, { oracle: o }),
+    'open, in transactions': (dir, o) => api.open(dir, { transactions: o }),
+    openShared: (dir, o) => api.openShared(dir, o),
+    connect: async (_, o) => {
+      await using server = await startServer({ port: 0 });
+      return await api.connect(`hbase+rpc://${server.addresses.rpc}`, o);
+    },
+    startServer: (_, o) => api.startServer({ port: 0, ...o }),
+    ...Object.fromEntries(
+      ['http', 'zookeeper', 'thrift', 'thrift2', 'rest', 'rpc', 'advertise'].map((name) => [
+        `startServer, in ${name}`,
+        (_: string, o: object) => api.startServer({ port: 0, [name]: { port: 0, ...o } }),
+      ]),
+    ),
+    ...Object.fromEntries(
+      [[], [env]].flatMap((first) =>
+        Object.entries({
+          restoreBackup: [folder()],
+          openReadOnly: [],
+          verifyBackups: [null],
+          mergeBackups: [[]],
+          verifyExport: [],
+        }).map(([name, args]) => [
+          `${name}${first.length > 0 ? ' with an Env' : ''}`,
+          (dir: string, o: object) => api[name](...first, dir, ...args, o),
+        ]),
+      ),
+    ),
+    'startServer, in rpc.limits': (_, o) => api.startServer({ rpc: { port: 0, limits: o } }),
+    'startServer, in http.limits': (_, o) => api.startServer({ http: { port: 0, limits: o } }),
+    'startServer, in http.api': (_, o) => api.startServer({ http: { port: 0, api: o } }),
+    realEnv: (_, o) => api.realEnv(o),
+    ApiClient: (_, o) => new api.ApiClient({ url: 'http://localhost', ...o }),
+    openTestStore: (_, o) => api.openTestStore(o),
+    storeFixture: (_, o) => start(api.storeFixture, o),
+    serverFixture: (_, o) => start(api.serverFixture, o),
+    TestMachine: (_, o) => new api.TestMachine(o),
+    'TestMachine#open': (dir, o) => new api.TestMachine().open(dir, o),
+    'TestMachine#crash': (_, o) => new api.TestMachine().crash(o),
+  };
+
+  test.each(Object.keys(FUNCTIONS))('%s refuses an unknown option', async (name) => {
+    const dir = folder();
+    const error = await failureOf(() => FUNCTIONS[name]!(dir, { note: false }));
+    expect(error?.message).toMatch(/Unknown option 'note'|unknown setting note/);
+    expect(existsSync(dir)).toBe(false);
+  });
+
   test('restoreBackup catches a slip also with an Env, and warns of unset tables', async () => {
     const [data, backups] = [folder(), folder()];
-    const env = cellar.realEnv({ workersMax: 0 });
     const db = await open(data);
     for (const name of ['t', 'u']) await db.admin.createTable({ name, families: ['f'] });
     await db.backups.create(backups).finally(() => db.close());
     const restore = (options: object): Promise<unknown> =>
       cellar.restoreBackup(env, backups, data, { overwrite: true, ...options });
-    await expect(restore({ table: true })).rejects.toThrow("did you mean 'tables'?");
-    expect(await restore({ table: 't' })).toMatchObject({ tables: ['t'] });
+    await expect(restore({ table: 't' })).rejects.toThrow("did you mean 'tables'?");
     await expect(cellar.mergeBackups(env, backups, [], { dryRun: true } as object)).rejects.toThrow(
       "option 'dryRun'",
     );
-    await cellar.verifyBackups(env, backups, null, { quik: true } as object);
     await cellar.restoreBackup(backups, data, { overwrite: true, tables: undefined } as object);
-    expect(codes()).toEqual(['CELLAR_BAD_OPTION', 'CELLAR_BAD_OPTION', 'CELLAR_EMPTY_SELECTOR']);
+    expect(codes()).toEqual(['CELLAR_EMPTY_SELECTOR']);
   });
 
   test.each([
@@ -602,15 +668,8 @@ describe('without a connection', () => {
       { overwrite: true, asof: 1n },
     ],
     [{ task: 'import', dir: root }, { dryRun: true }],
-  ])('a server refuses task %# of an older client, or of the HTTP API', (task, options) => {
+  ])('a server refuses task %# of the HTTP API', (task, options) => {
     expect(() => taskOf({ ...task, options })).toThrow(`ption '${Object.keys(options).at(-1)}'`);
-  });
-
-  test('a server takes the tasks of an older client that did what was asked', () => {
-    const restore = { task: 'restore', dest: root, options: { overwrite: true, table: 't' } };
-    expect(taskOf(restore)).toMatchObject({ options: { overwrite: true, tables: ['t'] } });
-    const push = { task: 'push', url: 'u', options: { bytesPerSecondMax: -1 } };
-    expect(taskOf(push)).toEqual(push);
   });
 
   test('an exactly-once job refuses a misspelt checkpoint', async () => {
@@ -636,26 +695,11 @@ describe("a server's connection", () => {
     await expect(server.reset(undefined, { dryRun: true })).rejects.toThrow(
       "Unknown option 'dryRun'",
     );
+    await expect(server.keepFixture('a', { table: 't' })).rejects.toThrow("option 'table'");
     expect(await connection.table('t').count()).toBe(1);
     expect((await fetch(`${server.addresses.rest}/t/r`, { method: 'DELETE' })).status).toBe(200);
     expect(await connection.table('t').count()).toBe(0);
     await server.reset();
     expect(codes()).toEqual([]);
-  });
-
-  test('is reset with the option table only if it has no other table', async () => {
-    await using server: Any = await startServer({ port: 0 });
-    const { admin } = server.connection;
-    await admin.createTable({ name: 't', families: ['f'] });
-    await server.keepFixture('one');
-    await server.reset('one', { table: 't' });
-    await admin.createTable({ name: 'u', families: ['f'] });
-    await expect(server.reset('one', { table: 't' })).rejects.toThrow('also change u');
-    expect(await admin.listTables()).toEqual(['t', 'u']);
-  });
-
-  test('startServer warns of an unknown option', async () => {
-    await (await startServer({ port: 0, dir: 'data', HOME: '/' } as Any)).close();
-    expect(warnings.map(({ text }) => text)).toEqual([expect.stringContaining("option 'dir'")]);
   });
 });

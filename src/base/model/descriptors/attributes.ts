@@ -7,7 +7,7 @@ import { IllegalArgumentException } from '../errors.ts';
 import { TTL_FOREVER } from './schema.ts';
 import { shown } from '../values.ts';
 
-export type AttributeKind = 'versions' | 'int' | 'long' | 'bytes' | 'ttl' | 'boolean' | 'text';
+type AttributeKind = 'versions' | 'int' | 'long' | 'bytes' | 'ttl' | 'boolean' | 'text';
 
 export interface Attribute {
   readonly name: string;

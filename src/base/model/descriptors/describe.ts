@@ -20,7 +20,7 @@ export function describeLines(table: TableDescription): string[] {
 }
 
 /** `t` or `t, {TABLE_ATTRIBUTES => {…}}`. */
-export function describeTableAttributes(table: TableSchema): string {
+function describeTableAttributes(table: TableSchema): string {
   const parts: string[] = [];
   const metadata: [string, string][] = [];
   for (const [key, text] of Object.entries(table.attributes)) {
@@ -45,7 +45,7 @@ export function describeTableAttributes(table: TableSchema): string {
 }
 
 /** `{NAME => 'f', INDEX_BLOCK_ENCODING => 'NONE', VERSIONS => '1', …}`: what HBase always shows, then what was set. */
-export function describeFamily(family: FamilySchema): string {
+function describeFamily(family: FamilySchema): string {
   const parts = [`NAME => ${quoted(family.name)}`];
   for (const attribute of FAMILY_ATTRIBUTES) {
     const set = family.attributes[attribute.name];

@@ -5,6 +5,7 @@ import {
   IllegalArgumentException,
   TsoNotCalibrated,
   checkOptionNames,
+  refuseOptions,
   checkText,
   requireText,
 } from '../../../base/model/index.ts';
@@ -107,7 +108,8 @@ class EmbeddedSnapshot implements PinnedSnapshot {
     this.#restoreAtStart = engine.pins.lastRestore;
   }
 
-  table(name: string): SnapshotTable {
+  table(name: string, surplus?: unknown): SnapshotTable {
+    refuseOptions('table', surplus);
     return new TableAsOf(new EmbeddedTable(this.#engine, name), this.tso, () => this.#check());
   }
 

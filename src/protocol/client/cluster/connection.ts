@@ -2,6 +2,7 @@
 import {
   ADMIN_CHECKS,
   CONNECTION_CHECKS,
+  withoutOptions,
   afterQueuedWrites,
   sharingWriteQueue,
   withChecks,
@@ -104,6 +105,7 @@ export class HBaseConnection implements ClusterConnection {
 
   static {
     withChecks(this.prototype, CONNECTION_CHECKS);
+    withoutOptions(this.prototype, { table: 1 });
     withSummary(this.prototype, 'Connection', (self) => ({
       kind: self.kind,
       strict: mistakesOf(self).isStrict,

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Env } from '../../../io/index.ts';
 import { StoreException, realEnv } from '../../../io/index.ts';
-import { TransactionException } from '../../../base/model/index.ts';
+import { TransactionException, refuseOptions } from '../../../base/model/index.ts';
 import type {
   AbortReason,
   TransactionErrorCode,
@@ -63,6 +63,7 @@ export class ApiException extends StoreException {
 /** A JSON object of a request or response. */
 export type ApiJson = Readonly<Record<string, unknown>>;
 
+const OPTION_NAMES = ['url', 'credentials', 'tls', 'timeoutMs', 'env', 'dial'];
 const TIMEOUT_MS = 30_000;
 
 /**
@@ -75,6 +76,8 @@ export class ApiClient {
   readonly #timers: Env['timers'];
 
   constructor(options: ApiClientOptions) {
+    refuseOptions('an ApiClient', options, OPTION_NAMES);
+    refuseOptions('credentials', options.credentials, ['user', 'password', 'token']);
     this.#options = options;
     this.#timers = (options.env ?? realEnv({ workersMax: 0 })).timers;
     this.url = options.url.replace(/\/+$/, '');

@@ -1,6 +1,6 @@
 /** Compares two states cell by cell: a table at two points in time, or two stores. */
 import { EmbeddedConnection } from '../../../core/engine/index.ts';
-import { PACKED_CELL_HEADER, isHiddenTable } from '../../../base/model/index.ts';
+import { PACKED_CELL_HEADER, isHiddenTable, refuseOptions } from '../../../base/model/index.ts';
 import type {
   AsOf,
   Connection,
@@ -134,6 +134,8 @@ export interface DiffOptions {
   readonly work?: Work;
 }
 
+const OPTION_NAMES: readonly (keyof DiffOptions)[] = ['raw', 'versions', 'scan', 'work'];
+
 const VERSIONS_ALL = 0x7fffffff;
 
 const scanOf = ({ raw = false, versions = VERSIONS_ALL, scan }: DiffOptions): ScanOptions => ({
@@ -154,6 +156,7 @@ export function diffMoments(
   to: AsOf,
   options: DiffOptions = {},
 ): AsyncGenerator<Difference> {
+  refuseOptions('diffMoments', options, OPTION_NAMES);
   const { work = null } = options;
   const scanAsOf = (asOf: AsOf): Scanner => {
     const scan = { ...scanOf(options), asOf };
@@ -202,6 +205,7 @@ export async function* diffStores(
   after: Connection,
   options: DiffOptions = {},
 ): AsyncGenerator<Difference | TableDifference> {
+  refuseOptions('diffStores', options, OPTION_NAMES);
   await using old = await momentOf(before);
   await using now = await momentOf(after);
   for (const table of old.tables) if (!now.tables.includes(table)) yield { table, kind: 'removed' };
