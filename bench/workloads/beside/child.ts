@@ -54,8 +54,8 @@ async function openAndClose(): Promise<number[]> {
  * Starts a call every two milliseconds until the parent's message, of which one in ten is a put.
  * Returns the milliseconds from the time at which each was due to its result.
  */
-async function serveCalls(how: string): Promise<number[]> {
-  const db = await (how === 'open' ? cellar.open(folder) : cellar.openShared(folder));
+async function serveCalls(): Promise<number[]> {
+  const db = await cellar.open(folder);
   const table = db.table('hot');
   const [delays, calls]: [number[], Promise<unknown>[]] = [[], []];
   const stop = new AbortController();
@@ -77,5 +77,5 @@ const result = await (role === 'fill'
   ? fill(Number(argument))
   : role === 'opens'
     ? openAndClose()
-    : serveCalls(argument));
+    : serveCalls());
 process.send!(result, () => process.disconnect());

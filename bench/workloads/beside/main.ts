@@ -1,6 +1,6 @@
 /**
  * What commands cost a program that uses `open`: its open and close, and an export beside it. The
- * peer is the holder of a shared folder in another build, given by its dist folder.
+ * peer is the last release, given by its dist folder.
  *
  *     npm run bench -- beside --baseline DIR [--megabytes 500] [--turns 5] [--save]
  */
@@ -27,17 +27,13 @@ const { values: flags } = parseArgs({
 });
 if (flags.baseline === undefined) throw new Error('give the dist folder of a build as --baseline');
 
-const BUILDS = [
-  { dist: path.join(ROOT, 'dist'), how: 'open' },
-  { dist: path.resolve(flags.baseline), how: 'openShared' },
-] as const;
-type Build = (typeof BUILDS)[number];
+const BUILDS = [path.join(ROOT, 'dist'), path.resolve(flags.baseline)] as const;
 
 const top = mkdtempSync(path.join(tmpdir(), 'cellar-bench-beside-'));
 const [store, small, out] = [`${top}/store`, `${top}/small`, `${top}/export`];
 const children = new Set<ChildProcess>();
 
-function start(role: string, { dist }: Build, ...words: string[]): ChildProcess {
+function start(role: string, dist: string, ...words: string[]): ChildProcess {
   const child = fork(path.join(import.meta.dirname, 'child.js'), [role, dist, ...words]);
   children.add(child);
   return child;
@@ -60,12 +56,12 @@ const TITLES = [
 ];
 
 /** Returns the figures of `TITLES`. The program is new, so the export includes its wait for it. */
-async function measure(build: Build): Promise<number[]> {
+async function measure(build: string): Promise<number[]> {
   const opens = await resultOf(start('opens', build, small));
-  const program = start('calls', build, store, build.how);
+  const program = start('calls', build, store);
   await once(program, 'message');
   const startMs = performance.now();
-  const words = [`${build.dist}/cli/main.cjs`, 'export', 't', out, '--data', store];
+  const words = [`${build}/cli/main.cjs`, 'export', 't', out, '--data', store];
   await promisify(execFile)(process.execPath, words);
   const seconds = (performance.now() - startMs) / 1000;
   program.send('stop');
@@ -88,7 +84,7 @@ try {
     const [own, peer] = samples.map((turns) => spreadOf(turns.map((one) => one[at]!)).median);
     return [title, formatFigure(own!), formatFigure(peer!), formatRatio(own! / peer!)];
   });
-  const { version } = JSON.parse(readFileSync(`${BUILDS[1].dist}/../package.json`, 'utf8')) as {
+  const { version } = JSON.parse(readFileSync(`${BUILDS[1]}/../package.json`, 'utf8')) as {
     version: string;
   };
   record(
