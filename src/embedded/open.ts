@@ -63,12 +63,7 @@ import { openAfterCommands } from './command_wait.ts';
 import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './knobs.ts';
 import type { KnobSet, KnobValue } from './knobs.ts';
 import { checkOpen } from './open_checks.ts';
-import {
-  TransactionHandle,
-  TransactionManager,
-  checkTransactionKnobs,
-  XaVerbs,
-} from '../core/txn/index.ts';
+import { TransactionHandle, TransactionManager, XaVerbs } from '../core/txn/index.ts';
 import type { GivenTransactionKnobs } from '../core/txn/index.ts';
 
 /** The options of {@link open}. */
@@ -278,7 +273,6 @@ export async function openStore(
 ): Promise<StoreConnection> {
   const mistakes = checkOpen(dir, options, user);
   const { transactions, backup } = options;
-  checkTransactionKnobs(transactions ?? {});
   const engineOptions = withoutStoreOptions(options);
   const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
   if (backup?.s3 !== undefined) {

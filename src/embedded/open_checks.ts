@@ -8,10 +8,12 @@ import {
   shown,
 } from '../base/model/index.ts';
 import type { OpenOptions } from '../core/engine/index.ts';
+import { checkTransactionKnobs, type GivenTransactionKnobs } from '../core/txn/index.ts';
 import type { BackupScheduleOptions } from './backup_option.ts';
 
 interface CheckedOptions extends OpenOptions {
   readonly backup?: BackupScheduleOptions | undefined;
+  readonly transactions?: GivenTransactionKnobs;
   readonly answerCommands?: boolean;
   readonly strict?: boolean;
   readonly inMemory?: boolean;
@@ -29,6 +31,7 @@ export function checkOpen(
   requireObject(options, 'Options of open');
   booleanOf('answerCommands', options.answerCommands, true);
   booleanOf('inMemory', options.inMemory, false);
+  checkTransactionKnobs(options.transactions ?? {});
   // The caller of `openShared` has checked the options of a holder.
   const mistakes = user === 'holder' ? Mistakes.IGNORED : new Mistakes(options);
   const isProgram = user === 'program';
