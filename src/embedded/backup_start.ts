@@ -8,11 +8,13 @@ import {
 } from '../tools/backup/index.ts';
 import type { ScheduleSettings } from '../tools/backup/index.ts';
 import type { RegionServer } from '../core/engine/index.ts';
+import type { FollowLinks } from '../storage/manifest/index.ts';
 import { IllegalArgumentException } from '../base/model/index.ts';
 
 interface Holder {
   readonly engine: RegionServer;
   backupSchedule: BackupSchedule | null;
+  readonly followLinks?: FollowLinks | undefined;
 }
 
 /**
@@ -46,7 +48,7 @@ async function adopt(
 ): Promise<void> {
   const engine = store.engine;
   if (settings !== null && store.backupSchedule === null) {
-    store.backupSchedule = new BackupSchedule(engine, settings);
+    store.backupSchedule = new BackupSchedule(engine, settings, null, store.followLinks);
     await store.backupSchedule.start();
   }
   if (isDiskless) store.backupSchedule?.inheritDiskless();

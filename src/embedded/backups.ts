@@ -1,5 +1,5 @@
 /** Exports, imports, backups, restores and forks of an open store, on its connection. */
-import { createBackup, restoreIntoServer, summaryOf } from '../tools/backup/index.ts';
+import { createBackup, limitCalls, restoreIntoServer, summaryOf } from '../tools/backup/index.ts';
 import { warnOwner } from '../core/engine/index.ts';
 import { exportTables, forkStore, importTables } from '../tools/transfer/index.ts';
 import { managerOf, syncBackups } from '../tools/tasks/index.ts';
@@ -108,7 +108,9 @@ export class Backups {
    */
   create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
     const engine = this.#connection.engine;
-    return engine.track(async () => summaryOf(await createBackup(engine, dest, options)));
+    return engine.track(async () =>
+      summaryOf(await createBackup(limitCalls(engine, dest), dest, options)),
+    );
   }
 
   /**

@@ -36,11 +36,12 @@ import {
   FolderLockedException,
   HeldInRoleException,
   RealFs,
+  isBucketUrl,
   overriding,
   realEnv,
 } from '../io/index.ts';
 import type { RoleNote } from '../io/index.ts';
-import { settingsUnder } from '../storage/manifest/index.ts';
+import { type FollowLinks, resolveDataFolder, settingsUnder } from '../storage/manifest/index.ts';
 import { IllegalArgumentException, mistakesOf, reportingTo } from '../base/model/index.ts';
 import type {
   Mistakes,
@@ -105,6 +106,8 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   readonly leasedPins: LeasedPins = new LeasedPins(this.engine);
   /** @internal Null without the option `backup`. */
   backupSchedule: BackupSchedule | null = null;
+  /** @internal In a shared folder: the links above it when this process opened it. */
+  followLinks: FollowLinks | undefined;
   /** @internal Only in a test fixture: these run when a reset has replaced the engine. */
   declare readonly onReplaced?: Set<() => Promise<void>>;
 
@@ -269,7 +272,7 @@ export async function openStore(
   options: StoreOptions,
   user: 'program' | 'holder' | 'server' | 'tool',
   onWait?: LeaseWait,
-  note?: RoleNote,
+  { followLinks, ...note }: RoleNote & { readonly followLinks?: FollowLinks } = {},
 ): Promise<StoreConnection> {
   const mistakes = checkOpen(dir, options, user);
   const { transactions, backup } = options;
@@ -282,13 +285,16 @@ export async function openStore(
   }
   // With one environment, the restore and the store share a bucket's client and its probe.
   if (backup?.restoreIfMissing === true) engineOptions.env ??= realEnv();
-  const start =
-    backup?.restoreIfMissing === true
-      ? await restoreMissing(dir!, schedule!, engineOptions, onWait).catch(adviseSharing)
-      : null;
+  // A restore may take long, and the open must find the folder that it has filled.
+  const mayRestore = backup?.restoreIfMissing === true && typeof dir === 'string' && dir !== '';
+  const folder =
+    mayRestore && !isBucketUrl(dir) ? await resolveDataFolder(engineOptions.env!.fs, dir) : dir;
+  const start = mayRestore
+    ? await restoreMissing(folder!, schedule!, engineOptions, onWait).catch(adviseSharing)
+    : null;
   const opener = user === 'holder' ? 'program' : user;
   const openEngine = (): Promise<RegionServer> =>
-    openRegionServer(dir, engineOptions, opener, note);
+    openRegionServer(folder, engineOptions, opener, note);
   // A command and a caller of `openShared` have their own ways to wait.
   const waits = user === 'program' || user === 'server';
   const engine = await (waits ? openAfterCommands(openEngine, { onWait }) : openEngine()).catch(
@@ -305,6 +311,7 @@ export async function openStore(
     const knobs = { ...kept.transactions, ...transactions };
     if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule);
     const store = await connectionOf(engine, knobs, mistakes);
+    store.followLinks = followLinks;
     // Most stores have no archive, and their opens are spared the look at its folder.
     if (user === 'tool' || engine.archive.isWanted || !engine.recovery.cleanClose) {
       await engine.archive
@@ -314,7 +321,7 @@ export async function openStore(
     // Before maintenance commits anything, which would hide that the backups had every commit.
     if (schedule !== null) {
       const settings = { ...schedule, isDiskless: start !== null };
-      store.backupSchedule = new BackupSchedule(engine, settings, start?.lease);
+      store.backupSchedule = new BackupSchedule(engine, settings, start?.lease, followLinks);
     } else if (user === 'program' && hasHadSchedule(engine.manifest)) warnOfNoSchedule(engine);
     else if (user === 'tool' && hasHadSchedule(engine.manifest)) await warnAtFirstWrite(engine);
     if (user !== 'tool') {
@@ -353,8 +360,7 @@ async function restoreMissing(
   onWait: LeaseWait | undefined,
 ): ReturnType<typeof restoreIfMissing> {
   const { address, mustExist } = settingsOf(options);
-  // The open itself refuses these paths.
-  if (mustExist || typeof dir !== 'string' || dir === '') return null;
+  if (mustExist) return null;
   const { env, logger = SILENT } = options;
   return restoreIfMissing(env!, from, dir, { address, logger, onWait });
 }

@@ -12,7 +12,11 @@ import { checkTransactionKnobs } from '../core/txn/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
 import { Secondaries } from './secondaries.ts';
-import { refuseStoreInBucket } from '../storage/manifest/index.ts';
+import {
+  recordLinksAbove,
+  refuseStoreInBucket,
+  resolveDataFolder,
+} from '../storage/manifest/index.ts';
 
 /** They describe one open, and a takeover could come at any time. */
 const ONLY_FOR_OPEN = [
@@ -65,13 +69,14 @@ export async function openShared(
     );
   checkOpenMistakes(folder, options, mistakes);
   const env = realEnv({ workersMax: 0 });
-  // The path is resolved now, because the working directory may change before a takeover.
+  // The paths are resolved now, because the working directory or a link may change before a takeover.
   const to = backup === undefined ? null : parseBackupOption(backup, env.fs).to;
   const held = to === null ? storeOptions : { ...storeOptions, backup: { ...backup, to } };
-  const path = env.fs.absolute!(folder);
-  const secondaries = localReads ? new Secondaries(env, path, held, localReads === EAGER) : null;
-  const membership = new Membership(path, held, env, secondaries);
   await refuseStoreInBucket(env.fs, folder);
+  const path = await resolveDataFolder(env.fs, folder);
+  const followLinks = await recordLinksAbove(env.fs, folder);
+  const secondaries = localReads ? new Secondaries(env, path, held, localReads === EAGER) : null;
+  const membership = new Membership(path, followLinks, held, env, secondaries);
   const serverId = await membership.join(timeoutMs);
   const connection = new FolderConnection(
     membership,

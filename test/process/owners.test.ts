@@ -212,6 +212,32 @@ describe.runIf(process.geteuid?.() === 0)('root', () => {
     expect([...notOwnedBy(0, system), ...notOwnedBy(SERVICE, fast)]).toEqual([]);
   });
 
+  test("leaves nothing of its own in a service's store and backups behind a deploy's link", async () => {
+    const root = scratchFolder();
+    const release = folderOf(SERVICE, `${root}/1`);
+    for (const name of ['store', 'backups']) folderOf(SERVICE, `${release}/${name}`);
+    fs.symlinkSync('1', `${root}/current`);
+    fs.lchownSync(`${root}/current`, SERVICE, SERVICE);
+    await using db = await filled(`${root}/current/store`);
+    await db.backups.create(`${root}/current/backups`);
+    expect(notOwnedBy(SERVICE, release)).toEqual([]);
+  });
+
+  test.each([
+    { linkUid: 0, lockUid: SERVICE },
+    { linkUid: SERVICE, lockUid: 0 },
+  ])("follows only its own link to a store in root's folder: %o", async ({ linkUid, lockUid }) => {
+    const root = scratchFolder();
+    const volume = folderOf(0, `${root}/volume`, 0o775);
+    await (await filled(volume)).close();
+    for (const entry of treeOf(volume).slice(1)) fs.chownSync(entry, SERVICE, SERVICE);
+    fs.symlinkSync(volume, `${root}/store`);
+    fs.lchownSync(`${root}/store`, linkUid, linkUid);
+    await using _db = await filled(`${root}/store`);
+    expect(fs.statSync(`${volume}/LOCK`).uid).toBe(lockUid);
+    expect(notOwnedBy(SERVICE, `${volume}/data`)).toEqual([]);
+  });
+
   test("gives away no file or folder that has taken a new entry's name", async () => {
     const root = scratchFolder();
     const [store, secret] = [folderOf(SERVICE, `${root}/store`), `${root}/secret`];

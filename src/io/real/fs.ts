@@ -21,6 +21,7 @@ import { systemCode, toIoException } from './errors.ts';
 import { FilePool } from './file_pool.ts';
 import { measureFreeBytes } from './free_space.ts';
 import { RealFileHandle } from './handle.ts';
+import { mountOf } from './mounts.ts';
 import type { Fence } from '../lock/held_lock.ts';
 import { lockRealFolder, lockRealFolderToRead, realLockHolder } from '../lock/take.ts';
 import {
@@ -28,6 +29,7 @@ import {
   giveFile,
   giveFolder,
   heirOf,
+  noteRealFolder,
   isForeignLink,
   makeFolderForHeir,
 } from './owners.ts';
@@ -186,6 +188,14 @@ export class RealFs implements FileSystem {
 
   absolute(given: string): string {
     return withSlashes(path.isAbsolute(given) ? given : path.resolve(given));
+  }
+
+  noteRealFolder(folder: string, real: string): void {
+    noteRealFolder(folder, real);
+  }
+
+  mountOf(path: string): string | null {
+    return mountOf(path);
   }
 
   open(path: string, mode: OpenMode): Promise<FileHandle> {

@@ -31,6 +31,11 @@ type Disk = Pick<FileSystem, 'hasSymbolicLinks'>;
 /** Empty unless this is root. */
 const witnesses = new Map<string, string>();
 
+/** The real paths of folders that were named through a link. Empty unless this is root. */
+const realFolders = new Map<string, string>();
+/** Those of the real paths to which a link of another user than root may have led. */
+const behindUsersLinks = new Set<string>();
+
 let hasProc: boolean | undefined;
 
 /** Set once root has had to take an entry back, as in a container without CAP_DAC_OVERRIDE. */
@@ -52,7 +57,15 @@ export function keepStoreOwner(fs: Disk, dir: string): void {
   const folder = path.resolve(dir);
   const witness = [folder, `${folder}/manifest`].find(statUnlessRoots);
   if (witness === undefined) witnesses.delete(folder);
-  else witnesses.set(folder, witness);
+  else if (witness === folder || !behindUsersLinks.has(folder)) setWitness(folder, witness);
+  else {
+    // Behind another user's link, only that user's own subfolders get entries of that user.
+    const { uid } = statUnlessRoots(witness) ?? {};
+    for (const name of orNull(() => readdirSync(folder)) ?? []) {
+      const entry = path.join(folder, name);
+      if (orNull(() => lstatSync(entry).uid) === uid) witnesses.set(entry, entry);
+    }
+  }
 }
 
 /** Precedes the lock of a folder, which may be a store's, and which is written at the real path. */
@@ -60,25 +73,42 @@ export function keepOwnerForLock(folder: string, real: string): void {
   if (!isRoot()) return;
   if (!witnesses.has(path.resolve(folder)) && orNull(() => existsSync(`${real}/manifest/CURRENT`)))
     keepStoreOwner({ hasSymbolicLinks: true }, folder);
-  const witness = witnesses.get(path.resolve(folder));
-  if (witness === undefined || real === path.resolve(folder)) return;
-  const isTrusted = (): boolean =>
-    followRootsLinks(path.resolve(folder)) === real ||
-    lstatSync(real).uid === statSync(witness).uid;
-  if (orNull(isTrusted)) witnesses.set(real, witness);
+  if (witnesses.has(path.resolve(folder))) noteRealFolder(folder, real);
+}
+
+/** Implements `FileSystem.noteRealFolder`. */
+export function noteRealFolder(given: string, real: string): void {
+  const folder = path.resolve(given);
+  if (!isRoot()) return;
+  if (real === folder) return void realFolders.delete(folder);
+  realFolders.set(folder, real);
+  if (orNull(() => followRootsLinks(folder)) === real) behindUsersLinks.delete(real);
+  else behindUsersLinks.add(real);
+  const witness = witnesses.get(folder);
+  if (witness !== undefined) setWitness(folder, witness);
+}
+
+/** Sets the witness of a folder, and of its real path if the link there can be trusted. */
+function setWitness(folder: string, witness: string): void {
+  witnesses.set(folder, witness);
+  const real = realFolders.get(folder);
+  if (real === undefined) return;
+  const hasSameOwner = (): boolean => lstatSync(real).uid === statSync(witness).uid;
+  if (!behindUsersLinks.has(real) || orNull(hasSameOwner)) witnesses.set(real, witness);
 }
 
 /** As `keepStoreOwner`, for a folder outside the store in `storeDir`, which need not exist yet. */
 export function shareStoreOwner(fs: Disk, folder: string, storeDir: string): void {
   if (!isRoot() || fs.hasSymbolicLinks !== true) return;
   const store = path.resolve(storeDir);
-  witnesses.set(path.resolve(folder), witnesses.get(store) ?? store);
+  const witness = witnesses.get(store) ?? witnesses.get(path.join(store, 'manifest'));
+  setWitness(path.resolve(folder), witness ?? store);
 }
 
 /** As `shareStoreOwner`, for the owner of `folder/name`. A store that is known takes precedence. */
 export function keepOwnerOfFile(fs: Disk, folder: string, name: string): void {
   if (!isRoot() || fs.hasSymbolicLinks !== true || witnesses.has(path.resolve(folder))) return;
-  witnesses.set(path.resolve(folder), path.resolve(folder, name));
+  setWitness(path.resolve(folder), path.resolve(folder, name));
 }
 
 /** Returns the folders of this thread, for a worker's `setWitnesses`. */

@@ -3,7 +3,7 @@ import { RESTS } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { TaskStep } from '../../protocol/wire/extension/index.ts';
-import { TASKS, runForCommand, runTask, taskOf } from '../../tools/tasks/index.ts';
+import { TASKS, runForCommand, taskOf } from '../../tools/tasks/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import { TaskRests } from './task_rests.ts';
 
@@ -40,9 +40,7 @@ export class PolledTask {
       ...(rests !== null && { [RESTS]: rests }),
     };
     const run = (): Promise<unknown> =>
-      isCommand
-        ? runForCommand(deps.connection, task, { ...work, hasLeft: () => this.#hasLeft })
-        : runTask(deps.connection, task, work);
+      runForCommand(deps.connection, task, { ...work, hasLeft: () => this.#hasLeft });
     this.#ended = deps.paths.checkTask(task).then(run);
     const end = (): void => {
       this.#isDone = true;

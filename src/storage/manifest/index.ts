@@ -42,3 +42,5 @@ export * from './folder_claim.ts';
 export * from './takeover.ts';
 export { decodeEdits } from './journal.ts';
 export { Packer } from './pack.ts';
+export type { FollowLinks } from './real_folders.ts';
+export { PinnedFolder, pinFolder, recordLinksAbove, resolveDataFolder } from './real_folders.ts';

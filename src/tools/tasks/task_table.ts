@@ -11,6 +11,8 @@ import { pullStatus, pullTables, unfollow } from '../migration/index.ts';
 import { OPTION_RULES } from '../../base/front/index.ts';
 import { isOnHBase, requireText } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
+import { overriding } from '../../io/index.ts';
+import { pinFolder } from '../../storage/manifest/index.ts';
 import { diffMoments, exportSnapshot, exportTables, forkStore } from '../transfer/index.ts';
 import { importTables, replayInto, replayToHFiles, withLogSource } from '../transfer/index.ts';
 import { TransactionManager } from '../../core/txn/index.ts';
@@ -79,7 +81,8 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     limitsCalls: true,
     onHBase: BACKUP,
     run: async ({ engine }, { dest, options, firstAskedMs }, work) => {
-      const backup = await createBackup(engine, dest, { ...options, ...work }, firstAskedMs);
+      const pinned = overriding(engine, { env: pinFolder(engine.env, dest) });
+      const backup = await createBackup(pinned, dest, { ...options, ...work }, firstAskedMs);
       const warnings = [...(backup.warnings ?? []), ...engine.archive.warnings];
       return { ...summaryOf(backup), ...(warnings.length > 0 && { warnings }) };
     },
@@ -134,7 +137,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     folder: 'out',
     onHBase: ['snapshot export', "use HBase's ExportSnapshot"],
     run: ({ engine }, { snapshot, out }, work, env) =>
-      exportSnapshot(engine, env, snapshot, out, work),
+      exportSnapshot(engine, pinFolder(env, out), snapshot, out, work),
   },
   maintain: {
     isPolled: true,
@@ -203,7 +206,7 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
 };
 
 /** Returns the connection's automatic backups, or null if it has none. */
-export const scheduleOf = (connection: EmbeddedConnection): BackupSchedule | null =>
+const scheduleOf = (connection: EmbeddedConnection): BackupSchedule | null =>
   (connection as { readonly backupSchedule?: BackupSchedule | null }).backupSchedule ?? null;
 
 /** Resolves when the automatic backups have all earlier commits. Throws BackupException. */

@@ -89,7 +89,7 @@ describe('what is not there', () => {
     expect(['ReadOnlyException', 'FileNotFoundException', 'IoException']).toContain(
       (error as { code: string }).code,
     );
-    expect((error as Error).message).toContain(where);
+    expect((error as Error).message).toContain(where.replace('/self/', `/${process.pid}/`));
   });
 
   test('rights that are missing are a ReadOnlyException that names the path', async () => {

@@ -40,6 +40,7 @@ import {
   readManifest,
   requireNamedFiles,
   refuseStoreInBucket,
+  resolveDataFolder,
 } from '../../../storage/manifest/index.ts';
 import { IllegalArgumentException, shown } from '../../../base/model/index.ts';
 import { FRESH_ORACLE, inManifest } from '../../../storage/tso/index.ts';
@@ -89,29 +90,32 @@ export async function openRegionServer(
   }
   const env = options.env ?? realEnv();
   const settings = settingsOf(options, env.memoryBytes);
-  const work = (): Promise<RegionServer> =>
-    withReserve(env.fs, new DataLayout(dir), () =>
-      lockAndOpen(env, dir, settings, logger, { opener, options, note }),
-    );
-  return settings.blockingSync ? quickly(env.fs, env.fs.absolute?.(dir) ?? dir, work) : work();
+  const inFolder = <T>(path: string, work: () => Promise<T>): Promise<T> =>
+    settings.blockingSync ? quickly(env.fs, path, work) : work();
+  // Resolved once, so that neither a chdir nor a switched link can move the store.
+  const given = env.fs.absolute?.(dir) ?? dir;
+  const folder = await inFolder(given, () => resolveDataFolder(env.fs, given));
+  const caller = { opener, options, note, dir };
+  const open = (): Promise<RegionServer> => lockAndOpen(env, folder, settings, logger, caller);
+  return inFolder(folder, () => withReserve(env.fs, new DataLayout(folder), open));
 }
 
 interface Caller {
   readonly opener: Opener;
   readonly options: OpenOptions;
   readonly note: RoleNote;
+  /** The data folder as the caller has named it. */
+  readonly dir: string;
 }
 
 async function lockAndOpen(
   env: Env,
-  dir: string,
+  folder: string,
   settings: Settings,
   logger: Logger,
   caller: Caller,
 ): Promise<RegionServer> {
-  // Resolved once, so that a later chdir cannot move the store.
-  const folder = env.fs.absolute?.(dir) ?? dir;
-  await refuseStoreInBucket(env.fs, dir);
+  await refuseStoreInBucket(env.fs, caller.dir);
   keepStoreOwner(env.fs, folder);
   await prepareFolder(env, folder, settings.mustExist);
   const lock = await env.fs.lockFolder(folder, { ...caller.note, address: settings.address });
@@ -129,7 +133,7 @@ async function lockAndOpen(
   } catch (error) {
     await Promise.all([claim?.release(), lock.release()]);
     if (error instanceof CorruptionException || isUnreadable(error)) {
-      error.message += repairAdvice(dir);
+      error.message += repairAdvice(caller.dir);
     }
     throw error;
   }

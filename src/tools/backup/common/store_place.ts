@@ -18,6 +18,7 @@ import {
   FORMER_SUBFOLDER,
   STORE_ENTRIES,
   hasStore,
+  resolveDataFolder,
   refuseManagedPlace,
 } from '../../../storage/manifest/index.ts';
 import { ensureDurableFolder } from './checked_file.ts';
@@ -85,7 +86,8 @@ export async function buildAside<T>(
   await refuseManagedPlace(fs, place, 'create a store in');
   const isThere = (await fs.stat(place)) !== null;
   // For `new/`, `.` or a link, a suffix on the path would not name a sibling of the folder.
-  const dir = isThere ? await fs.realPath(place) : place.replace(/(?:[/\\]\.?)+$/, '');
+  const name = isThere ? await fs.realPath(place) : place.replace(/(?:[/\\]\.?)+$/, '');
+  const dir = await resolveDataFolder(fs, name);
   const [beside, inside] = [`${dir}${BUILDING}`, `${dir}/${BUILDING}`];
   for (const left of [beside, inside]) await removeAbandoned(env, left);
   const building = isThere ? inside : beside;

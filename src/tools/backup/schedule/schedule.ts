@@ -13,6 +13,7 @@ import {
 } from '../../../io/index.ts';
 import type { Timer } from '../../../io/index.ts';
 import type { BackupStatus } from '../../../base/model/index.ts';
+import type { FollowLinks } from '../../../storage/manifest/index.ts';
 import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
 import { describeSpared, retainByExpiry } from '../manage/expiry.ts';
 import type { Expiry } from '../manage/expiry.ts';
@@ -86,7 +87,7 @@ export class BackupSchedule {
    */
   static async checkFolder(engine: RegionServer, settings: ScheduleSettings): Promise<void> {
     const { to } = settings;
-    const { env, abandon } = new TargetIo(engine.env, engine.layout.dir).access();
+    const { env, abandon } = new TargetIo(engine.env, engine.layout.dir, to).access();
     const checked = checkTarget(partsOf(engine, env), to)
       .then(() => refuseShorterKeep(env, settings))
       .catch((error: unknown) => {
@@ -98,9 +99,14 @@ export class BackupSchedule {
   }
 
   /** `lease` is the one that the start has taken, if any. */
-  constructor(engine: RegionServer, settings: ScheduleSettings, lease: Lease | null = null) {
+  constructor(
+    engine: RegionServer,
+    settings: ScheduleSettings,
+    lease: Lease | null = null,
+    follow?: FollowLinks,
+  ) {
     const { to, restoreIfMissing = false } = settings;
-    const io = new TargetIo(engine.env, engine.layout.dir);
+    const io = new TargetIo(engine.env, engine.layout.dir, to, follow);
     this.settings = settings;
     this.#engine = engine;
     this.#io = io;

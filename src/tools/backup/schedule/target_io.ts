@@ -4,13 +4,15 @@
  * it holds in the store. For the folder, that is the same as a crash.
  */
 import { setMaxListeners } from 'node:events';
+import type { RegionServer } from '../../../core/engine/index.ts';
 import { BucketException, IoException, overriding } from '../../../io/index.ts';
 import type { Bucket, Env, FileHandle, FileSystem } from '../../../io/index.ts';
 import type { FolderLock, LockNote } from '../../../io/index.ts';
+import { type FollowLinks, PinnedFolder } from '../../../storage/manifest/index.ts';
 import { withTempInStore } from '../common/temp_folders.ts';
 import { BucketCache } from '../storage/bucket_cache.ts';
 import { isLockKey } from '../storage/bucket_lock.ts';
-import { CallLimit } from './call_limit.ts';
+import { type CallLimit, limitOf, serverOf } from './call_limit.ts';
 import { Precedence } from './precedence.ts';
 
 const CALL_TIMEOUT_MS: number = 5 * 60_000;
@@ -43,15 +45,19 @@ export class TargetIo {
   readonly precedence: Precedence;
   readonly #env: Env;
   readonly #storeDir: string;
+  readonly #folder: PinnedFolder;
   readonly #calls: CallLimit;
+  /** The folder's server, and the path from which that was found. */
+  #server: { readonly path: string; readonly name: string } | null = null;
   /** The folder locks by path, each with at most one chore and one other job as its holders. */
   readonly #locks = new Map<string, { readonly lock: FolderLock; readonly holders: Set<string> }>();
   /** By URL. */
   readonly #caches = new Map<string, BucketCache>();
 
   /** Every path outside `storeDir` counts as the target's, because its parents may hang with it. */
-  constructor(env: Env, storeDir: string, calls: CallLimit = new CallLimit()) {
-    this.#calls = calls;
+  constructor(env: Env, storeDir: string, target: string, follow?: FollowLinks) {
+    this.#folder = new PinnedFolder(env.fs, target, follow);
+    this.#calls = limitOf(env.fs);
     this.precedence = new Precedence(env);
     this.#env = env;
     this.#storeDir = storeDir;
@@ -62,9 +68,9 @@ export class TargetIo {
     for (const cache of this.#caches.values()) cache.expire();
   }
 
-  /** Returns a new access. All of them share the limit on concurrent calls. */
-  access(role: Role = 'backup', isSerial: boolean = role === 'chore'): TargetAccess {
-    const { fs, timers, buckets } = this.#env;
+  /** Returns a new access. All accesses of a process share the limit on concurrent calls. */
+  access(role: Role = 'backup'): TargetAccess {
+    const { timers, buckets } = this.#env;
     const isCommand = role === 'command';
     const requests = new AbortController();
     setMaxListeners(0, requests.signal);
@@ -97,14 +103,14 @@ export class TargetIo {
             .catch(reject)
             .finally(leave);
         pending.add(fail);
-        this.#calls.enqueue(start, isSerial);
+        this.#enqueue(start, role === 'chore');
       });
     };
     const env: Env = {
       ...withTempInStore(this.#env, this.#storeDir),
       ...(role !== 'backup' && !isCommand && { giveWay: () => this.precedence.giveWay() }),
       buckets: buckets && ((url) => this.#openBucket(url, requests.signal, role)),
-      fs: this.#guardFs(fs, guard, role),
+      fs: this.#guardFs(this.#folder.fs, guard, role),
       timers: {
         after: (ms, task, keepsAlive) => timers.after(ms, task, keepsAlive),
         soon: (task) => timers.soon(task),
@@ -137,12 +143,19 @@ export class TargetIo {
     return cache;
   }
 
+  #enqueue(start: () => Promise<void>, isSerial: boolean): void {
+    const { path } = this.#folder;
+    if (this.#server?.path !== path)
+      this.#server = { path, name: serverOf(this.#env.fs, path, this.#storeDir) };
+    this.#calls.enqueue(start, this.#server.name, isSerial);
+  }
+
   #isOfStore(path: string): boolean {
     return `${path}/`.startsWith(`${this.#storeDir}/`);
   }
 
   /** As `guard`, for a call that frees a resource: if it is abandoned, it still runs in its turn. */
-  async #free(guard: Guard, role: Role, path: string, free: () => Promise<void>): Promise<void> {
+  async #free(guard: Guard, path: string, free: () => Promise<void>): Promise<void> {
     let isStarted = false;
     try {
       await guard(path, () => {
@@ -151,9 +164,8 @@ export class TargetIo {
       });
     } catch (error) {
       if (isStarted) throw error;
-      // A command may be limited to one thread. A chore's lock must not wait for its hung call,
-      // because the store's next start needs that lock.
-      this.#calls.enqueue(() => free().catch(() => undefined), role === 'command');
+      // A chore's lock must not wait for its hung call, because the store's next start needs it.
+      this.#enqueue(() => free().catch(() => undefined), false);
     }
   }
 
@@ -165,7 +177,7 @@ export class TargetIo {
     return overriding(fs, {
       open: async (path, mode) => {
         const handle = await guard(path, () => fs.open(path, mode), close);
-        return this.#isOfStore(path) ? handle : this.#guardHandle(handle, guard, role);
+        return this.#isOfStore(path) ? handle : this.#guardHandle(handle, guard);
       },
       lockFolder: async (path, note) => {
         const holder = role === 'chore' ? role : 'backup';
@@ -180,7 +192,7 @@ export class TargetIo {
           release: async () => {
             if (!holders.delete(holder) || holders.size > 0) return;
             this.#locks.delete(path);
-            await this.#free(guard, role, path, () => lock.release());
+            await this.#free(guard, path, () => lock.release());
           },
         };
       },
@@ -202,7 +214,7 @@ export class TargetIo {
     });
   }
 
-  #guardHandle(handle: FileHandle, guard: Guard, role: Role): FileHandle {
+  #guardHandle(handle: FileHandle, guard: Guard): FileHandle {
     const { path } = handle;
     return {
       path,
@@ -211,12 +223,23 @@ export class TargetIo {
       sync: () => guard(path, () => handle.sync()),
       truncate: (sizeBytes) => guard(path, () => handle.truncate(sizeBytes)),
       size: () => guard(path, () => handle.size()),
-      close: () => this.#free(guard, role, path, () => handle.close()),
+      close: () => this.#free(guard, path, () => handle.close()),
       readSync: (buf, at) => handle.readSync(buf, at),
       writeSync: (data, at) => handle.writeSync(data, at),
       syncSync: () => handle.syncSync(),
     };
   }
+}
+
+/**
+ * Returns the engine for a backup by hand to `dest`. Its calls count against the limit of the process,
+ * and stay in one real folder. A simulated disk has neither threads nor links.
+ */
+export function limitCalls(engine: RegionServer, dest: string): RegionServer {
+  const { env, layout } = engine;
+  if (env.fs.hasSymbolicLinks !== true) return engine;
+  const { fs } = new TargetIo(env, layout.dir, dest).access('command').env;
+  return overriding(engine, { env: { ...env, fs } });
 }
 
 /**

@@ -30,6 +30,7 @@ import type {
   Timestamp,
 } from '../../../base/model/index.ts';
 import { withExportTimes } from '../../../base/model/export_times.ts';
+import { pinFolder } from '../../../storage/manifest/index.ts';
 import { syncFolders } from '../../backup/common/checked_file.ts';
 import { rangeOfExport, readEarlierExport, selectionIn } from '../formats/export_chain.ts';
 import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
@@ -138,7 +139,7 @@ export async function exportTables(
   out: string,
   given: ExportOptions = {},
 ): Promise<ExportManifest> {
-  const work = new Work(env, given);
+  const work = new Work(pinFolder(env, out), given);
   if (tables?.length === 0) throw new IllegalArgumentException('name a table to export, or all');
   const options = withExportTimes(given) as TimedOptions;
   if (options.incremental === undefined) {

@@ -3,7 +3,6 @@
  * tables or into HFiles for a bulk load. The WAL is a data folder's, live and archived, or that of
  * backups. Unlike a restore, a replay gives new write numbers and does not keep commits together.
  */
-import path from 'node:path';
 import type { BackupHost } from '../../../core/engine/index.ts';
 import { joinHalves, forEachCell } from '../../../base/cell/index.ts';
 import { IoException } from '../../../io/index.ts';
@@ -35,7 +34,12 @@ import { logOfPart, readerFrom } from '../../backup/chain/part_log.ts';
 import type { BoundedLog } from '../../backup/chain/part_log.ts';
 import { BackupException } from '../../backup/common/errors.ts';
 import { syncFolders } from '../../backup/common/checked_file.ts';
-import { exchangeName, refuseBucket, refuseManagedPlace } from '../../../storage/manifest/index.ts';
+import {
+  exchangeName,
+  refuseBucket,
+  refuseManagedPlace,
+  resolvePlace,
+} from '../../../storage/manifest/index.ts';
 import { tableDir } from '../formats/export_manifest.ts';
 import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../../backup/common/store_place.ts';
@@ -199,7 +203,10 @@ export async function withLogSource<T>(
       ({ source }) => work(source),
     );
   }
-  if (target !== null && path.resolve(target.layout.dir) === path.resolve(src)) {
+  if (
+    target !== null &&
+    (await resolvePlace(env.fs, target.layout.dir)) === (await resolvePlace(env.fs, src))
+  ) {
     await target.sync();
     const hold = target.archive.hold(0n, 'wal replay');
     try {

@@ -19,6 +19,7 @@ import {
   STORE_ENTRIES,
   hasStore,
   refuseBucket,
+  resolveDataFolder,
 } from '../../../storage/manifest/index.ts';
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import { BACKUP_MANIFEST, type Backup, sizeOf } from '../../backup/chain/format.ts';
@@ -92,7 +93,7 @@ export async function openReadOnly(
   options: ReadOnlyOptions = {},
 ): Promise<ReadOnlyConnection> {
   refuseBucket(dir, 'read tables in');
-  const view = await openView(env, env.fs.absolute?.(dir) ?? dir, options);
+  const view = await openView(env, await resolveDataFolder(env.fs, dir), options);
   view.engine.queue.admission.stop(new DoNotRetryIOException(`${dir} is opened read only`));
   return view;
 }

@@ -64,9 +64,9 @@ function simulate<T>(story: (sim: SimEnv) => Promise<T>): Promise<T> {
 }
 
 test.each([
-  ['without', {}, 2],
-  ['with', { backup: { to: '/nfs/automatic' } }, 3],
-])('all commands together leave threads to a store %s automatic backups', (_, options, max) =>
+  ['without', {}],
+  ['with', { backup: { to: '/nfs/automatic' } }],
+])('a dead server leaves threads to a store %s automatic backups, and to a rescue', (_, options) =>
   simulate(async (sim) => {
     const { db, disk, backUp } = await openProgram(sim, options);
     disk.callsLeft = 0;
@@ -74,7 +74,8 @@ test.each([
     await db.table('a').put('late', { 'f:a': '1' });
     await db.admin.flush('a');
     await sim.timers.sleep(LONG_MS);
-    expect(disk.hung).toHaveLength(max);
+    expect(disk.hung).toHaveLength(2);
+    expect(await backUp('/rescue')).toBe('done');
     await db.close();
     expect(await ends).toEqual(TABLES.map(() => 'InterruptedIOException'));
   }),

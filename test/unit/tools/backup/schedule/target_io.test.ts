@@ -12,7 +12,7 @@ test('calls that hang time out, take two threads at most, and release their late
       return sim.fs.lockFolder(path, note);
     },
   });
-  const io = new TargetIo({ ...sim, fs }, '/data');
+  const io = new TargetIo({ ...sim, fs }, '/data', '/b');
   for (let i = 0; i < 4; i++) {
     const { env } = io.access();
     await expect(sim.drive(env.fs.lockFolder('/b', { address: null }))).rejects.toThrow(
