@@ -1,6 +1,7 @@
 /** Writes the lines of a file to a table in batches. Bad lines are reported and left out. */
 import { DoNotRetryIOException } from '../../base/model/index.ts';
 import type { Operation, PortableTable } from '../../base/model/index.ts';
+import { lacksSpace, withKept } from '../../core/engine/index.ts';
 import { countCells, estimateSize, valuesMaker, type LinePut } from './line_put.ts';
 import { isOfOneLine, type LoadLine } from './plan.ts';
 
@@ -26,7 +27,11 @@ export function batchWriter(table: PortableTable): LineWriter {
   return {
     add: (put) =>
       void operations.push({ put: put.row, values: valuesOf(put), options: put.options }),
-    write: () => table.batch(operations.splice(0)),
+    write: () =>
+      table.batch(operations.splice(0)).catch((error: unknown) => {
+        if (!lacksSpace(error)) throw error;
+        return [{ ok: false, error }];
+      }),
   };
 }
 
@@ -145,7 +150,8 @@ class Loader {
         } else if (isOfOneLine(outcome.error)) {
           this.#bad(line, outcome.error.message);
         } else {
-          throw outcome.error;
+          const later = outcomes.slice(index).filter((one) => one.ok && one.processed !== false);
+          throw withKept(outcome.error, this.#describeKept(later.length));
         }
         this.figures.lastLine = line;
       }
@@ -156,6 +162,14 @@ class Loader {
     this.#report.progress(this.figures);
   }
 
+  /** `laterLines` were written after the first line that failed. */
+  #describeKept(laterLines: number): string {
+    const { lines, lastLine } = this.figures;
+    if (lines + laterLines === 0) return 'No line was loaded';
+    const further = laterLines === 0 ? '' : `, and ${laterLines} later one(s)`;
+    return `The table keeps ${lines + laterLines} loaded line(s): the good ones up to line ${lastLine}${further}`;
+  }
+
   #bad(line: number, reason: string): void {
     this.figures.badLines += 1;
     this.#report.badLine(line, reason);
@@ -163,9 +177,9 @@ class Loader {
   }
 
   #checkBadLines(): void {
-    const { badLines, lines, lastLine } = this.figures;
+    const { badLines, lines } = this.figures;
     if (badLines <= this.#options.errorsMax) return;
-    const kept = `. The table keeps ${lines} loaded line(s): the good ones up to line ${lastLine}`;
+    const kept = `. ${this.#describeKept(0)}`;
     throw new TooManyBadLinesException(
       `${badLines} bad lines, the last is ${this.#lastBad}${lines > 0 ? kept : ''}`,
     );

@@ -12,7 +12,7 @@ import type { LineOutcome, LineWriter } from './loader.ts';
 const STAGED: LineOutcome = { ok: true };
 const EXPIRED: LineOutcome = { ok: true, processed: false };
 
-/** The disk is short, or a line needs an ordinary write to be stored, or refused with its reason. */
+/** A line needs an ordinary write to be stored, or refused with its reason. */
 export class NeedsBatches extends Error {}
 
 /** The columns of a put in HBase's order, with the position of each in the put. */
@@ -43,9 +43,9 @@ export class StagedWriter implements LineWriter {
     this.#last = put;
   }
 
-  /** Throws NeedsBatches. */
+  /** Throws as `StagedRows#spill` does. */
   async write(): Promise<readonly LineOutcome[]> {
-    if (this.#staged.isFull && !(await this.#staged.spill())) throw new NeedsBatches();
+    if (this.#staged.isFull) await this.#staged.spill();
     return this.#outcomes.splice(0);
   }
 

@@ -69,18 +69,65 @@ test('a spill file that is smaller than the WAL of batches leaves no margin', as
   expect(ran).toMatchObject({ status: 0, stderr: '', count: 1000, isDirect: true });
 });
 
-test('a disk on which batches do not fit either is reported as full', async () => {
-  const { status, stderr } = await loadLogs(MIB, 'in.csv');
-  expect(status).toBe(1);
-  expect(stderr).toMatch(/DiskFullException.*no space left/);
+const SMALL = { memstoreBytes: 64 * MIB, logSegmentBytes: 16 * MIB };
+
+test.each([
+  ['is spilled', {}],
+  ['is sorted in memory', { memstoreBytes: 64 * MIB }],
+  ['is small', SMALL],
+])('a load that %s and certainly cannot fit loads nothing', async (_, settings) => {
+  const { status, stderr, count } = await loadLogs(2 * MIB, 'in.csv', settings);
+  expect({ status, count }).toEqual({ status: 1, count: 0 });
+  expect(stderr).toMatch(/DiskFullException: did not begin to write the rows of table t/);
 });
 
 test.each([
-  ['in batches', {}],
-  ['that is small', { memstoreBytes: 64 * MIB, logSegmentBytes: 16 * MIB }],
-])('a load %s says that the table keeps a part when the disk fills', async (_, settings) => {
-  const { status, stderr, count } = await loadLogs(3 * MIB, 'in.csv', settings);
+  ['in batches', { memstoreBytes: 8 * MIB, logSegmentBytes: 4 * MIB }, /keeps (\d+) loaded line/],
+  ['that is small', SMALL, /keeps the first (\d+) row/],
+])('a load %s says what the table keeps when the disk fills', async (_, settings, kept) => {
+  const { status, stderr, count } = await loadLogs(3.5 * MIB, 'in.csv', settings);
   expect(status).toBe(1);
   expect(count).toBeGreaterThan(0);
-  expect(stderr).toMatch(/in.csv: the load failed, and table t may have a part of the file/);
+  expect(Number(kept.exec(stderr)?.[1]), stderr).toBe(count);
+});
+
+/** Loads 12 MB of noise into a table without compression, on a disk with 8 MiB free. */
+async function loadNoise(keyOf, prepareDisk?) {
+  const cli = new ToolCli({ memstoreBytes: MIB, historyRetentionMs: 0 });
+  const noise = () => Buffer.from(cli.env.random.bytes(6000)).toString('hex');
+  const lines = Array.from({ length: 1000 }, (_, i) => `k${keyOf(i)},${noise()}\n`);
+  await cli.run(words('create t d'));
+  await cli.writeFile('in.csv', `id,v\n${lines.join('')}`);
+  limitDisk(cli.env.fs, 8 * MIB);
+  prepareDisk?.(cli.env.fs);
+  const { status, stderr } = await cli.run(
+    words('load t in.csv --columns HBASE_ROW_KEY,d:v --separator ,'),
+  );
+  expect(strayFiles(cli)).toEqual([]);
+  cli.env.fs.capacityBytes = Infinity;
+  return { status, stderr, count: await cli.withStore((db) => db.table('t').count()) };
+}
+
+test('rows after the last spill count too', async () => {
+  const { stderr, count } = await loadNoise((i) => i);
+  expect(stderr).toContain('they need at least');
+  expect(count).toBe(0);
+});
+
+test('rows that overwrite each other are not refused', async () => {
+  expect(await loadNoise((i) => i % 100)).toMatchObject({ status: 0, count: 101 });
+});
+
+test('nor are rows on a file system that compresses', async () => {
+  const compress = (fs) => {
+    const freeBytes = fs.capacityBytes - fs.usedBytes;
+    const usedBefore = fs.usedBytes;
+    fs.capacityBytes = Infinity;
+    fs.freeBytes = async () => freeBytes - (fs.usedBytes - usedBefore) / 3;
+    let writes = 0;
+    // Only the first spill fails.
+    fs.failWhen = ({ kind, path }) =>
+      kind === 'write' && path.includes('tmp/bulk/') && writes++ === 0 ? 'full' : null;
+  };
+  expect(await loadNoise((i) => i, compress)).toMatchObject({ status: 0, count: 1001 });
 });

@@ -2,7 +2,8 @@
  * The rows of a load or an import into an empty table, with their index entries. They come in any
  * order. Those of a large load are sorted in bounded memory, and become store files in one commit,
  * past the WAL and the memstores. Those of a small one go through the WAL as they were encoded.
- * Whatever is unusual is left to the caller's ordinary writes, which have the messages.
+ * Whatever is unusual is left to the caller's ordinary writes, which have the messages. So are rows
+ * that the disk is too short to sort, unless those writes certainly cannot fit either.
  */
 import { laterCellsAt } from '../../../base/cell/index.ts';
 import { toRow } from '../../../base/model/index.ts';
@@ -13,10 +14,12 @@ import { DiskFullException, StoreException, invariant } from '../../../io/index.
 import { MutationBuffer } from '../../../storage/region/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import { EmbeddedConnection } from '../api/connection.ts';
+import { measureFreeBytes } from '../background/disk_space.ts';
 import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 import { CellEncoder } from '../write/encode_values.ts';
 import { DiskMargin } from './disk_margin.ts';
+import { LeastSize } from './least_size.ts';
 import { fitsMemstores, logRows } from './logged_rows.ts';
 import { NewEntries } from './new_entries.ts';
 import { RowSorter } from './row_sorter.ts';
@@ -51,6 +54,7 @@ export class StagedRows {
   /** The size of all row edits so far, with their entries. */
   sizeBytes = 0;
   readonly #engine: RegionServer;
+  readonly #spillPath: string;
   readonly #sorter: RowSorter;
   readonly #margin: DiskMargin;
   readonly #encoder = new CellEncoder();
@@ -60,6 +64,8 @@ export class StagedRows {
   readonly #taggedFamilies = new Set<number>();
   /** The size of the largest row with its entries, as KeyValues. */
   #recordBytesMax = 0;
+  /** Null until the disk is short. From then on, rows are only measured. */
+  #leastSize: LeastSize | null = null;
 
   /** Returns null unless this connection may stage rows for the table. Throws TableNotFoundException. */
   static async begin(store: object, tableName: string): Promise<StagedRows | null> {
@@ -80,6 +86,7 @@ export class StagedRows {
     this.nowMs = nowMs;
     this.largeBytes = largeBytesOf(engine);
     this.#engine = engine;
+    this.#spillPath = spillPath;
     // A small load has to stay in memory, where its rows take less than twice their edits.
     const wantedBytes = Math.max(settings.memstoreBytes, 2 * this.largeBytes);
     this.#sorter = new RowSorter(env.fs, spillPath, Math.min(PIECE_BYTES, wantedBytes));
@@ -148,27 +155,50 @@ export class StagedRows {
   }
 
   /**
-   * Moves the rows from memory to a temporary file. Returns false if the disk is too short for that;
-   * the caller must then `discard` them. Throws IoException.
+   * Moves the rows from memory to a temporary file. If the disk is too short for that, it drops them,
+   * and `commit` will return `no space`. Throws DiskFullException once the rows so far certainly do
+   * not fit, and IoException.
    */
-  async spill(): Promise<boolean> {
+  async spill(): Promise<void> {
     try {
-      await this.#sorter.spill((bytes) => this.#margin.require(bytes, this.#sorter.sizeBytes));
-      return true;
+      if (this.#leastSize === null)
+        return await this.#sorter.spill((bytes) =>
+          this.#margin.require(bytes, this.#sorter.sizeBytes),
+        );
     } catch (error) {
-      if (error instanceof DiskFullException) return false;
-      throw error;
+      if (!(error instanceof DiskFullException)) throw error;
     }
+    await this.#giveUp();
+  }
+
+  /** Measures and drops the staged rows. Throws as `LeastSize#requireSpace` does. */
+  async #giveUp(): Promise<void> {
+    const leastSize = await this.#measure();
+    await this.discard();
+    await leastSize.requireSpace(this.#spillPath);
+  }
+
+  async #measure(): Promise<LeastSize> {
+    this.#leastSize ??= new LeastSize(this.#engine, this.table);
+    await this.#leastSize.add(this.#sorter.merge(), this.#taggedFamilies, this.#recordBytesMax);
+    return this.#leastSize;
   }
 
   /**
    * Commits all staged rows or, with another outcome, none. Only a large load into a table without
-   * indexes takes further rows afterwards. Throws IoException, and what a commit throws. A large load
-   * has then committed nothing, and a small one may have committed its first rows.
+   * indexes takes further rows afterwards. Throws as `spill` and a commit do. A large load has then
+   * committed nothing, and a small one may have committed its first rows.
    */
   async commit({ onStep, durability }: CommitOptions = {}): Promise<CommitOutcome> {
     try {
-      return await (this.isLarge ? this.#commitRun(onStep) : this.#commitLogged(durability));
+      if (this.#leastSize === null) {
+        const outcome = await (this.isLarge
+          ? this.#commitRun(onStep)
+          : this.#commitLogged(durability));
+        if (outcome !== 'no space') return outcome;
+      }
+      await this.#giveUp();
+      return 'no space';
     } finally {
       await this.discard();
     }
@@ -177,6 +207,8 @@ export class StagedRows {
   async #commitLogged(durability: Durability | undefined): Promise<CommitOutcome> {
     const [engine, sorter] = [this.#engine, this.#sorter];
     if (sorter.hasSpilled || !fitsMemstores(engine, this.#recordBytesMax)) return 'no memory';
+    if (this.sizeBytes > (await measureFreeBytes(engine)))
+      await (await this.#measure()).requireSpace(this.#spillPath);
     const rows = sorter.listDistinct();
     if (rows === null) return 'repeated';
     const count = await logRows(engine, this.table, rows, toDurability(durability));
@@ -202,8 +234,9 @@ export class StagedRows {
       return 'committed';
     } catch (error) {
       // A commit that may have reached the disk fails with another error.
-      if (error instanceof DiskFullException) return 'no space';
-      throw error;
+      if (!(error instanceof DiskFullException)) throw error;
+      await this.#measure();
+      return 'no space';
     } finally {
       // The spill file goes first, because closing the run writes to the manifest.
       await this.discard();

@@ -1,7 +1,12 @@
 /** Imports exports into tables (HBase: Import): checks them, writes them in order, and reports. */
 import { buildUnready } from '../../../base/records/index.ts';
 import type { RemoteConnection } from '../../../protocol/client/index.ts';
-import { EmbeddedConnection, withoutFaults } from '../../../core/engine/index.ts';
+import {
+  EmbeddedConnection,
+  lacksSpace,
+  withKept,
+  withoutFaults,
+} from '../../../core/engine/index.ts';
 import { CorruptionException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import {
@@ -33,7 +38,7 @@ import type { Counts, ImportContext, ImportOptions, ImportedTable } from './tabl
  * Imports a folder, the newest chain of a series, or several exports with the oldest first. Throws
  * TableNotFoundException, IllegalArgumentException for a gap or a wrong order, CorruptionException
  * (all before anything is written, unless `skipVerify`), ExportFormatException,
- * InterruptedIOException, and what writing throws.
+ * InterruptedIOException, and what writing throws. After a lack of space, the message says what is kept.
  */
 export async function importTables(
   store: Connection | RemoteConnection,
@@ -63,6 +68,7 @@ export async function importTables(
   };
   const plan = { chosen, missing, warnings };
   const results = await writeTables(context, plan).catch(async (error: unknown) => {
+    if (lacksSpace(error)) throw withKept(error, await describeKept(context));
     throw await explainRefusal(context, plan, error).catch(() => error);
   });
   if (!(store instanceof EmbeddedConnection) || options.tables !== undefined) return results;
@@ -89,6 +95,20 @@ function chainImportOf(
   const { source, table } = chain[0]!;
   if (source.series === undefined || !(store instanceof EmbeddedConnection)) return null;
   return readChainImport(store.engine, chain, choiceOf(table, options));
+}
+
+/** Returns what the tables have of an import that has failed. */
+async function describeKept({ store, chosen }: ImportContext): Promise<string> {
+  const kept: string[] = [];
+  for (const target of new Set(chosen.map((one) => one.target))) {
+    const hasRows = async (): Promise<boolean> =>
+      (await store.admin.tableExists(target)) &&
+      (await store.table(target).scan({ limit: 1 }).toArray()).length > 0;
+    // A user of HBase may be allowed to write a table, but not to read it.
+    if (await hasRows().catch(() => true)) kept.push(target);
+  }
+  if (kept.length === 0) return 'No row was imported';
+  return `The import is incomplete, and the rows that it has written so far stay in ${kept.join(', ')}: run it again to add the rest`;
 }
 
 /** Returns the error of a duplicate or a missing family with the import's warnings; any other as it is. */

@@ -88,7 +88,7 @@ export class StagedImport {
       for await (const isTaken of this.#read(file)) {
         if (!isTaken) return true;
         if (this.#isCommitDue() && !(await this.#commit())) return false;
-        if (staged.isFull && !(await staged.spill())) return false;
+        if (staged.isFull) await staged.spill();
         await this.#work.step(this.#report(this.#part()));
       }
       if (!this.#cells.endRow()) return true;
