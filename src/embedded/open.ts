@@ -232,6 +232,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 
   override async close(): Promise<void> {
     this.engine.env.dueWork?.delete(this.#runDue);
+    this.engine.log?.stopWaitingForSpace();
     try {
       await Promise.all([BEFORE_CLOSE.get(this)?.close(), this.transactions.close()]);
     } finally {

@@ -1,5 +1,7 @@
 /** A full disk that copies on write, where even the preallocated part of the WAL needs space. */
 import { describe, expect, test } from 'vitest';
+import { simEnv } from '../../../src/io/index.ts';
+import { createFilled, openOn, session } from '../../support/machine.ts';
 import { seeds } from '../../support/rounds.ts';
 import { Machine, expectFault, faultOf } from './support.ts';
 
@@ -217,4 +219,42 @@ test.each(seeds(30))('writers on a disk that fills and empties: seed %i', async 
   await machine.close();
   await machine.open();
   expect((await rowsOf(machine)).sort()).toEqual(acknowledged!.sort());
+});
+
+test.each(['space', 'a close'])('work of every kind that waits ends with %s', async (end) => {
+  const env = simEnv({ seed: 8 });
+  const db = await env.drive(openOn(env, { backup: { to: '/backups' } }));
+  await env.drive(createFilled(db));
+  const table = db.table('t');
+  const txn = db.transaction({ label: 'staged' });
+  await env.drive(txn.begin());
+  await env.drive(txn.load([{ table: 't', put: 'staged', values: { 'f:q': '1' } }]));
+  await env.drive(txn.prepare());
+  env.fs.failWhen = ({ kind, path }) => (kind === 'write' && isLog(path) ? 'full' : null);
+  const outcomes = Object.entries({
+    put: table.put('put', { 'f:q': '1' }),
+    batch: table.batch([{ put: 'batch', values: { 'f:q': '1' } }]).then(([one]) => {
+      if (!one!.ok) throw one!.error;
+    }),
+    transact: db.transact((tx) => tx.table('t').put('transact', { 'f:q': '1' })),
+    staged: txn.commit(),
+    schema: db.admin.createTable({ name: 'schema', families: ['f'] }),
+    export: db.backups.export(['t'], '/out'),
+  }).map(async ([name, work]) => [name, await faultOf(() => work)] as const);
+  await env.timers.runFor(5000);
+  if (end === 'space') env.fs.failWhen = null;
+  else await env.drive(faultOf(() => db.close()));
+  const errors = new Map(await env.drive(Promise.all(outcomes)));
+  if (end === 'space') await env.drive(db.close());
+  env.fs.failWhen = null;
+  const stored = await session(env, async (again) => [
+    ...(await again.table('t').scan().toArray()).map(({ rowText }) => rowText),
+    ...(await again.admin.listTables()),
+  ]);
+  errors.delete('export');
+  for (const [name, error] of errors) {
+    if (error === undefined) expect(stored).toContain(name);
+    else if ((error as { code: string }).code === FULL) expect(stored).not.toContain(name);
+    else expect(end, (error as Error).message).toBe('a close');
+  }
 });
