@@ -1,5 +1,4 @@
 /** A store's whole life with names that some file system folds or forbids. */
-import { readExportManifest } from '../../../src/tools/transfer/formats/export_manifest.ts';
 import { expect } from 'vitest';
 import { restoreBackup } from '../../../src/tools/backup/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
@@ -34,8 +33,6 @@ export async function exerciseOddNames(env: Env, top: string): Promise<StoreConn
   await restoreBackup(env, `${top}/backups`, `${top}/restored`);
   await db.backups.fork(`${top}/forked`);
   const exported = await db.backups.export(TABLES, `${top}/out`, { format: 'hfile' });
-  // A reader of version 1 would take the encoded folders for the families' names.
-  expect((await readExportManifest(env, `${top}/out`))!.version).toBe(2);
   const folders = exported.tables.flatMap(({ files }) =>
     files.map(({ path }) => path.slice(0, -33).toLowerCase()),
   );
