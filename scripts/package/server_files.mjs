@@ -77,7 +77,7 @@ function placeholderFor(name) {
 function lazyImports(root) {
   const code = BUNDLES.map((name) => readFileSync(path.join(root, name), 'latin1')).join('\n');
   const names = [...code.matchAll(/\b__import\("([^"]+)"\)/g)].map(([, name]) => name);
-  return [...new Set(names)].filter((name) => !isBuiltin(name) && !name.startsWith(NATIVE_SCOPE));
+  return [...new Set(names)].filter((name) => !isBuiltin(name));
 }
 
 /**
