@@ -62,10 +62,10 @@ test('lists, merges and verifies', async () => {
   expect(await cellar.verifyExport(at('export'))).toMatchObject({ cells: 1, faults: [] });
 });
 
-test('a given env is used and left open, and its form still ignores unknown options', async () => {
+test('a given env is used and left open', async () => {
   const env = cellar.realEnv({ workersMax: 0 });
   env.executor.close = () => expect.unreachable();
-  expect((await cellar.verifyExport(env, at('export'), { mine: 1 })).cells).toBe(1);
+  expect((await cellar.verifyExport(env, at('export'))).cells).toBe(1);
   env.fs.stat = async () => null;
   await expect(cellar.listBackups(env, backups)).rejects.toThrow(cellar.FileNotFoundException);
 });

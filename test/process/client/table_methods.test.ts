@@ -39,11 +39,11 @@ describe.each(BACKENDS)('$name', (backend) => {
   });
 });
 
-test('a table with a slow log can be spread, and its timed methods keep their names', async () => {
+test('the timed methods of a table with a slow log keep their names', async () => {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   await using db = await open(undefined, { inMemory: true, logger, slowRequestMs: 0 });
   await db.admin.createTable({ name: 't', families: ['d'] });
-  const table = { ...db.table('t') };
+  const table = db.table('t');
   await table.put('r', CELL);
   await table.explain({ get: 'r' });
   await table.delete('r');

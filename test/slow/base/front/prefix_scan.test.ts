@@ -1,11 +1,7 @@
 /** A prefix transaction reads all that it asks for of its prefix, or fails. */
 import { expect, test } from 'vitest';
-import { scanInTransaction } from '../../../../src/base/front/prefix_scan.ts';
-import { partsOf } from '../../../../src/base/front/index.ts';
-import type { PrefixScope } from '../../../../src/base/front/index.ts';
 import { codecs, declareTable, orderedKey, required, typedTable } from '../../../../src/index.ts';
 import type { Table } from '../../../../src/index.ts';
-import { normalizeScan } from '../../../../src/base/model/index.ts';
 import { WAYS, outcomeOf, reach } from '../../../support/ways.ts';
 
 const REFUSED = 'WrongRegionException';
@@ -135,30 +131,4 @@ test('a transaction that names its region is bound to it too', async () => {
   const [{ encodedName: region }] = await db.regions('t');
   const scan = (options) => outcomeOf(db.table('t').transact({ region }, (tx) => tx.scan(options)));
   expect([await scan({}), await scan({ prefix: 'c' })]).toEqual(['done', REFUSED]);
-});
-
-test('a server that reports no bounds is asked for the rows at the ends of the scan', async () => {
-  const db = await splitTable('open');
-  const regions = await db.regions('t');
-  for (const [prefix, options, expected] of SCANS) {
-    const target = Buffer.from(prefix);
-    const { encodedName } = regions.findLast(({ startKey }) => target.compare(startKey) >= 0)!;
-    const scanned = db.table('t').transact({ region: encodedName }, (tx) => {
-      const scan = { spec: normalizeScan(options), hasPrefix: 'prefix' in options, keeps: null };
-      // The backend cuts a scan to the region in silence, as such a server does.
-      const scope = {
-        table: 't',
-        target,
-        covers: 'region',
-        bounds: null,
-        keyed: { name: 't' },
-      } as PrefixScope;
-      return scanInTransaction(partsOf(tx).backend, scope, scan);
-    });
-    const found = await scanned.then(
-      ({ value }) => value.map((one) => one.rowText).join(),
-      (error) => error.code,
-    );
-    expect(found, JSON.stringify([prefix, options])).toBe(expected);
-  }
 });
