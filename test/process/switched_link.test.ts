@@ -140,6 +140,17 @@ test.each([
   expect(await verify(`${old}/out`)).toMatchObject({ faults: [] });
 });
 
+test('an import reads one folder to its end', async () => {
+  const { root, old, current } = releases();
+  await using source = await open();
+  await fill(source);
+  await source.backups.export(['t'], `${old}/out`);
+  const unlink = () => fs.rmSync(current, { force: true });
+  await using db = await open(`${root}/db`, { env: deployingAt(/\/out\/.+\//, unlink) });
+  await db.backups.import(`${current}/out`, { create: true });
+  expect([await db.table('t').count(), fs.existsSync(current)]).toEqual([2, false]);
+});
+
 test('a start that restores its store opens the folder that it has filled', async () => {
   const { root, old, current, deploy, expectCopyUntouched } = releases();
   const backup = { to: `${root}/backups`, restoreIfMissing: true };

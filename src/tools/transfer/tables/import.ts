@@ -19,6 +19,7 @@ import {
   withRemedy,
 } from '../../../base/model/index.ts';
 import type { Connection, TableSchema } from '../../../base/model/index.ts';
+import { pinFolder } from '../../../storage/manifest/index.ts';
 import { DeferredRows } from './deferred_rows.ts';
 import { describeDropped, readChainImport, type ChainImport } from './import_chain.ts';
 import { advancePosition } from './import_position.ts';
@@ -42,10 +43,11 @@ import type { Counts, ImportContext, ImportOptions, ImportedTable } from './tabl
  */
 export async function importTables(
   store: Connection | RemoteConnection,
-  env: Env,
+  machine: Env,
   dirs: string | readonly string[],
   options: ImportOptions = {},
 ): Promise<ImportedTable[]> {
+  const env = [dirs].flat().reduce((base, dir) => pinFolder(base, dir), machine);
   const work = new Work(env, options);
   const sources: ImportSource[] = [];
   for (const dir of [dirs].flat()) sources.push(...(await openSources(env, dir)));
