@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { open, openReadOnly, openShared, realEnv, restoreBackup } from '../../src/index.ts';
-import { verifyBackups, verifyExport } from '../../src/index.ts';
+import { listBackups, mergeBackups, verifyBackups, verifyExport } from '../../src/index.ts';
 import { EAGER } from '../support/local_reads.ts';
 import { scratchFolder } from '../support/processes.ts';
 
@@ -138,6 +138,19 @@ test.each([
   await write(db, `${current}/out`);
   expectCopyUntouched();
   expect(await verify(`${old}/out`)).toMatchObject({ faults: [] });
+});
+
+test('a merge replaces the backups that it has read', async () => {
+  const { root, old, current, deploy, expectCopyUntouched } = releases();
+  await using db = await open(`${root}/db`);
+  const ids: string[] = [];
+  for (const incremental of [false, true]) {
+    await fill(db);
+    ids.push((await db.backups.create(`${old}/out`, { incremental })).id);
+  }
+  await mergeBackups(deployingAt(/\.wal$/, deploy), `${current}/out`, ids);
+  expectCopyUntouched();
+  expect(await listBackups(`${old}/out`)).toMatchObject({ backups: [{ replaces: ids }] });
 });
 
 test('an import reads one folder to its end', async () => {
