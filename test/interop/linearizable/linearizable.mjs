@@ -1,7 +1,6 @@
 // npm run suite -- linearizable [--ops N]: clients work on a few rows of a store on the disk while it flushes, compacts and splits;
 // porcupine (test/interop/linearizable/porcupine, needs Go) looks for an order of each row's operations that explains all their answers.
 // With --shared, each client has its own connection to a shared folder and reads locally, and the holder is another process that is killed.
-// --holder DIR names a built checkout of another release, which is then every second holder.
 import { deepStrictEqual, ok } from 'node:assert';
 import { execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -17,7 +16,6 @@ const { values } = parseArgs({
   options: {
     ops: { type: 'string', default: '20000' },
     shared: { type: 'boolean', default: false },
-    holder: { type: 'string' },
   },
 });
 const CLIENTS = 8;
@@ -30,10 +28,7 @@ const folder = path.join(dir, 'store');
 const STAGING = { transactions: { txn_spill_bytes: 4096 }, logSegmentBytes: 65_536 };
 const HOLDER = `require(process.argv[1]).openShared(process.argv[2], ${JSON.stringify(STAGING)}).then(() => console.log(), console.error);
   process.stdin.on('end', () => process.exit()).resume();`;
-const BUILDS = [
-  path.join(import.meta.dirname, '../../..'),
-  ...(values.holder ? [values.holder] : []),
-];
+const LIBRARY = path.join(import.meta.dirname, '../../../dist/bundle/library.cjs');
 let connections = [];
 let holder = null;
 let holders = 0;
@@ -49,8 +44,8 @@ async function closeAll() {
 /** Gives the folder to a new process, and each client a new connection. No call may be running. */
 async function startHolder() {
   await closeAll();
-  const library = path.resolve(BUILDS[holders++ % BUILDS.length], 'dist/bundle/library.cjs');
-  holder = spawn(process.execPath, ['-e', HOLDER, library, folder], {
+  holders++;
+  holder = spawn(process.execPath, ['-e', HOLDER, LIBRARY, folder], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   await once(holder.stdout, 'data');
