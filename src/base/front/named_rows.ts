@@ -14,10 +14,10 @@ import type { RowRange } from './work_uses.ts';
 export interface Keys {
   readonly table?: KeyedTable;
   row(key: unknown): Bytes;
-  withBounds(options: object | undefined): ScanOptions | undefined;
+  toRange(options: object | undefined): ScanOptions | undefined;
 }
 
-export const UNTYPED: Keys = { row: (key) => key as Bytes, withBounds: (options) => options };
+export const UNTYPED: Keys = { row: (key) => key as Bytes, toRange: (options) => options };
 
 /** The members in which an operation that writes, or a cell, has its row. */
 const ROW_MEMBERS = 'put update replace delete increment append mutateRow checkAndMutate row'.split(
@@ -51,7 +51,7 @@ export function rangesOf(keys: Keys, form: RowArgument, first: unknown): RowRang
   if (form !== 'range') return rowsOf(keys, form, first).map(rangeOfRow);
   const parse = (): RowRange[] => {
     const { prefix, start, stop, startInclusive, stopInclusive, reversed } =
-      keys.withBounds(first as object | undefined) ?? {};
+      keys.toRange(first as object | undefined) ?? {};
     const bounds = { prefix, start, stop, startInclusive, stopInclusive, reversed };
     const { from, to } = normalizeScan(bounds as ScanOptions);
     return [{ from: mapKeyOf(from), to: mapKeyOf(to) }];

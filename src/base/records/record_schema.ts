@@ -7,13 +7,14 @@ import { boundOfParts, type BoundSides } from '../model/column_types/key_parts.t
 import { IllegalArgumentException } from '../model/errors.ts';
 import { prepareColumns } from '../model/read_spec.ts';
 import type { Bytes, ScanOptions } from '../model/requests.ts';
-import { closest, requireArray, requireObject, shown } from '../model/values.ts';
+import { closest, requireArray, requireObject, shown, toArgumentBytes } from '../model/values.ts';
 import { fieldTypeOf, isCodec, type Codec } from '../model/records/codecs.ts';
 import { isFieldRule, type FieldRule, type Fields } from '../model/records/fields.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
 import { RecordEncoder } from '../model/records/record_encoder.ts';
 import { RowCodec } from '../model/records/row_codec.ts';
 import type { KeyedTable } from '../model/shown_keys.ts';
+import { directRange, type KeyOrder } from './key_range.ts';
 import { RecordPresence } from './record_presence.ts';
 
 export interface Field {
@@ -67,6 +68,7 @@ export class RecordSchema {
   readonly key: OrderedKey<unknown> | undefined;
   /** Turns a property's name into its column's. */
   readonly #prefix: string;
+  readonly #order: KeyOrder;
   readonly #selections = new Map<string, RowCodec>();
 
   /**
@@ -87,6 +89,7 @@ export class RecordSchema {
       throw new IllegalArgumentException('The key of a typed table must come from orderedKey');
     }
     this.key = key;
+    this.#order = orderOf(key);
     this.table = { name: table, keyParts: key?.parts };
     this.fields = new Map(all.map((field) => [field.name, field]));
     this.required = all.filter(({ kind }) => kind === 'required');
@@ -188,7 +191,14 @@ export class RecordSchema {
     return isUpper && row.at(-1) === 0 ? row.subarray(0, -1) : row;
   }
 
-  /** Returns the options with their bounds as row keys. */
+  /** As `withBounds`, for a read, which also takes bounds by value. Throws as `directRange` does. */
+  toRange(options: object | undefined): ScanOptions | undefined {
+    if (options === undefined || options === null) return options;
+    requireObject(options, 'Options');
+    return this.withBounds(directRange(options, this.#order));
+  }
+
+  /** Returns the options with their `prefix`, `start` and `stop` as row keys. */
   withBounds(options: object | undefined): ScanOptions | undefined {
     if (this.key === undefined || options === undefined || options === null) return options;
     requireObject(options, 'Options');
@@ -213,6 +223,19 @@ export class RecordSchema {
       defaults: by(singles, ({ defaultBytes }) => defaultBytes),
     };
   }
+}
+
+function orderOf(key: OrderedKey<unknown> | undefined): KeyOrder {
+  if (key === undefined)
+    return {
+      descends: [false],
+      isPlain: true,
+      rowOf: ([row = '']) => toArgumentBytes(row as Bytes, 'A bound'),
+    };
+  return {
+    descends: key.parts.map((part) => part.endsWith(' desc')),
+    rowOf: (parts) => (parts.length === key.parts.length ? key.encode(parts) : key.prefix(parts)),
+  };
 }
 
 /** Returns the name of a field in the table's saved types. */

@@ -4,11 +4,12 @@ import { hiddenMembersOf } from '../model/argument_copy.ts';
 import { IllegalArgumentException, checkOptionNames, justAfter } from '../model/index.ts';
 import { normalizeScan, toRow } from '../model/index.ts';
 import type { PortableConnection, WatchEvent, WatchOptions } from '../model/index.ts';
+import { VALUE_BOUNDS } from './key_range.ts';
 import { parseWhere } from './record_where.ts';
 import type { Records } from './records.ts';
 import { watchRows, type RowWatch } from './watch_rows.ts';
 
-const BOUNDS = ['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive'];
+const BOUNDS = ['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive', ...VALUE_BOUNDS];
 const OPTION_NAMES: ReadonlySet<string> = new Set([...BOUNDS, 'row', 'where', 'select', 'signal']);
 
 type Events = AsyncGenerator<WatchEvent<unknown, object>, void, void>;
@@ -23,7 +24,7 @@ export function watchRecords(
   checkOptionNames(given, OPTION_NAMES, 'watch');
   const { row, where, select, signal, ...bounds } = { ...hiddenMembersOf(given), ...given };
   const { options, decoder } = reads.plan({ where, select });
-  const { from, to } = normalizeScan(schema.withBounds(bounds));
+  const { from, to } = normalizeScan(schema.toRange(bounds));
   let range = { start: from, stop: to };
   // An unset variable must not watch the whole table, so an undefined row is refused as a key.
   if ('row' in given) {

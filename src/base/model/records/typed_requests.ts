@@ -70,10 +70,25 @@ export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
   readonly [B in Bound]?: KeyPrefix<K>;
 };
 /**
+ * The bounds of a read by value, in place of `start` and `stop`. They select the same records in any
+ * direction of the key and of the read. A bound `B` of several parts compares part by part.
+ */
+export interface ValueBounds<B> {
+  /** Takes the records whose leading parts are greater. */
+  readonly gt?: B | undefined;
+  /** Takes the records whose leading parts are greater or equal. */
+  readonly gte?: B | undefined;
+  /** Takes the records whose leading parts are less. */
+  readonly lt?: B | undefined;
+  /** Takes the records whose leading parts are less or equal. */
+  readonly lte?: B | undefined;
+}
+/**
  * The options of a typed scan, whose bounds are keys or their first parts. A bound of fewer parts
  * than the key includes or excludes all rows that begin with them.
  */
-export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch' | 'raw'>, K>;
+export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch' | 'raw'>, K> &
+  ValueBounds<KeyPrefix<K>>;
 
 /** The options of a page: those of a scan, and a position in its range. */
 export type PageOptions<K = Bytes> = Omit<TypedScanOptions<K>, 'limit'> & {
@@ -97,6 +112,7 @@ export type WatchOptions<C, K = Bytes, S = Selection<C>> = WithKeyBounds<
   Pick<ScanOptions, 'startInclusive' | 'stopInclusive'>,
   K
 > &
+  ValueBounds<KeyPrefix<K>> &
   WhereOption<C> &
   SelectOption<S> & {
     /** The one record to watch, instead of a range. */
