@@ -16,7 +16,7 @@ const lifeOf = ({ cookie }) => ({
 
 export async function openSessionStore(db, name = 'sessions') {
   const fields = { json: required(codecs.text) };
-  const table = await declareTable(db, { name, fields, expiry: 'record', ttl: DAY_MS });
+  const table = await declareTable(db, { name, fields, expiry: 'record', ttl: '1d' });
   const methods = {
     get: async (id) => JSON.parse((await table.get(id))?.json ?? 'null'),
     set: async (id, data) =>

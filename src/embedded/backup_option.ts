@@ -9,7 +9,6 @@ import {
   checkOptionNames,
   shown,
   DURATION_FORMS,
-  isDaysInSeconds,
   parseDuration,
 } from '../base/model/index.ts';
 import { parseAmount } from './named_options.ts';
@@ -26,8 +25,8 @@ export interface BackupScheduleOptions {
   readonly to: string;
   /** The interval of incremental backups. Default: one minute. */
   readonly every?: number | string | undefined;
-  /** How far back the store stays restorable. Default: seven days. */
-  readonly keep?: number | string | undefined;
+  /** How far back the store stays restorable, always with a unit. Default: seven days. */
+  readonly keep?: string | undefined;
   /** How long `close` waits for the last backup. Default: ten seconds. */
   readonly closeTimeout?: number | string | undefined;
   /**
@@ -79,8 +78,7 @@ export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem):
   return {
     to: parseDestination(to, fs),
     everyMs: parseAtLeast('every', 'ms', every, EVERY_MS_MIN),
-    keepMs: parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN),
-    ...(isDaysInSeconds(keep) && { isKeepDoubtful: true }),
+    keepMs: parseKeep(keep),
     closeTimeoutMs: parseAtLeast('closeTimeout', 'ms', closeTimeout, 0),
     logBytesMax:
       logBytesMax === undefined
@@ -116,6 +114,14 @@ function parseDestination(to: unknown, fs: FileSystem): string {
   if (isBucketUrl(to)) return absolute;
   const uncSlash = absolute.startsWith('//') ? '/' : '';
   return uncSlash + path.posix.normalize(absolute).replace(/(?<=[^:])\/$/, '');
+}
+
+/** A number that was meant as seconds would erase nearly all backups. */
+function parseKeep(keep: unknown): number {
+  if (typeof keep === 'string') return parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN);
+  throw new IllegalArgumentException(
+    `backup.keep needs its unit: write ${DURATION_FORMS}, not ${shown(keep)}`,
+  );
 }
 
 function parseAtLeast(name: string, unit: string, given: number | string, least: number): number {

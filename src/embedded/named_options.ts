@@ -4,14 +4,7 @@
  */
 import { settingsOf } from '../core/engine/index.ts';
 import type { OpenOptions, Settings } from '../core/engine/index.ts';
-import {
-  IllegalArgumentException,
-  shown,
-  UNIT_MS,
-  formatDuration,
-  isDaysInSeconds,
-  parseDuration,
-} from '../base/model/index.ts';
+import { IllegalArgumentException, shown, UNIT_MS, parseDuration } from '../base/model/index.ts';
 
 /** `oracle` holds knobs, a server sets `address` itself, and the other two are objects. */
 type NamedOption = Exclude<
@@ -145,13 +138,7 @@ function parseValue({ name, option, type, unit }: OptionDescription, given: unkn
     if (!/^(?:true|false|1|0)$/.test(given)) throw refusal('true or false');
     return given === 'true' || given === '1';
   }
-  if (type === 'int') {
-    const amount = parseAmount(name, unit, given);
-    // With its unit, it cannot be taken for days in seconds.
-    const keepsUnit =
-      option === 'historyRetentionMs' && isDaysInSeconds(amount) && /[a-z]/i.test(given);
-    return keepsUnit ? formatDuration(amount) : amount;
-  }
+  if (type === 'int') return parseAmount(name, unit, given);
   if (option === 'tsoFloor') {
     if (!/^\d+$/.test(given)) throw refusal('a TSO');
     return BigInt(given);

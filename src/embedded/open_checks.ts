@@ -3,7 +3,6 @@ import {
   IllegalArgumentException,
   Mistakes,
   booleanOf,
-  reportDaysInSeconds,
   requireObject,
   shown,
 } from '../base/model/index.ts';
@@ -49,8 +48,6 @@ export function checkOpenMistakes(
   options: CheckedOptions,
   mistakes: Mistakes,
 ): void {
-  reportDaysInSeconds(mistakes, 'historyRetentionMs', options.historyRetentionMs);
-  reportDaysInSeconds(mistakes, 'backup.keep', options.backup?.keep);
   const { inMemory, strict, durability, mustExist } = options;
   if (inMemory === (dir !== undefined)) {
     throw new IllegalArgumentException(`inMemory is ${inMemory}, but the folder is ${shown(dir)}`);

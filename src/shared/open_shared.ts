@@ -6,7 +6,6 @@ import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../core/engine/index.ts';
 import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, Mistakes, requireObject, shown } from '../base/model/index.ts';
-import { isDaysInSeconds, refuseShortening } from '../base/model/index.ts';
 import { CONNECTION_LOGGERS } from '../base/front/index.ts';
 import { checkTransactionKnobs } from '../core/txn/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
@@ -88,9 +87,6 @@ export async function openShared(
   if (storeOptions.logger) CONNECTION_LOGGERS.set(connection, storeOptions.logger);
   try {
     if (to !== null) await checkHolderBackup(connection, folder, to);
-    // This caller's `keep` would apply only after a takeover, which would then be refused.
-    if (isDaysInSeconds(backup?.keep))
-      refuseShortening('backup.keep', backup.keep, (await connection.status()).backup?.keepMs ?? 0);
   } catch (error) {
     await connection.close();
     throw error;

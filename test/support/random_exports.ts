@@ -116,14 +116,15 @@ class History {
 
 /** Creates the table `expired`, whose file has plain rows on both sides of its expiry horizon. */
 async function createExpired(library: Library, store: Store, clock: TestClock): Promise<void> {
-  const declare = (ttl: number) =>
+  const declare = (ttl: number | string) =>
     library.declareTable(store, {
       name: 'expired',
       fields: { name: library.codecs.text },
       indexes: { byName: { on: ['name'] } },
       ttl,
+      expiry: 'value',
     });
-  const table = await declare(20_000);
+  const table = await declare('20s');
   for (let i = 0; i < 12; i++) {
     clock.advance(1000);
     await table.put(`${(i * 5) % 12}`, { name: `name ${i}` });

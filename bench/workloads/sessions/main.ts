@@ -33,7 +33,7 @@ const HOUR = { ttl: 3_600_000 };
 const { boolean, date, long, text } = codecs;
 const fields = { user: required(text), agent: text, readOnly: boolean, seen: date, hits: long };
 const session = { user: 'ada', agent: 'a'.repeat(100), readOnly: true, seen: new Date(), hits: 0n };
-const declaration = { name: 'whole', fields, expiry: 'record', ...HOUR } as const;
+const declaration = { name: 'whole', fields, expiry: 'record', ttl: '1h' } as const;
 
 /** Returns the microseconds of one call. */
 async function time(turn: number, write: (key: string) => Promise<unknown>): Promise<number> {

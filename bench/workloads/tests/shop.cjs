@@ -43,7 +43,7 @@ function cellar(runner) {
       fields: { product: text, status: text },
       indexes: { byStatus: { on: ['status'] } },
     });
-    const expiring = { expiry: 'record', ttl: HOUR_MS };
+    const expiring = { expiry: 'record', ttl: '1h' };
     const sessions = await declareTable(db, {
       name: 'sessions',
       fields: { user: text },

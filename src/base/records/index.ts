@@ -3,6 +3,7 @@
  * on the interfaces `Table` and `Admin`, so that every kind of connection has them.
  */
 export * from './declare_table.ts';
+export { removeTtl } from './retention.ts';
 export { readExpiryRule, type ExpiryRule } from './expiry/expiry_rule.ts';
 export {
   commitInOrder,

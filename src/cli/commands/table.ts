@@ -16,6 +16,7 @@ import {
 } from '../../base/model/index.ts';
 import type { ValueType } from '../../base/model/index.ts';
 import type { PortableConnection, FamilySpec, TableDescription } from '../../base/model/index.ts';
+import { removeTtl } from '../../base/records/index.ts';
 import { parseDescription } from './table_description.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../runtime/context.ts';
 import { describeRecords } from '../results/typed_description.ts';
@@ -124,22 +125,33 @@ function descriptionJson(description: TableDescription): Record<string, unknown>
   return { table: name, enabled, attributes, configuration, families, splits };
 }
 
+interface AlterFlags {
+  readonly delete?: string[];
+  readonly removeTtl?: string[];
+}
+
 function addAlter(program: Command, context: CliContext): void {
   targetCommand(program, 'alter <TABLE> [FAMILY...]', 'writer')
     .description('change attributes of a table and its families, add and drop families')
     .option('--delete <FAMILY...>', 'families to drop')
+    .option('--remove-ttl <FAMILY...>', "end a typed table's ttl, as ttl: Infinity does")
     .addHelpText('after', ALTER_HELP)
     .action(async (table: string, words: string[], _: unknown, command: Command) => {
-      const options = command.optsWithGlobals<TargetOptions & { delete?: string[] }>();
+      const options = command.optsWithGlobals<TargetOptions & AlterFlags>();
       const spec = parseDescription(table, words);
       const dropped: FamilySpec[] = (options.delete ?? []).map((name) => ({
         name,
         METHOD: 'delete',
       }));
-      if (words.length === 0 && dropped.length === 0) throw new UsageError('nothing to alter');
+      const hasChanges = words.length + dropped.length > 0;
+      if (hasChanges === (options.removeTtl !== undefined))
+        throw new UsageError(
+          hasChanges ? '--remove-ttl takes no other change' : 'nothing to alter',
+        );
       await withStore(context, options, async (store, printer) => {
         const families = [...(spec.families ?? []), ...dropped];
-        await store.admin.alterTable({ ...spec, families });
+        if (hasChanges) await store.admin.alterTable({ ...spec, families });
+        for (const family of options.removeTtl ?? []) await removeTtl(store, table, family);
         printer.either({ altered: true, table }, `Altered table ${table}`);
       });
     });

@@ -10,4 +10,23 @@ export interface Break {
   readonly now: string;
 }
 
-export const BREAKS: readonly Break[] = [];
+export const BREAKS: readonly Break[] = [
+  {
+    page: 'docs/change-a-table.md',
+    entry: "A declaration's `ttl` needs its unit and an `expiry`",
+    was: '{ ...logs, ttl:',
+    now: "{ ...logs, expiry: 'value', ttl:",
+  },
+  {
+    page: 'docs/node-tests.md',
+    entry: "A declaration's `ttl` needs its unit and an `expiry`",
+    was: "fields, ttl: '1h' }",
+    now: "fields, ttl: '1h', expiry: 'value' }",
+  },
+  {
+    page: 'docs/recipes.md',
+    entry: "A declaration's `ttl` needs its unit and an `expiry`",
+    was: "name: 'hits', ttl: '2m',",
+    now: "name: 'hits', ttl: '2m', expiry: 'value',",
+  },
+];

@@ -76,7 +76,7 @@ describe.each(['open', 'connect'])('on %s', (way) => {
     const server = way === 'open' ? null : closing(await startServer({ connection: store }));
     const db = server ? closing(await connect(`hbase+rpc://${server.addresses.rpc}`)) : store;
     const indexes = seed % 2 === 1 ? { byUser: { on: ['user'], unique: true } } : {};
-    const declaration = { name: 't', fields, expiry: 'record', ttl: LONG_MS, indexes };
+    const declaration = { name: 't', fields, expiry: 'record', ttl: `${LONG_MS}ms`, indexes };
     const table = await declareTable(db, declaration);
     const model: Model = new Map();
     for (let round = 0; round < 6; round++) {

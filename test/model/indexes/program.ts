@@ -104,7 +104,7 @@ export class Program {
     return this.setting.site.connections[0];
   }
 
-  /** Returns a handle. The second process follows the saved `expiry` and `ttl`. */
+  /** Returns a handle. The second process says `expiry: 'value'`, and follows the saved rule. */
   async declare(
     process: number,
     {
@@ -120,7 +120,9 @@ export class Program {
       name: this.name,
       fields: declaredFields(library, shape),
       indexes: Object.fromEntries(indexes.map((name) => [name, INDEXES[name]])),
-      ...(process === 0 && { ...this.#options, ttl: this.model.ttl }),
+      ttl: this.model.ttl === Infinity ? Infinity : `${this.model.ttl}ms`,
+      expiry: 'value',
+      ...(process === 0 && this.#options),
       ...more,
     };
     const table = await library.declareTable(db, declaration).catch((error) => {

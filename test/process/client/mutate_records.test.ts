@@ -128,7 +128,10 @@ describe.each(BACKENDS)('$name', (backend) => {
         { s: '', b: Buffer.of() },
       ],
       [await declare({ fields: { s: required(shouted) } }), { s: '' }],
-      [await declare({ fields: { n: required(codecs.int) }, ttl: '1d' }), { n: 1 }],
+      [
+        await declare({ fields: { n: required(codecs.int) }, ttl: '1d', expiry: 'value' }),
+        { n: 1 },
+      ],
       // An older version of the program may still write records without `n`.
       [
         await declare({

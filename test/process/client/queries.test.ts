@@ -339,8 +339,9 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
   test('history has the versions that the declaration keeps, also of a map that is added later', async () => {
     const name = `${prefix}_history`;
     await declareTable(db, { name, fields: { firmware: text } });
-    await declareTable(db, { name, versions: 2, ttl: 86_400_000, fields: { firmware: text } });
-    const table = await declareTable(db, { name, fields: { firmware: text, m: mapOf(int) } });
+    const kept = { name, ttl: '1d', expiry: 'value' } as const;
+    await declareTable(db, { ...kept, versions: 2, fields: { firmware: text } });
+    const table = await declareTable(db, { ...kept, fields: { firmware: text, m: mapOf(int) } });
     const now = Date.now();
     for (const i of [1, 2, 3])
       await table.put('r', { firmware: `v${i}`, m: { k: i } }, { ts: now - 10 + i });

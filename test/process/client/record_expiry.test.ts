@@ -17,8 +17,9 @@ const fields = {
 };
 const WHOLE = { user: 'ada', role: 'admin', hits: 1n, cart: { tea: 2 } };
 /** Long enough for a few writes on a busy machine. */
-const SHORT = { ttl: 10_000 };
-const LONG = { ttl: 3_600_000 };
+const SHORT = { ttl: '10s' };
+const LONG_MS = 3_600_000;
+const LONG = { ttl: '1h' };
 const until = (check) => vi.waitFor(check, { timeout: 60_000, interval: 200 });
 
 describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
@@ -38,7 +39,7 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
     await using store = await start();
     const plain = { fields: { user: text }, expiry: 'value' };
     const table = await store.declare(plain);
-    const ts = Date.now() - 2 * LONG.ttl;
+    const ts = Date.now() - 2 * LONG_MS;
     await table.put('deleted', { user: 'ada' }, { ts });
     await table.put('live', { user: 'bo' });
     await store.declare({ ...plain, ...LONG });
@@ -160,7 +161,7 @@ test("a pull through HBase's protocol keeps the deadline of a wide record", TIME
   const { cells } = await store.table(name).get('a');
   const ends = new Set(cells.map(({ ts, tags }) => Number(ts) + ttlOfTags(tags, 0, tags.length)));
   expect([cells.length, ends.size]).toEqual([1204, 1]);
-  expect([...ends][0] - Number(cells[0].ts)).toBeGreaterThan(LONG.ttl / 2);
+  expect([...ends][0] - Number(cells[0].ts)).toBeGreaterThan(LONG_MS / 2);
 });
 
 test.for(TARGETS)('the commands follow the rule on $name', TIMEOUT, async ({ start }) => {

@@ -231,7 +231,7 @@ describe('work that starts before its begin is answered', () => {
   test("counts a record's ttl from its write, however long the first read took", async () => {
     const { db } = await warmed();
     const [fields, ttl] = [{ n: codecs.int }, 60_000];
-    const table = await declareTable(db, { name: 'u', fields, ttl, expiry: 'record' });
+    const table = await declareTable(db, { name: 'u', fields, ttl: '1m', expiry: 'record' });
     const put = () => table.transact('a', async (tx) => tx.put('a', { n: 1 }));
     await put();
     using slow = vi.spyOn(DrivenTransaction.prototype, 'callAll');

@@ -25,7 +25,7 @@ async function start(way, kind) {
   const server = way === 'open' ? null : closing(await startServer({ connection: store }));
   const db = server ? closing(await connect(`hbase+rpc://${server.addresses.rpc}`)) : store;
   const declare = (on, name = 't') =>
-    declareTable(on, { name, fields, expiry: 'record', ttl: 600_000, indexes: INDEXES[kind] });
+    declareTable(on, { name, fields, expiry: 'record', ttl: '10m', indexes: INDEXES[kind] });
   const table = await declare(db);
   await table.put('hot', { user: 'hot', role: 'r', hits: 0n });
   /** Calls `onSync` with the number of each sync of the WAL from now on. It returns the fault. */
@@ -222,7 +222,7 @@ describe('over a socket', () => {
     const proxy = await proxiedServer();
     const db = await connect(proxy.url, options);
     onTestFinished(() => db.close().then(() => proxy[Symbol.asyncDispose]()));
-    const table = await declareTable(db, { name: 'r', fields, expiry: 'record', ttl: 600_000 });
+    const table = await declareTable(db, { name: 'r', fields, expiry: 'record', ttl: '10m' });
     return { proxy, table };
   }
   const outcomesOf = (table) =>

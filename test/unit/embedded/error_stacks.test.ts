@@ -21,7 +21,7 @@ describe.each(WAYS)('%s', (way) => {
     const [fields, limit] = [{ email: codecs.text }, Error.stackTraceLimit];
     const shape = { fields, indexes: { byEmail: { on: ['email'], unique: true } } };
     const users = await declareTable(db, { name: 'users', ...shape });
-    const sessions = await declareTable(db, { name: 's', expiry: 'record', ttl: 60_000, ...shape });
+    const sessions = await declareTable(db, { name: 's', expiry: 'record', ttl: '1m', ...shape });
     await Promise.all([users.put('a', taken), users.put('b', { email: 'b' })]);
     await sessions.put('a', taken);
     const nameless = [];

@@ -4,7 +4,7 @@ import { DATE_VERSION, EXPIRY_VERSION, INDEX_VERSION, MEMBERS_BY_NAME } from './
 import { TYPES_ATTRIBUTE, familyOfName, hasLaterTypes, isJsonObject } from './attribute.ts';
 import { isNameOf, mapsOfFamily, mergeEntries, parseTypes } from './attribute.ts';
 import { readIndexMember, readSavedTypes, shownTypeOf } from './attribute.ts';
-import type { RecordTypes, StoredTypes, TypesHolder } from './attribute.ts';
+import type { RecordTypes, SavedExpiry, StoredTypes, TypesHolder } from './attribute.ts';
 import { alwaysMember, requiredMembers } from './required_fields.ts';
 import type { ValueType } from './values.ts';
 
@@ -44,6 +44,15 @@ export function changedTypesText(
   return JSON.stringify({ ...old, version: Math.max(version, old.version), columns });
 }
 
+/** Returns the types of a declared table with another expiry. */
+export const typesTextWithExpiry = (table: TypesHolder, expiry: SavedExpiry): string =>
+  JSON.stringify({ ...parseTypes(table), ...expiryMembers(expiry) });
+
+const expiryMembers = ({ family, ttlMs }: SavedExpiry): Partial<StoredTypes> => ({
+  version: EXPIRY_VERSION,
+  expiry: { [family]: ttlMs === Infinity ? 0 : ttlMs },
+});
+
 function declaredText(table: TypesHolder, old: StoredTypes, record: RecordTypes): string {
   const saved = readSavedTypes(table);
   const { required = new Map<string, boolean>(), defaults = [], maps = [], owners = [] } = record;
@@ -59,10 +68,7 @@ function declaredText(table: TypesHolder, old: StoredTypes, record: RecordTypes)
     ),
     maps: mergeEntries(old.maps, maps, table),
     owners: mergeEntries(old.owners, owners, table),
-    ...(expiry && {
-      version: EXPIRY_VERSION,
-      expiry: { [expiry.family]: expiry.ttlMs === Infinity ? 0 : expiry.ttlMs },
-    }),
+    ...(expiry && expiryMembers(expiry)),
   };
   const text = JSON.stringify(stored);
   // The first start after an upgrade must not need the right to alter the table.

@@ -5,9 +5,8 @@
 import { DiskFullException } from '../../../io/index.ts';
 import { put } from '../../../storage/manifest/index.ts';
 import type { Edit, Manifest } from '../../../storage/manifest/index.ts';
-import { isDaysInSeconds, refuseShortening } from '../../../base/model/index.ts';
 import type { Logger } from '../logger.ts';
-import { type OpenOptions, type Settings, settingsOf } from '../options.ts';
+import type { Settings } from '../options.ts';
 
 /**
  * On disk: the manifest's setting for each. `knob.` is where `setKnob` keeps a value; Cellar 0.1.0
@@ -49,17 +48,6 @@ export function withKeptSettings(settings: Settings, manifest: Manifest): Settin
       ...kept('binlog_max_bytes', Number),
     },
   };
-}
-
-/** Throws IllegalArgumentException if a retention that seems to be in seconds would erase history. */
-export function refuseShorterHistory(
-  { historyRetentionMs }: OpenOptions,
-  manifest: Manifest,
-): void {
-  if (!isDaysInSeconds(historyRetentionMs) || manifest.all('table').next().done === true) return;
-  const kept = manifest.get('setting', SETTING_NAMES.historyRetentionMs)?.value;
-  const keptMs = kept === undefined ? settingsOf({}).historyRetentionMs : Number(kept);
-  refuseShortening('historyRetentionMs', historyRetentionMs, keptMs);
 }
 
 /** Saves the given values that differ from the store's. A full disk is logged, not thrown. */

@@ -49,7 +49,7 @@ import type { LogOptions, RecoveredLog } from '../../../storage/wal/index.ts';
 import { listKilledFiles } from '../background/compaction_rests.ts';
 import { Catalog } from '../state/catalog.ts';
 import { prepareFolder } from './data_folder.ts';
-import { keepSettings, withKeptSettings, refuseShorterHistory } from './kept_settings.ts';
+import { keepSettings, withKeptSettings } from './kept_settings.ts';
 import { type Opener, withProgramOptions } from './program_options.ts';
 import { logRepair } from './repair_record.ts';
 import { recordedNames, sweepStoreFiles, sweepTmp } from './sweep.ts';
@@ -150,7 +150,6 @@ async function openFolder(
   const firstEdits = [put('oracle', FRESH_ORACLE), ...locked.claim.firstEdits()];
   const manifest = await Manifest.open(locked.env, locked.dir, { firstEdits });
   try {
-    refuseShorterHistory(caller.options, manifest);
     const kept = withKeptSettings(locked.settings, manifest);
     const settings = withProgramOptions(kept, caller.opener, caller.options, manifest);
     return await recover({ ...locked, settings, manifest, startMs });

@@ -12,8 +12,6 @@ const NAMED_MAX = 10;
 export interface Expiry {
   readonly nowMs: number;
   readonly keepMs: number;
-  /** `keepMs` may be a slip, so each chain stays as long as its own schedule would have kept it. */
-  readonly isKeepDoubtful?: boolean | undefined;
   readonly timeline: string;
   readonly storeDir: string;
   /** Returns whether the store has a record of the backup with this id. */
@@ -31,8 +29,7 @@ export function retainByExpiry({ set, damage, marks }: Facts, rule: Expiry): Ret
   const judge: Retention['judge'] = (chain, newer, spare) => {
     // A staging copy passes for a successor at first, and must not impose its shorter `keep`.
     const isInherited = timelineOf(chain[0]!) !== rule.timeline;
-    const heeded = rule.isKeepDoubtful === true ? chain : isInherited ? chain.slice(-1) : [];
-    const keepMs = heeded.reduce((most, one) => Math.max(most, one.keepMs ?? 0), rule.keepMs);
+    const keepMs = Math.max(rule.keepMs, isInherited ? (chain.at(-1)!.keepMs ?? 0) : 0);
     const isOld = (tso: bigint): boolean => physicalMsOf(tso) < rule.nowMs - keepMs;
     const holders = newer.filter(isSound);
     // A new chain ends before the one that it replaces until it has caught up, and in a quiet store

@@ -30,7 +30,7 @@ import { planAfterBackup, planPoll } from './plan.ts';
 import type { JobName, ScheduleState } from './plan.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
-import { Target, checkTarget, refuseShorterKeep } from './target.ts';
+import { Target, checkTarget } from './target.ts';
 import { type Role, type TargetAccess, TargetIo } from './target_io.ts';
 import { BucketLockedException } from '../storage/bucket_lock.ts';
 import { resumedOf } from '../chain/origin.ts';
@@ -88,12 +88,9 @@ export class BackupSchedule {
   static async checkFolder(engine: RegionServer, settings: ScheduleSettings): Promise<void> {
     const { to } = settings;
     const { env, abandon } = new TargetIo(engine.env, engine.layout.dir, to).access();
-    const checked = checkTarget(partsOf(engine, env), to)
-      .then(() => refuseShorterKeep(env, settings))
-      .catch((error: unknown) => {
-        if (!(error instanceof IoException) || error instanceof UnusableBucketException)
-          throw error;
-      });
+    const checked = checkTarget(partsOf(engine, env), to).catch((error: unknown) => {
+      if (!(error instanceof IoException) || error instanceof UnusableBucketException) throw error;
+    });
     await within(engine.env.timers, OPEN_WAIT_MS, checked, undefined);
     abandon(`${to} does not respond`);
   }
@@ -433,8 +430,8 @@ export class BackupSchedule {
     const { timeline, storeDir } = this.#lineage;
     if (timeline === null || confirmedClock.isInDoubt) return null;
     const isRecorded = (id: string): boolean => manifest.get('backup', id) !== undefined;
-    const { keepMs, isKeepDoubtful } = this.settings;
-    return { nowMs: this.#confirmedMs(), keepMs, isKeepDoubtful, timeline, storeDir, isRecorded };
+    const { keepMs } = this.settings;
+    return { nowMs: this.#confirmedMs(), keepMs, timeline, storeDir, isRecorded };
   }
 
   async #findExpired(): Promise<ScheduleState['expired']> {

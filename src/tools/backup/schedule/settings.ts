@@ -17,8 +17,6 @@ export interface ScheduleSettings {
   readonly to: string;
   readonly everyMs: number;
   readonly keepMs: number;
-  /** Set if `keep` was a number that seems to be days in seconds. */
-  readonly isKeepDoubtful?: boolean;
   readonly closeTimeoutMs: number;
   /** Null: in proportion to the store. */
   readonly logBytesMax: number | null;

@@ -9,9 +9,8 @@ import { backupDetail, backupFolder, locationKey, warnOwner } from '../../../cor
 import type { StoreParts, RegionServer } from '../../../core/engine/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { hasStore, settingsUnder } from '../../../storage/manifest/index.ts';
-import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import type { BackupRecord, Manifest } from '../../../storage/manifest/index.ts';
-import { IllegalArgumentException, refuseShortening } from '../../../base/model/index.ts';
+import { IllegalArgumentException } from '../../../base/model/index.ts';
 import { Work } from '../../work/index.ts';
 import { BACKUP_WARNING } from '../common/errors.ts';
 import { expectKeys, storageOf } from '../storage/index.ts';
@@ -19,7 +18,7 @@ import { claimKey, newKey, readKey } from '../create/destination.ts';
 import { findInheritedKey } from '../create/known_folders.ts';
 import { findRestorable, linkChains } from './policy.ts';
 import type { RecordedChain } from './policy.ts';
-import { TARGET_PREFIX, type ScheduleSettings } from './settings.ts';
+import { TARGET_PREFIX } from './settings.ts';
 import {
   describeReplaced,
   findClaim,
@@ -62,15 +61,6 @@ export async function checkTarget(engine: StoreParts, to: string): Promise<void>
   await storage.checkPlace(engine.layout.dir);
   // The backups and that store would compete for the folder's lock.
   if (await hasStore(fs, to)) throw refusal('it holds a store');
-}
-
-/** Throws IllegalArgumentException if a doubtful `keep` is below that of the last automatic backup. */
-export async function refuseShorterKeep(env: Env, settings: ScheduleSettings): Promise<void> {
-  if (settings.isKeepDoubtful !== true) return;
-  for (const id of (await backupIdsIn(env, settings.to)).toReversed()) {
-    const keptMs = (await readBackups(env, settings.to, [id])).backups[0]?.keepMs;
-    if (keptMs !== undefined) return refuseShortening('backup.keep', settings.keepMs, keptMs);
-  }
 }
 
 /** Warns the opener of a store that has automatic backups, and now runs without them. */

@@ -95,7 +95,7 @@ async function run(seed: number) {
         code: codecs.text,
       },
       versions: seed % 3 === 0 ? 3 : 1,
-      ...(seed % 4 === 1 && { ttl: '10s' }),
+      ...(seed % 4 === 1 && { ttl: '10s', expiry: 'value' }),
       ...(seed % 2 === 0 && { indexes: { byCode: { on: ['code'], unique: seed % 4 === 0 } } }),
     });
     await db.admin.alterTable({

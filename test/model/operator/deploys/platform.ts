@@ -157,7 +157,7 @@ export class Platform {
 
   /** Opens the container's store. One that began without a store must have the line's rows. */
   async start(one: Container, restoreIfMissing = true) {
-    const backup = { to: TO, restoreIfMissing, every: 20_000, keep: this.keepMs };
+    const backup = { to: TO, restoreIfMissing, every: 20_000, keep: `${this.keepMs}ms` };
     one.isDiskless = (await one.fs.stat('/data/manifest/CURRENT')) === null;
     const db = await openEmbedded('/data', { ...OPTIONS, env: one.env, backup });
     one.era = this.era;

@@ -100,7 +100,7 @@ export class Site {
   }
 
   async open(copy: Copy, backsUp = true) {
-    const keep = copy === this.production ? KEEP_MS : DAY / 4;
+    const keep = `${copy === this.production ? KEEP_MS : DAY / 4}ms`;
     const backup = backsUp ? { to: this.to, keep } : undefined;
     copy.db ??= await this.machine.drive(
       openEmbedded(copy.dir, { ...OPTIONS, env: this.envOf(), backup }),

@@ -79,7 +79,13 @@ function registerFixture({ test, expect, hooks, cellar, testing }) {
     async setUp(db) {
       const fields = { name: cellar.codecs.text, tags: cellar.codecs.json() };
       const indexes = { byName: { on: ['name'], unique: true } };
-      const users = await cellar.declareTable(db, { name: 'u', fields, indexes, ttl: 60_000 });
+      const users = await cellar.declareTable(db, {
+        name: 'u',
+        fields,
+        indexes,
+        ttl: '1m',
+        expiry: 'value',
+      });
       await users.put('u1', { name: 'Åsa', tags: ['a'] });
       return users;
     },

@@ -36,7 +36,7 @@ const REFUSED = { status: 400, message: expect.stringContaining('was deleted') }
 test.each([
   ['a plain table', {}],
   ['an indexed table', { indexes: { byEmail: { on: ['email'], unique: true } } }],
-  ['values that expire', { ttl: '1h' }],
+  ['values that expire', { ttl: '1h', expiry: 'value' }],
   ['records that expire', { ttl: '1h', expiry: 'record' }],
   ['no required field', { fields: { ...FIELDS, email: codecs.text } }],
 ])('with %s, an edit needs its record', async (_, more) => {
@@ -74,7 +74,7 @@ test('other cells of the row do not stand in for the record', async () => {
 });
 
 test('the last values of an expired record do not bring it back', async () => {
-  const { clock, table, put } = await start({ ttl: '1h' });
+  const { clock, table, put } = await start({ ttl: '1h', expiry: 'value' });
   await table.put('ada', ADA);
   clock.advance(40 * 60_000);
   await table.update('ada', { größe: 'l' });

@@ -20,7 +20,7 @@ async function start() {
     machine.clock.advance(10_000);
   }
   /** After this, `plan` is required, but the table has not always required it. */
-  const declareLate = (more = {}) => declare({ note: text }, more).then(() => declare(FULL));
+  const declareLate = (more = {}) => declare({ note: text }, more).then(() => declare(FULL, more));
   return { machine, db, declare, declareLate, leaveValueBehind };
 }
 
@@ -155,11 +155,12 @@ test.each([(t) => t.put('a', { hits: 1n }), (t) => t.increment('a', { hits: 1 })
   'a value of %s outlives its record, and fails no start',
   async (write) => {
     const { machine, declare } = await start();
-    await (await declare(FULL, { ttl: 10_000 })).put('a', { plan: 'free' });
+    const expiring = { ttl: '10s', expiry: 'value' };
+    await (await declare(FULL, expiring)).put('a', { plan: 'free' });
     machine.clock.advance(6000);
-    await write(await declare({ hits: codecs.long }));
+    await write(await declare({ hits: codecs.long }, expiring));
     machine.clock.advance(6000);
-    const table = await declare(FULL);
+    const table = await declare(FULL, expiring);
     expect([await table.count(), await table.raw.count()]).toEqual([0, 1]);
   },
 );
@@ -170,9 +171,10 @@ test.each([
   [{ note: text }, 'record'],
 ])('rollback %# is checked in a table with a ttl', async (fields, expiry) => {
   const { declare, declareLate } = await start();
-  await declareLate({ ttl: 10_000, expiry });
-  await (await declare(fields)).put('new', { note: 'n' });
-  await expect(declare(FULL)).rejects.toThrow("'new' lacks");
+  const expiring = { ttl: '10s', expiry };
+  await declareLate(expiring);
+  await (await declare(fields, expiring)).put('new', { note: 'n' });
+  await expect(declare(FULL, expiring)).rejects.toThrow("'new' lacks");
 });
 
 test.each(['a start', 'a restore'])('an older handle is still checked after %s', async (event) => {
@@ -245,7 +247,8 @@ test.each([{ city: text }, {}])(
     await db.admin.createTable({ name: 't', families: ['d', 'login'] });
     const profiles = await declare({ ...more, likes: mapOf(text) });
     await profiles.put('a', { likes: { tea: 'green' } });
-    for (const ttl of [2000, 1000]) await declare({ token: text }, { family: 'login', ttl });
+    for (const ttl of ['2s', '1s'])
+      await declare({ token: text }, { family: 'login', ttl, expiry: 'value' });
     machine.clock.advance(10_000);
     expect(await profiles.get('a')).toEqual({ likes: { tea: 'green' } });
   },

@@ -24,7 +24,7 @@ async function start(way = 'open') {
   const server = way === 'open' ? null : closing(await startServer({ connection: store }));
   const db = server ? closing(await connect(`hbase+rpc://${server.addresses.rpc}`)) : store;
   const declare = (more = {}) =>
-    declareTable(db, { name: 't', fields, expiry: 'record', ttl: 10 * MINUTE, ...more });
+    declareTable(db, { name: 't', fields, expiry: 'record', ttl: '10m', ...more });
   const pass = (minutes) => machine.clock.advance(minutes * MINUTE);
   /** Expects record `a` to stay as it is for this long, and then to leave no cell. */
   async function expectLife(table, minutes, record) {
@@ -129,7 +129,7 @@ test('a slow transaction does not move the deadline', async () => {
 test('a handle from before a field and a map renews them too, and later declarations follow', async () => {
   const { declare, pass, expectLife } = await start();
   const old = await declare({ fields: { user: fields.user } });
-  const table = await declare({ expiry: undefined, ttl: undefined });
+  const table = await declare({ expiry: 'value' });
   await table.put('a', WHOLE);
   pass(9);
   await old.replace('a', { user: 'ada' });
@@ -217,10 +217,9 @@ test('expired records leave the disk without a request', async () => {
 
 test.each([
   [{ expiry: 'row' }, "not 'row'"],
-  [{ expiry: 'value' }, 'expire as a whole'],
-  [{ expiry: undefined, versions: 2 }, 'versions must be 1'],
+  [{ expiry: 'value', versions: 2 }, 'versions must be 1'],
   [{ family: 'e' }, 'no other family'],
-  [{ family: 'e', expiry: undefined }, 'one of its maps'],
+  [{ family: 'e', expiry: 'value' }, 'one of its maps'],
 ])('the declaration %j is refused', async (more, message) => {
   const { db, declare } = await start();
   await declare();

@@ -41,7 +41,7 @@ async function people(options = {}) {
   return { db, table };
 }
 
-test.skipIf(CHECKED).each([{}, { ttl: 86_400_000 }, { ttl: 86_400_000, expiry: 'record' }])(
+test.skipIf(CHECKED).each([{}, { ttl: '1d', expiry: 'value' }, { ttl: '1d', expiry: 'record' }])(
   "with %o, a filter sees only a transaction's own rows",
   async (options) => {
     const { db, table } = await people(options);

@@ -10,16 +10,18 @@ const RECORD = { user: 'ada', expiry: 'x', _expiry: 'y', cart: { tea: 2 } };
 const MINUTE = 60_000;
 
 /** Returns a store with the table `source`, which has four records, and the empty table `t`. */
-async function store(target = { expiry: 'record', ttl: 600 * MINUTE }) {
+async function store(target = { expiry: 'record', ttl: '600m' }) {
   const cli = new CliHarness(open);
   const { clock } = cli.env;
   const monotonicMs = () => clock.monotonicMs() + passedMs;
   let passedMs = 0;
   cli.env = { ...cli.env, clock: { nowMs: () => clock.nowMs() + passedMs, monotonicMs } };
   const pass = (ms) => (passedMs += ms);
+  const declared = {};
   const on = async (name, more, work) => {
     await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
-    return await work(await declareTable(db, { name, fields, ...more }));
+    declared[name] = { ...declared[name], ...more };
+    return await work(await declareTable(db, { name, fields, ...declared[name] }));
   };
   await on('t', target, () => {});
   await on('source', {}, (table) => table.put('older', RECORD, { ttl: 20 * MINUTE }));
@@ -103,8 +105,8 @@ test('a table without the option refuses deadlines, and takes records that have 
 });
 
 test('a deadline that the table cannot keep refuses the whole file', async () => {
-  const { on, read, dump, load } = await store({ ttl: 10 * MINUTE });
-  await on('t', { expiry: 'record', ttl: 10 * MINUTE }, () => {});
+  const { on, read, dump, load } = await store({ ttl: '10m', expiry: 'value' });
+  await on('t', { expiry: 'record', ttl: '10m' }, () => {});
   const [header, ...lines] = (await dump('--format csv --typed')).trimEnd().split('\n');
   const ran = await load([header, ...lines.reverse()].join('\n'), '--typed --batch 1');
   expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining('Cannot give a record') });

@@ -15,9 +15,10 @@ const LACKING = { select: [], where: { plan: { exists: false } } } as const;
 
 /** Returns both versions, after the older one has created the record `bo`. */
 async function deploy(db, more = {}) {
-  const declare = (fields, others = {}) => declareTable(db, { name: 'users', fields, ...others });
-  const older = await declare(OLDER, more);
-  const newer = await declare(NEWER, more);
+  const declare = (fields, others = {}) =>
+    declareTable(db, { name: 'users', fields, ...more, ...others });
+  const older = await declare(OLDER);
+  const newer = await declare(NEWER);
   await newer.put('ada', { email: 'a@x', plan: 'free' });
   await older.put('bo', { email: 'b@x', note: 'n' });
   const described = () => db.admin.describeTable('users');
@@ -34,7 +35,7 @@ async function start(options = {}) {
 
 const KINDS = WAYS.flatMap((way) => [
   [way, {}],
-  [way, { expiry: 'record', ttl: 3_600_000 }],
+  [way, { expiry: 'record', ttl: '1h' }],
 ]);
 
 test.each(KINDS)('on %s with %o, a read of the field throws until an update', async (way, more) => {
@@ -111,24 +112,24 @@ test('the first declaration of each family counts as the beginning', async () =>
 });
 
 test.each([
-  ['a ttl', OLDER, { ttl: 3_600_000 }],
+  ['a ttl', OLDER, { ttl: '1h', expiry: 'value' }],
   ['an optional email', { email: text }, {}],
 ])('after %s, a start refuses to hide the record', async (_, fields, more) => {
   const { declare } = await deploy((await start()).db);
   await declare(fields, more);
-  await expect(declare(NEWER)).rejects.toThrow("'bo' lacks the required field plan");
+  await expect(declare(NEWER, more)).rejects.toThrow("'bo' lacks the required field plan");
 });
 
 test('the start that sets a ttl is itself refused', async () => {
   const { declare, typesText } = await deploy((await start()).db);
   const before = await typesText();
-  await expect(declare(NEWER, { ttl: 3_600_000 })).rejects.toThrow("'bo' lacks");
+  await expect(declare(NEWER, { ttl: '1h', expiry: 'value' })).rejects.toThrow("'bo' lacks");
   expect(await typesText()).toBe(before);
 });
 
 test('where the ttl expires each value alone, a record ends with any required field', async () => {
   const { db, machine } = await start();
-  const { newer } = await deploy(db, { ttl: 10_000 });
+  const { newer } = await deploy(db, { ttl: '10s', expiry: 'value' });
   machine.clock.advance(6000);
   await newer.update('ada', { email: 'c@x' });
   machine.clock.advance(6000);
@@ -142,7 +143,7 @@ test("an update fills the field into a record from before expiry: 'record'", asy
   expect(await users.get('bo')).toEqual({ email: 'b@x', note: 'n', plan: 'free' });
 });
 
-test.each([{}, { ttl: 3_600_000 }])(
+test.each([{}, { ttl: '1h', expiry: 'value' }])(
   'with %o, the tools require a field until it is optional',
   async (more) => {
     const { declare, described } = await deploy((await start()).db, more);

@@ -80,8 +80,6 @@ test.each([
 });
 
 test.each([
-  [{ ttl: 86_400 }, 'multiple of 1000'],
-  [{ ttl: 0 }, 'multiple of 1000'],
   [{ versions: '3' }, 'positive integer'],
   [{ fields: { d: mapOf(int) } }, 'other fields are in that family'],
   [{ fields: { größen: mapOf(int) } }, 'names a column family'],

@@ -54,7 +54,8 @@ test('without a declaration it returns, as in HBase', async () => {
 test.each([{ versions: 5 }, { ttl: Infinity }])('it does not return with %o', async (raised) => {
   const machine = new TestMachine();
   await using db = await machine.open();
-  const table = await declareTable(db, { name: 't', fields, ttl: 60_000 });
+  const declaration = { name: 't', fields, ttl: '1m', expiry: 'value' } as const;
+  const table = await declareTable(db, declaration);
   await table.put('eve', { name: 'Eve', role: 'admin' });
   await db.admin.flush('t');
   await table.update('eve', {}, { remove: ['role'] });
@@ -65,7 +66,7 @@ test.each([{ versions: 5 }, { ttl: Infinity }])('it does not return with %o', as
   if (raised.ttl) machine.clock.advance(120_000);
   await table.put('zoe', { name: 'Zoe' });
   await db.admin.flush('t');
-  await declareTable(db, { name: 't', fields, ...raised });
+  await declareTable(db, { ...declaration, ...raised });
   await db.admin.flush('t');
   expect((await table.history('eve', 'role')).map(({ value }) => value)).not.toContain('admin');
 });

@@ -147,7 +147,8 @@ describe('the next export', () => {
   test.each([[4000], [86_400_000]])('revives no expired record after a TTL of %i', (ttl) =>
     onStore(async (scene) => {
       const indexes = { byEmail: { on: ['email'], unique: true } } as const;
-      const declare = (ms: number) => declareTable(scene.db, { ...USERS, indexes, ttl: ms });
+      const declare = (ms: number) =>
+        declareTable(scene.db, { ...USERS, indexes, ttl: `${ms}ms`, expiry: 'value' });
       await (await declare(ttl)).put('old', { email: 'x' });
       await scene.night();
       await declare(4000);
@@ -340,7 +341,7 @@ describe('the import of a series', () => {
       await users.delete('ada');
       await users.put('bo', { email: 'x' });
       await compact(scene.db, 'users');
-      await declareTable(scene.db, { ...USERS, indexes, ttl: 60_000 });
+      await declareTable(scene.db, { ...USERS, indexes, ttl: '1m', expiry: 'value' });
       await scene.night();
       await expect(scene.load(copy)).rejects.toMatchObject({
         index: 'byEmail',
@@ -447,20 +448,20 @@ describe('the import of a series', () => {
   );
 
   test.each([
-    ['TTL', { ttl: 30_000 }],
+    ['TTL', { ttl: '30s' }],
     ['types', { fields: { ...USERS.fields, age: codecs.int } }],
     ['indexes', { indexes: { byEmail: { on: ['email'] as const } } }],
   ])('warns of other %s until the copy is declared alike', (word, change) =>
     onStore(async (scene) => {
       const copy = await scene.open();
-      await declareTable(scene.db, { ...USERS, ttl: 60_000 });
+      await declareTable(scene.db, { ...USERS, ttl: '1m', expiry: 'value' });
       await scene.night();
       await scene.load(copy);
-      await declareTable(scene.db, { ...USERS, ttl: 60_000, ...change });
+      await declareTable(scene.db, { ...USERS, ttl: '1m', expiry: 'value', ...change });
       await scene.night();
       const differs = new RegExp(`users differs from the export's \\(${word}.*declare or alter`);
       expect(await scene.load(copy)).toEqual([expect.stringMatching(differs)]);
-      await declareTable(copy, { ...USERS, ttl: 60_000, ...change });
+      await declareTable(copy, { ...USERS, ttl: '1m', expiry: 'value', ...change });
       expect(await scene.load(copy)).toEqual([]);
     }),
   );

@@ -55,7 +55,7 @@ test('an indexed table arrives without what had expired before a longer ttl', as
   const machine = new TestMachine();
   await using store = await machine.open();
   const declaration = { name: 't', fields: { a: codecs.text }, indexes: { byA: { on: ['a'] } } };
-  const table = await declareTable(store, { ...declaration, ttl: 10_000 });
+  const table = await declareTable(store, { ...declaration, ttl: '10s', expiry: 'value' });
   await table.put('expired', { a: 'x' });
   machine.clock.advance(6000);
   await table.put('live', { a: 'y' });

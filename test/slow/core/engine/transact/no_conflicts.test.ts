@@ -11,9 +11,9 @@ const TABLES = {
   'an index': { indexes: { byRef: { on: ['ref'] } } },
   'a unique index': { indexes: { byRef: { on: ['ref'], unique: true } } },
   'three versions': { versions: 3 },
-  "expiry: 'record'": { ttl: 86_400_000, expiry: 'record' },
+  "expiry: 'record'": { ttl: '1d', expiry: 'record' },
   "expiry: 'record' and an index": {
-    ttl: 86_400_000,
+    ttl: '1d',
     expiry: 'record',
     indexes: { byRef: { on: ['ref'] } },
   },
