@@ -35,9 +35,9 @@ export interface WatchedRows {
 export interface WatchSource {
   status(): StoreStatus | Promise<StoreStatus>;
   /**
-   * Yields the keys of rows that were written, once that is visible. The first batch, which may be
-   * empty, says that the feed is open. It ends as soon as it may have missed a write. The call
-   * itself throws if the connection is closed, or is one to Apache HBase.
+   * Yields the keys of rows that were written, once that is visible, or in which a cell has expired.
+   * The first batch, which may be empty, says that the feed is open. It ends as soon as it may have
+   * missed a change. The call itself throws if the connection is closed, or is one to Apache HBase.
    */
   touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void>;
 }

@@ -1,7 +1,7 @@
 /**
  * Watches a range of rows, below the types of a typed table. The store only says which rows
- * were written (engine/watch). Their records come from ordinary reads, so a watch applies
- * filters and delete markers as a scan does, and needs neither old rows nor a pin.
+ * were written (engine/watch) or have expired. Their records come from ordinary reads, so a watch
+ * applies filters and delete markers as a scan does, and needs neither old rows nor a pin.
  *
  * The copy is complete because the feed opens before the first read, and a key arrives only once
  * its commit is visible. So every write is followed by a read of its row.

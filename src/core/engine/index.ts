@@ -95,3 +95,4 @@ export { allowsRuns } from './runs/rule.ts';
 export { OFFER_VERSION, type Offer } from './install/head.ts';
 export { Secondary, SecondaryCache } from './open/secondary.ts';
 export { ReadPointReads } from './api/index_host.ts';
+export { COUNT_STEP } from './read/count.ts';

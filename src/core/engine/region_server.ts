@@ -175,7 +175,9 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       slowRequestMs === null ? null : new SlowCalls(env.clock, logger, slowRequestMs);
     const shared = processMemoryOf(env);
     const memory = shared?.watches ?? new WatchMemory();
-    this.watches = new Watches({ env, logger, readPoint, memory });
+    this.watches = new Watches({ env, logger, readPoint, memory }, () =>
+      this.reads.clock.followedMs(),
+    );
     this.queue = this.#createQueue();
     this.turns = new Turns(this.env);
     this.durability = toDurability(this.settings.durability);

@@ -1,9 +1,15 @@
-/** The keys of the rows that commits write, for a watch (records/watch_rows.ts). */
+/** The keys of the rows that commits write or whose cells expire, for a watch (records/watch_rows.ts). */
 import type { FeedHost } from '../engine/index.ts';
 import type { WatchedRows } from '../../base/records/index.ts';
 import { interruptible } from '../../io/index.ts';
+import { RowExpiries } from './row_expiries.ts';
 
-/** Implements `WatchSource#touchedRows`. Throws StoreClosedException, and the failure of the WAL. */
+const EXPIRED_BATCH_ROWS = 1000;
+
+/**
+ * Implements `WatchSource#touchedRows`. Throws StoreClosedException, the failure of the WAL, and what
+ * a scan throws.
+ */
 export function touchedRows(
   engine: FeedHost,
   rows: WatchedRows,
@@ -15,11 +21,26 @@ export function touchedRows(
     engine.checkOpen();
     const watch = engine.watches.open(rows);
     stopped.addEventListener('abort', () => watch.close());
+    const expiries = new RowExpiries(engine, rows, () => watch.expiryBytesMax, stopped);
     try {
       // The watch gets no keys of earlier commits, so its first read must see them.
       await engine.readPoint.whenReadable(undefined);
+      await expiries.readRange();
+      watch.setAlarm(expiries.nextMs);
       yield [];
-      for (let keys; (keys = await watch.next()) !== null;) yield keys;
+      for (let written; (written = await watch.next()) !== null;) {
+        await expiries.readRows(written);
+        if (written.length > 0) yield written;
+        const expired = watch.takeAlarm() ? expiries.takeExpired() : [];
+        if (expired === null) return watch.reset();
+        for (let at = 0; at < expired.length; at += EXPIRED_BATCH_ROWS) {
+          const keys = expired.slice(at, at + EXPIRED_BATCH_ROWS);
+          await expiries.readRows(keys);
+          yield keys;
+        }
+        if (expiries.needsRefill && !(await expiries.readRange())) return watch.reset();
+        watch.setAlarm(expiries.nextMs);
+      }
     } finally {
       watch.close();
     }

@@ -6,6 +6,7 @@
 import { NO_BYTES, isLess, maxMsOf } from '../../base/cell/index.ts';
 import type { CellSource } from '../../base/cell/index.ts';
 import type { KeyHash } from '../hfile/index.ts';
+import { TTL_FOREVER } from '../../base/model/index.ts';
 import type { FamilySettings } from '../../base/model/index.ts';
 import { DeadCells } from './dead/dead_cells.ts';
 import { DroppedAfter } from './drop_tag.ts';
@@ -92,6 +93,15 @@ export class Store {
   /** The store files and the history files. */
   get allFiles(): StoreFile[] {
     return [...this.files, ...this.history.map(({ file }) => file)];
+  }
+
+  /** Whether it has a TTL, or a cell that may have one. */
+  get mayExpire(): boolean {
+    return (
+      this.settings.ttlSeconds < TTL_FOREVER ||
+      this.memstores.some(({ stats }) => stats.tagCount > 0) ||
+      this.allFiles.some(({ info }) => info.hasTags)
+    );
   }
 
   /** Returns whether a store file or a history file has a cell with a write number above this. */

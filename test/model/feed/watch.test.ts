@@ -1,4 +1,4 @@
-/** A watcher's copy equals its part of the table, under concurrent writers, restarts and gaps. */
+/** A watcher's copy equals its part of the table, under concurrent writers, expiry, restarts and gaps. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open, openShared, startServer } from '../../../src/index.ts';
@@ -8,6 +8,7 @@ import { seeds } from '../../support/rounds.ts';
 import { copyOf, watchOf } from '../../support/watch.ts';
 
 const ROWS = 2500;
+const TTL_MS_MAX = 600;
 const options = { logSegmentBytes: 65_536 };
 const closing = (resource) => (onTestFinished(() => resource.close()), resource);
 const nameOf = (row: number) => `r${String(row).padStart(4, '0')}`;
@@ -56,6 +57,7 @@ function write(db, random) {
   const writes = [
     () => table.put(row(), values()),
     () => table.put(row(), values(), { durability: 'ASYNC_WAL' }),
+    () => table.put(row(), values(), { ttl: 1 + random.int(TTL_MS_MAX) }),
     () => table.put(row(), { 'g:other': 'x' }),
     () => table.delete(row()),
     () => table.batch(Array.from({ length: 20 }, () => ({ put: row(), values: values() }))),
@@ -123,6 +125,12 @@ test.each(cases)("a watch's copy equals its table: %s, seed %i", async (way, see
     await staged.load([{ table: 't', put: nameOf(1500 + round), values }]);
     await staged.prepare();
     await staged.commit();
+    // No write follows the expiry of these, nor of the writers' last values.
+    const brief = (put: string) => ({ put, values: { 'f:q': 'b' }, options: { ttl: TTL_MS_MAX } });
+    await writer()
+      .table('t')
+      .batch([nameOf(1001), `r2000-${round}`].map(brief));
+    await sleep(TTL_MS_MAX + 50);
     const rows = await db
       .table('t')
       .scan({ columns: ['f:q'] })

@@ -375,8 +375,8 @@ export interface DeclaredTable<
    */
   dropIndex(name: string): Promise<boolean>;
   /**
-   * Yields the current records of a key or a range, then `ready`, then their changes. Expiry yields
-   * no event. Throws UnsupportedOperationException on Apache HBase, StoreClosedException once the
+   * Yields the current records of a key or a range, then `ready`, then their changes, by writes
+   * and by expiry. Throws UnsupportedOperationException on Apache HBase, StoreClosedException once the
    * connection is closed, and what a scan throws.
    *
    * @example

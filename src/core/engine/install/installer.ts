@@ -312,11 +312,13 @@ function hasLostCells(
   table: TableState,
   before: Pick<TableState, 'families' | 'regionTruncations'>,
 ): boolean {
-  const isKept = (id: number): boolean => table.families.some((family) => family.id === id);
+  // Another TTL hides or revives cells.
+  const isKept = ({ id, settings }: TableState['families'][number]): boolean =>
+    table.families.some((one) => one.id === id && one.settings.ttlSeconds === settings.ttlSeconds);
   return (
     table.current.droppedTso !== null ||
     table.regionTruncations !== before.regionTruncations ||
-    before.families.some(({ id, settings }) => settings.index === undefined && !isKept(id))
+    before.families.some((family) => family.settings.index === undefined && !isKept(family))
   );
 }
 

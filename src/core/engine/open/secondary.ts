@@ -14,14 +14,12 @@
  * After any failure, the secondary is obsolete for good, so a half replayed record is never read.
  */
 import { crc32c, isLess, wordsOf } from '../../../base/cell/index.ts';
-import { TTL_FOREVER } from '../../../base/model/index.ts';
 import { systemOffsetMs, viewEnv } from '../../../io/index.ts';
 import type { Env, HeadReader } from '../../../io/index.ts';
 import { BlockCache } from '../../../storage/hfile/index.ts';
 import type { CacheFile } from '../../../storage/hfile/index.ts';
 import { DataLayout, Manifest, Packer, decodeEdits } from '../../../storage/manifest/index.ts';
 import { cutDeadEdit } from '../../../storage/region/index.ts';
-import type { Store } from '../../../storage/region/index.ts';
 import { FOLLOW_BYTES, LogFollower } from '../../../storage/wal/index.ts';
 import {
   HEAD_CLOCK_AT,
@@ -78,7 +76,8 @@ export class Secondary {
     this.#deps = deps;
     this.#spareBytes = deps.memstoreBytes;
     for (const table of catalog.tables())
-      if (table.regions.some(({ stores }) => stores.some(mayExpire))) this.#expiring.add(table);
+      if (table.regions.some(({ stores }) => stores.some((store) => store.mayExpire)))
+        this.#expiring.add(table);
     const replay = new LogReplay(catalog, manifest, null);
     replay.onEdit = (table, { dead, memstore }, { buf, editAt, editCells }) => {
       if (dead.present.needsWrites) cutDeadEdit(dead.present, buf, editAt, editCells);
@@ -200,9 +199,6 @@ export class Secondary {
     return this.engine.close();
   }
 }
-
-const mayExpire = ({ settings, allFiles }: Store): boolean =>
-  settings.ttlSeconds < TTL_FOREVER || allFiles.some(({ info }) => info.hasTags);
 
 /** The block cache of successive secondaries of one holder, so that a flush does not empty it. */
 export class SecondaryCache {

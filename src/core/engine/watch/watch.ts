@@ -1,5 +1,6 @@
 /** One watch inside the store: its range, its unread keys and its waiting reader. */
 import { invariant } from '../../../io/index.ts';
+import type { Alarms } from './alarms.ts';
 import { Backlog } from './key_lists.ts';
 import type { KeyList, KeyLists } from './key_lists.ts';
 import type { TextRange } from '../../../base/cell/index.ts';
@@ -9,8 +10,12 @@ import type { WatchMemory } from './watch_memory.ts';
 /** A batch is its reader's own copy, so the watches that are behind divide this size. */
 const BATCHES_BYTES = 1024 * 1024;
 const BATCH_BYTES_MIN = 16 * 1024;
+/** One watch keeps the expiries of about 150,000 short keys. */
+const EXPIRY_DIVISOR = 4;
+const EXPIRY_BYTES_MIN = 16 * 1024;
 
 interface WatchDependencies {
+  readonly alarms: Alarms;
   readonly lists: KeyLists;
   readonly memory: WatchMemory;
   readonly queue: WakeQueue;
@@ -24,6 +29,7 @@ export class Watch implements TextRange {
   readonly #backlog: Backlog;
   #resolve: ((keys: Uint8Array[] | null) => void) | null = null;
   #hasEnded = false;
+  #hasRung = false;
 
   constructor(range: TextRange, deps: WatchDependencies) {
     this.start = range.start;
@@ -34,6 +40,29 @@ export class Watch implements TextRange {
 
   get position(): number {
     return this.#backlog.first?.number ?? Infinity;
+  }
+
+  /** Its share of the memory in which the watches with an alarm keep the expiries of their rows. */
+  get expiryBytesMax(): number {
+    const { memory, alarms } = this.#deps;
+    return Math.max(EXPIRY_BYTES_MIN, memory.bytesMax / (EXPIRY_DIVISOR * (alarms.size + 1)));
+  }
+
+  /** Makes `next` return, if only an empty list, once the store's time has passed `ms`. */
+  setAlarm(ms: number): void {
+    if (!this.#hasEnded) this.#deps.alarms.set(this, ms);
+  }
+
+  ring(): void {
+    this.#hasRung = true;
+    if (this.#resolve !== null) this.#deps.queue.join(this);
+  }
+
+  /** Returns whether the alarm has rung since the last call. */
+  takeAlarm(): boolean {
+    const hasRung = this.#hasRung;
+    this.#hasRung = false;
+    return hasRung;
   }
 
   /** Waits for the next written keys. Returns null once the watch has ended. */
@@ -78,6 +107,7 @@ export class Watch implements TextRange {
   #end(isReset: boolean): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#deps.alarms.set(this, Infinity);
     this.#backlog.clear();
     this.#deps.memory.behind.delete(this);
     this.#deps.onEnd(isReset);

@@ -3,6 +3,7 @@ import { NO_STOP, mapKeyOf } from '../../../base/cell/index.ts';
 import type { WatchedRows } from '../../../base/records/index.ts';
 import { canonicalTableName } from '../../../base/model/index.ts';
 import { checkUserTable } from '../state/catalog.ts';
+import { Alarms } from './alarms.ts';
 import { WakeQueue } from './wake_queue.ts';
 import { Watch } from './watch.ts';
 import { WatchedTable } from './watched_table.ts';
@@ -11,12 +12,15 @@ import type { DeliveryDependencies } from './watched_table.ts';
 export class Watches {
   readonly #deps: DeliveryDependencies;
   readonly #queue: WakeQueue;
+  readonly #alarms: Alarms;
   readonly #tables = new Map<string, WatchedTable>();
   #resets = 0;
 
-  constructor(deps: Omit<DeliveryDependencies, 'running'>) {
+  /** `nowMs` returns the time by which cells expire. */
+  constructor(deps: Omit<DeliveryDependencies, 'running'>, nowMs: () => number) {
     this.#deps = { ...deps, running: new Set() };
     this.#queue = new WakeQueue(deps.env.timers);
+    this.#alarms = new Alarms(deps.env.timers, nowMs);
   }
 
   /** Returns the watches of the table with this canonical name, or undefined if it has none. */
@@ -30,6 +34,7 @@ export class Watches {
     const range = { start: mapKeyOf(rows.start), stop: mapKeyOf(rows.stop) || NO_STOP };
     const table = this.of(name) ?? new WatchedTable(this.#deps);
     const watch: Watch = new Watch(range, {
+      alarms: this.#alarms,
       lists: table.lists,
       memory: this.#deps.memory,
       queue: this.#queue,

@@ -1,0 +1,164 @@
+/**
+ * The next expiry of each row in a watch's range. Expiry is no commit, so the rows are read for it.
+ *
+ * A row is read here before its key goes to the watch's reader. So every cell that the reader finds
+ * was seen here too, or has a later write whose key is still to come.
+ *
+ * If the rows do not fit into memory, only those that expire before a *horizon* are kept, and the
+ * range is read again when half of them are gone.
+ */
+import { END, WAIT, compareBytes, mapKeyOf } from '../../base/cell/index.ts';
+import { TTL_FOREVER, justAfter, normalizeScan } from '../../base/model/index.ts';
+import type { Cell, ScanSpec } from '../../base/model/index.ts';
+import { ttlOfTags } from '../../base/mutation/index.ts';
+import type { WatchedRows } from '../../base/records/index.ts';
+import { CellBatch } from '../../storage/region/index.ts';
+import type { Region } from '../../storage/region/index.ts';
+import { COUNT_STEP, type FeedHost, type TableState } from '../engine/index.ts';
+
+/** The approximate heap overhead of one entry. */
+const ENTRY_BYTES = 96;
+/** A wide row is read in parts of this many cells. */
+const SCAN: ScanSpec = normalizeScan({ batch: 1000 });
+
+/** Its asynchronous methods throw what a scan throws, and must not overlap. */
+export class RowExpiries {
+  /** No row expires before this has passed. */
+  nextMs: number = Infinity;
+  readonly #engine: FeedHost;
+  readonly #rows: WatchedRows;
+  readonly #bytesMax: () => number;
+  readonly #signal: AbortSignal;
+  readonly #batch = new CellBatch();
+  /** The last millisecond of each row's first cell to expire, by `mapKeyOf`. */
+  readonly #lastMs = new Map<string, number>();
+  #bytes = 0;
+  #horizonMs = Infinity;
+  /** With fewer bytes, the rows beyond the horizon are read. */
+  #refillBytes = 0;
+
+  constructor(engine: FeedHost, rows: WatchedRows, bytesMax: () => number, signal: AbortSignal) {
+    this.#engine = engine;
+    this.#rows = rows;
+    this.#bytesMax = bytesMax;
+    this.#signal = signal;
+  }
+
+  get needsRefill(): boolean {
+    return this.#bytes < this.#refillBytes;
+  }
+
+  /** Reads the whole range. Returns false if a row beyond the horizon may have expired meanwhile. */
+  async readRange(): Promise<boolean> {
+    const { catalog, reads } = this.#engine;
+    const { table: name, start, stop } = this.#rows;
+    const horizonMs = this.#horizonMs;
+    this.#horizonMs = Infinity;
+    for (let from = start; ;) {
+      const table = catalog.enabled(name);
+      const region = table.regionOf(from);
+      if (mayExpire(region))
+        await this.#read(table, region, { from, to: stop, cacheBlocks: false });
+      from = region.endKey;
+      if (from.length === 0 || (stop.length > 0 && compareBytes(from, stop) >= 0)) break;
+    }
+    this.#refillBytes = this.#horizonMs < Infinity ? this.#bytes / 2 : 0;
+    return reads.clock.followedMs() <= horizonMs;
+  }
+
+  /** Reads rows that were written, or that `takeExpired` has returned. */
+  async readRows(keys: readonly Uint8Array[]): Promise<void> {
+    for (const key of keys) {
+      if (this.#bytes > 0) this.#forget(mapKeyOf(key));
+      const table = this.#engine.catalog.enabled(this.#rows.table);
+      const region = table.regionOf(key);
+      if (mayExpire(region)) await this.#read(table, region, { from: key, to: justAfter(key) });
+    }
+  }
+
+  /** Returns the rows in which a cell has expired, or null if some of those are not known. */
+  takeExpired(): Uint8Array[] | null {
+    const nowMs = this.#engine.reads.clock.followedMs();
+    if (this.#horizonMs < nowMs) return null;
+    const keys: Uint8Array[] = [];
+    this.nextMs = this.#horizonMs;
+    for (const [key, ms] of this.#lastMs) {
+      if (ms >= nowMs) this.nextMs = Math.min(this.nextMs, ms);
+      else {
+        this.#forget(key);
+        keys.push(Buffer.from(key, 'latin1'));
+      }
+    }
+    return keys;
+  }
+
+  #read(table: TableState, region: Region, rows: Partial<ScanSpec>): Promise<void> {
+    const { reads, env } = this.#engine;
+    const batch = this.#batch;
+    return this.#engine.track(async () => {
+      const spec = { ...SCAN, ...rows };
+      const moment = reads.presentMoment(spec);
+      const scanner = reads.openRegion(table, region, spec, moment);
+      if (scanner === null) return;
+      const ttlsMs = new Map(
+        table.families.map(({ settings }) => [settings.name, ttlMsOf(settings)]),
+      );
+      try {
+        for (let state = null; state !== END && !this.#signal.aborted;) {
+          this.#engine.checkOpen();
+          batch.clear();
+          state = scanner.next(batch, COUNT_STEP);
+          for (let i = 0; i < batch.size; i++) {
+            const { row, cells } = batch.result(i);
+            this.#note(mapKeyOf(row), firstExpiryMs(cells, ttlsMs, moment.nowMs));
+          }
+          await (state === WAIT ? scanner.load() : env.timers.overdueTurn?.());
+        }
+      } finally {
+        scanner.close();
+        batch.clear();
+      }
+    });
+  }
+
+  #note(key: string, ms: number): void {
+    const known = this.#lastMs.get(key);
+    if (ms >= (known ?? this.#horizonMs)) return;
+    this.#lastMs.set(key, ms);
+    this.nextMs = Math.min(this.nextMs, ms);
+    if (known === undefined) this.#bytes += key.length + ENTRY_BYTES;
+    if (this.#bytes > this.#bytesMax()) this.#forgetLaterHalf();
+  }
+
+  #forget(key: string): void {
+    if (this.#lastMs.delete(key)) this.#bytes -= key.length + ENTRY_BYTES;
+  }
+
+  #forgetLaterHalf(): void {
+    const timesMs = Float64Array.from(this.#lastMs.values()).sort();
+    this.#horizonMs = Math.min(this.#horizonMs, timesMs[timesMs.length >> 1]!);
+    for (const [key, ms] of this.#lastMs) if (ms >= this.#horizonMs) this.#forget(key);
+    this.#refillBytes = this.#bytes / 2;
+  }
+}
+
+const mayExpire = ({ stores }: Region): boolean => stores.some((store) => store.mayExpire);
+
+const ttlMsOf = ({ ttlSeconds }: { ttlSeconds: number }): number =>
+  ttlSeconds < TTL_FOREVER ? ttlSeconds * 1000 : Infinity;
+
+/** Returns the last millisecond of the cell that expires first; Infinity if none does. */
+function firstExpiryMs(
+  cells: readonly Cell[],
+  familyTtlsMs: ReadonlyMap<string, number>,
+  nowMs: number,
+): number {
+  let firstMs = Infinity;
+  for (const { family, ts, tags } of cells) {
+    const ownMs = Number(ts) + (ttlOfTags(tags, 0, tags.length) || Infinity);
+    const familyMs = Number(ts) + (familyTtlsMs.get(family) ?? Infinity);
+    // With MIN_VERSIONS, a cell outlives its family's TTL.
+    firstMs = Math.min(firstMs, ownMs, familyMs < nowMs ? Infinity : familyMs);
+  }
+  return firstMs;
+}
