@@ -10,12 +10,11 @@ import {
   putU32,
   rowLengthAt,
 } from '../../base/cell/index.ts';
-import { TIMESTAMP_SIZE, TYPE_PUT, tagsAtOf, timestampAt, u64 } from '../../base/cell/index.ts';
+import { timestampAt, u64 } from '../../base/cell/index.ts';
 import type { TableState, TransactionHost } from '../engine/index.ts';
 import { invariant } from '../../io/index.ts';
-import { TransactionException, readSavedTypes } from '../../base/model/index.ts';
+import { TransactionException } from '../../base/model/index.ts';
 import type { LoadOptions, LoadResult } from '../../base/model/index.ts';
-import { ttlOfTags } from '../../base/mutation/index.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { encodePiece } from './load.ts';
 import type { LoadBuffers, LoadPiece } from './load.ts';
@@ -40,8 +39,6 @@ export interface LoadDependencies {
   readonly memory: SharedMemory;
   readonly buffers: LoadBuffers;
   readonly knobs: () => TransactionKnobs;
-  /** The tables for which a put without a TTL has been logged. */
-  readonly warned: WeakSet<TableState>;
 }
 
 /** A load in pieces. Calls must not overlap, and `discard` must follow unless `finish` succeeded. */
@@ -144,7 +141,6 @@ export class IncomingLoad {
     for (const [store, { tableId, familyId }] of batch.stores.entries()) {
       const table = engine.catalog.byId(tableId);
       if (table === undefined) continue;
-      this.#warnIfLasting(table, batch, store);
       own.tables.add(table.name);
       const ms = table.families.find(({ id }) => id === familyId)?.settings.expiredBeforeMs;
       if (ms !== undefined && hasCellBefore(batch, store, ms)) this.#backfilled.add(table);
@@ -159,20 +155,6 @@ export class IncomingLoad {
     if (this.txn.requests.has(this.#seq)) return memory.give(own.batches.splice(-1));
     own.batchBytes += batch.buf.length;
     this.#checkSpace();
-  }
-
-  /** A load is an untyped write, so it gets no TTL from `expiry: 'record'`. */
-  #warnIfLasting(table: TableState, batch: LoadBatch, store: number): void {
-    const { engine, warned } = this.#dependencies;
-    const expiry = warned.has(table) ? null : readSavedTypes(table.schema).expiry;
-    if (expiry === null || expiry.ttlMs === Infinity) return;
-    const family = table.families.find(({ id }) => id === batch.stores[store]!.familyId);
-    if (family?.settings.name !== expiry.family || !hasPutWithoutTtl(batch, store)) return;
-    warned.add(table);
-    engine.logger.warn(
-      { table: table.name, label: this.txn.facts.label },
-      "a two-phase transaction puts values without a ttl into a table with expiry: 'record'; they will not expire with the table's ttl, so give each put one",
-    );
   }
 
   /** Counts consecutive cells with the same key as one row, also across pieces. */
@@ -256,14 +238,6 @@ export class IncomingLoad {
 
 const hasCellBefore = ({ buf, at, store }: LoadBatch, wanted: number, ms: number): boolean =>
   at.some((cellAt, i) => store[i] === wanted && u64(buf, timestampAt(buf, cellAt)) < ms);
-
-const hasPutWithoutTtl = ({ buf, at, length, store }: LoadBatch, wanted: number): boolean =>
-  at.some((cellAt, i) => {
-    if (store[i] !== wanted || buf[timestampAt(buf, cellAt) + TIMESTAMP_SIZE] !== TYPE_PUT)
-      return false;
-    const tagsAt = tagsAtOf(buf, cellAt);
-    return ttlOfTags(buf, tagsAt, cellAt + length[i]! - tagsAt) === 0;
-  });
 
 /** CRC-32C over the cells of a request and their tables, wherever it was cut into pieces. */
 class LoadChecksum {

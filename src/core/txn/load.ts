@@ -23,6 +23,7 @@ import { DoNotRetryIOException, TransactionException } from '../../base/model/in
 import type { LoadOperation, LoadOptions } from '../../base/model/index.ts';
 import { MutationBuffer } from '../../storage/region/index.ts';
 import { limitedSizeAt, ownTagsFault } from '../../base/mutation/index.ts';
+import { RecordTtl } from './record_ttl.ts';
 import { badRequest } from './requests.ts';
 import { BatchBuilder } from './staging/staging.ts';
 
@@ -127,6 +128,8 @@ function encodeOperations(
   const { mutation } = builder;
   let table: TableState | null = null;
   let tableName: string | null = null;
+  let ttl: RecordTtl | null = null;
+  let plain: MutationBuffer | null = null;
   for (let line = 0; line < operations.length; line++) {
     const operation = operations[line]!;
     checkLoadMembers(operation);
@@ -136,10 +139,17 @@ function encodeOperations(
     if (table === null || name !== tableName) {
       table = engine.catalog.writable(name);
       tableName = name;
+      ttl = RecordTtl.of(table);
       builder.enter(table.id, familyIdsOf(table));
     }
     const from = mutation.count;
-    encodeOne(encoder, mutation, table, rows, operation);
+    if (ttl === null || !('put' in operation)) encodeOne(encoder, mutation, table, rows, operation);
+    else {
+      (plain ??= new MutationBuffer()).clear();
+      encodeOne(encoder, plain, table, rows, operation);
+      for (let i = 0; i < plain.count; i++)
+        ttl.add(mutation, plain.family[i]!, plain.buf, plain.at[i]!, plain.length[i]!);
+    }
     refuseEntries(table, mutation, from);
     if (limits.bytesBefore + mutation.size > limits.bytesMax) throw tooLarge(limits);
   }
@@ -210,6 +220,7 @@ function encodeCells(
   const builder = new BatchBuilder(buffers.take());
   const { mutation } = builder;
   builder.enter(table.id, familyIdsOf(table));
+  const ttl = RecordTtl.of(table);
   for (let next = 0; next < block.length;) {
     const at = next + 4;
     const length = at <= block.length ? u32(block, next) : 0;
@@ -217,7 +228,10 @@ function encodeCells(
     if (fault !== null)
       throw new TransactionException('BAD_LINE', `at byte ${bytesBefore + next}: ${fault}`);
     next = at + length;
-    mutation.addKeyValue(familyIndexOf(block, at, table), block, at, length);
+    const family = familyIndexOf(block, at, table);
+    if (ttl === null) mutation.addKeyValue(family, block, at, length);
+    else ttl.add(mutation, family, block, at, length);
+    builder.operations++;
     const stampAt = timestampAt(mutation.buf, mutation.at[mutation.count - 1]!);
     const isLatest =
       u32(mutation.buf, stampAt) === LATEST_HIGH && u32(mutation.buf, stampAt + 4) === LATEST_LOW;
@@ -229,7 +243,6 @@ function encodeCells(
   checkTimestamps(mutation);
   refuseEntries(table, mutation, 0);
   if (limits.bytesBefore + mutation.size > limits.bytesMax) throw tooLarge(limits);
-  builder.operations = mutation.count;
   builder.isBinary = true;
   return builder;
 }

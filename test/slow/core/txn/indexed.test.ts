@@ -289,15 +289,3 @@ test('a long prepare lets timers run while it reads the records', async () => {
   await txn.prepare().finally(() => clearInterval(timer));
   expect(turns.size).toBeGreaterThan(2);
 });
-
-test("a put without a ttl into a table with expiry: 'record' is logged once", async () => {
-  const lines = [];
-  const note = () => undefined;
-  const warn = (fields, message) => lines.push(`${fields.table}: ${message}`);
-  const logger = { debug: note, info: note, warn, error: note };
-  await using s = await setUp({ expiry: 'record', ttl: '1m' }, { logger });
-  await s.load('x', [put('c', 'bo', 1, { ttl: 1000 }), { table: 't', delete: 'a' }]);
-  expect(lines).toEqual([]);
-  for (const label of ['y', 'z']) await s.load(label, [put('c', 'bo', 1)]);
-  expect(lines).toEqual([expect.stringMatching(/^t: .*without a ttl/)]);
-});
