@@ -48,6 +48,7 @@ import {
   addIncrementCells,
   addPutCells,
   isAscii,
+  isErasingTtl,
   writeValue,
 } from './value_cells.ts';
 import type { CellSink } from './value_cells.ts';
@@ -235,6 +236,7 @@ class CellList implements CellSink {
       timestampLow: isRowDelete ? this.#timestampLow : LATEST_LOW,
       durability: toDurability(options?.durability),
       ttlMs: hasOneTtl ? this.#ttlMs : 0,
+      erases: this.#ttlMs > 0 && isErasingTtl(options?.ttl),
       timeRange: isDelta ? toTimeRange(options?.timeRange, 'timeRange') : ALL_TIME,
       returnResults: options?.returnResults !== false,
       nonce: options?.nonce === undefined ? null : nonceBytes(options.nonce),

@@ -49,6 +49,8 @@ export interface ByteMutation {
   readonly durability: number;
   /** Milliseconds that its cells live; 0 for no end. */
   readonly ttlMs: number;
+  /** The TTL was given as an `ErasingTtl`. */
+  readonly erases?: boolean;
   /** Of increments and appends: which old values count. */
   readonly timeRange: TimeRangeSpec;
   readonly returnResults: boolean;

@@ -207,8 +207,22 @@ function toCellTimestamp(ts: Timestamp | undefined): bigint | null {
   return ts === undefined ? null : toTimestamp(ts, 'ts');
 }
 
-function toTtlMs(ttl: number | string | undefined): number {
-  if (ttl === undefined) return 0;
+/**
+ * The `ttl` of a typed write, after which no overwritten value returns. It passes through every table
+ * beneath, and over Cellar's protocol, in the place of a plain one.
+ */
+interface ErasingTtl {
+  readonly erasing: number | string;
+}
+
+export const erasingTtl = (ttl: number | string): number => ({ erasing: ttl }) as never;
+
+export const isErasingTtl = (ttl: unknown): ttl is ErasingTtl =>
+  typeof ttl === 'object' && ttl !== null && 'erasing' in ttl;
+
+function toTtlMs(given: number | string | ErasingTtl | undefined): number {
+  if (given === undefined) return 0;
+  const ttl = isErasingTtl(given) ? given.erasing : given;
   const ms = toMs(ttl);
   if (!Number.isSafeInteger(ms) || ms <= 0) {
     throw new IllegalArgumentException(

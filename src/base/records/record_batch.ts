@@ -66,7 +66,7 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
   requireObject(one, 'An operation');
   if ('put' in one) {
     const values = writes.putting(one.values);
-    return step({ put: schema.row(one.put), values, options: one.options });
+    return step({ put: schema.row(one.put), values, options: writes.options(one.options) });
   }
   if ('update' in one) {
     checkOptionNames(one, UPDATE_MEMBERS, 'an update');
@@ -80,7 +80,7 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
   if ('delete' in one)
     return step({ delete: schema.row(one.delete), spec: writes.deleteSpec(one.spec) });
   if ('increment' in one) {
-    const { options } = one;
+    const options = writes.options(one.options);
     const [row, amounts] = [schema.row(one.increment), writes.amounts(one.amounts, options)];
     const plain = step({ increment: row, amounts, options });
     return schema.required.length === 0 ? plain : change(row, [plain.operation as Mutation]);

@@ -21,7 +21,7 @@ import type { SavedExpiry, UpdateOptions, Value, Values } from '../model/index.t
 import { encodeWithCodec, type RankedRecord } from '../model/records/record_encoder.ts';
 import { decodeCell } from '../model/records/row_codec.ts';
 import { shownRecord, type KeyedTable } from '../model/shown_keys.ts';
-import { DELETE_LISTS } from '../mutation/index.ts';
+import { DELETE_LISTS, erasingTtl } from '../mutation/index.ts';
 import type { LapsedFields } from './lapsed_fields.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
@@ -127,6 +127,12 @@ export class RecordWrites {
     return Object.assign(entries, encoder.encode(singles));
   }
 
+  /** Returns the options of a put or an increment, so that no overwritten value outlasts its `ttl`. */
+  options<O extends MutationOptions | undefined>(given: O): O {
+    if (given?.ttl === undefined || this.#expiry !== null) return given;
+    return Object.assign(copyArgument(given), { ttl: erasingTtl(given.ttl) });
+  }
+
   /** Returns the options with the declared columns, unless they name some of them. */
   replaceOptions(options: ReplaceOptions | undefined): ReplaceOptions {
     const schema = this.#schema;
@@ -186,7 +192,7 @@ export class RecordWrites {
     const mutations: Mutation[] = [];
     if (removed.length > 0)
       mutations.push({ delete: row, spec: { ...this.#removal(removed), ...common } });
-    if (written.length > 0) mutations.push({ put: row, values, options });
+    if (written.length > 0) mutations.push({ put: row, values, options: this.options(options) });
     else if (this.#expiry !== null && options.ttl !== undefined) {
       // A put needs a cell to carry its ttl. The rewrite of the record gives this one its value.
       mutations.push({
@@ -199,7 +205,7 @@ export class RecordWrites {
     throw new IllegalArgumentException('An update needs a value, or a field to remove');
   }
 
-  /** A required field that expired alone would end its record, or uncover its own older value. */
+  /** A required field that expired alone would end its record. */
   #checkExpiry(record: object, options: MutationOptions | undefined): void {
     if (options?.ttl === undefined || this.#expiry !== null) return;
     const given = this.#schema.required.filter(({ name }) => isGiven(record, name));

@@ -89,6 +89,8 @@ export class MutationBuffer {
   late: Set<number> | null = null;
   /** The edits whose TTL is that of the cell before them, and was not given by the caller. */
   inheritedTtls: Set<number> | null = null;
+  /** The puts with a TTL whose commit deletes the versions that would outlast them. */
+  erasing: number[] | null = null;
   #hasFloors = false;
   /** Old values that go into the log with the commit; null: the table does not keep them. */
   old: OldCells | null = null;
@@ -110,7 +112,7 @@ export class MutationBuffer {
     this.leastMs = 0;
     this.outlasts = false;
     this.#hasFloors = false;
-    this.old = this.late = this.inheritedTtls = null;
+    this.old = this.late = this.inheritedTtls = this.erasing = null;
     this.#ordered = true;
   }
 

@@ -7,11 +7,11 @@ import type { Operation, PortableTable } from '../../model/index.ts';
 import { MUTATE_PUT, rowDeleteTs, toByteMutation } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
 import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
-import { transactIndexed } from '../indexes/hbase_indexes.ts';
+import { RETRIES, transactIndexed } from '../indexes/hbase_indexes.ts';
 import type { KnownIndexes } from '../indexes/known_indexes.ts';
 import type { RecordPresence } from '../record_presence.ts';
 import type { ExpiryRule } from './expiry_rule.ts';
-import { RETRIES, readOutcome, toWork, type RecordCommit } from './record_commits.ts';
+import { readOutcome, toWork, type RecordCommit } from './record_commits.ts';
 import { needsRewrite } from './rewrite.ts';
 import { queueBatch, queueWrite, type RecordWrite } from './write_groups.ts';
 

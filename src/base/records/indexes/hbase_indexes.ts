@@ -49,6 +49,8 @@ import { ownTable } from '../own_table.ts';
 
 const FILL_ROWS = 1000;
 const TOKEN_BYTES = 8;
+/** Apache HBase does not queue conflicting writers, so one may lose many times. */
+export const RETRIES = { attemptsMax: 1000 };
 
 /** Writes one row in a transaction, and returns the outcome and the mutations that it has made. */
 export type RowWork = (
@@ -107,7 +109,7 @@ const touchedBy = (
 const bypass = (way: string, { index }: IndexEntries, remedy: string): Error =>
   new DoNotRetryIOException(`On Apache HBase, ${way} would bypass index ${index.name}: ${remedy}`);
 
-/** Returns the table with writes that maintain its indexes. */
+/** Returns the table with writes that maintain its indexes, and that follow an `ErasingTtl`. */
 export function withMaintainedWrites<T extends PortableTable>(
   table: T,
   known: KnownIndexes,
@@ -119,6 +121,12 @@ export function withMaintainedWrites<T extends PortableTable>(
     const mutations = request.kind === 'get' ? [] : request.mutations;
     const attempt = async (): Promise<Done> => {
       const indexes = touchedBy(known.maintained, mutations);
+      // A transaction would repeat an increment that its nonce holds back.
+      if (indexes.length === 0 && mutations.some((one) => one.erases === true && !one.nonce)) {
+        const apply = (tx: PortableTransaction): Promise<Done> =>
+          applyOperation(tx as GroupTransaction, operation, { indexes, mutations, guard });
+        return (await table.transact(request.row, apply, RETRIES)).value;
+      }
       if (indexes.length === 0)
         return (await table.batch([operation], { throwOnError: true }))[0] as Done;
       const widened = await widenVersionDelete(known, operation, mutations[0]!);

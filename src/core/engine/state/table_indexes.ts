@@ -174,7 +174,11 @@ export const isOfFamily = (type: number): boolean =>
   type === TYPE_DELETE_FAMILY || type === TYPE_DELETE_FAMILY_VERSION;
 
 /** Returns whether an edit writes or deletes the column. */
-export function covers(buffer: MutationBuffer, edit: number, column: WatchedColumn): boolean {
+export function covers(
+  buffer: MutationBuffer,
+  edit: number,
+  column: Pick<WatchedColumn, 'familyIndex' | 'qualifier'>,
+): boolean {
   if (buffer.family[edit] !== column.familyIndex) return false;
   return isOfFamily(buffer.typeOf(edit)) || buffer.findCell(edit, column.qualifier) >= 0;
 }

@@ -92,6 +92,7 @@ export class Delta {
   #timestampLow: number = LATEST_LOW;
   #type: number = TYPE_PUT;
   #ttlMs = 0;
+  #erases = false;
 
   /** Sets the delta from the KeyValue at `at` among the cells of an increment or append. */
   setKeyValue(mutation: ByteMutation, at: number): this {
@@ -106,6 +107,7 @@ export class Delta {
     this.#type = cells[stampAt + TIMESTAMP_SIZE]!;
     const tagsAt = this.#valueAt + this.#valueLength + 2;
     this.#ttlMs = mutation.ttlMs || ttlOfTags(cells, tagsAt, at + u32(cells, at - 4) - tagsAt);
+    this.#erases = mutation.erases === true;
     return this;
   }
 
@@ -121,6 +123,7 @@ export class Delta {
     this.#timestampLow = LATEST_LOW;
     this.#type = TYPE_PUT;
     this.#ttlMs = 0;
+    this.#erases = false;
     return this;
   }
 
@@ -158,6 +161,7 @@ export class Delta {
     cell.floorLow = old === null ? 0 : old.floorLow;
     checkCellSize(table, cell);
     if (cell.ttlMs !== this.#ttlMs) (buffer.inheritedTtls ??= new Set()).add(buffer.count);
+    if (this.#erases) (buffer.erasing ??= []).push(buffer.count);
     const at = buffer.add(cell);
     copyBytes(this.#block, this.#valueAt, buffer.buf, at + kept, this.#valueLength);
     if (old === null) return at;

@@ -153,6 +153,7 @@ export function addCell(
   const rowEnd = at + ROW_AT + rowLengthAt(cells, at);
   const qualifierAt = rowEnd + 1 + cells[rowEnd]!;
   const valueLength = u32(cells, at + 4);
+  if (mutation.erases === true) (buffer.erasing ??= []).push(buffer.count);
   const valueAt = buffer.add({
     familyIndex,
     row: cells.subarray(at + ROW_AT, rowEnd),

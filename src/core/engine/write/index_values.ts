@@ -19,6 +19,7 @@ import type { IndexEntries, Result } from '../../../base/model/index.ts';
 import { ttlOfTags } from '../../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { IndexFault, WatchedColumn } from '../state/table_indexes.ts';
+import type { ResolvedColumn } from '../state/table_state.ts';
 import { newCellFields } from './encode_cells.ts';
 import { findTtlOverwrite } from './version_rules.ts';
 
@@ -129,7 +130,8 @@ export function changeOf(
 export const isOfVersion = (type: number): boolean =>
   type === TYPE_DELETE || type === TYPE_DELETE_FAMILY_VERSION;
 
-function timeOf(buffer: MutationBuffer, edit: number): number {
+/** Returns an edit's timestamp, or what stands for it before the commit. */
+export function timeOf(buffer: MutationBuffer, edit: number): number {
   if (!buffer.isLatest(edit)) return buffer.timestampOf(edit);
   return buffer.late?.has(edit) === true ? LATE : AT_COMMIT;
 }
@@ -138,7 +140,7 @@ function timeOf(buffer: MutationBuffer, edit: number): number {
 export function versionOf(
   buffer: MutationBuffer,
   edit: number,
-  { qualifier }: WatchedColumn,
+  { qualifier }: ResolvedColumn,
   ts: number,
 ): Version {
   const at = buffer.at[edit]!;
@@ -160,7 +162,7 @@ export function latestPutTime(buffer: MutationBuffer, edits: readonly number[]):
 export function addErasure(
   buffer: MutationBuffer,
   row: Uint8Array,
-  { familyIndex, familyBytes, qualifier }: WatchedColumn,
+  { familyIndex, familyBytes, qualifier }: ResolvedColumn,
   eraseTs: number,
   type: number = TYPE_DELETE_COLUMN,
 ): void {

@@ -31,7 +31,7 @@ import type { Version } from './index_values.ts';
 import { findDeletedPut } from './version_rules.ts';
 
 export interface IndexDependencies {
-  readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock'>;
+  readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock' | 'newestCell'>;
   readonly rowTimes: RowTimes;
   /** The pool of buffers. */
   readonly take: () => MutationBuffer;

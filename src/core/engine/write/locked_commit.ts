@@ -42,6 +42,7 @@ import type { TableState } from '../state/table_state.ts';
 import type { TableVersion } from '../state/table_version.ts';
 import { IndexWriter } from './index_writer.ts';
 import type { Fill, IndexDependencies } from './index_writer.ts';
+import { eraseOverwritten } from './overwritten.ts';
 
 /** A table and the version of it that an operation works with. */
 export interface SeenTable {
@@ -263,15 +264,17 @@ function distinctRows(rows: readonly LockedRow[]): readonly LockedRow[] {
 const compareRows = (a: LockedRow, b: LockedRow): number =>
   a.table.id - b.table.id || compareBytes(a.row, b.row);
 
-/** Returns the parts with their old values (CHANGE_BEFORE), or null if a table has changed. */
+/** Returns the parts with their erasures and old values (CHANGE_BEFORE), or null if a table has changed. */
 async function prepareParts(
-  { queue, reads }: CommitDependencies,
+  { queue, reads, indexing }: CommitDependencies,
   plan: WritePlan<unknown>,
   rows: readonly LockedRow[],
 ): Promise<readonly CommitPart[] | null> {
   try {
     const parts = await plan.prepare();
-    for (const { table, region, mutation } of parts) {
+    for (const part of parts) {
+      const { table, region, mutation } = part;
+      if (mutation.erasing !== null) await drive(eraseOverwritten(indexing, part));
       if (!table.settings.changeBefore) continue;
       const own = rows.filter((row) => row.region === region).map(({ row }) => row);
       mutation.old = await readOld(reads.readers, table, region, own, mutation, queue.nowMs);

@@ -34,6 +34,7 @@ import {
   seeTable,
 } from './locked_commit.ts';
 import type { CommitDependencies, WritePlan } from './locked_commit.ts';
+import { eraseOverwritten } from './overwritten.ts';
 import type { ParkedWrites } from './parked_writes.ts';
 import { RowQueues, queueKey } from './row_queues.ts';
 import type { QueuePlace } from './row_queues.ts';
@@ -254,8 +255,9 @@ export class RowWriter {
   }
 
   /**
-   * Adds the index entries of free rows to their parts, admits all, and returns what `commit` makes of
-   * them. Returns null if no index changes, or if the write must wait. Throws DuplicateValueException.
+   * Adds the erasures and index entries of free rows to their parts, admits all, and returns what
+   * `commit` makes of them. Returns null if they need neither, or if the write must wait. Throws
+   * DuplicateValueException.
    */
   tryWithEntries<T>(
     own: readonly CommitPart[],
@@ -263,7 +265,18 @@ export class RowWriter {
     commit: (parts: readonly CommitPart[]) => T,
   ): T | null {
     const indexed = own.filter(changesIndex);
-    if (indexed.length === 0 || indexed.some(precedesHorizon)) return null;
+    if (indexed.some(precedesHorizon)) return null;
+    const { admission } = this.#queue;
+    let erases = false;
+    for (const part of own) {
+      if (part.mutation.erasing === null) continue;
+      if (!runsAtOnce(eraseOverwritten(this.#commitDeps.indexing, part))) return null;
+      erases = true;
+    }
+    if (indexed.length === 0)
+      return erases && admission.tryAdmitIndexed(own, how.timing, how.isThrottledAfter)
+        ? commit(own)
+        : null;
     const writer = new IndexWriter(this.#commitDeps.indexing, how.timing);
     const isFree = ({ region, row }: Claim): boolean => region.locks.isFree(row);
     try {
@@ -272,7 +285,6 @@ export class RowWriter {
       }
       if (!writer.claims.every(isFree) || !runsAtOnce(writer.checkClaims())) return null;
       const parts = writer.withParts(own);
-      const { admission } = this.#queue;
       return admission.tryAdmitIndexed(parts, how.timing, how.isThrottledAfter)
         ? commit(parts)
         : null;

@@ -31,6 +31,7 @@ import {
   MUTATE_DELETE,
   MUTATE_INCREMENT,
   durabilityWord,
+  erasingTtl,
   familyNameOf,
   isReplacement,
   isVoid,
@@ -170,7 +171,7 @@ export class WriteArguments {
     if (sentNonce !== undefined) options['nonce'] = sentNonce;
     if (durability !== 0) options['durability'] = durabilityWord(durability);
     if (type === MUTATE_DELETE) return ['delete', row, options];
-    if (ttlMs > 0) options['ttl'] = ttlMs;
+    if (ttlMs > 0) options['ttl'] = mutation.erases === true ? erasingTtl(ttlMs) : ttlMs;
     if (!timeRange.isAllTime) options['timeRange'] = rangeOf(timeRange);
     if (!mutation.returnResults) options['returnResults'] = false;
     if (onHidden !== undefined)

@@ -11,6 +11,7 @@ import {
   isVoid,
   rowDeleteTs,
   selects,
+  toByteMutation,
   withoutCells,
 } from '../../../base/mutation/index.ts';
 import type { ByteMutation, CellColumn } from '../../../base/mutation/index.ts';
@@ -34,6 +35,19 @@ export function foldDeletes(given: readonly ByteMutation[]): {
     return isDated ? write : withoutCells(write, ({ ts }) => ts === LATEST);
   });
   return { writes: writes.filter((write) => !isVoid(write)).reverse(), scope: deleted.toRead() };
+}
+
+/**
+ * Returns the delete of the versions beneath a put with an `ErasingTtl`, or nothing. HBase does not
+ * tell which of them would expire first.
+ */
+export function erasureOf(put: ByteMutation): ByteMutation[] {
+  const cells = put.erases === true ? cellsOf(put) : [];
+  const ts = cells[0]?.ts ?? 0n;
+  if (ts === 0n) return [];
+  const columns = cells.map(({ family, qualifier }) => [family, qualifier] as const);
+  const spec = ts === LATEST ? { columns } : { columns, ts: ts - 1n };
+  return [{ ...toByteMutation({ delete: put.row, spec }), durability: put.durability }];
 }
 
 /** Returns the cells that the writes put within the scope. */

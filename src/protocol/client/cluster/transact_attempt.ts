@@ -40,7 +40,15 @@ import { cellsOf, keyValueOf, mutationOfCells } from './cells.ts';
 import { allOf, anyOf, compare, isAbsent } from './conditions.ts';
 import { readBack, surveyReplace } from './replace.ts';
 import type { RowAccess, SurveyedReplace } from './replace.ts';
-import { aheadOf, foldDeletes, isSameColumn, overlay, putsIn, raiseAhead } from './row_writes.ts';
+import {
+  aheadOf,
+  erasureOf,
+  foldDeletes,
+  isSameColumn,
+  overlay,
+  putsIn,
+  raiseAhead,
+} from './row_writes.ts';
 
 type Families = readonly FamilyReadSpec[] | null;
 
@@ -144,7 +152,7 @@ export class TransactAttempt implements TransactionBackend {
   }
 
   write(mutation: CallerMutation): void {
-    this.#state(mutation.row).writes.push(mutation);
+    this.#state(mutation.row).writes.push(...erasureOf(mutation), mutation);
   }
 
   async replace(given: Replacement): Promise<void> {
@@ -194,7 +202,8 @@ export class TransactAttempt implements TransactionBackend {
       // As in HBase, the server stamps the new cell whatever the caller's timestamp.
       return { ...delta, ts: LATEST, value, tags };
     });
-    this.#state(row).writes.push({ ...mutationOfCells(cells, durability), ttlMs });
+    const put = { ...mutationOfCells(cells, durability), ttlMs };
+    this.#state(row).writes.push(...erasureOf({ ...put, erases: mutation.erases === true }), put);
     return cells.map(({ value }) => value);
   }
 
