@@ -407,8 +407,7 @@ describe.each(RELEASES.slice(6))('formats since 0.6.0, written by %s', (release)
       const strict = { name: 'lapsed', fields: { ...fields, plan: required(codecs.text) } };
       await expect(declareTable(db, strict)).rejects.toThrow('plan');
       const typesOf = async (name) => readSavedTypes(await db.admin.describeTable(name));
-      expect((await typesOf('lapsed')).lapsed.get('d:plan')).toBeLessThan(clock.nowMs());
-      expect([...(await typesOf('omitted')).omitted]).toEqual(['d:plan']);
+      await expect(declareTable(db, { ...strict, name: 'omitted' })).rejects.toThrow('plan');
       expect([...(await typesOf('carts')).owners]).toEqual([['items', 'd']]);
     },
   );

@@ -1,11 +1,8 @@
 /** Checks a declaration against the saved types and the rows of an existing table. */
-import { fromStringBinary } from '../cell/index.ts';
 import { toError } from '../../io/index.ts';
 import {
-  EXPIRY_QUALIFIER,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
-  familyOfName,
   fieldTypeOf,
   fitsField,
   fitsType,
@@ -16,20 +13,19 @@ import {
   sizeOfType,
   typeOfColumn,
 } from '../model/index.ts';
-import type { Column, FieldType, KeyPart, PortableTable, RecordTypes } from '../model/index.ts';
+import type { FieldType, KeyPart, PortableTable, RecordTypes } from '../model/index.ts';
 import type { PortableConnection, Result, SavedTypes } from '../model/index.ts';
 import type { TableSchema, ValueType } from '../model/index.ts';
-import { shownKey, type KeyedTable } from '../model/shown_keys.ts';
 import { CONNECTION_LOGGERS } from '../front/slow_log.ts';
 import { RecordReads } from './record_reads.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
-import { allOf, presenceFilter } from './value_filters.ts';
+import { findLack } from './required_checks.ts';
 import { ownTable } from './own_table.ts';
 
 /** The rows, and the keys of each map, that must decode before an existing table gets new types. */
 const SAMPLE_SIZE = 100;
 
-type Reader = Pick<PortableTable, 'name' | 'scan' | 'getMany'>;
+type Reader = Pick<PortableTable, 'name' | 'scan'>;
 
 interface CheckedDeclaration {
   readonly family: string;
@@ -56,7 +52,6 @@ export async function checkDeclaration(
   const table: Reader = {
     name: source.name,
     scan: (options) => source.scan({ ...options, signal }),
-    getMany: (rows, options) => source.getMany(rows, options),
   };
   checkFamily(described, family);
   const saved = readSavedTypes(described);
@@ -71,8 +66,14 @@ export async function checkDeclaration(
   const maps = schema.maps.filter(hasFamily).map(({ column }) => column);
   if (!saved.isDeclared || added.length > 0) await checkRows(table, schema, family, maps);
   const own = [...new Set([family, ...maps, ...mapsOfFamily(saved, family)])];
-  const warning = await checkRequired(table, saved, declaration, own);
-  if (warning !== null) {
+  const lack = await findLack(table, described, declaration, own);
+  if (lack?.mayBeLeftover === false)
+    throw refusal(
+      table.name,
+      `record ${lack.text}. Declare it with withDefault, or as optional until every record has it`,
+    );
+  if (lack !== null) {
+    const warning = `In table ${table.name}, row ${lack.text}, so reads omit it and any others like it. Unless it is the leftover of an expired record, declare the field as optional in a script, and fill it in`;
     const logger = CONNECTION_LOGGERS.get(db);
     if (logger === undefined) process.emitWarning(warning, 'CellarWarning');
     else logger.warn({ table: table.name }, warning);
@@ -164,105 +165,5 @@ async function checkRows(
   } catch (cause) {
     const reason = `its rows have other types. ${toError(cause).message}. To migrate, declare a table of another name, and copy the rows`;
     throw refusal(table.name, reason, cause);
-  }
-}
-
-/**
- * Throws if a record lacks a newly required field, or if a lapsed one would hide a record.
- *
- * The records of a writer that requires nothing have the same cells as the leftovers of expired ones,
- * which must not fail a start. For such a row it returns a warning, and otherwise null.
- */
-async function checkRequired(
-  table: Reader,
-  saved: SavedTypes,
-  { family, schema, always }: CheckedDeclaration,
-  families: readonly string[],
-): Promise<string | null> {
-  const isLate = (name: string): boolean => always.length > 0 && !always.includes(name);
-  const known = [...saved.required, ...saved.lapsed.keys()];
-  // A read reports the record that lacks a late field, so such a field is checked only once.
-  const sinceMsOf = (name: string): number =>
-    !known.includes(name) ? 0 : isLate(name) ? Infinity : (saved.lapsed.get(name) ?? Infinity);
-  const own = schema.required.map(savedNameOf);
-  const due = schema.required
-    .map((field, i) => ({ ...field, saved: own[i]!, sinceMs: sinceMsOf(own[i]!) }))
-    .filter(({ sinceMs }) => sinceMs < Infinity)
-    .sort((a, b) => b.sinceMs - a.sinceMs);
-  const sure = known.filter((one) => familyOfName(one) === family && sinceMsOf(one) === Infinity);
-  const marks = sure.every(isLate) ? sure : sure.filter((name) => !isLate(name));
-  const omitted = own.filter((name) => saved.omitted.has(name) && saved.lapsed.has(name));
-  const checked = due.filter((field) => !omitted.includes(field.saved));
-  const lack = await describeLack(table, schema.table, families, checked, [...marks, ...omitted]);
-  if (lack !== null)
-    throw refusal(
-      table.name,
-      `record ${lack}. Declare it with withDefault, or as optional until every record has it`,
-    );
-  // Such a writer notes no lapse of `always`, and its rows may be records of this declaration.
-  const needsNoMark = own.every(isLate);
-  if (omitted.length === 0 && !needsNoMark) return null;
-  const doubt = await describeLack(table, schema.table, families, due, needsNoMark ? [] : marks);
-  if (doubt === null) return null;
-  return `In table ${table.name}, row ${doubt}, so reads omit it and any others like it. Unless it is the leftover of an expired record, declare the field as optional in a script, and fill it in`;
-}
-
-/**
- * Returns the first row and the field that it lacks, in words; null if none does. It reads the rows
- * that were written since the field's time. A row that lacks one of `marks` is no record.
- */
-async function describeLack(
-  table: Reader,
-  keyed: KeyedTable,
-  families: readonly string[],
-  fields: readonly (Field & { readonly sinceMs: number })[],
-  marks: readonly string[],
-): Promise<string | null> {
-  const family = families[0]!;
-  const everywhere = [...new Set(marks)].map((name): Column => [
-    family,
-    fromStringBinary(name.slice(family.length + 1)),
-  ]);
-  for (const { name, column, sinceMs } of fields) {
-    const row = await findLacking(table, { families, column, everywhere, sinceMs });
-    if (row !== null) return `${shownKey(keyed, row)} lacks the required field ${name}`;
-    everywhere.push(column);
-  }
-  return null;
-}
-
-interface LackSearch {
-  readonly families: readonly string[];
-  readonly column: string;
-  /** The columns that every record has. */
-  readonly everywhere: readonly Column[];
-  readonly sinceMs: number;
-}
-
-/**
- * Returns the key of a record that was written since `sinceMs` and lacks the column; null if none
- * does.
- */
-async function findLacking(
-  table: Reader,
-  { families, column, everywhere, sinceMs }: LackSearch,
-): Promise<Uint8Array | null> {
-  const lacks = presenceFilter(column, false);
-  const filter = allOf([lacks, ...everywhere.map((one) => presenceFilter(one, true))]);
-  const hasValue = (result: Result | null): boolean =>
-    result !== null && (result.cells.length > 1 || !result.has([families[0]!, EXPIRY_QUALIFIER]));
-  // A time range skips the older files, but hides older cells from the filter too.
-  const scanner = table.scan(
-    sinceMs === 0 ? { families, filter } : { families, filter: lacks, timeRange: { min: sinceMs } },
-  );
-  try {
-    for (let page; (page = await scanner.nextBatch()).length > 0;) {
-      const rows = page.map(({ row }) => row);
-      const found = (await table.getMany(rows, { families, filter })).find(hasValue);
-      if (found) return found.row;
-    }
-    return null;
-  } finally {
-    await scanner.close();
   }
 }

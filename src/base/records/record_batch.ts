@@ -14,11 +14,10 @@ import { RecordNotFoundException, mistakesOf, requireArray } from '../model/inde
 import { toRow } from '../model/index.ts';
 import type { CheckedCall, MutateRowsResult, RowCondition, Table } from '../model/index.ts';
 import type { Result, TypedOperation, TypedOutcome } from '../model/index.ts';
-import { namingTable, shownKey, type KeyedTable } from '../model/shown_keys.ts';
+import { namingTable, shownKey } from '../model/shown_keys.ts';
 import { rowOf } from '../mutation/index.ts';
 import { needsTransact, parseConditions } from './record_conditions.ts';
-import { notFound, recordNotFound } from './record_writes.ts';
-import type { Records } from './records.ts';
+import { remedyFor, type Records } from './records.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
 /** The kinds of mutation into which a typed `mutateRows` turns its operations. */
@@ -59,9 +58,9 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
     toValues: reads.toStored,
   });
   const change = (row: Bytes, action: readonly Mutation[]): Step => ({
-    operation: { checkAndMutate: row, condition: schema.presence.condition, action },
+    operation: { checkAndMutate: row, condition: records.presence.condition, action },
     toValues: reads.toStored,
-    refusal: notFound(schema.table, row),
+    refusal: records.notFound(row),
   });
   requireObject(one, 'An operation');
   if ('put' in one) {
@@ -83,7 +82,7 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
     const options = writes.options(one.options);
     const [row, amounts] = [schema.row(one.increment), writes.amounts(one.amounts, options)];
     const plain = step({ increment: row, amounts, options });
-    return schema.required.length === 0 ? plain : change(row, [plain.operation as Mutation]);
+    return records.guardsIncrement ? change(row, [plain.operation as Mutation]) : plain;
   }
   if ('get' in one) {
     const { options, decoder } = reads.plan(one.options);
@@ -131,7 +130,7 @@ export async function mutateRecords(
   );
   const conditions: RowCondition[] = [
     ...tested.flatMap(({ row, condition }) => (condition === null ? [] : [{ row, ...condition }])),
-    ...Array.from(present.values(), (row) => ({ row, ...schema.presence.condition })),
+    ...Array.from(present.values(), (row) => ({ row, ...records.presence.condition })),
   ];
   const returnsOutcome = options.conditions !== undefined;
   const outcome =
@@ -140,7 +139,7 @@ export async function mutateRecords(
       : await table.mutateRows(mutations, { conditions, ...held });
   if (returnsOutcome) return outcome;
   // A caller without conditions does not expect that nothing is written.
-  if (!outcome.processed) throw someNotFound(schema.table, changed);
+  if (!outcome.processed) throw someNotFound(records, changed);
   return outcome.tso;
 }
 
@@ -204,7 +203,7 @@ function toRowsWrite(
     if (written.has(mapKeyOf(row)))
       throw needsTransact(call, `write record ${shownKey(records.schema.table, row)} twice`);
     written.set(mapKeyOf(row), row);
-    if (isChange) changed.push(row);
+    if (isChange || (records.omitted !== null && 'put' in operation)) changed.push(row);
     // A call to Apache HBase may wait for the split policy, and the caller may reuse its key meanwhile.
     return own.map((write) => ({ ...write, [MUTATION_KINDS.find((name) => name in write)!]: row }));
   });
@@ -212,13 +211,14 @@ function toRowsWrite(
 }
 
 /** The store does not say which condition has failed. */
-function someNotFound(table: KeyedTable, rows: readonly Uint8Array[]): Error {
-  if (rows.length === 1) return recordNotFound(table, rows[0]!);
+function someNotFound(records: Records, rows: readonly Uint8Array[]): Error {
+  if (rows.length === 1) return records.notFound(rows[0]!)();
+  const { table } = records.schema;
   const listed = rows
     .slice(0, LISTED_MAX)
     .map((row) => shownKey(table, row))
     .join(', ');
   return new RecordNotFoundException(
-    `At least one of the records ${listed}${rows.length > LISTED_MAX ? ', …' : ''} of table ${table.name} does not exist. To create it, use put`,
+    `At least one of the records ${listed}${rows.length > LISTED_MAX ? ', …' : ''} of table ${table.name} does not exist. ${remedyFor(records.omitted)}`,
   );
 }

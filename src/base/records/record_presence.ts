@@ -3,6 +3,7 @@
  * has always required. If there are none, it needs all required fields or, in a declaration without
  * any, at least one field. Each kind of read and write needs that rule in another form.
  */
+import { unescapedBytes } from '../cell/index.ts';
 import { familyFilter, firstKeyOnlyFilter, mustPassOne, qualifierFilter } from '../filter/index.ts';
 import type { RecordTest } from '../front/index.ts';
 import { TTL_FOREVER, familyOfName, normalizeRead, readSavedTypes } from '../model/index.ts';
@@ -28,6 +29,20 @@ export function alwaysRequired(
   if (!isWhole && (ttl ?? familyTtlMs(table, family)) < TTL_FOREVER * 1000) return [];
   return [...saved.always].filter((name) => familyOfName(name) === family);
 }
+
+/**
+ * Returns the columns of the fields without which a row is no record for the declaration that
+ * requires them.
+ */
+export function neededColumns(table: IndexHolder, family: string): string[] {
+  const always = alwaysRequired(table, family);
+  const names = always.length > 0 ? always : [...readSavedTypes(table).required];
+  return names.filter((name) => familyOfName(name) === family).map(columnOfSavedName);
+}
+
+/** A saved name has its qualifier escaped. */
+export const columnOfSavedName = (name: string): string =>
+  Buffer.from(unescapedBytes(name)).toString();
 
 export class RecordPresence {
   /** Tests a result that was read with the required columns. Null if every result is a record. */

@@ -4,7 +4,6 @@ import { copyArgument, hiddenMembersOf, withOption } from '../model/argument_cop
 import {
   EXPIRY_QUALIFIER,
   IllegalArgumentException,
-  RecordNotFoundException,
   checkOptionNames,
   codecs,
   fieldTypeOf,
@@ -13,16 +12,13 @@ import {
   shown,
   toRow,
   toValueBytes,
-  toArgumentBytes,
 } from '../model/index.ts';
 import type { Bytes, DeleteSpec, Mutation } from '../model/index.ts';
 import type { MutationOptions, ReplaceOptions } from '../model/index.ts';
 import type { SavedExpiry, UpdateOptions, Value, Values } from '../model/index.ts';
 import { encodeWithCodec, type RankedRecord } from '../model/records/record_encoder.ts';
 import { decodeCell } from '../model/records/row_codec.ts';
-import { shownRecord, type KeyedTable } from '../model/shown_keys.ts';
 import { DELETE_LISTS, erasingTtl } from '../mutation/index.ts';
-import type { LapsedFields } from './lapsed_fields.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
@@ -34,11 +30,9 @@ const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability'
 export class RecordWrites {
   readonly #schema: RecordSchema;
   readonly #expiry: SavedExpiry | null;
-  readonly #lapsed: LapsedFields | null;
 
-  constructor(schema: RecordSchema, expiry: SavedExpiry | null, lapsed: LapsedFields | null) {
+  constructor(schema: RecordSchema, expiry: SavedExpiry | null) {
     this.#expiry = expiry;
-    this.#lapsed = lapsed;
     this.#schema = schema;
   }
 
@@ -84,7 +78,6 @@ export class RecordWrites {
   replacing(record: object): Values {
     requireObject(record, 'Values of replace');
     if (isPlainObject(record) && Object.keys(record).length === 0) {
-      this.#noteAnyRemoval();
       return {};
     }
     if (Object.values(record).every((value) => value === undefined)) {
@@ -94,13 +87,7 @@ export class RecordWrites {
     }
     const values = this.#encode(record);
     this.#checkRequired(record, 'replace');
-    if (this.#lapsed !== null && Object.keys(values).length === 0) this.#noteAnyRemoval();
     return values;
-  }
-
-  /** Notes a write that adds no cell, and may remove any field while the rest of its row stays. */
-  #noteAnyRemoval(): void {
-    for (const field of this.#schema.fields.values()) this.#lapsed?.noteRemoval(field);
   }
 
   #checkRequired(record: object, operation: string): void {
@@ -110,7 +97,6 @@ export class RecordWrites {
         `A ${operation} must give the required field ${name}: to change only some fields, use update`,
       );
     }
-    this.#lapsed?.noteCreation((name) => isGiven(record, name));
   }
 
   #encode(record: object): Values {
@@ -149,7 +135,6 @@ export class RecordWrites {
       requireArray(list, `${name} of delete`);
       if (list.length === 0) throw new IllegalArgumentException(`No ${name} to delete`);
     }
-    if ((spec?.versions ?? spec?.families ?? spec?.ts) !== undefined) this.#noteAnyRemoval();
     if (!('columns' in Object(spec))) return spec;
     const { columns, families } = this.#removal(this.#partsOf(spec!.columns, 'columns', 'delete'));
     families.push(...(spec!.families ?? []));
@@ -165,7 +150,6 @@ export class RecordWrites {
     const needed = parts.find(({ field }) => field.kind === 'required');
     if (needed !== undefined)
       throw new IllegalArgumentException(`Cannot remove ${needed.field.name}: it is required`);
-    for (const { field } of parts) this.#lapsed?.noteRemoval(field);
     return {
       columns: parts.filter((part) => !isWholeMap(part)).map(({ column }) => column),
       families: parts.filter(isWholeMap).map(({ column }) => column),
@@ -236,7 +220,6 @@ export class RecordWrites {
       for (const [{ column }, amount] of entriesOf(partOf(field), value))
         amounts[column] = amount as bigint | number;
     }
-    if (this.#schema.required.length === 0) this.#lapsed?.noteCreation();
     return amounts;
   }
 
@@ -261,17 +244,6 @@ export class RecordWrites {
     return record;
   }
 }
-
-/** Returns the maker of the error for an absent record. The caller may reuse the row's bytes. */
-export function notFound(table: KeyedTable, row: Bytes): () => Error {
-  const key = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
-  return () => recordNotFound(table, key);
-}
-
-export const recordNotFound = (table: KeyedTable, row: Bytes): Error =>
-  new RecordNotFoundException(
-    `Cannot change record ${shownRecord(table, toRow(row))}: it does not exist. To create it, use put`,
-  );
 
 const isDefined = (value: unknown): boolean => value !== undefined;
 

@@ -1,5 +1,4 @@
 /** The table through which the command line and the console write, by its saved types alone. */
-import { unescapedBytes } from '../cell/index.ts';
 import { overriding } from '../../io/index.ts';
 import { firstKeyOnlyFilter } from '../filter/index.ts';
 import { TYPES_ATTRIBUTE, columnName, familyOfName, fieldTypeIn } from '../model/index.ts';
@@ -11,8 +10,7 @@ import { familyTtlMs, readExpiryRule } from './expiry/expiry_rule.ts';
 import { needsRewrite } from './expiry/rewrite.ts';
 import { maintaining } from './indexes/hbase_indexes.ts';
 import { KnownIndexes } from './indexes/known_indexes.ts';
-import { noteToolWrite } from './lapsed_fields.ts';
-import { RecordPresence } from './record_presence.ts';
+import { RecordPresence, columnOfSavedName } from './record_presence.ts';
 import { ownTable } from './own_table.ts';
 
 type Puts = 'records' | 'cells' | 'edits';
@@ -33,7 +31,7 @@ export async function openToolTable(
   puts: Puts,
 ): Promise<PortableTable> {
   if (described?.attributes[TYPES_ATTRIBUTE] === undefined) return ownTable(db, name);
-  const table = await keepingRecords(db, name, described, puts);
+  const table = keepingRecords(db, name, described, puts);
   if (puts !== 'edits' || !readSavedTypes(described).isDeclared) return table;
   const rule = readExpiryRule(described);
   const put: PortableTable['put'] = async (row, values, options) => {
@@ -49,16 +47,15 @@ export async function openToolTable(
   return overriding(table, { put });
 }
 
-async function keepingRecords(
+function keepingRecords(
   db: PortableConnection,
   name: string,
   described: IndexHolder,
   puts: Puts,
-): Promise<PortableTable> {
+): PortableTable {
   const table = maintaining(db, name, described);
   // The HTTP API comes here for each write, and most tables need no parse of their types.
-  if (!/"(expiry|lapsed)"/.test(described.attributes[TYPES_ATTRIBUTE]!)) return table;
-  await noteToolWrite(db, name, described);
+  if (!described.attributes[TYPES_ATTRIBUTE]!.includes('"expiry"')) return table;
   const rule = readExpiryRule(described);
   if (rule === null) return table;
   const renews = (put: CallerMutation): boolean => {
@@ -95,8 +92,10 @@ function presenceOf(table: IndexHolder, family: string | null): Condition {
   const required = fields.filter(
     (name) => expires && saved.required.has(name) && !saved.lapsed.has(name),
   );
-  const unescaped = (name: string): string => Buffer.from(unescapedBytes(name)).toString();
   // A map whose owner is not saved may be all that the record has.
   const maps = [...saved.maps.keys()].filter((map) => (saved.owners.get(map) ?? family) === family);
-  return new RecordPresence(required.map(unescaped), [...fields.map(unescaped), ...maps]).condition;
+  return new RecordPresence(required.map(columnOfSavedName), [
+    ...fields.map(columnOfSavedName),
+    ...maps,
+  ]).condition;
 }

@@ -78,14 +78,14 @@ export const savedTypes: FuzzTarget = {
     const table = { attributes: { CELLAR_TYPES: text }, families };
     const { expiry, required, always } = readSavedTypes(table);
     assert.ok(expiry === null || expiry.ttlMs > 0);
-    const attributes = { CELLAR_TYPES: lapsedTypesText(table, ['d:a', 'd:b'], 5)! };
+    const attributes = { CELLAR_TYPES: lapsedTypesText(table, [...required].slice(0, 2))! };
     const after = readSavedTypes({
       attributes: withCurrentTypes({ attributes, families }),
       families,
     });
     assert.deepEqual([after.expiry?.family, after.required], [expiry?.family, required]);
     assert.deepEqual(after.always, always);
-    assert.ok(!required.has('d:a') || after.lapsed.get('d:a')! <= 5);
+    assert.ok([...required].slice(0, 2).every((name) => after.lapsed.has(name)));
   },
 };
 

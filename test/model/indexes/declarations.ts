@@ -35,12 +35,8 @@ export interface Shape {
   readonly required: string[];
   /** The required fields that make a row a record. A read of any other throws if it is missing. */
   marks: string[];
-  /** It was declared while `zip` was late, so its writes must not alter the table. */
-  isQuiet?: boolean;
-  /** The next declaration that requires `zip` must check this one's records. */
-  isChecked?: boolean;
-  /** That does not hold in the first second after such a start, or after a restore. */
-  isBehind?: boolean;
+  /** Set if it leaves out one of these fields, without which a row is no record. */
+  needs?: string[];
 }
 
 /** Version 2 adds the field `zip` and the map `links`, and version 3 requires `zip`. */

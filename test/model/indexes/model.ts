@@ -28,8 +28,6 @@ interface Written {
   value: unknown;
   atMs: number;
   ttl: number;
-  /** Its writer does not require `zip`. */
-  isByOlder?: boolean;
   isUncovered?: true;
 }
 
@@ -37,10 +35,8 @@ interface Row {
   values: Record<string, Written>;
   /** By column: the values that were overwritten or have expired, and were not deleted. */
   earlier: Record<string, Written[]>;
-  /** A version that does not require `zip` has created the record, or has only changed it. */
-  byOlder?: 'created' | 'changed';
-  /** That version leaves `zip` out. */
-  isOmitted?: boolean;
+  /** Its last write left it without `zip`, so it is no leftover of an expired record. */
+  wasWithoutZip?: boolean;
 }
 
 export class Model {
@@ -77,12 +73,14 @@ export class Model {
 
   /** Returns false, and changes nothing, if the operation needs a record and there is none. */
   apply({ kind, row, shape, values = {}, remove = [], ttl }) {
-    const wasRecord = this.isRecord(row, shape);
+    const isPut = kind === 'put' || kind === 'replace';
     const needsRecord = kind === 'update' || (kind === 'increment' && shape.required.length > 0);
-    if (needsRecord && !wasRecord) return false;
+    if (shape.needs !== undefined) {
+      const lacks = shape.needs.some((one) => this.rows.get(row)?.values[one] === undefined);
+      if (lacks && kind !== 'delete' && kind !== 'remove') return false;
+    } else if (needsRecord && !this.isRecord(row, shape)) return false;
     const stored: Row = (kind !== 'delete' && this.rows.get(row)) || { values: {}, earlier: {} };
     const [before] = Object.values(stored.values);
-    const isPut = kind === 'put' || kind === 'replace';
     for (const column of kind === 'replace' ? shape.columns : remove) {
       // In a table of one version, a replace without a ttl overwrites a value as a put does.
       if (column in values && this.versions === 1 && ttl === undefined) continue;
@@ -96,7 +94,6 @@ export class Model {
       const addend = kind === 'increment' ? old : undefined;
       const value = addend === undefined ? given : (addend.value as bigint) + given;
       stored.values[column] = { value, atMs: this.nowMs, ttl: ttl ?? addend?.ttl ?? Infinity };
-      stored.values[column].isByOlder = !shape.required.includes('zip');
     }
     if (this.isWhole) {
       const keeps = !isPut && ttl === undefined && before !== undefined;
@@ -105,11 +102,7 @@ export class Model {
         : { atMs: this.nowMs, ttl: ttl ?? this.ttl };
       for (const written of Object.values(stored.values)) Object.assign(written, deadline);
     }
-    if (!shape.required.includes('zip'))
-      stored.byOlder =
-        isPut && !wasRecord && shape.isChecked && !shape.isBehind ? 'created' : 'changed';
-    else if (isPut) delete stored.byOlder;
-    if (!shape.required.includes('zip')) stored.isOmitted = !shape.columns.includes('zip');
+    stored.wasWithoutZip = !('zip' in stored.values);
     this.rows.set(row, stored);
     return true;
   }
@@ -125,7 +118,6 @@ export class Model {
       for (const [column, written] of Object.entries(stored.values)) {
         if (this.#isLive(written)) continue;
         delete stored.values[column];
-        stored.byOlder &&= 'changed';
         const since = stored.earlier[column] ?? [];
         const earlier = since.filter((one) => !indexed.includes(column) || !this.#isLive(one));
         stored.earlier[column] = [...earlier, written];
@@ -148,12 +140,9 @@ export class Model {
    */
   uncover(row: string, column: string, shown: Written) {
     const stored = this.rows.get(row);
-    const same = (stored?.earlier[column] ?? []).filter((one) =>
-      isDeepStrictEqual(one, { ...shown, isByOlder: one.isByOlder }),
-    );
+    const same = (stored?.earlier[column] ?? []).filter((one) => isDeepStrictEqual(one, shown));
     assert.ok(same.length > 0 && this.#isLive(shown), `${column} of ${row} should be gone`);
-    const isByOlder = same.some((one) => one.isByOlder);
-    stored.values[column] = { ...shown, isByOlder, isUncovered: true };
+    stored.values[column] = { ...shown, isUncovered: true };
   }
 
   get hasUncovered() {

@@ -169,16 +169,16 @@ export const INDEX_MUTANTS = [
     to: '< 0',
   },
   {
-    name: 'indexes: a write notes the lapse of a field that was required later',
-    file: 'src/base/records/lapsed_fields.ts',
-    from: 'always.length > 0 ? always :',
-    to: 'false ? always :',
+    name: 'indexes: a declaration without a required field creates records',
+    file: 'src/base/records/declare_table.ts',
+    from: 'needed: neededColumns(described, family)',
+    to: 'needed: []',
   },
   {
     name: 'indexes: a first ttl hides the records that lack a field',
-    file: 'src/base/records/lapsed_fields.ts',
-    from: 'lapsedTypesText(table, late, 0)',
-    to: 'lapsedTypesText(table, [], 0)',
+    file: 'src/base/records/required_checks.ts',
+    from: 'lapsedTypesText(table, late)',
+    to: 'lapsedTypesText(table, [])',
   },
   {
     name: 'builds: a step ignores the writes since its scan',

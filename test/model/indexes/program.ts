@@ -61,13 +61,12 @@ export class Program {
   #always: string[] | null = null;
   /** `zip` was required later than other fields, and values do not expire by the table's ttl. */
   #isZipLate = false;
-  /** The table has got such a ttl since version 3 last started. */
-  #isZipDue = false;
+  /** The table requires `zip`, and has checked its records for it. */
+  #isZipChecked = false;
+  #isZipRequired = false;
   #wasRequired = false;
-  /** Version 2 has been in use since version 3 last started. */
-  #wasOptional = false;
-  /** The table or a write of version 3 has given `zip` a ttl. */
-  #zipHadTtl = false;
+  /** The table or a write has given a value a ttl. */
+  #hadTtl = false;
   /** Under a frozen clock, no read of a table with a ttl is local. */
   readonly #usesTtls: boolean;
 
@@ -130,19 +129,23 @@ export class Program {
       if (error.code === DUPLICATE && !('name' in more)) this.#noteSaved(version, shape);
       throw error;
     });
-    this.#zipHadTtl ||= this.model.ttl < Infinity;
+    this.#hadTtl ||= this.model.ttl < Infinity;
     if (!('name' in more)) this.#noteSaved(version, shape);
     return { table, shape };
   }
 
   #noteSaved(version: number, shape: Shape) {
-    this.#wasOptional ||= version === 2;
     this.#always = version === 2 ? this.#required : (this.#always ?? shape.required);
     const marks = shape.required.filter((field) => this.#always.includes(field));
-    const isLate = !this.#valuesExpire && marks.length > 0 && !this.#always.includes('zip');
-    this.#isZipDue = !isLate && this.#wasRequired && (this.#isZipDue || this.#isZipLate);
-    this.#isZipLate = shape.isQuiet = isLate;
+    const always = this.#valuesExpire ? [] : this.#always;
+    const isLate = always.length > 0 && !always.includes('zip');
+    // Once `zip` can hide a record, it needs another check.
+    if (this.#isZipLate && !isLate) this.#isZipChecked = false;
+    if (version > 1) this.#isZipChecked = this.#isZipRequired = version === 3;
+    this.#wasRequired ||= version === 3;
+    this.#isZipLate = isLate;
     if (isLate) shape.marks = marks;
+    else if (version === 1 && this.#isZipRequired) shape.needs = [...this.#required, 'zip'];
   }
 
   get #valuesExpire() {
@@ -153,26 +156,20 @@ export class Program {
   async start(process: number) {
     const version = this.versions[process];
     const older = shapeOf(2, this.#required, this.#hasMaps);
+    const isDue = version === 3 && !this.#isZipChecked;
     const lacking = [...this.model.rows].filter(
-      ([row, { values }]) => version === 3 && this.model.isRecord(row, older) && !('zip' in values),
+      ([row, { values }]) => isDue && this.model.isRecord(row, older) && !('zip' in values),
     );
-    // Without another required field, an older version's record and the leftover of an expired one
-    // have the same cells. A start then does what 0.5.0 did: it refuses only if `zip` was optional.
-    // Otherwise it must warn.
+    // Only history tells an older version's record from the leftover of an expired one. A start may
+    // then warn in place of a refusal, and must not be refused for leftovers under the table's ttl.
+    const hasMarks = !this.#valuesExpire && this.#required.length > 0;
+    const isAmbiguous = this.#wasRequired && this.#hadTtl && !this.model.isWhole && !hasMarks;
+    const mayRefuse = lacking.some(
+      ([, { wasWithoutZip }]) => wasWithoutZip || !isAmbiguous || !this.#valuesExpire,
+    );
     WARNINGS.length = 0;
-    const isAmbiguous = !this.model.isWhole && this.#wasRequired && this.#required.length === 0;
-    const mustRefuse = (!this.#wasRequired || this.#isZipDue) && lacking.length > 0;
     const handle = await this.declare(process).catch((error) => {
-      const mayRefuse =
-        !this.#isZipLate &&
-        lacking.some(
-          ([, { byOlder, values }]) =>
-            byOlder !== undefined ||
-            // An older version's record comes back when the put that overwrote it expires.
-            this.#required.some((one) => values[one].isByOlder) ||
-            (isAmbiguous && this.#zipHadTtl && this.#wasOptional),
-        );
-      assert.ok((mustRefuse || mayRefuse) && /required field zip/.test(error.message), error.stack);
+      assert.ok(mayRefuse && /required field zip/.test(error.message), error.stack);
       return null;
     });
     if (handle === null) {
@@ -181,29 +178,10 @@ export class Program {
         await this.write(table, { kind: 'update', row, shape, values: { zip: '1' } });
       return this.start(process);
     }
-    assert.ok(!mustRefuse, `version 3 starts, though record ${lacking[0]?.[0]} lacks zip`);
-    // Where `zip` is late, the comparisons that follow find every record.
-    const hidden = lacking.filter(
-      ([, { byOlder, isOmitted }]) =>
-        !this.#isZipLate &&
-        byOlder === 'created' &&
-        !(isAmbiguous && isOmitted && WARNINGS.length > 0),
+    assert.ok(
+      lacking.length === 0 || (isAmbiguous && WARNINGS.length > 0),
+      `version 3 starts, though record ${lacking[0]?.[0]} lacks zip`,
     );
-    assert.ok(hidden.length === 0, `version 3 starts, and hides record ${hidden[0]?.[0]}`);
-    for (const { shape } of version === 3 ? this.handles : []) {
-      shape.isBehind = true;
-      // A process from before the first such start has left out no required field.
-      shape.isChecked &&= this.#wasRequired;
-    }
-    this.#wasRequired ||= version === 3;
-    if (version === 3) [this.#wasOptional, this.#isZipDue] = [this.versions.includes(2), false];
-    for (const stored of version === 3 ? this.model.rows.values() : [])
-      stored.byOlder &&= 'changed';
-    // Nothing tells the records of such a version from what expired ones have left behind. And if
-    // the table has always required `zip`, its rows are no records.
-    const isScript = version === 1 && this.#required.length === 0;
-    const isUnseen = isScript && (this.#valuesExpire || this.#always.includes('zip'));
-    handle.shape.isChecked = !isUnseen && !this.#isZipLate;
     this.handles[process] = handle;
   }
 
@@ -290,7 +268,7 @@ export class Program {
       given.push(...required);
     const values = Object.fromEntries(given.map((one) => [one, r.pick(...VALUES[one])]));
     const remove = optional.filter((one) => kind === 'update' && !(one in values) && r.oneIn(6));
-    this.#zipHadTtl ||= expiresAlone && required.includes('zip') && 'zip' in values;
+    this.#hadTtl ||= expiresAlone;
     return { ...base, values, remove, ttl };
   }
 

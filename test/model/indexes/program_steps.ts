@@ -27,7 +27,7 @@ export async function burst(
 ) {
   const { r } = p;
   const hot = r.oneIn(3);
-  const isQuiet = meanwhile === undefined && p.handles.every(({ shape }) => shape.isQuiet);
+  const isQuiet = meanwhile === undefined;
   const types = isQuiet && (await typesOf(p));
   const calls = p.handles.flatMap(({ table, shape }, i) => {
     const rows = ROWS.filter((_, at) => at % 2 === i).slice(0, hot ? 1 : undefined);
@@ -113,6 +113,8 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
     for (const [operation, read, isAwaited, readsFirst] of steps) {
       if (isInRegion?.(operation.row) === false) continue;
       if (readsFirst) await compareRecord(operation.row);
+      // A put or replace that may not create its record would fail the whole transaction.
+      if (/put|replace/.test(operation.kind) && !next.copy().apply(operation)) continue;
       const done = send(table, operation);
       if (!next.apply(operation)) assert.equal(await codeOf(done), NOT_FOUND);
       else if (isAwaited) await done;
@@ -227,7 +229,6 @@ export async function expire(p: Program) {
   setFrozenMs(frozenMs()! + LEAP_MS);
   await p.setting.holder?.followClock();
   p.model.nowMs += LEAP_MS;
-  for (const { shape } of p.handles) shape.isBehind = false;
   p.model.expire(p.indexes);
   await settleExpired(p);
 }

@@ -23,7 +23,6 @@ export async function snapshot(p: Program) {
   if (!(await admin.isEnabled(name))) await admin.enableTable(name);
   await admin.deleteSnapshot(name);
   if (how === 'truncate') kept.rows.clear();
-  else for (const { shape } of p.handles) shape.isBehind = true;
   p.model = kept;
 }
 

@@ -15,7 +15,7 @@
  *
  *     "required":{"d:owner":true},"defaults":{"d:firmware":"unknown"},"maps":{"metrics":"double"}
  *
- * `always`, `lapsed` and `omitted` have the history of the required fields: see required_fields.ts.
+ * `always` and `lapsed` have the history of the required fields: see required_fields.ts.
  * `owners` has the family of a map's declaration, where `fields` might not show it.
  *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
@@ -93,10 +93,8 @@ export interface SavedTypes {
   readonly required: ReadonlySet<string>;
   /** Those of `required` that the table has always required. */
   readonly always: ReadonlySet<string>;
-  /** The fields that have lapsed or become optional, with the time since which records may lack them, or Infinity. */
-  readonly lapsed: ReadonlyMap<string, number>;
-  /** The fields that have lapsed only through declarations that leave them out and require no other. */
-  readonly omitted: ReadonlySet<string>;
+  /** The fields that were required, and that records may lack. Some may still be in `required`. */
+  readonly lapsed: ReadonlySet<string>;
   /** The families of the declarations of some maps. See `mapsOfFamily`. */
   readonly owners: ReadonlyMap<string, string>;
   readonly expiry: SavedExpiry | null;
@@ -122,7 +120,6 @@ export const MEMBERS_BY_NAME = [
   'defaults',
   'maps',
   'lapsed',
-  'omitted',
   'owners',
   'expiry',
 ] as const;
@@ -240,7 +237,7 @@ function toSavedTypes(table: TypesHolder): SavedTypes {
 
 function readRequiredFields(
   table: TypesHolder,
-): Pick<SavedTypes, 'required' | 'always' | 'lapsed' | 'omitted'> {
+): Pick<SavedTypes, 'required' | 'always' | 'lapsed'> {
   const stored = parseTypes(table);
   const read = (member: unknown): Map<string, unknown> => new Map(entriesOf(member, table));
   const [held, times, always] = [
@@ -253,12 +250,11 @@ function readRequiredFields(
   const isAlways = (name: string): boolean =>
     stored?.always === undefined ? !times.has(name) : always.get(name) === true;
   // Release 0.5.0 checks all records when it requires a field again, but leaves its lapse.
-  const lapsed = [...times].filter(([name]) => !held.has(name));
+  const lapsed = new Set([...times.keys()].filter((name) => !held.has(name)));
   return {
     required,
     always: new Set([...required].filter(isAlways)),
-    lapsed: new Map(lapsed.map(([name, ms]) => [name, typeof ms === 'number' ? ms : Infinity])),
-    omitted: new Set(read(stored?.omitted).keys()),
+    lapsed,
   };
 }
 

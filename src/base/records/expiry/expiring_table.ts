@@ -22,7 +22,7 @@ export interface ExpiringWriter {
   readonly presence: RecordPresence | null;
   /** Returns whether a put without a `ttl` renews the deadline. If omitted, every put does. */
   readonly renews?: (put: CallerMutation) => boolean;
-  /** If false, every write needs an existing record, as a `checkAndMutate` does. */
+  /** If false, every write but a delete needs an existing record, as a `checkAndMutate` does. */
   readonly creates?: boolean;
 }
 
@@ -53,8 +53,9 @@ function prepare(table: PortableTable, writer: ExpiringWriter, operation: Operat
   const { rule, presence, indexes, creates = true } = writer;
   const { row, mutations } = parse(operation);
   const [first] = mutations;
-  const isGuarded = !creates || 'checkAndMutate' in operation;
-  const renews = !isGuarded && first?.type === MUTATE_PUT && writer.renews?.(first) !== false;
+  const isUpdate = 'checkAndMutate' in operation;
+  const isGuarded = isUpdate || (!creates && !('delete' in operation));
+  const renews = !isUpdate && first?.type === MUTATE_PUT && writer.renews?.(first) !== false;
   const commit: RecordCommit = { rule, mutations, renews, isGuarded, presence };
   // A list has nonces of its own, and no way to call a listener.
   const isPlain = mutations.every(({ nonce, onHidden }) => nonce === null && !onHidden);

@@ -7,6 +7,7 @@ import { WAYS, reach } from '../../../support/ways.ts';
 
 const { text } = codecs;
 const FULL = { plan: required(text), note: text };
+const HOUR_MS = 3_600_000;
 const OPTIONAL = { plan: text, note: text };
 
 async function start() {
@@ -26,7 +27,10 @@ async function start() {
 
 const CREATIONS = [
   [(t) => t.put('new', { note: 'n' }), { note: text }],
-  [(t) => t.batch([{ replace: 'new', values: { note: 'n' } }]), { note: text }],
+  [
+    (t) => t.batch([{ replace: 'new', values: { note: 'n' } }], { throwOnError: true }),
+    { note: text },
+  ],
   [(t) => t.transact('', async (tx) => tx.put('new', { m: { k: 'v' } })), { m: mapOf(text) }],
   [(t) => t.increment('new', { n: 1 }), { n: codecs.long }],
 ];
@@ -44,30 +48,41 @@ test.each(CREATIONS)(
 );
 
 test.each(CREATIONS)(
-  'a start warns after %s by a writer that requires nothing',
+  '%s creates no record that the program would not see',
   async (write, fields) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const { declare, declareLate, leaveValueBehind } = await start();
-    await leaveValueBehind(await declareLate());
-    await write(await declare(fields));
-    const table = await declare(FULL);
-    expect(warn.mock.lastCall[0]).toContain("'new' lacks the required field plan");
-    await (await declare(OPTIONAL)).put('new', { plan: 'free' });
-    expect(await table.count()).toBe(1);
+    const { declare, declareLate } = await start();
+    const table = await declareLate();
+    await expect(write(await declare(fields))).rejects.toThrow(
+      'leaves out the required field plan',
+    );
+    expect(await table.raw.count()).toBe(0);
   },
 );
 
-test('a start refuses to hide an older record that an expired put has uncovered', async () => {
-  const { machine, declare } = await start();
-  const fields = { user: required(text), plan: required(text) };
-  const newer = await declare(fields);
-  const older = await declare({ user: fields.user });
-  await older.put('a', { user: 'ada' });
-  await newer.put('a', { user: 'bob', plan: 'free' }, { ttl: 5000 });
-  machine.clock.advance(10_000);
-  expect(await older.get('a')).toEqual({ user: 'ada' });
-  await expect(declare(fields)).rejects.toThrow("'a' lacks the required field plan");
-});
+test.each([
+  ['the table', { ttl: '3h', expiry: 'value' }, undefined],
+  ['the writes', {}, { ttl: '3h' }],
+])(
+  'a leftover that is older than history fails no start, with a ttl of %s',
+  async (_, more, options) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const { machine, db, declare } = await start();
+    const table = await declare(FULL, more);
+    await table.put('expired', { plan: 'free' }, options);
+    machine.clock.advance(2 * HOUR_MS);
+    await table.update('expired', { note: 'stays' });
+    await table.put('live', { plan: 'free' }, options);
+    const asOf = await db.tso();
+    machine.clock.advance(2 * HOUR_MS);
+    await table.update('live', { note: 'n' });
+    await db.admin.compact('t', { major: true });
+    await db.admin.vacuum('t');
+    await expect(table.count({ asOf })).rejects.toThrow();
+    await declare(OPTIONAL, more);
+    expect(await (await declare(FULL, more)).count()).toBe(1);
+    expect(warn.mock.lastCall[0]).toContain("'expired' lacks the required field plan");
+  },
+);
 
 test.each([false, true])(
   'a leftover fails no start after a narrower script, with a tool: %s',
@@ -82,29 +97,6 @@ test.each([false, true])(
     expect([await (await declare(FULL)).count(), await table.raw.count()]).toEqual([1, 2]);
   },
 );
-
-test.each([
-  [{ note: text }, OPTIONAL],
-  [{ note: text }, { note: required(text) }],
-  [OPTIONAL, { note: text }],
-])('a narrower script excuses no other writer, case %#', async (...versions) => {
-  const { declare } = await start();
-  await declare(FULL);
-  for (const fields of versions) await (await declare(fields)).put('new', { note: 'n' });
-  await expect(declare(FULL)).rejects.toThrow("'new' lacks");
-});
-
-test('a new field, and the repair after a warning, are checked in full', async () => {
-  using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const { declare, declareLate } = await start();
-  await declareLate();
-  const script = await declare({ note: text });
-  for (const row of ['a', 'b']) await script.put(row, { note: 'n' });
-  await expect(declare({ note: text, zip: required(text) })).rejects.toThrow("'a' lacks");
-  await declare(FULL);
-  await (await declare(OPTIONAL)).update('a', { plan: 'free' });
-  await expect(declare(FULL)).rejects.toThrow("'b' lacks");
-});
 
 test.each(['a program', 'a tool'])('a field that %s has removed is missed', async (writer) => {
   const { machine, db, declare } = await start();
@@ -165,39 +157,21 @@ test.each([(t) => t.put('a', { hits: 1n }), (t) => t.increment('a', { hits: 1 })
   },
 );
 
-test.each([
-  [OPTIONAL, 'value'],
-  [{ note: required(text) }, 'value'],
-  [{ note: text }, 'record'],
-])('rollback %# is checked in a table with a ttl', async (fields, expiry) => {
-  const { declare, declareLate } = await start();
-  const expiring = { ttl: '10s', expiry };
-  await declareLate(expiring);
-  await (await declare(fields, expiring)).put('new', { note: 'n' });
-  await expect(declare(FULL, expiring)).rejects.toThrow("'new' lacks");
-});
-
-test.each(['a start', 'a restore'])('an older handle is still checked after %s', async (event) => {
-  const { db, declare } = await start();
-  await (await declare(FULL)).put('a', { plan: 'free', note: 'n' });
-  await db.admin.snapshot('s', 't');
-  const older = await declare({ note: required(text) });
-  await older.put('a', { note: 'n' });
-  if (event === 'a start') await declare(FULL);
-  else {
-    await db.admin.disableTable('t');
-    await db.admin.restoreSnapshot('s');
-    await db.admin.enableTable('t');
-  }
-  using _ = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 1000);
-  await older.put('late', { note: 'n' });
-  await expect(declare(FULL)).rejects.toThrow("'late' lacks");
-});
+test.each(['value', 'record'])(
+  'a rollback is checked in a table whose ttl is by %s',
+  async (expiry) => {
+    const { declare, declareLate } = await start();
+    const expiring = { ttl: '10s', expiry };
+    await declareLate(expiring);
+    await (await declare(OPTIONAL, expiring)).put('new', { note: 'n' });
+    await expect(declare(FULL, expiring)).rejects.toThrow("'new' lacks");
+  },
+);
 
 test('no deadline remains when an older version removes the last value of its record', async () => {
   const { declare } = await start();
-  await declare(FULL, { expiry: 'record' });
-  const older = await declare({ note: text });
+  const older = await declare({ note: text }, { expiry: 'record' });
+  await declare(FULL);
   await older.put('a', { note: 'n' });
   await older.delete('a', { columns: ['note'] });
   expect(await older.raw.count()).toBe(0);

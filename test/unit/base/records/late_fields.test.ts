@@ -73,7 +73,7 @@ test.each(KINDS)('on %s with %o, a read of the field throws until an update', as
   expect(await users.get('bo')).toEqual({ email: 'b@x', note: 'm', plan: 'paid' });
 });
 
-test('no write alters the table, and no later start is refused for the field', async () => {
+test('no write alters the table, and only a field that was optional is checked again', async () => {
   const { db } = await start();
   const { declare, described, typesText } = await deploy(db);
   const writers = [await declare(OLDER), await declare({ note: text }), await declare(BETWEEN)];
@@ -83,7 +83,11 @@ test('no write alters the table, and no later start is refused for the field', a
   await writers[2].update('ada', {}, { remove: ['plan'] });
   await openToolTable(db, 'users', await described(), 'cells');
   expect(await typesText()).toBe(before);
-  expect(await (await declare(NEWER)).count(LACKING)).toBe(3);
+  await expect(declare(NEWER)).rejects.toThrow("'ada' lacks");
+  await writers[2].batch(['ada', 'bo', 'cy'].map((update) => ({ update, values: { plan: 'p' } })));
+  await declare(NEWER);
+  await writers[0].put('di', { email: 'd@x' });
+  expect(await (await declare(NEWER)).count(LACKING)).toBe(1);
 });
 
 test('a newly required field is checked also in a record that lacks an earlier one', async () => {
@@ -99,7 +103,8 @@ test('a field stops being always required when it is optional, not when it is om
   await (await declare(both)).raw.put('bo', { 'd:email': 'b@x' });
   await declare({ email: both.email });
   expect(await (await declare(both)).get('bo')).toBe(null);
-  await declare({ ...both, name: text });
+  await (await declare({ ...both, name: text })).delete('bo');
+  await (await declare(both)).raw.put('bo', { 'd:email': 'b@x' });
   await expect((await declare(both)).get('bo')).rejects.toThrow('required field name');
 });
 
@@ -148,7 +153,7 @@ test.each([{}, { ttl: '1h', expiry: 'value' }])(
   async (more) => {
     const { declare, described } = await deploy((await start()).db, more);
     const requiredNow = async () => [...readSavedTypes(await described()).required].sort();
-    await (await declare(OLDER)).put('cy', { email: 'c@x' });
+    await declare(OLDER, more);
     await (await declare({ note: text })).put('ada', { note: 'called' });
     expect(await requiredNow()).toEqual(['d:email', 'd:plan']);
     await declare(BETWEEN);
@@ -156,13 +161,16 @@ test.each([{}, { ttl: '1h', expiry: 'value' }])(
   },
 );
 
-test('a declaration that needs no field of the first one warns of hidden rows, in the log', async () => {
+test('a start warns of the leftover of an expired record in the log', async () => {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const { db } = await start({ logger });
+  const { db, machine } = await start({ logger });
   const declare = (fields) => declareTable(db, { name: 'users', fields });
+  const users = await declare(OLDER);
+  await users.put('bo', { email: 'b@x' }, { ttl: 5000 });
+  await users.update('bo', { note: 'n' });
+  machine.clock.advance(10_000);
+  await declare({ email: text, note: text });
   await declare(OLDER);
-  await (await declare({ note: text })).put('bo', { note: 'n' });
-  await declare({ note: text, plan: required(text) });
   expect(logger.warn).toHaveBeenCalledWith(
     { table: 'users' },
     expect.stringContaining("'bo' lacks"),
@@ -193,20 +201,31 @@ test('an earlier release has always required what it requires, and the start alt
 });
 
 test.each([
-  ['has lapsed', { required: EMAIL, lapsed: { 'd:plan': 5 } }],
   ['0.5.0 has required again', { required: BOTH, lapsed: { 'd:plan': 5 } }],
   ['it has added to a table of this release', { required: BOTH, always: EMAIL }],
+])('after an earlier release, a field that %s hides nothing', async (_, members) => {
+  const { db } = await tableWith(members);
+  const users = await declareTable(db, { name: 'users', fields: NEWER });
+  await expect(users.get('bo')).rejects.toThrow(LACK);
+});
+
+test.each([
+  ['has lapsed', { required: EMAIL, lapsed: { 'd:plan': 5 } }],
   ['it has made optional', { required: EMAIL, lapsed: { 'd:plan': false }, always: BOTH }],
   [
-    'was late when its script made all lapse',
+    'its script has left out',
     {
       lapsed: { 'd:email': 2 ** 50, 'd:plan': 2 ** 50 },
       omitted: BOTH,
       always: { ...EMAIL, 'd:plan': false },
     },
   ],
-])('after an earlier release, a field that %s hides nothing', async (_, members) => {
+])('after an earlier release, a field that %s is checked once, in full', async (_, members) => {
   const { db } = await tableWith(members);
-  const users = await declareTable(db, { name: 'users', fields: NEWER });
-  await expect(users.get('bo')).rejects.toThrow(LACK);
+  const declare = () => declareTable(db, { name: 'users', fields: NEWER });
+  await expect(declare()).rejects.toThrow("'bo' lacks the required field plan");
+  await db.table('users').put('bo', { 'd:plan': 'free' });
+  await declare();
+  await db.table('users').put('cy', { 'd:email': 'c@x' });
+  await expect((await declare()).get('cy')).rejects.toThrow('lacks the required field plan');
 });
