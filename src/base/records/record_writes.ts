@@ -116,7 +116,8 @@ export class RecordWrites {
   /** Returns the options of a put or an increment, so that no overwritten value outlasts its `ttl`. */
   options<O extends MutationOptions | undefined>(given: O): O {
     if (given?.ttl === undefined || this.#expiry !== null) return given;
-    return Object.assign(copyArgument(given), { ttl: erasingTtl(given.ttl) });
+    const ttl = erasingTtl(given.ttl);
+    return isPlainObject(given) ? { ...given, ttl } : Object.assign(copyArgument(given), { ttl });
   }
 
   /** Returns the options with the declared columns, unless they name some of them. */

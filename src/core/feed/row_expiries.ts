@@ -8,9 +8,15 @@
  * range is read again when half of them are gone.
  */
 import { END, WAIT, compareBytes, mapKeyOf } from '../../base/cell/index.ts';
-import { TTL_FOREVER, justAfter, normalizeScan } from '../../base/model/index.ts';
-import type { Cell, ScanSpec } from '../../base/model/index.ts';
-import { ttlOfTags } from '../../base/mutation/index.ts';
+import { tagsAtOf, timestampAt, u32 } from '../../base/cell/index.ts';
+import {
+  PACKED_CELL_HEADER,
+  TTL_FOREVER,
+  justAfter,
+  normalizeScan,
+} from '../../base/model/index.ts';
+import type { Result, ScanSpec } from '../../base/model/index.ts';
+import { findTtl, knownFamilyAt } from '../../base/mutation/index.ts';
 import type { WatchedRows } from '../../base/records/index.ts';
 import { CellBatch } from '../../storage/region/index.ts';
 import type { Region } from '../../storage/region/index.ts';
@@ -100,17 +106,15 @@ export class RowExpiries {
       const moment = reads.presentMoment(spec);
       const scanner = reads.openRegion(table, region, spec, moment);
       if (scanner === null) return;
-      const ttlsMs = new Map(
-        table.families.map(({ settings }) => [settings.name, ttlMsOf(settings)]),
-      );
       try {
         for (let state = null; state !== END && !this.#signal.aborted;) {
           this.#engine.checkOpen();
           batch.clear();
           state = scanner.next(batch, COUNT_STEP);
           for (let i = 0; i < batch.size; i++) {
-            const { row, cells } = batch.result(i);
-            this.#note(mapKeyOf(row), firstExpiryMs(cells, ttlsMs, moment.nowMs));
+            const result = batch.result(i);
+            const ms = firstExpiryMs(result, table, moment.nowMs);
+            if (ms < this.#horizonMs) this.#note(mapKeyOf(result.row), ms);
           }
           await (state === WAIT ? scanner.load() : env.timers.overdueTurn?.());
         }
@@ -123,7 +127,7 @@ export class RowExpiries {
 
   #note(key: string, ms: number): void {
     const known = this.#lastMs.get(key);
-    if (ms >= (known ?? this.#horizonMs)) return;
+    if (known !== undefined && known <= ms) return;
     this.#lastMs.set(key, ms);
     this.nextMs = Math.min(this.nextMs, ms);
     if (known === undefined) this.#bytes += key.length + ENTRY_BYTES;
@@ -144,21 +148,22 @@ export class RowExpiries {
 
 const mayExpire = ({ stores }: Region): boolean => stores.some((store) => store.mayExpire);
 
-const ttlMsOf = ({ ttlSeconds }: { ttlSeconds: number }): number =>
-  ttlSeconds < TTL_FOREVER ? ttlSeconds * 1000 : Infinity;
-
 /** Returns the last millisecond of the cell that expires first; Infinity if none does. */
-function firstExpiryMs(
-  cells: readonly Cell[],
-  familyTtlsMs: ReadonlyMap<string, number>,
-  nowMs: number,
-): number {
+function firstExpiryMs(result: Result, table: TableState, nowMs: number): number {
+  // `Result#cells` would decode far more.
+  const { packedIn: buf, packedAt, heldTo } = result;
   let firstMs = Infinity;
-  for (const { family, ts, tags } of cells) {
-    const ownMs = Number(ts) + (ttlOfTags(tags, 0, tags.length) || Infinity);
-    const familyMs = Number(ts) + (familyTtlsMs.get(family) ?? Infinity);
+  for (let end = packedAt; end < heldTo;) {
+    const at = end + PACKED_CELL_HEADER;
+    end = at + u32(buf, end);
+    const [stampAt, tagsAt] = [timestampAt(buf, at), tagsAtOf(buf, at)];
+    const ts = u32(buf, stampAt) * 2 ** 32 + u32(buf, stampAt + 4);
+    const ttlSeconds =
+      table.families[knownFamilyAt(table, buf, at)]?.settings.ttlSeconds ?? TTL_FOREVER;
+    const familyMs = ts + ttlSeconds * 1000;
     // With MIN_VERSIONS, a cell outlives its family's TTL.
-    firstMs = Math.min(firstMs, ownMs, familyMs < nowMs ? Infinity : familyMs);
+    if (ttlSeconds < TTL_FOREVER && familyMs >= nowMs) firstMs = Math.min(firstMs, familyMs);
+    firstMs = Math.min(firstMs, ts + (findTtl(buf, tagsAt, end - tagsAt) ?? Infinity));
   }
   return firstMs;
 }

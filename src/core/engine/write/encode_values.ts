@@ -16,6 +16,7 @@ import type { RankedRecord } from '../../../base/model/records/record_encoder.ts
 import {
   addDeleteCells,
   addPutCells,
+  isErasingTtl,
   valueLength,
   writeValue,
 } from '../../../base/mutation/index.ts';
@@ -51,7 +52,11 @@ export class CellEncoder implements CellSink {
     options?: PutOptions,
   ): boolean {
     this.#begin(buffer, table, row);
-    return addPutCells(this, values, options);
+    const from = buffer.count;
+    const isDistinct = addPutCells(this, values, options);
+    if (options !== undefined && isErasingTtl(options.ttl))
+      for (let edit = from; edit < buffer.count; edit++) (buffer.erasing ??= []).push(edit);
+    return isDistinct;
   }
 
   /** Adds the cells of a record's put without options. Returns false if it has no values. */

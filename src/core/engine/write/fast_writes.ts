@@ -7,13 +7,7 @@ import { mapKeyOf } from '../../../base/cell/index.ts';
 import type { Bytes, DeleteSpec, Mutation, Operation } from '../../../base/model/index.ts';
 import type { PutOptions, ReadSpec } from '../../../base/model/index.ts';
 import type { RankedRecord, RecordChange } from '../../../base/model/records/record_encoder.ts';
-import {
-  isErasingTtl,
-  checkMutations,
-  needsNewest,
-  rowOf,
-  toDurability,
-} from '../../../base/mutation/index.ts';
+import { checkMutations, needsNewest, rowOf, toDurability } from '../../../base/mutation/index.ts';
 import { deletionSpecOf, leastTsAfter, needsMarker } from '../../../base/mutation/index.ts';
 import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
@@ -31,8 +25,7 @@ export function isPlain(write: Operation): boolean {
 }
 
 export const isPlainPut = (options: PutOptions | undefined): boolean =>
-  options === undefined ||
-  (options?.nonce === undefined && options?.onHidden === undefined && !isErasingTtl(options?.ttl));
+  options?.nonce === undefined && options?.onHidden === undefined;
 
 export const isPlainDelete = (spec: DeleteSpec | undefined): boolean =>
   spec?.nonce === undefined && !needsNewest(spec);
