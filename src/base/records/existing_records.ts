@@ -2,9 +2,11 @@
  * The writes of a declaration that leaves out a field which every record needs. A row that it created
  * would be no record for the program, so each write needs an existing record.
  */
+import { NO_BYTES } from '../cell/index.ts';
 import { overriding } from '../../io/index.ts';
-import { writesThrough, type Done } from '../front/batch.ts';
+import { toRequest, writesThrough, type Done } from '../front/batch.ts';
 import { findsRecord, partsOf } from '../front/index.ts';
+import { ifValid } from '../front/named_rows.ts';
 import { copyArgument } from '../model/argument_copy.ts';
 import { batchWith, failed } from '../model/conveniences.ts';
 import type {
@@ -15,6 +17,7 @@ import type {
   PortableTable,
 } from '../model/index.ts';
 import { toReplacement } from '../mutation/index.ts';
+import { queueBatch, type RecordWrite } from './expiry/write_groups.ts';
 import { RETRIES, transactIndexed, type RowWork } from './indexes/hbase_indexes.ts';
 import type { Records } from './records.ts';
 
@@ -27,41 +30,46 @@ function createdRow(operation: Operation): Bytes | null {
 
 /** Returns a view of `table` whose writes throw RecordNotFoundException in place of creating a record. */
 export function withoutCreation<T extends PortableTable>(table: T, records: Records): T {
-  // The writes of records that expire as a whole look for their record themselves.
-  const guards = records.expiry === null;
-  const guarded = (operation: Operation): Operation => {
-    const row = guards ? createdRow(operation) : null;
-    if (row === null) return operation;
-    const { condition } = records.presence;
-    return { checkAndMutate: row, condition, action: operation as Mutation };
-  };
-  const send = async (all: readonly Operation[]): Promise<OperationOutcome[]> => {
-    if (!guards || !all.some((one) => 'replace' in one))
-      return table.batch(all.map(guarded), { throwOnError: false });
-    const outcomes: OperationOutcome[] = [];
-    for (const one of copyArgument(all)) {
-      if ('replace' in one) outcomes.push(await replaceFound(table, records, one).catch(failed));
-      else outcomes.push(...(await send([one])));
-    }
-    return outcomes;
-  };
-  const runAll = async (all: readonly Operation[]): Promise<OperationOutcome[]> => {
-    const rows = copyArgument(all.map(createdRow));
-    return (await send(all)).map((outcome, i) =>
-      outcome.ok && outcome.processed === false && rows[i] !== null
-        ? failed(records.notFound(rows[i]!)())
-        : outcome,
-    );
+  const refusing = (row: Bytes | null, outcome: OperationOutcome): OperationOutcome =>
+    row !== null && outcome.ok && outcome.processed === false
+      ? failed(records.notFound(row)())
+      : outcome;
+  const runAll = async (given: readonly Operation[]): Promise<OperationOutcome[]> => {
+    const all = copyArgument(given);
+    // The writes of records that expire as a whole keep their order and look for their record themselves.
+    const outcomes = await (records.expiry === null
+      ? queueBatch(
+          records.indexes!,
+          all.map((one) => toWrite(table, records, one)),
+        )
+      : table.batch(all, { throwOnError: false }));
+    return outcomes.map((outcome, i) => refusing(createdRow(all[i]!), outcome));
   };
   const batch: PortableTable['batch'] = (all, options = {}) =>
     batchWith(options, () => runAll(all));
-  const run = async (operation: Operation): Promise<Done> => {
-    const [outcome] = await runAll([operation]);
-    if (outcome!.ok) return outcome!;
-    throw outcome!.error;
+  const run = async (operation: Operation): Promise<Done> => doneOf(await runAll([operation]));
+  return overriding<PortableTable>(table, { ...writesThrough(run), batch }) as T;
+}
+
+function doneOf([outcome]: readonly OperationOutcome[]): Done {
+  if (outcome!.ok) return outcome!;
+  throw outcome!.error;
+}
+
+/** Returns an operation that waits for the earlier ones of its row, since a replace takes several calls. */
+function toWrite(table: PortableTable, records: Records, operation: Operation): RecordWrite {
+  const row = createdRow(operation);
+  const { condition } = records.presence;
+  const guarded: Operation =
+    row === null ? operation : { checkAndMutate: row, condition, action: operation as Mutation };
+  return {
+    row: ifValid(() => toRequest(operation).row) ?? NO_BYTES,
+    send: async () =>
+      'replace' in operation
+        ? replaceFound(table, records, operation)
+        : doneOf(await table.batch([guarded], { throwOnError: false })),
+    commit: null,
   };
-  const { put, replace, increment } = writesThrough(run);
-  return overriding<PortableTable>(table, { put, replace, increment, batch } as object) as T;
 }
 
 /** A replace takes no condition, so it runs as a transaction on its row. */

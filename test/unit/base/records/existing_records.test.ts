@@ -84,6 +84,23 @@ test("a write finds its record by the table's required fields, not by its own", 
   expect(outcomes.map(({ ok }) => ok)).toEqual([true, true, false]);
 });
 
+test.each(WAYS)(
+  'on %s, the writes of a record take effect in the order of their calls',
+  async (way) => {
+    const db = await reach(way);
+    const program = await declareTable(db, { name: 'users', fields: PROGRAM });
+    const script = await declareTable(db, { name: 'users', fields: SCRIPT });
+    await program.put('ada', { email: 'a@x' });
+    await Promise.all([
+      script.put('ada', { note: 'first' }),
+      script.replace('ada', { hits: 1n }),
+      script.increment('ada', { hits: 1 }),
+      script.update('ada', { note: 'last' }),
+    ]);
+    expect(await program.get('ada')).toEqual({ email: 'a@x', note: 'last', hits: 2n });
+  },
+);
+
 test("a put still renews the deadline of expiry: 'record'", async () => {
   const machine = new TestMachine();
   await using db = await machine.open();
