@@ -5,7 +5,7 @@
  * because its own write has deleted any other. So a value that is renewed with one `ttl` needs no
  * marker, and keeps its history.
  */
-import { TYPE_PUT, joinHalves, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
+import { TYPE_PUT, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
 import { ALL_TIME, DoNotRetryIOException, columnName } from '../../../base/model/index.ts';
 import { shownRecord } from '../../../base/model/shown_keys.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
@@ -39,7 +39,11 @@ export function* eraseOverwritten(
     const own = earlyPuts?.get(mapKeyOf(row))?.filter((one) => covers(mutation, one, column)) ?? [];
     const beneath = own.map(versionAt).filter(({ ts }) => ts < put.ts);
     const cell = yield* reads.newestCell(region, row, column, ALL_TIME);
-    const stored = cell && { ...cell, ts: Number(joinHalves(cell.tsHigh, cell.tsLow)) };
+    const stored = cell && {
+      value: cell.value,
+      ts: cell.tsHigh * 2 ** 32 + cell.tsLow,
+      ttlMs: cell.ttlMs,
+    };
     // A cell that is far ahead of the clock stays above a put at the commit's time.
     const topMs = put.ts < AT_COMMIT ? put.ts : rowTimes.latestMs + AHEAD_MS_MAX;
     if (stored !== null) beneath.push(stored);
