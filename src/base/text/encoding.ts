@@ -22,6 +22,8 @@ export interface TextOptions {
 const LF = 0x0a;
 const CR = 0x0d;
 const EMPTY: Buffer = Buffer.alloc(0);
+/** No UTF-8 has this byte. A converter puts it where its input is malformed. */
+const MALFORMED: Buffer = Buffer.of(0xff);
 const HEAD_LENGTH = 8;
 /** Below the longest string of V8. */
 const LINE_LENGTH_MAX = 256 * 1024 * 1024;
@@ -45,12 +47,16 @@ const BINARY_FORMATS = [
   ['BZh91AY', 'compressed with bzip2: unpack it'],
 ] as const;
 
+const UTF8 = /^utf-?8$/i;
+
 /** Raw bytes may be zeros, but do not begin with three characters that each have one. */
 const UNMARKED_UTF16 = /^(?:[\t-~]\0){3}|^(?:\0[\t-~]){3}/;
 
 /** The cause of a refusal, and the encodings that may mend it. */
-type Fault = readonly [cause: string, encodings: string];
+type Fault = readonly [cause: string, encodings?: string];
 const NOT_UTF8: Fault = ['is not UTF-8', 'with its code page, such as windows-1252'];
+/** A mark overrides the named encoding, so naming one is no remedy. */
+const NOT_AS_MARKED: Fault = ['is not UTF-8, although its byte order mark says so'];
 const HAS_ZEROS: Fault = [
   'has zero bytes, like UTF-16 without a byte order mark',
   'utf-16le (or utf-8, to store the zeros)',
@@ -65,7 +71,10 @@ export class LineDecoder {
   encoding = 'UTF-8';
   /** False while the bytes are left as they are, so that none can be refused. */
   isChecked = false;
+  /** After a refusal: the good lines of that chunk before the bad one. */
+  linesBeforeFault: Buffer = EMPTY;
   readonly #options: TextOptions;
+  #malformed = NOT_UTF8;
   #convert: Converter | null = null;
   #head = EMPTY;
   #pending: Buffer[] = [];
@@ -89,7 +98,7 @@ export class LineDecoder {
       this.#head = isShort ? bytes : EMPTY;
       if (isShort) return EMPTY;
       bytes = bytes.subarray(this.#readHead(bytes.toString('latin1', 0, HEAD_LENGTH)));
-      this.#convert = await openConverter(this.encoding, this.#options.name);
+      this.#convert = await openConverter(this.encoding);
     }
     const lines = this.#cut(this.#convert(bytes, isLast), isLast);
     if (this.isChecked) this.#check(lines);
@@ -106,6 +115,8 @@ export class LineDecoder {
     const [mark = '', marked] = BYTE_ORDER_MARKS.find(([one]) => head.startsWith(one)) ?? [];
     this.encoding = marked ?? (encoding === 'auto' || encoding === 'bytes' ? 'UTF-8' : encoding);
     this.isChecked = encoding !== 'bytes' || this.encoding !== 'UTF-8';
+    if (!UTF8.test(this.encoding)) this.#malformed = [`is cut off, or is not in ${this.encoding}`];
+    else if (marked !== undefined) this.#malformed = NOT_AS_MARKED;
     return mark.length;
   }
 
@@ -131,15 +142,17 @@ export class LineDecoder {
     if (isUtf8(lines) && !hasZeros(lines)) return;
     const end = lineEndOf(lines);
     for (let at = 0, line = this.#lineCount + 1; ; line++) {
+      this.linesBeforeFault = lines.subarray(0, at);
       const one = lines.subarray(at, (at = lines.indexOf(end, at) + 1 || lines.length));
       if (hasZeros(one)) this.#refuse(line, HAS_ZEROS);
-      if (!isUtf8(one)) this.#refuse(line, NOT_UTF8);
+      if (!isUtf8(one)) this.#refuse(line, this.#malformed);
     }
   }
 
   #refuse(line: number, [cause, encodings]: Fault): never {
     const { name, remedy = 'save it as UTF-8', flag } = this.#options;
-    const other = flag === undefined ? '' : `, or give ${flag} ${encodings}`;
+    const other =
+      flag === undefined || encodings === undefined ? '' : `, or give ${flag} ${encodings}`;
     const message = `line ${line} of ${name} ${cause}: ${remedy}${other}`;
     throw Object.assign(new UnreadableFileException(message), { line });
   }
@@ -155,19 +168,19 @@ function countLines(lines: Buffer): number {
 }
 
 /** Returns a converter from this encoding. Throws UnreadableFileException if it is unknown. */
-async function openConverter(encoding: string, name: string): Promise<Converter> {
-  if (/^utf-?8$/i.test(encoding)) return (chunk) => chunk;
-  const invalid = (cause?: unknown): Error =>
-    new UnreadableFileException(`${name} is cut off, or is not in ${encoding}`, { cause });
+async function openConverter(encoding: string): Promise<Converter> {
+  if (UTF8.test(encoding)) return (chunk) => chunk;
   if (/^utf-?16[lb]e$/i.test(encoding)) {
     // Unlike iconv-lite, TextDecoder refuses what is malformed.
     const label = encoding.replace(/^utf-?/i, 'utf-');
-    const decoder = new TextDecoder(label, { fatal: true, ignoreBOM: true });
+    const strict = new TextDecoder(label, { fatal: true, ignoreBOM: true });
+    const lenient = new TextDecoder(label, { ignoreBOM: true });
     return (chunk, isLast) => {
+      const text = lenient.decode(chunk, { stream: !isLast });
       try {
-        return Buffer.from(decoder.decode(chunk, { stream: !isLast }));
-      } catch (error) {
-        throw invalid(error);
+        return Buffer.from(strict.decode(chunk, { stream: !isLast }));
+      } catch {
+        return cutAtFault(text);
       }
     };
   }
@@ -177,10 +190,13 @@ async function openConverter(encoding: string, name: string): Promise<Converter>
   const decoder = iconv.getDecoder(encoding);
   return (chunk, isLast) => {
     const text = decoder.write(chunk) + (isLast ? (decoder.end() ?? '') : '');
-    if (text.includes('\ufffd')) throw invalid();
-    return Buffer.from(text);
+    return text.includes('\ufffd') ? cutAtFault(text) : Buffer.from(text);
   };
 }
+
+/** Ends a text at its first replacement character, with a line that the check refuses. */
+const cutAtFault = (text: string): Buffer =>
+  Buffer.concat([Buffer.from(text.slice(0, text.indexOf('\ufffd'))), MALFORMED, Buffer.of(LF)]);
 
 /** Returns a whole input as UTF-8, without a byte order mark. Throws UnreadableFileException. */
 export const decodeWhole = (bytes: Uint8Array, options: TextOptions): Promise<Buffer> =>

@@ -39,7 +39,7 @@ export class TextReader {
     return end < 0 ? all : all.subarray(0, end + 1);
   }
 
-  /** Yields the text, without a byte order mark. Throws UnreadableFileException. */
+  /** Yields the text without a byte order mark. Throws UnreadableFileException after the good lines. */
   async *blocks(): AsyncGenerator<Buffer> {
     try {
       for (const block of this.#sampled.splice(0)) yield* smallBlocks(block);
@@ -61,12 +61,17 @@ export class TextReader {
   }
 
   async *#read(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncGenerator<Buffer> {
-    for await (const chunk of chunks) {
-      const block = await this.#decoder.push(chunk, false);
-      if (block.length > 0) yield block;
+    try {
+      for await (const chunk of chunks) {
+        const block = await this.#decoder.push(chunk, false);
+        if (block.length > 0) yield block;
+      }
+      const rest = await this.#decoder.push(new Uint8Array(0), true);
+      if (rest.length > 0) yield rest;
+    } catch (error) {
+      if (this.#decoder.linesBeforeFault.length > 0) yield this.#decoder.linesBeforeFault;
+      throw error;
     }
-    const rest = await this.#decoder.push(new Uint8Array(0), true);
-    if (rest.length > 0) yield rest;
   }
 }
 

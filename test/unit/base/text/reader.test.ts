@@ -55,3 +55,16 @@ test('a config file keeps its accents, or is refused', async () => {
   await harness.writeFile('c.json', latin1(text));
   await expect(read('c.json')).rejects.toThrow('line 1 of c.json is not UTF-8: save it as UTF-8');
 });
+
+test('a flag is no remedy for a text with a mark', async () => {
+  const options = { flag: '--encoding', encoding: 'windows-1252' };
+  await expect(readCut(latin1('\xef\xbb\xbfid\nZo\xeb\n'), 99, options)).rejects.toThrow(
+    /^line 2 of f is not UTF-8, although its byte order mark says so: save it as UTF-8$/,
+  );
+});
+
+test('a byte that the named encoding lacks is refused with its line', async () => {
+  await expect(readCut(latin1('id\n\x81\nx'), 99, { encoding: 'windows-1252' })).rejects.toThrow(
+    'line 2 of f is cut off, or is not in windows-1252',
+  );
+});
