@@ -96,6 +96,7 @@ export async function runCli(argv: readonly string[], given: CliIo): Promise<num
   });
   checkFlags(program, context, argv);
   try {
+    requireUtf8(argv);
     await program.parseAsync(argv, { from: 'user' });
     return context.exitStatus;
   } catch (error) {
@@ -105,6 +106,16 @@ export async function runCli(argv: readonly string[], given: CliIo): Promise<num
   } finally {
     await Promise.all(told);
   }
+}
+
+/** Node passes each byte that is not UTF-8 as U+FFFD, so different keys would become one. */
+function requireUtf8(argv: readonly string[]): void {
+  const index = argv.findIndex((word) => word.includes('\ufffd'));
+  if (index < 0) return;
+  // It is not quoted, because it may be a password.
+  throw new UsageError(
+    `argument ${index + 1} is not UTF-8, or has the replacement character U+FFFD: save the script as UTF-8, or write such bytes as \\xNN (U+FFFD is \\xEF\\xBF\\xBD)`,
+  );
 }
 
 /** Whether the words of the command line are to blame. An argument that is refused further down is one of them. */

@@ -51,3 +51,35 @@ test('a line from a pipe runs before the next one is written', async () => {
   child.stdin.end();
   expect(await once(child, 'exit')).toEqual([0, null]);
 });
+
+test.each([
+  ['UTF-8', (text: string) => Buffer.from(text.replace('?', '\xf6'), 'latin1')],
+  ['UTF-16', (text: string) => Buffer.from(`\ufeff${text.replace('?', '\ud800')}`, 'utf16le')],
+])('a pipe in %s runs exactly the lines before a bad one', async (_, encode) => {
+  const puts = Array.from({ length: 60 }, (_, i) => `put 't', '${i === 49 ? '?' : i}', 'f:q', 1\n`);
+  for (const stdinChunkBytes of [7, 500, 65_536]) {
+    const cli = new CliHarness();
+    await cli.run(['create', 't', 'f']);
+    const ran = await cli.run(['shell'], { stdin: encode(puts.join('')), stdinChunkBytes });
+    expect(ran.stderr).toContain('line 50 of the script');
+    expect((await cli.run(['count', 't'])).stdout).toMatch(/^49\b/);
+  }
+});
+
+test('an argument that is not UTF-8 is refused before any change', () => {
+  const script = [
+    'cellar() { "$0" "$CLI" "$@" --data args; echo "status $?"; }',
+    'cellar create t f',
+    "cellar put t 'Möller' f:q a",
+    `cellar shell -e "put 't', 'Müller', 'f:q', 'b'"`,
+    "cellar put t 'M\\xEF\\xBF\\xBDller' f:q c",
+    'cellar scan t --format csv',
+  ];
+  const ran = spawnSync('sh', ['-c', 'eval "$(cat)"', process.execPath], {
+    cwd: dir,
+    env: { ...process.env, CLI },
+    input: Buffer.from(script.join('\n'), 'latin1'),
+  });
+  expect(`${ran.stdout}`).toMatch(/status 2\nstatus 2\n[^]*q\nM\ufffdller,c\nstatus 0\n$/);
+  expect(`${ran.stderr}`).toMatch(/^UsageError: argument 3 is not UTF-8.*\\xNN/);
+});
