@@ -34,7 +34,7 @@ export async function inheritBackups(store: Holder, isTakeover: boolean): Promis
  */
 export async function grantBackups(store: Holder, settings: ScheduleSettings): Promise<void> {
   if (store.backupSchedule === null) {
-    await BackupSchedule.checkFolder(store.engine, settings);
+    await BackupSchedule.checkFolder(store.engine, settings, store.followLinks);
     await store.engine.track(() => adopt(store, settings));
   }
   const { to } = store.backupSchedule!.settings;

@@ -310,7 +310,7 @@ export async function openStore(
       if (!Object.hasOwn(engineOptions.oracle ?? {}, name)) engine.oracle.setKnob(name, value);
     }
     const knobs = { ...kept.transactions, ...transactions };
-    if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule);
+    if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule, followLinks);
     const store = await connectionOf(engine, knobs, mistakes);
     store.followLinks = followLinks;
     // Most stores have no archive, and their opens are spared the look at its folder.

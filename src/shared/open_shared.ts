@@ -8,6 +8,7 @@ import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, Mistakes, requireObject, shown } from '../base/model/index.ts';
 import { CONNECTION_LOGGERS } from '../base/front/index.ts';
 import { checkTransactionKnobs } from '../core/txn/index.ts';
+import { BackupSchedule } from '../tools/backup/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
 import { Secondaries } from './secondaries.ts';
@@ -73,10 +74,16 @@ export async function openShared(
   const held = to === null ? storeOptions : { ...storeOptions, backup: { ...backup, to } };
   await refuseStoreInBucket(env.fs, folder);
   const path = await resolveDataFolder(env.fs, folder);
-  const followLinks = await recordLinksAbove(env.fs, folder);
+  const followAbove = await recordLinksAbove(env.fs, folder);
+  // The join does not wait for this, or a dead file server would delay the open twice.
+  let realTo: string | null = null;
+  const resolving =
+    to && BackupSchedule.resolveFolder(env, path, to).then((real) => (realTo = real));
+  const followLinks = (name: string): string =>
+    (name === to?.replace(/\/+$/, '') ? realTo : null) ?? followAbove(name);
   const secondaries = localReads ? new Secondaries(env, path, held, localReads === EAGER) : null;
   const membership = new Membership(path, followLinks, held, env, secondaries);
-  const serverId = await membership.join(timeoutMs);
+  const [serverId] = await Promise.all([membership.join(timeoutMs), resolving]);
   const connection = new FolderConnection(
     membership,
     serverId,

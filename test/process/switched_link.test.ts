@@ -188,3 +188,23 @@ test('a store is the same to its backups by its link and by its real path', asyn
     expect(db.status().backup).toMatchObject({ lagMs: 0, warnings: [] });
   }
 });
+
+test.each(['', '/', '/new'])(
+  'a caller resolves the link to its backups%s at its open',
+  async (end) => {
+    const { root, old, current, deploy, expectCopyUntouched } = releases();
+    const options = { backup: { to: current + end } };
+    const holder = await openShared(`${root}/db`, options);
+    const caller = await openShared(`${root}/db`, options);
+    await fill(holder);
+    await holder.backups.sync();
+    deploy();
+    await holder.close();
+    await caller.table('t').put('b', CELL);
+    await caller.backups.sync();
+    await caller.close();
+    expectCopyUntouched();
+    await restoreBackup(old + end, `${root}/restored`);
+    expect(await countIn(`${root}/restored`)).toBe(3);
+  },
+);

@@ -9,11 +9,12 @@ import {
   FileNotFoundException,
   IoException,
   UnusableBucketException,
+  isBucketUrl,
   within,
 } from '../../../io/index.ts';
-import type { Timer } from '../../../io/index.ts';
+import type { Env, Timer } from '../../../io/index.ts';
 import type { BackupStatus } from '../../../base/model/index.ts';
-import type { FollowLinks } from '../../../storage/manifest/index.ts';
+import { type FollowLinks, resolvePlace } from '../../../storage/manifest/index.ts';
 import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
 import { describeSpared, retainByExpiry } from '../manage/expiry.ts';
 import type { Expiry } from '../manage/expiry.ts';
@@ -85,14 +86,28 @@ export class BackupSchedule {
    * erase some. A folder that fails or does not respond is left to the schedule's warnings, because
    * the store must open without it.
    */
-  static async checkFolder(engine: RegionServer, settings: ScheduleSettings): Promise<void> {
+  static async checkFolder(
+    engine: RegionServer,
+    settings: ScheduleSettings,
+    follow?: FollowLinks,
+  ): Promise<void> {
     const { to } = settings;
-    const { env, abandon } = new TargetIo(engine.env, engine.layout.dir, to).access();
+    const { env, abandon } = new TargetIo(engine.env, engine.layout.dir, to, follow).access();
     const checked = checkTarget(partsOf(engine, env), to).catch((error: unknown) => {
       if (!(error instanceof IoException) || error instanceof UnusableBucketException) throw error;
     });
     await within(engine.env.timers, OPEN_WAIT_MS, checked, undefined);
     abandon(`${to} does not respond`);
+  }
+
+  /** Returns the real path of the folder `to`; null for a bucket, or if it fails or does not respond. */
+  static async resolveFolder(machine: Env, storeDir: string, to: string): Promise<string | null> {
+    if (isBucketUrl(to)) return null;
+    const { env, abandon } = new TargetIo(machine, storeDir, to).access();
+    const resolved = resolvePlace(env.fs, to).catch(() => null);
+    const real = await within(machine.timers, OPEN_WAIT_MS, resolved, null);
+    abandon(`${to} does not respond`);
+    return real;
   }
 
   /** `lease` is the one that the start has taken, if any. */
