@@ -6,7 +6,7 @@ import type { WorkOptions } from '../../work/index.ts';
 import { findBackup, isBackupOf, listBackups, takenEnds } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { keysOf } from '../chain/entries.ts';
-import { encodeBackup, sealedOf } from '../chain/format.ts';
+import { encodeBackup, sealedOf, recordsDrops } from '../chain/format.ts';
 import type { Backup, BackupPart } from '../chain/format.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
@@ -149,6 +149,7 @@ async function writeMerged(
       ...(first.ancestors && { ancestors: first.ancestors }),
       ...(takenBy && { takenBy }),
       ...(row.some(({ vacuumed }) => vacuumed) && { vacuumed: true as const }),
+      ...(!row.every(recordsDrops) && { lacksDrops: true as const }),
       kind: first.kind,
       parentId: first.parentId,
       fromTso: first.fromTso,

@@ -5,7 +5,7 @@ import { Mutex, within } from '../../../io/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import { closingId } from '../chain/chains.ts';
 import { findMissing } from '../chain/entries.ts';
-import type { Backup } from '../chain/format.ts';
+import { type Backup, recordsDrops } from '../chain/format.ts';
 import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
 import { type Scheduled, endsChain, takeBackup } from '../create/create_backup.ts';
 import type { BackupOptions } from '../create/take.ts';
@@ -340,6 +340,8 @@ export class ChainKeeper {
     const { archive } = this.#engine;
     const chain = this.#target.growingChain();
     if (chain === null) return false;
+    const full = this.#lineage.find(chain[0]!.id);
+    if (full !== undefined && !recordsDrops(full)) return true;
     const increments = await this.merger.readIncrements(context, chain);
     // Otherwise the next start would bring the erased data back.
     if (this.#lease.isHeld && increments.some(({ isVacuumed }) => isVacuumed)) return true;
